@@ -99,7 +99,12 @@ def operator(ctx: click.Context, /, output: str, **options: Any) -> None:
         baseline = search.play((), {})
         if not baseline.reason and not baseline.run.seen.writes:
             raise click.ClickException(f"{NO_WRITES}\n{baseline.run.story}")
-        has_failed = search.find([{}]) is not None
+        try:
+            has_failed = search.find([{}]) is not None
+        except KeyboardInterrupt:
+            if search.findings and output == "text":
+                print_result(COMMAND + ctx.meta[ARGUMENTS], search, has_failed=True)
+            raise
     if output == "json":
         print_json(as_data(COMMAND + ctx.meta[ARGUMENTS], search, has_failed=has_failed))
     else:
@@ -198,7 +203,7 @@ def print_result(test: str, search: Search, *, has_failed: bool) -> None:
     show(report_findings(test, search.findings))
     if search.skipped:
         show(f"\n{search.skipped}")
-    show(f"\nfailed: {pluralize(len(search.findings), 'finding')} in {search.runs} runs")
+    show(f"\nfailed: {pluralize(len(search.findings), 'finding')} in {pluralize(search.runs, 'run')}")
 
 
 def as_data(test: str, search: Search, *, has_failed: bool) -> dict[str, Any]:

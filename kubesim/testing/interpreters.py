@@ -15,6 +15,8 @@ from types import ModuleType
 
 from kubesim.testing.errors import MistakeError
 
+TESTING = Path(__file__).parent
+PACKAGE = TESTING.parent
 SHEBANG = re.compile(rb"#! *(?:\S*/env +)?(\S*python[\d.]*)\s")
 ANY_VERSION = ("python", "python3", "python{}.{}".format(*sys.version_info))
 TEST_RUNNERS = ("unittest", "pytest")
@@ -64,7 +66,12 @@ def check_imports(failure: BaseException) -> None:
     if not isinstance(error, ImportError):
         return
     frames = [each for each in traceback.extract_tb(error.__traceback__) if not each.filename.startswith("<")]
-    is_in_program = frames and Path(frames[-1].filename).parent != Path(__file__).parent
+    if frames and Path(frames[-1].filename).is_relative_to(PACKAGE) and Path(frames[-1].filename).parent != TESTING:
+        raise MistakeError(
+            f"kubesim cannot import one of its own dependencies: {error}\nThe operator's packages have probably "
+            f"replaced it with an older version. Install kubesim again, or {CHILD_PROCESS}."
+        ) from error
+    is_in_program = frames and Path(frames[-1].filename).parent != TESTING
     where = f" ({frames[-1].filename}:{frames[-1].lineno})" if is_in_program else ""
     raise MistakeError(
         f"the operator fails with {type(error).__name__}: {error}{where}\nA Python operator runs in kubesim's "

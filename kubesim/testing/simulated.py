@@ -199,7 +199,8 @@ def replay(
     if outcome and recorded.has_reason(describe(outcome)):
         replayed = replayed._replace(reason=outcome)  # A search may report it only as a question.
     if replayed.reason:
-        fail(report(recorded.test, replayed, search.runs), reason_of(replayed))
+        # Without a suffix, this would overwrite the file of the search's first finding.
+        fail(report(recorded.test, replayed, search.runs, file_suffix="-replayed"), reason_of(replayed))
     notice = not_reproduced(recorded, [step for _, step in replayed.run.steps])
     search = search.with_new_budget()
     with collecting_rarely():

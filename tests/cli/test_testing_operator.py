@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import pickle
+import shutil
 import signal
 import subprocess
 import sys
@@ -17,11 +18,13 @@ from click.testing import CliRunner, Result
 
 from kubesim.api.resources import CONFIG_MAPS
 from kubesim.cli.main import kubesim, main
+from kubesim.cli.testing_operator import ProgressLine
 from kubesim.cluster import SimCluster
 from kubesim.sim.clock import computing_seconds
 from kubesim.testing import crd, executable, faults, simulate
 from kubesim.testing.failure_file import COMMAND, FailureFile
 from kubesim.testing.operator_command import OperatorCommand
+from kubesim.testing.search import Progress
 from kubesim.testing.worker_pool import pickled
 from kubesim.testing.worker_runs import state_of
 
@@ -76,12 +79,27 @@ def test_a_finding_is_reported_with_the_last_output_and_replayed_until_it_is_fix
     assert "run 1, 0 findings: no faults" in found.stderr
     (file,) = map(str, Path(".kubesim").iterdir())
     assert f"to replay: kubesim test replay {file}" in found.stdout
-    assert invoke("test", "replay", file).exit_code == 1
+    second = shutil.move(file, "second.json")
+    Path(file).write_text("the first finding")
+    assert invoke("test", "replay", second).exit_code == 1
+    assert Path(file).read_text() == "the first finding"
+    shutil.move(second, file)
     assert "--pdb needs a failure from pytest" in invoke("test", "replay", file, "--pdb").stderr
     Path("mine.py").write_text(OPERATOR.replace('"repaired" in sys.argv', "True"))
     fixed = invoke("test", "replay", file)
     assert fixed.exit_code == 0
     assert "search again with a higher --seconds or --runs" in fixed.stdout
+
+
+def test_an_interrupted_search_reports_its_findings(monkeypatch: pytest.MonkeyPatch) -> None:
+    def interrupt(_: ProgressLine, progress: Progress) -> None:
+        if progress.findings:
+            raise KeyboardInterrupt
+
+    monkeypatch.setattr(ProgressLine, "show", interrupt)
+    result = search("--workers", "1", "--runs", "30", "--", "python", "mine.py")
+    assert "failed: 1 finding in " in result.stdout
+    assert len(list(Path(".kubesim").glob("*.json"))) == 1
 
 
 def test_a_replay_runs_no_command_that_the_user_does_not_trust(monkeypatch: pytest.MonkeyPatch) -> None:

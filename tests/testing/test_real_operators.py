@@ -80,6 +80,11 @@ time.sleep(1e6)
     simulate(operator=command, kinds=[DEFINITION], explore=faults.refused_writes(), runs=4)(one_site)()
 
 
+def test_the_empty_progress_record_of_kopf_is_no_difference() -> None:
+    assert plain({"status": {"kopf": {"progress": {}}, "ready": True}}) == plain({"status": {"ready": True}})
+    assert plain({"status": {"child": {"uid": UIDS[0]}}}) != plain({"status": {}})
+
+
 def test_maps_with_uids_as_keys_are_still_compared_by_size_and_values() -> None:
     first, second = UIDS
     assert plain({first: "ready", second: "failed"}) == plain({first: "failed", second: "ready"})
