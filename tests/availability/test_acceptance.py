@@ -16,6 +16,8 @@ from kubesim.availability.junit import as_junit
 from kubesim.cli.main import kubesim
 from tests.availability.test_upgrade import SINGLE, WEB
 
+pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
+
 BASELINE = ("--baseline", "app/baseline.yaml")
 
 

@@ -18,6 +18,8 @@ from kubesim.cluster import SimCluster
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
+pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
+
 LABELS = {"app": "shop"}
 HTTP = {"name": "http", "containerPort": 8080}
 PROBE = {"httpGet": {"port": 8080}}

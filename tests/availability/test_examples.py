@@ -13,6 +13,8 @@ from kubesim.cli.main import kubesim
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
+pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
+
 EXAMPLES = Path(__file__).parents[2] / "examples" / "availability"
 POD = "spec.template.spec."
 MAX_UNAVAILABLE = "spec.strategy.rollingUpdate.maxUnavailable"

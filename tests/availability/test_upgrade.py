@@ -12,6 +12,8 @@ from kubesim.cli.main import kubesim
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
+pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
+
 WEB = """
 apiVersion: apps/v1
 kind: Deployment

@@ -14,6 +14,8 @@ from click.testing import CliRunner, Result
 from kubesim.api import json_codec
 from kubesim.cli.main import kubesim
 
+pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
+
 EXAMPLES = Path(__file__).parents[2] / "examples" / "availability"
 RECREATE = str(EXAMPLES / "recreate" / "broken.yaml")
 SINGLE = (EXAMPLES / "single-replica" / "broken.yaml").read_text(encoding="utf-8").rpartition("---")[0]

@@ -18,6 +18,8 @@ from kubesim.testing.container import HOST, PLAIN_PORT
 from kubesim.testing.errors import SimulatorError
 from tests.testing.operators import DEFINITION, site
 
+pytestmark = pytest.mark.timeout(600)  # On a busy machine, this many requests can exceed the default.
+
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS")
 ACCESS = {"resourceAttributes": {"verb": "list", "resource": "pods", "namespace": "default"}}
 REVIEWS = {

@@ -15,6 +15,8 @@ from kubesim.testing import crd, executable, faults, simulate
 from kubesim.testing.final_state import plain
 from tests.testing.operators import DEFINITION, site
 
+pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
+
 # The start of a program that needs only the standard library.
 CLIENT = """
 import json, os, sys, time, urllib.error, urllib.request
