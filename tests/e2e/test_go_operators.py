@@ -204,8 +204,9 @@ def test_webhooks_are_called_in_paced_time(binaries: Path) -> None:
 
 
 def test_a_fixed_webhook_port_allows_only_one_worker_and_one_replica(
-    binaries: Path, capsys: pytest.CaptureFixture[str]
+    binaries: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.delenv("PYTEST_XDIST_WORKER", raising=False)  # With it, a search never uses workers.
     with reserved_port() as port:
         simulate(
             operator=[binaries / "webhooks", f"--port={port}", "--leader-elect"],
