@@ -21,7 +21,7 @@ from kubesim.kubectl.manifests import ManifestError
 
 DISK = "ephemeral-storage"
 DEFAULT_SIZE = {CPU: "4", MEMORY: "16Gi", DISK: "61255492Ki"}
-# A larger request is taken for a wrong unit, such as `cpu: 250` for `250m`, so no node is made to fit it.
+# A larger request probably has the wrong unit, such as `cpu: 250` for `250m`, so the nodes do not grow for it.
 REQUESTS_MAX = tuple(amounts({CPU: "96", MEMORY: "1000Gi"}).items())
 ALLOCATABLE_SHARE = {MEMORY: 0.99, DISK: 0.89}  # The kubelet keeps the rest for its eviction thresholds.
 SCENARIO_FIELDS = {CPU: "cpu", MEMORY: "memory", DISK: "disk"}

@@ -68,7 +68,7 @@ def check_imports(failure: BaseException) -> None:
     frames = [each for each in traceback.extract_tb(error.__traceback__) if not each.filename.startswith("<")]
     if frames and Path(frames[-1].filename).is_relative_to(PACKAGE) and Path(frames[-1].filename).parent != TESTING:
         raise MistakeError(
-            f"kubesim cannot import one of its own dependencies: {error}\nThe operator's packages have probably "
+            f"kubesim cannot import a package that it needs: {error}\nThe operator's packages have probably "
             f"replaced it with an older version. Install kubesim again, or {CHILD_PROCESS}."
         ) from error
     is_in_program = frames and Path(frames[-1].filename).parent != TESTING

@@ -68,7 +68,7 @@ def test_the_action_tests_an_application(unstarted: Served, runner_temp: Path) -
 def test_the_job_of_the_manual_compares_with_the_base_branch(
     unstarted: Served, runner_temp: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The pull request is a shallow clone. A script stands in for Helm."""
+    """The pull request is a shallow clone. A stub script replaces Helm."""
     workflow = (ROOT / "packaging/github/test-app.yml").read_text()
     assert workflow.partition("\n")[2] in (ROOT / "docs/testing-applications.md").read_text()
     given = next(step["with"] for step in yaml.safe_load(workflow)["jobs"]["test"]["steps"] if "id" in step)
