@@ -91,6 +91,7 @@ class SimLoop(EventLoop):
         self._threads = 0  # How many threads work for this loop now.
         # Whether a response from another process is pending. Unless the loop is paced, time waits for it.
         self.is_awaiting: Callable[[], bool] = lambda: False
+        self.real_time_waits = 0  # Paced: how many waits for other processes keep the speed at 1 now.
         self.polls_first = False  # Whether sockets are read before time passes: both their ends are in this process.
 
     def _make_self_pipe(self) -> None:

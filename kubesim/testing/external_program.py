@@ -12,8 +12,8 @@ import os
 import socket
 import subprocess
 import weakref
-from collections.abc import Mapping, Sequence
-from contextlib import AsyncExitStack, suppress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AsyncExitStack, ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -78,7 +78,7 @@ class ExternalProgram:
         self._variables = variables
         self._speed = speed
         self._has_connected = False
-        self._webhook_calls = 0  # Those that are under way in paced time.
+        self._starting = ExitStack()  # In paced time, it is open from the program's start until it connects.
         network = self._cluster.sim.network
         refusal = network.host_call_refusal
         network.host_call_refusal = lambda hook: refuse_other_hosts(hook) or refusal(hook)
@@ -153,8 +153,7 @@ class ExternalProgram:
                 connection = listener.accept()[0]
                 connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 server.accept(connection, None)
-                if self._speed is not None and not self._has_connected:
-                    self._loop.pace(self._speed, work_takes_time=False)
+                self._starting.close()
                 self._has_connected = True
 
         self._loop.add_reader(listener, accept)
@@ -177,14 +176,20 @@ class ExternalProgram:
 
     async def _call_in_real_time(self, exchange: Exchange) -> bytes:
         """Slows the cluster down during a webhook call, so that its timeout is in the program's seconds."""
+        with self._at_real_speed():
+            return await exchange()
+
+    @contextmanager
+    def _at_real_speed(self) -> Iterator[None]:
+        """The cluster speeds up again only when no other program, such as a second replica, needs real speed."""
         assert self._speed is not None, "it runs in paced time"
-        self._webhook_calls += 1
+        self._loop.real_time_waits += 1
         self._loop.pace(1.0, work_takes_time=False)
         try:
-            return await exchange()
+            yield
         finally:
-            self._webhook_calls -= 1
-            if self._has_connected and not self._webhook_calls:
+            self._loop.real_time_waits -= 1
+            if not self._loop.real_time_waits:
                 self._loop.pace(self._speed, work_takes_time=False)
 
     def _start(
@@ -211,10 +216,11 @@ class ExternalProgram:
         return clock.process, clock
 
     async def _run_paced(self, process: subprocess.Popen[bytes], output: Output) -> None:
-        self._loop.pace(1.0, work_takes_time=False)  # Until it connects, so that a slow start costs little time.
-        while process.poll() is None:
-            await asyncio.sleep(PACED_POLL_SECONDS)
-            output.read()
+        with self._starting:
+            self._starting.enter_context(self._at_real_speed())  # So that a slow start costs little virtual time.
+            while process.poll() is None:
+                await asyncio.sleep(PACED_POLL_SECONDS)
+                output.read()
 
     def _check_connected(self, output: Output) -> None:
         if not self._has_connected:

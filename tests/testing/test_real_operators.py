@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import gc
 import socket
 import sys
@@ -168,6 +169,22 @@ def test_the_listeners_of_two_python_replicas_do_not_conflict(capsys: pytest.Cap
         command = command_of(f"import socket\nwith socket.create_server({taken.getsockname()}):\n exec({ELECTS!r})")
         simulate(operator=command, kinds=[DEFINITION], explore=faults.second_replica(), runs=3)(one_site)()
     assert "1 of 1 families" in capsys.readouterr().out
+
+
+async def test_a_paced_cluster_runs_at_real_speed_until_every_program_has_connected(cluster: SimCluster) -> None:
+    """At 1000 times real time, the 30 s within which a program must connect would pass in 30 ms."""
+    waits = "while not os.path.exists(sys.argv[1]): time.sleep(0.01)"
+    command_of(f"{waits}\ncall('POST', MAPS, {{'metadata': {{'name': sys.argv[1]}}}})\ntime.sleep(1e6)")
+    names = ("early", "late")
+    for name in names:
+        cluster.add(name, executable([sys.executable, "-S", "mine.py", name], speed=1000))
+    await cluster.run_for(0.1)
+    speeds = []
+    for name in names:
+        await asyncio.to_thread(Path(name).touch)
+        await cluster.run_until(lambda name=name: cluster.get(CONFIG_MAPS, f"default/{name}") is not None)
+        speeds.append(cluster.sim.loop.speed)
+    assert speeds == [1, 1000]
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="uses an abstract socket, which needs no free port")
