@@ -104,13 +104,14 @@ SCALE ?= 8
 SCENARIOS ?= 10
 MINUTES ?= 3
 DAYS ?= 3
-RELEASE_STEPS := release-properties release-comparison release-library release-dashboard release-class release-faults newest
+RELEASE_STEPS := release-properties release-comparison release-library release-dashboard release-class release-faults release-pythons newest
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubesim
+CONDA_PYTHONS := $(foreach version,3.12 3.13 3.14 3.15,$(CACHE)/python-$(version)/bin/python)
 
 # Every step runs, also after one has failed. A failed step can be repeated alone.
 release-check:  ## The check before a release: fresh seeds, long runs and the newest dependencies (90 minutes)
-	@echo "Needs Linux on x86-64, PyPI, and these programs: kubectl, etcd, Chromium, Go, kube-apiserver,"
-	@echo "kube-controller-manager and kube-scheduler. .ci/run installs them, as root. The check itself needs no root."
+	@echo "Needs Linux on x86-64, PyPI, and these programs: micromamba, kubectl, etcd, Chromium, Go, kube-apiserver,"
+	@echo "kube-controller-manager and kube-scheduler. .ci/run installs the last seven, as root. The check needs no root."
 	@failed=; for step in $(RELEASE_STEPS); do \
 		began=$$(date +%s); $(MAKE) $$step || failed="$$failed $$step"; \
 		echo "$$step took $$(($$(date +%s) - began)) s"; \
@@ -142,6 +143,12 @@ release-class: $(VENV)/.dev
 
 release-faults: $(VENV)/.dev
 	EVERY_FAULT=1 $(PYTEST) -m e2e tests/e2e/test_real_search.py tests/e2e/test_go_operators.py -k 'every_fault or single_fault'
+
+release-pythons: $(VENV)/.dev $(CONDA_PYTHONS)
+	$(BIN)/python tools/pythons.py $(BIN)/python $(CONDA_PYTHONS)
+
+$(CACHE)/python-%/bin/python:
+	micromamba create -y -q -p $(CACHE)/python-$* -c conda-forge python=$*
 
 pythons: $(VENV)/.dev  ## Compare the lessons' traces on every installed Python, and with the lowest dependency versions
 	$(BIN)/python tools/pythons.py

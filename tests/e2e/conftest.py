@@ -92,6 +92,7 @@ PROGRAMS = {
     "test_transcripts": ("kubectl", "bash"),
     "test_top": (),
     "test_tutorials": ("kubectl", "bash", "curl", "openssl"),
+    "test_tutorial_pages": ("bash", "kubectl", "sed"),
     "test_view_controller_manager": ("chromium", "npm"),
     "test_watch": ("kubectl",),
     "test_webhook": ("kubectl",),

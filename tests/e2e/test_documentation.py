@@ -36,6 +36,7 @@ PAGES = [
     ROOT / "CONTRIBUTING.md",
     ROOT / "ARCHITECTURE.md",
     *sorted([*ROOT.glob("docs/*.md"), *ROOT.glob("docs/reference/*.md")], key=lambda path: path.name),
+    *sorted(ROOT.glob("docs/tutorials/*.md")),
     *sorted(ROOT.glob("scenarios/*/lesson.md")),
 ]
 SOURCES = [*sorted(ROOT.glob("kubesim/**/*.py")), *sorted(ROOT.glob("examples/**/*.py"))]
@@ -49,7 +50,8 @@ QUESTIONS = ("trace-packet", "what-if", "exercise", "auth")
 NEEDS_A_REAL_CLUSTER = ("kubesim.interop.realcluster.session",)
 OF_THE_READER = ("WebsiteController", "my-tool")  # A snippet that uses them is only read, and its imports are tried.
 PASTED_AS_A_WHOLE = "docs/course.md"  # By test_course.py.
-FOLLOWED_IN_ORDER = "docs/writing-lessons.md"  # By tests/cli/test_new.py.
+# By tests/cli/test_new.py and test_tutorial_pages.py.
+FOLLOWED_IN_ORDER = ("docs/writing-lessons.md", "docs/tutorials/", "docs/running-a-cluster.md")
 WITH_CLUSTERS_OF_ITS_OWN = "docs/reference/etcd.md"
 
 
@@ -76,7 +78,7 @@ class Shown(NamedTuple):
     @property
     def is_concrete(self) -> bool:
         """Whether a reader can type it as it is."""
-        is_own = self.page == FOLLOWED_IN_ORDER or any(option in self.text for option in ELSEWHERE)
+        is_own = self.page.startswith(FOLLOWED_IN_ORDER) or any(option in self.text for option in ELSEWHERE)
         return self.is_block and not is_own and not any(PLACEHOLDER.fullmatch(word) for word in self.words)
 
 
