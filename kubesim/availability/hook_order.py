@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from kubesim.api.stored import Object
 from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
 from kubesim.availability.selection import HOOK
+from kubesim.interop.importing.references import pod_references
 from kubesim.interop.importing.world import pod_specs
 
 Phases = Mapping[str, tuple[str, str]]
@@ -18,16 +19,6 @@ BEFORE_UPGRADE: Phases = {HOOK: ("pre-upgrade", "helm.sh/hook-weight")}
 BEFORE_INSTALLATION: Phases = {
     HOOK: ("pre-install", "helm.sh/hook-weight"),
     "argocd.argoproj.io/hook": ("PreSync", "argocd.argoproj.io/sync-wave"),
-}
-# A field of a volume, `env` or `envFrom` → the kind that it refers to, and the field with the name.
-REFERENCES = {
-    "configMap": ("ConfigMap", "name"),
-    "configMapRef": ("ConfigMap", "name"),
-    "configMapKeyRef": ("ConfigMap", "name"),
-    "secret": ("Secret", "secretName"),
-    "secretRef": ("Secret", "name"),
-    "secretKeyRef": ("Secret", "name"),
-    "persistentVolumeClaim": ("PersistentVolumeClaim", "claimName"),
 }
 
 
@@ -71,13 +62,4 @@ def _is_later(obj: Object, rank: int, phases: Phases) -> bool:
 def dependencies(obj: Object) -> Iterator[tuple[str, str]]:
     """The kind and the name of each object without which the Pods of `obj` cannot start."""
     for spec in pod_specs(obj):
-        if (account := spec.get("serviceAccountName") or "default") != "default":
-            yield "ServiceAccount", account
-        sources = list(spec.get("volumes") or ())
-        for container in (*(spec.get("initContainers") or ()), *spec["containers"]):
-            sources += container.get("envFrom") or ()
-            sources += [variable.get("valueFrom") or {} for variable in container.get("env") or ()]
-        for source in sources:
-            for key, (kind, name) in REFERENCES.items():
-                if source.get(key) and not source[key].get("optional"):
-                    yield kind, source[key][name]
+        yield from ((each.kind, each.name) for each in pod_references(spec) if each.is_required)

@@ -16,6 +16,7 @@ from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
 from kubesim.api.volume_match import annotations_of
 from kubesim.availability.selection import listing
+from kubesim.interop.importing.references import pod_references
 from kubesim.interop.importing.world import Key, key_of, missing_namespaces, pod_specs, secrets_of
 
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
@@ -137,8 +138,9 @@ def _config_maps(objects: Sequence[Object], known: dict[Key, Object], custom: Se
     published = [*PUBLISHED_CONFIG_MAPS, *(obj["metadata"]["name"] for obj in custom if obj["kind"] == "Bundle")]
     used: dict[Key, list[str]] = {}
     for obj in objects:
-        for name, keys in (each for spec in pod_specs(obj) for each in _config_map_references(spec)):
-            used.setdefault(("ConfigMap", key_of(obj)[1], name), []).extend(keys)
+        for reference in (each for spec in pod_specs(obj) for each in pod_references(spec)):
+            if reference.kind == "ConfigMap":
+                used.setdefault(("ConfigMap", key_of(obj)[1], reference.name), []).extend(reference.keys)
     own = {key_of(obj): obj for obj in objects}
     filled = []
     for key, keys in used.items():
@@ -147,17 +149,6 @@ def _config_maps(objects: Sequence[Object], known: dict[Key, Object], custom: Se
         if any(each in marks for each in INJECTS_CERTIFICATES) or (key not in known and key[2] in published):
             filled.append(_with_keys(own.get(key) or _namespaced_object(*key), "data", keys))
     return Supplied(filled, f"A program publishes CA certificates in these ConfigMaps: {_names(filled)}.")
-
-
-def _config_map_references(spec: Object) -> Iterator[tuple[str, list[str]]]:
-    for volume in spec.get("volumes") or ():
-        for source in (volume, *(field(volume, "projected.sources") or ())):
-            if reference := source.get("configMap"):
-                yield reference["name"], [item["key"] for item in reference.get("items") or ()]
-    for container in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ())):
-        for variable in container.get("env") or ():
-            if reference := field(variable, "valueFrom.configMapKeyRef"):
-                yield reference["name"], [reference["key"]]
 
 
 def _volumes(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:

@@ -25,7 +25,8 @@ class MessageTracer:
     def __init__(self, trace: Trace, name_of: Callable[[int], str]) -> None:
         self._trace = trace
         self._name_of = name_of
-        self._heartbeats: dict[int, tuple[tuple[int, bool], int]] = {}  # By follower: term and fate, and their count.
+        # By follower: the term of its latest heartbeats and whether they were lost, and their count.
+        self._heartbeats: dict[int, tuple[tuple[int, bool], int]] = {}
         self._unanswered: set[int] = set()  # The followers whose response to an append is traced.
         self._commits: dict[int, int] = {}  # By follower: the index of the last traced entry, until it is committed.
 

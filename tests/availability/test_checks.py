@@ -274,10 +274,20 @@ async def test_the_monitor_follows_each_port_of_a_changed_service(change: Object
 MIGRATION = job(WORKER | FROM_SETTINGS)
 
 
+def projecting(config_map: Object) -> Object:
+    result = job(WORKER)
+    result["spec"]["template"]["spec"]["volumes"] = [
+        {"name": "all", "projected": {"sources": [{"configMap": config_map}]}}
+    ]
+    return result
+
+
 @pytest.mark.parametrize(
     ("objects", "expected"),
     [
         ([hook(MIGRATION), settings()], ["Job default/migrate"]),
+        ([hook(projecting({"name": "settings"})), settings()], ["Job default/migrate"]),
+        ([hook(projecting({"name": "settings", "optional": True})), settings()], []),
         ([hook(MIGRATION), hook(settings(), "1")], ["Job default/migrate"]),
         ([hook(MIGRATION), hook(settings(), "-1")], []),
         ([hook(MIGRATION, phase="post-install"), settings()], []),

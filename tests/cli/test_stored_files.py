@@ -1,4 +1,4 @@
-"""Files of the first release, in tests/golden/stored, must still load and keep their meaning.
+"""Files of earlier releases, in tests/golden/stored, must still load and keep their meaning.
 
 Never regenerate them. The stored cluster state is tested in tests/serve/daemon/test_state.py.
 """
@@ -94,3 +94,32 @@ def test_at_accepts_seconds_or_a_duration(call: Call) -> None:
     file = str(STORED / "untyped-lines.jsonl.gz")
     (said,) = {call("why", "node/node-2", "--trace", file, "--at", at).out for at in ("95", "95s", "1m35s")}
     assert "In 10 s node-2 is marked Ready=Unknown" in said
+
+
+def test_a_stored_recording_with_decisions_explains_a_crash_loop(call: Call) -> None:
+    done = call("why", "deployment/app", "--trace", str(STORED / "0.2.0/decisions.jsonl.gz"), "--at", "100")
+    text = " ".join(done.out.split())
+    assert "Container app of Pod app-d59b584cc-d4csq exited with code 1" in text
+    assert "back-off" in text.lower()
+
+
+def test_a_stored_finding_still_shows_its_outage(call: Call) -> None:
+    done = call("run", str(STORED / "0.2.0/finding"), "--no-ask")
+    assert (done.code, done.err) == (0, "")
+    assert "1 of 1 expectations met" in done.out
+
+
+def test_a_stored_import_answers_why_and_what_if(call: Call) -> None:
+    imported = str(STORED / "0.2.0/imported")
+    assert "Deployment web has 2 of 2 replicas" in call("why", "deployment/web", "--scenario", imported).out
+    assert "1 never evicted" in call("what-if", "drain", "node-2", "--on", imported).out
+
+
+@pytest.mark.timeout(300)
+def test_a_stored_lab_directory_keeps_its_progress(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
+    monkeypatch.chdir(shutil.copytree(STORED / "0.2.0/lab", tmp_path / "lab"))
+    assert "unschedulable" in call("lab", "hint").out
+    done = call("lab", "check")
+    assert "PASS  1  Bind a Pod to a node\nFAIL  2  Filter nodes" in done.out
+    assert "Broken rule: cordoned-node" in done.out

@@ -41,6 +41,11 @@ def test_a_recorded_failure_is_reproduced_even_if_a_search_would_only_ask_about_
     assert NOT_REACHED not in str(failed.value)
 
 
+def test_a_file_of_the_second_release_reproduces_its_failure(replay: Any) -> None:
+    with pytest.raises(AssertionError, match=r"^retries-at-once retries without backoff"):
+        replay(STORED.parent / "0.2.0/RetriesAtOnce.json", mistakes.RetriesAtOnce, runs=3)
+
+
 def test_a_replay_that_misses_the_bug_searches_again(replay: Any) -> None:
     with pytest.raises(AssertionError, match=f"(?s){NOT_REACHED}.*A new search found.*without backoff"):
         replay(STORED / "RetriesAtOnce.json", mistakes.RetriesAtOnce, runs=150)

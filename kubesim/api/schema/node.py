@@ -52,7 +52,6 @@ class Node:
         "preserves_unknown",
         "quick",
         "struct",
-        "typed_parts",
         "walk",
         "zero",
         "zero_plan",
@@ -77,7 +76,6 @@ class Node:
         self.default: Any = LEFT_OUT  # The value to assume if the field is a list key and is absent.
         self.zero: Any = LEFT_OUT  # The zero value that Go writes for a field that it never omits.
         # Caches that the API server's `managed_fields.fieldset` fills on first use.
-        self.typed_parts: dict[str, Any] | None = None
         self.walk: Any = None
         self.zero_plan: Any = None  # A cache that `zero_values` fills.
         self._always: dict[str, Any] | None = None

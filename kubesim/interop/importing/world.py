@@ -18,6 +18,7 @@ from kubesim.api.services import LAST_APPLIED, MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.interop.importing.errors import ImportingError
 from kubesim.interop.importing.objects import KINDS, MADE_ANEW, STAGES, SYSTEM_NAMESPACES, resource_of
+from kubesim.interop.importing.references import pod_references
 
 MADE_BY_CONTROLLERS = {("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default"), ("Service", "kubernetes")}
 SNAPSHOT_KINDS = (KINDS | {"Node", "Event", "EndpointSlice"}) - {"Secret", "ConfigMap"}
@@ -266,10 +267,9 @@ def secrets_of(objects: list[Object]) -> SecretKeys:
     for obj in objects:
         namespace = obj["metadata"].get("namespace", "default")
         for spec in pod_specs(obj):
-            for name, key in secret_references(spec):
-                keys = found.setdefault((namespace, name), set())
-                if key:
-                    keys.add(key)
+            for reference in pod_references(spec):
+                if reference.kind == "Secret":
+                    found.setdefault((namespace, reference.name), set()).update(reference.keys)
     return found
 
 
@@ -281,27 +281,6 @@ def pod_specs(obj: Object) -> Iterator[dict[str, Any]]:
     template = spec.get("template") or ((spec.get("jobTemplate") or {}).get("spec") or {}).get("template")
     if isinstance(template, dict) and isinstance(template.get("spec"), dict):
         yield template["spec"]
-
-
-def secret_references(spec: dict[str, Any]) -> Iterator[tuple[str, str]]:
-    """The referenced Secrets as name and key; the key is "" for a reference to the whole Secret."""
-    for pull in spec.get("imagePullSecrets") or ():
-        if pull.get("name"):
-            yield pull["name"], ""
-    for volume in spec.get("volumes") or ():
-        sources = [volume, *((volume.get("projected") or {}).get("sources") or ())]
-        for source in sources:
-            if secret := source.get("secret"):
-                name = secret.get("secretName") or secret.get("name", "")
-                yield name, ""
-                yield from ((name, item["key"]) for item in secret.get("items") or ())
-    for container in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ())):
-        for each in container.get("envFrom") or ():
-            if each.get("secretRef"):
-                yield each["secretRef"].get("name", ""), ""
-        for variable in container.get("env") or ():
-            if found := (variable.get("valueFrom") or {}).get("secretKeyRef"):
-                yield found.get("name", ""), found.get("key", "")
 
 
 # -- nodes ---------------------------------------------------------------------------------------------

@@ -1,0 +1,5 @@
+lab: scheduler
+commands:
+  my-scheduler: python scheduler.py
+settings:
+  schedulerName: ''
