@@ -48,7 +48,7 @@ def test_the_advice_uses_the_tool_that_installed_kubesim(
 def test_no_page_installs_the_name_kubesim_from_an_index() -> None:
     """Anyone can publish a package with that name."""
     root = Path(__file__).parents[1]
-    from_index = re.compile(r"""(install|uvx|uv add|pipx run) ['"]?kubesim(\[\S*\])?['"]?(`|$|==)""", re.MULTILINE)
+    from_index = re.compile(r"""\b(install|uvx|uv add|pipx run) ['"]?kubesim(\[\S*\])?['"]?(`|$|==)""", re.MULTILINE)
     pages = [
         *root.glob("*.md"),
         *(path for name in ("docs", "examples", "labs") for path in root.glob(f"{name}/**/*.md")),

@@ -100,7 +100,7 @@ def test_a_stored_recording_with_decisions_explains_a_crash_loop(call: Call) -> 
     done = call("why", "deployment/app", "--trace", str(STORED / "0.2.0/decisions.jsonl.gz"), "--at", "100")
     text = " ".join(done.out.split())
     assert "Container app of Pod app-d59b584cc-d4csq exited with code 1" in text
-    assert "back-off" in text.lower()
+    assert "The backoff is reset after the container has run for 10 min." in text
 
 
 def test_a_stored_finding_still_shows_its_outage(call: Call) -> None:
@@ -119,7 +119,7 @@ def test_a_stored_import_answers_why_and_what_if(call: Call) -> None:
 def test_a_stored_lab_directory_keeps_its_progress(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
     monkeypatch.chdir(shutil.copytree(STORED / "0.2.0/lab", tmp_path / "lab"))
-    assert "unschedulable" in call("lab", "hint").out
+    assert "Hint 1 of 2 for cordoned-node" in call("lab", "hint").out
     done = call("lab", "check")
     assert "PASS  1  Bind a Pod to a node\nFAIL  2  Filter nodes" in done.out
     assert "Broken rule: cordoned-node" in done.out
