@@ -1,108 +1,111 @@
-"""`python -m benchmarks [NAME…]`: runs benchmarks, each in a separate process, and prints a table.
-
-With `--beside`, each benchmark also runs with another version of kubesim. A machine's speed drifts, so the two
-share one CPU at the same time if only their CPU time is measured, and alternate otherwise.
-"""
+"""`python -m benchmarks [NAME…]`: compares this checkout's speed with a baseline."""
 
 from __future__ import annotations
 
 import argparse
-import os
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
-from benchmarks import catalog, report
-from benchmarks.checkouts import Checkout, CheckoutError, checked_out, this_checkout
-from benchmarks.measure import Figure, now
-from benchmarks.results import Results, Row, best, paired
-from benchmarks.worker import BenchmarkError, run_benchmark
+from benchmarks import catalog, page, report
+from benchmarks.checkouts import ROOT, THIS_CHECKOUT, Checkout, CheckoutError, checked_out, commit_of
+from benchmarks.measure import now
+from benchmarks.repetition import RUNS_MAX, measure
+from benchmarks.results import LEAD_TO_MARK, Results
+from benchmarks.worker import BenchmarkError, compile_bytecode
 
-RUNS = 5
-REPEAT_SECONDS = 15  # A benchmark that has taken this long is not repeated.
+EPILOG = f"""Run by default: {", ".join(catalog.DEFAULT)}. Run only if named: {", ".join(catalog.ON_REQUEST)}.
+The exit code is 1 if a row is marked as a regression, and otherwise 2 if a benchmark could not be run."""
+NO_HISTORY = f"The git history does not contain {catalog.BASELINE}, so the figures are not compared with a baseline."
 
 
 def main() -> int:
-    """Runs the selected benchmarks. The exit code is 1 if one of them could not be run."""
     parser = create_parser()
     arguments = parser.parse_args()
-    if unknown := [name for name in arguments.names if name not in catalog.BENCHMARKS]:
-        parser.error(f"there is no benchmark {unknown[0]!r}; choose from {', '.join(catalog.BENCHMARKS)}")
-    if arguments.runs < 1:
-        parser.error("--runs must be at least 1")
-    for path in (arguments.json, arguments.markdown):
-        if path and (path.is_dir() or not path.parent.is_dir()):
-            parser.error(f"cannot write {path}: name a file in an existing directory")
+    check_arguments(parser, arguments)
+    if arguments.markdown:
+        return write_page(arguments)
+    version = arguments.beside or commit_of(ROOT, catalog.BASELINE)
+    if version is None:
+        print(NO_HISTORY)
     with ExitStack() as stack:
         try:
-            baseline = stack.enter_context(checked_out(arguments.beside)) if arguments.beside else None
+            baseline = stack.enter_context(checked_out(version)) if version else None
         except CheckoutError as error:
             parser.error(str(error))
-        return run_all(arguments, this_checkout(), baseline)
+        runs = dict.fromkeys(arguments.names or catalog.DEFAULT, arguments.runs)
+        return run_all(runs, baseline, arguments.json).exit_code
 
 
 def create_parser() -> argparse.ArgumentParser:
-    epilog = f"Run by default: {', '.join(catalog.DEFAULT)}. Run only if named: {', '.join(catalog.ON_REQUEST)}."
-    parser = argparse.ArgumentParser("python -m benchmarks", epilog=epilog)
+    parser = argparse.ArgumentParser("python -m benchmarks", epilog=EPILOG)
     parser.add_argument("names", nargs="*", metavar="NAME", help="the benchmarks to run")
-    parser.add_argument("--beside", metavar="VERSION", help="also measure this git revision or checkout directory")
+    parser.add_argument(
+        "--beside",
+        metavar="VERSION",
+        help=f"the baseline: a git revision or a checkout directory (default: the last release, {catalog.BASELINE})",
+    )
     parser.add_argument(
         "--runs",
         type=int,
-        default=RUNS,
-        help=f"report the best of this many runs (default: {RUNS}); no repetition starts after {REPEAT_SECONDS} s",
+        help=f"run each benchmark this many times; a mark needs at least {LEAD_TO_MARK} "
+        f"(default: once, and a default benchmark with an undecided row up to {RUNS_MAX} times)",
     )
     parser.add_argument("--json", type=Path, metavar="FILE", help="save the results as JSON")
     parser.add_argument(
         "--markdown",
         type=Path,
         metavar="FILE",
-        help="add the results to this Markdown file, replacing those of an earlier run",
+        help="measure the figures of docs/reference/speed.md, without a baseline, and replace the table in this file",
     )
     return parser
 
 
-def run_all(arguments: argparse.Namespace, checkout: Checkout, baseline: Checkout | None) -> int:
+def check_arguments(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> None:
+    if unknown := [name for name in arguments.names if name not in catalog.BENCHMARKS]:
+        parser.error(f"there is no benchmark {unknown[0]!r}; choose from {', '.join(catalog.BENCHMARKS)}")
+    if arguments.runs is not None and arguments.runs < 1:
+        parser.error("--runs must be at least 1")
+    if arguments.markdown and (arguments.names or arguments.beside):
+        parser.error("--markdown chooses its benchmarks and runs them alone; leave out the names and --beside")
+    for path in (arguments.json, arguments.markdown):
+        if path and (path.is_dir() or not path.parent.is_dir()):
+            parser.error(f"cannot write {path}: name a file in an existing directory")
+
+
+def write_page(arguments: argparse.Namespace) -> int:
+    """Leaves the page as it is unless every figure of its table was measured."""
+    results = run_all({name: arguments.runs or runs for name, runs in page.RUNS.items()}, None, arguments.json)
+    path: Path = arguments.markdown
+    try:
+        updated = page.updated_page(path.read_text(encoding="utf-8") if path.exists() else "", results.rows)
+    except page.MissingFigureError as error:
+        print(f"{path} was not changed: {error}", file=sys.stderr)
+        return results.exit_code or 2
+    path.write_text(updated, encoding="utf-8")
+    return results.exit_code
+
+
+def run_all(runs: dict[str, int | None], baseline: Checkout | None, json_path: Path | None) -> Results:
     """Prints and saves the results after each benchmark, so that an interrupted run loses little."""
-    results = Results(checkout.label, baseline.label if baseline else None)
+    results = Results(baseline.label if baseline else None)
+    for checkout in filter(None, (THIS_CHECKOUT, baseline)):
+        compile_bytecode(checkout)
     print(report.text_header(results), flush=True)
-    for name in arguments.names or catalog.DEFAULT:
+    for name, count in runs.items():
         started = now()
         try:
-            rows = measure(name, checkout, None if name in catalog.WITHOUT_BASELINE else baseline, arguments.runs)
+            rows = measure(name, THIS_CHECKOUT, baseline, count)
         except BenchmarkError as error:
             print(error, file=sys.stderr)
             results.failed.append(name)
-            rows = []
-        results.rows += rows
-        print(f"{name} ({now() - started:.0f} s)", *map(report.text_line, rows), sep="\n", flush=True)
-        if arguments.json:
-            arguments.json.write_text(report.as_json(results), encoding="utf-8")
-        if arguments.markdown:
-            page = arguments.markdown.read_text(encoding="utf-8") if arguments.markdown.exists() else ""
-            arguments.markdown.write_text(report.updated_page(page, results), encoding="utf-8")
-    print(report.summary(results))
-    return 1 if results.failed else 0
-
-
-def measure(name: str, checkout: Checkout, baseline: Checkout | None, runs: int) -> list[Row]:
-    """Runs one benchmark with both versions. A baseline that cannot run it gets no figures."""
-    started = now()
-    figures: list[list[Figure]] = []
-    baseline_figures: list[list[Figure]] = []
-    cpu = max(os.sched_getaffinity(0)) if baseline and name in catalog.CPU_BOUND else None
-    with ThreadPoolExecutor(1 if cpu is None else 2) as threads:
-        while len(figures) < runs and now() - started < REPEAT_SECONDS:
-            own = threads.submit(run_benchmark, name, checkout, cpu)
-            if baseline:
-                try:
-                    baseline_figures.append(threads.submit(run_benchmark, name, baseline, cpu).result())
-                except BenchmarkError as error:
-                    print(error, file=sys.stderr)
-                    baseline = None
-            figures.append(own.result())
-    return paired(name, best(figures), best(baseline_figures))
+        else:
+            results.rows += rows
+            print(report.text_section(rows, now() - started), flush=True)
+        if json_path:
+            json_path.write_text(report.as_json(results), encoding="utf-8")
+    print(report.summary(results), flush=True)
+    return results
 
 
 if __name__ == "__main__":

@@ -2,53 +2,33 @@
 
 from __future__ import annotations
 
+# The last release, with which each row is compared unless `--beside` names another version.
+BASELINE = "8a8b1589"
 # Module → its benchmarks.
 MODULES = {
-    "control_plane": ("control_plane", "real_control_plane", "served_pods"),
+    "starting": ("lesson", "start", "commands"),
+    "testing": ("testing", "application"),
     "idle_time": ("idle_time",),
-    "starting": ("lesson", "commands"),
-    "testing": ("testing",),
-    "search": ("search",),
-    "kubectl": ("kubectl",),
-    "writes": ("writes", "creates"),
-    "clusters": ("idle", "large", "huge"),
-    "sets": ("sets", "huge_sets", "set_growth"),
-    "scheduling": ("scheduling", "scheduling_curve"),
-    "workloads": ("rollout", "rack", "autoscalers", "idle_objects"),
-    "etcd": ("etcd",),
-    "etcd_served": ("etcd_served", "real_etcd"),
+    "explaining": ("explaining", "explaining_large"),
+    "writes": ("writes",),
     "https": ("https",),
-    "crowd": ("crowd",),
+    "scheduling": ("scheduling",),
+    "clusters": ("large", "huge"),
+    "workloads": ("rollout", "idle_objects"),
+    "sets": ("set_growth",),
+    "control_plane": ("control_plane",),
+    "search": ("search",),
     "growth": ("growth", "long_lists"),
-    "served": ("served",),
-    "proxy": ("proxy",),
-    "dashboard": ("dashboard",),
-    "dashboard_figure": ("dashboard_figure",),
-    "explaining": ("explaining", "explaining_long", "explaining_large"),
-    "browser": ("browser", "browser_slow"),
+    "browser": ("browser",),
 }
 BENCHMARKS = {name.replace("_", "-"): module for module, names in MODULES.items() for name in names}
-# Each of these takes a minute or more, or repeats another benchmark at a different size.
-ON_REQUEST = (
-    "served-pods",
-    "huge",
-    "huge-sets",
-    "scheduling-curve",
-    "served",
-    "dashboard",
-    "dashboard-figure",
-    "crowd",
-    "long-lists",
-    "explaining-long",
-    "explaining-large",
-    "browser-slow",
-)
+# Each of these takes minutes, so it runs only if it is named, and is repeated only with `--runs`.
+ON_REQUEST = ("explaining-large", "huge", "search", "growth", "long-lists", "browser")
 DEFAULT = tuple(name for name in BENCHMARKS if name not in ON_REQUEST)
 # These measure only CPU time and memory, so two versions can run at once on one CPU.
 CPU_BOUND = (
-    "lesson", "testing", "kubectl", "writes", "creates", "idle", "large", "huge", "sets", "huge-sets", "set-growth",
-    "scheduling", "scheduling-curve", "rollout", "rack", "autoscalers", "idle-objects", "proxy", "explaining",
+    "lesson", "commands", "testing", "application", "idle-time", "explaining", "writes", "https", "scheduling", "large",
+    "rollout",
 )  # fmt: skip
-# `--beside` does not apply to these. The first two measure other programs, and return no figures if those are not in
-# PATH. `growth` compares a version with itself.
-WITHOUT_BASELINE = ("real-control-plane", "real-etcd", "growth")
+# These need no baseline: they check the ratio of two of their own measurements against a limit.
+WITHOUT_BASELINE = ("huge", "idle-objects", "set-growth", "control-plane", "search", "growth")

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
+import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
+from importlib.metadata import distributions
 from pathlib import Path
 from typing import NamedTuple
 
@@ -20,12 +23,10 @@ class Checkout(NamedTuple):
 
 
 class CheckoutError(Exception):
-    """The requested version does not exist."""
+    """The requested version does not exist, or its dependencies cannot be installed."""
 
 
-def this_checkout() -> Checkout:
-    """The checkout that contains the benchmarks."""
-    return Checkout(ROOT, commit_of(ROOT, "HEAD") or ROOT.name)
+THIS_CHECKOUT = Checkout(ROOT, "this checkout")
 
 
 @contextmanager
@@ -33,7 +34,7 @@ def checked_out(version: str) -> Iterator[Checkout]:
     """A directory as it is, or a revision of this repository in a temporary directory."""
     directory = Path(version).absolute()
     if (directory / "kubesim" / "__init__.py").is_file():
-        yield Checkout(directory, commit_of(directory, "HEAD") or directory.name)
+        yield Checkout(directory, directory.name)
         return
     commit = commit_of(ROOT, version)
     if commit is None:
@@ -41,7 +42,31 @@ def checked_out(version: str) -> Iterator[Checkout]:
     with tempfile.TemporaryDirectory() as temporary:
         archive = subprocess.check_output(["git", "archive", commit], cwd=ROOT)
         subprocess.run(["tar", "-x"], input=archive, cwd=temporary, check=True)
+        install_missing_packages(Path(temporary))
         yield Checkout(Path(temporary), commit)
+
+
+def install_missing_packages(directory: Path) -> None:
+    """An older revision can need packages that kubesim no longer does. They are installed into its directory."""
+    pinned = directory / "requirements" / "run.txt"
+    missing = missing_requirements(pinned.read_text(encoding="utf-8")) if pinned.exists() else []
+    if not missing:
+        return
+    requirements = directory / "missing.txt"
+    requirements.write_text("\n".join(missing), encoding="utf-8")
+    pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet", "install", "--no-deps"]
+    done = subprocess.run(
+        [*pip, "--target", directory, "-r", requirements], capture_output=True, text=True, check=False
+    )
+    if done.returncode:
+        raise CheckoutError(f"cannot install the packages that the baseline needs:\n{done.stderr}")
+
+
+def missing_requirements(pinned: str) -> list[str]:
+    """The entries of a requirements file, with their hashes, whose package is not installed in any version."""
+    installed = {re.sub(r"[-_.]+", "-", distribution.name).lower() for distribution in distributions()}
+    entries = [line for line in pinned.replace("\\\n", "").splitlines() if line[:1].isalnum()]
+    return [entry for entry in entries if entry.partition("==")[0] not in installed]
 
 
 def commit_of(directory: Path, revision: str) -> str | None:

@@ -1,72 +1,63 @@
-"""The same client and the same work over HTTPS: on kubesim, and on a real control plane if its programs are on PATH.
+"""kubesim's scheduling throughput relative to a real control plane, with the same client and the same work over HTTPS.
 
-The client plays the kubelets as far as placing needs them: it writes 500 Nodes and renews their Leases. Then it creates
-a Deployment of 5,000 and watches until each Pod has a node. The real scheduler and controller manager run without their
-limits on requests per second, since ours have none.
+The client writes 500 Nodes and renews their Leases, as kubelets would. Then it creates a Deployment of 5,000 replicas,
+and watches until each Pod has a node. The real scheduler and controller manager run without client-side rate limits.
 """
 
 from __future__ import annotations
 
 import asyncio
 import json
+import os
 import shutil
 import ssl
 import subprocess
-import time
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any
 
 import aiohttp
 
-from benchmarks.https import PODS as REPLICAS
-from benchmarks.https import credentials, lists, megabytes, session
-from benchmarks.measure import Figure, now
-from benchmarks.user import DEPLOYMENTS, PODS, deployment, new_user
+from benchmarks.https import session
+from benchmarks.measure import Figure, now, resident_megabytes
+from benchmarks.user import DEPLOYMENTS, PODS, credentials, deployment, new_user
+from tools.real_control_plane import PROGRAMS, real_control_plane
 
 NODES = 500
+REPLICAS = 5000
+SPEEDUP_MIN = 4
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 RENEW_SECONDS = 10
-PATIENCE_SECONDS = 600
+TIMEOUT_SECONDS = 600
 
 
 def control_plane() -> list[Figure]:
-    """Pods scheduled, a LIST of them, and the memory of all processes."""
+    """Fails without the real programs, so that the ratio is never left unchecked without notice."""
+    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
+    os.environ["PATH"] += f"{os.pathsep}{cache}/kubesim/kubernetes-server/bin"
+    if missing := [program for program in PROGRAMS if not shutil.which(program)]:
+        raise SystemExit(f"not in PATH: {', '.join(missing)}; .ci/run installs them")
     with new_user() as user:
         user.run("start", "--nodes", 0, "--behavior", "hollow")
-        scheduled, *others = asyncio.run(work(*credentials(user.home), [user.pid]))
-    return [scheduled._replace(better="≥", limit=480), *others]
-
-
-def real_control_plane() -> list[Figure]:
-    """The same with the real programs, if they are in PATH. The note of each figure names their versions."""
-    from tools import real_control_plane as real  # Older checkouts lack it, and never run this benchmark.
-
-    if not all(map(shutil.which, real.PROGRAMS)):
-        return []
+        rate, megabytes = asyncio.run(work(*credentials(user.home), [user.pid]))
+    with real_control_plane("--kube-api-qps=5000", "--kube-api-burst=5000") as plane:
+        real_rate, real_megabytes = asyncio.run(work(plane.url, plane.ssl_context, plane.pids))
     kubernetes = subprocess.check_output(["kube-apiserver", "--version"], text=True).strip()
     etcd = subprocess.check_output(["etcd", "--version"], text=True).split()[2]
-    with real.real_control_plane("--kube-api-qps=5000", "--kube-api-burst=5000") as plane:
-        figures = asyncio.run(work(plane.url, plane.ssl_context, plane.pids))
-    return [figure._replace(note=f"{kubernetes}, etcd {etcd}") for figure in figures]
+    return [
+        Figure("kubesim: scheduled", rate, "Pods per s"),
+        Figure("kubesim: memory", megabytes, "MB"),
+        Figure("real control plane: scheduled", real_rate, "Pods per s"),
+        Figure("real control plane: memory", real_megabytes, "MB", note=f"{kubernetes}, etcd {etcd}"),
+        Figure("throughput, kubesim to the real control plane", rate / real_rate, "times", at_least=SPEEDUP_MIN),
+    ]
 
 
-def served_pods(deployments: int = 10, replicas: int = 1000) -> list[Figure]:
-    """With simulated kubelets, in real time: unlike in a run, every change comes at a moment of its own."""
-    with new_user() as user:
-        user.run("start", "--nodes", NODES, "--behavior", "hollow")
-        began = now()
-        for number in range(deployments):
-            user.ask("POST", DEPLOYMENTS, deployment(f"web-{number}", replicas))
-        while any(each["status"].get("readyReplicas") != replicas for each in user.ask("GET", DEPLOYMENTS)["items"]):
-            time.sleep(0.5)
-        rate = deployments * replicas / (now() - began)
-    return [Figure(f"served, {NODES} nodes, {deployments} Deployments of {replicas}: ready", rate, "Pods per s")]
-
-
-async def work(url: str, context: ssl.SSLContext, pids: Sequence[int]) -> list[Figure]:
-    async with session(url, context) as client, asyncio.timeout(PATIENCE_SECONDS):
+async def work(url: str, context: ssl.SSLContext, pids: Sequence[int]) -> tuple[float, float]:
+    """The Pods scheduled per second, and the megabytes of all processes afterwards."""
+    async with session(url, context) as client, asyncio.timeout(TIMEOUT_SECONDS):
         while not await is_up(client):  # noqa: ASYNC110 (nothing announces it)
             await asyncio.sleep(0.2)
         for number in range(NODES):
@@ -75,15 +66,10 @@ async def work(url: str, context: ssl.SSLContext, pids: Sequence[int]) -> list[F
         while any(each["spec"].get("taints") for each in (await send(client, "GET", "/api/v1/nodes"))["items"]):  # noqa: ASYNC110
             await asyncio.sleep(1)
         seconds = await place(client)
-        list_seconds, _ = await lists(client, pids[0])
         heartbeats.cancel()
         with suppress(asyncio.CancelledError):
             await heartbeats
-    return [
-        Figure(f"HTTPS, {NODES} nodes, a Deployment of {REPLICAS:,}: scheduled", REPLICAS / seconds, "Pods per s"),
-        Figure("a LIST of these Pods", list_seconds * 1000, "ms"),
-        Figure("resident memory of all processes", sum(map(megabytes, pids)), "MB"),
-    ]
+    return REPLICAS / seconds, sum(map(resident_megabytes, pids))
 
 
 async def is_up(client: aiohttp.ClientSession) -> bool:

@@ -1,4 +1,4 @@
-"""What explains a cluster, young and old, small and large: CPU time of an answer, and its share on the loop."""
+"""What explains a cluster, small and large: CPU time of an answer, and its share on the loop."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from time import perf_counter, process_time, sleep
 
 import msgspec
 
-from benchmarks.measure import Figure
+from benchmarks.measure import Figure, median_figure
 from benchmarks.user import DEPLOYMENTS, ROOT, User, deployment, new_user
 from kubesim.cluster import SimCluster
 from kubesim.history.why import ClusterHistory
@@ -18,18 +18,10 @@ from kubesim.serve.daemon.history_limit import enforce_history_limit
 from kubesim.serve.dashboard.feed import Feed
 from kubesim.sim import Tasks, run
 
-
-def explaining() -> list[Figure]:
-    """A cluster that has run for about an hour."""
-    return after_rollouts(70)
+SAMPLES = 5  # A single answer is too short: one garbage collection can double its time.
 
 
-def explaining_long() -> list[Figure]:
-    """A cluster that has reached the limit of its history."""
-    return after_rollouts(700)
-
-
-def after_rollouts(rounds: int) -> list[Figure]:
+def explaining(rounds: int = 70) -> list[Figure]:
     """A rolling update and a CronJob run every minute, and a node fails regularly."""
 
     async def main() -> list[Figure]:
@@ -42,7 +34,8 @@ def after_rollouts(rounds: int) -> list[Figure]:
                 if number % 8 == 0:
                     (cluster.faults.crash if number % 16 else cluster.faults.restart)("node-2")
                 await cluster.run_for(60)
-            return await asked(cluster, f"{rounds} rollouts")
+            samples = [await asked(cluster, f"{rounds} rollouts") for _ in range(SAMPLES)]
+            return [median_figure(figures) for figures in zip(*samples, strict=True)]
 
     return run(main)
 
@@ -73,9 +66,9 @@ def explaining_large(nodes: int = 500) -> list[Figure]:
                     sleep(0.05)
                 answer.result()
                 what, took = " ".join([path, *body.values()]), user.service_seconds() - first
-                figures.append(Figure(f"{20 * nodes} Pods: {what}", 1000 * took, "CPU ms", "≤", 300))
+                figures.append(Figure(f"{20 * nodes} Pods: {what}", 1000 * took, "CPU ms"))
                 note = f"{1000 * worked:.0f} ms of the server's CPU time"
-                figures.append(Figure("  a GET meanwhile", 1000 * longest, "ms", "≤", 100, note))
+                figures.append(Figure(f"a GET during {what}", 1000 * longest, "ms", note=note))
     return figures
 
 
@@ -104,5 +97,5 @@ async def asked(cluster: SimCluster, size: str) -> list[Figure]:
     on_loop.append(process_time() - told)
     seconds["the dashboard's first load"] = process_time() - began
     feed.stop()
-    figures = [Figure(f"{size}: {what}", 1000 * took, "CPU ms", "≤", 300) for what, took in seconds.items()]
-    return [*figures, Figure(f"{size}: the longest piece on the loop", 1000 * max(on_loop), "CPU ms", "≤", 100)]
+    figures = [Figure(f"{size}: {what}", 1000 * took, "CPU ms") for what, took in seconds.items()]
+    return [*figures, Figure(f"{size}: the longest piece on the loop", 1000 * max(on_loop), "CPU ms")]

@@ -13,9 +13,8 @@ from pathlib import Path
 import aiohttp
 import yaml
 
-from benchmarks.https import credentials
 from benchmarks.measure import Figure
-from benchmarks.user import CONFIG_MAPS, DEPLOYMENTS, PODS, User, deployment, new_user
+from benchmarks.user import CONFIG_MAPS, DEPLOYMENTS, PODS, User, credentials, deployment, new_user
 
 GROWTH_MAX = 12
 OBJECTS, CLIENTS = 20_000, 100
@@ -32,7 +31,7 @@ Rows = Iterator[tuple[str, float]]
 def growth() -> list[Figure]:
     """A row for each command."""
     return [
-        Figure(f"tenfold: {what}", large / small, "times", "≤", GROWTH_MAX, f"{small:.2f} s, {large:.2f} s")
+        Figure(f"tenfold: {what}", large / small, "times", at_most=GROWTH_MAX, note=f"{small:.2f} s, {large:.2f} s")
         for what, (small, large) in measured().items()
     ]
 
@@ -103,7 +102,7 @@ def long_lists() -> list[Figure]:
                 crowd.result()
                 note = f"{worked * 1000:.0f} ms of the server's CPU time"
                 what = f"a GET while {CLIENTS} clients list {form}"
-                figures.append(Figure(what, longest * 1000, "ms", "≤", 100, note))
+                figures.append(Figure(what, longest * 1000, "ms", note=note))
     return figures
 
 

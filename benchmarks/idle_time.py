@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from benchmarks.measure import Figure, cpu_seconds
 from benchmarks.user import deployment
 from kubesim.api.resources import CRON_JOBS, PODS
@@ -17,51 +15,50 @@ NODES = 1000
 
 
 def idle_time() -> list[Figure]:
-    """The CPU time of a week and of a day. A kubesim that does not skip idle time runs only a part of the span."""
-    return [run(week_with_probes), run(week_with_many_nodes), run(day_with_cron_job)]
+    """A week and a day in which idle time is skipped, and a small and a large cluster in which it is not."""
+    return [*run(week_with_probes), run(day_with_cron_job), run(many_nodes)]
 
 
-async def week_with_probes() -> Figure:
+async def week_with_probes() -> list[Figure]:
     web = deployment("web", 10)
     probe = {"httpGet": {"path": "/", "port": 80}}
     web["spec"]["template"]["spec"]["containers"][0] |= {"readinessProbe": probe, "livenessProbe": probe}
     async with SimCluster(3) as cluster:
+        assert cluster.sim.loop.skips_idle_time, "without skipping, a week takes minutes"
         await cluster.apply(web)
         await cluster.run_for(60)
-        seconds, note = await time_span(cluster, WEEK_SECONDS, sample_seconds=HOUR_SECONDS)
+        seconds = await time_span(cluster, WEEK_SECONDS)
+        speed = await speed_without_skipping(cluster, HOUR_SECONDS)
         assert [pod.object["status"]["containerStatuses"][0]["ready"] for pod in cluster.all(PODS)] == [True] * 10
-    return Figure("an idle virtual week: 3 nodes, 10 Pods with probes", seconds, "CPU s", "≤", 1, note)
-
-
-async def week_with_many_nodes() -> Figure:
-    async with SimCluster(NODES, behavior="hollow") as cluster:
-        await cluster.run_for(30)
-        seconds, note = await time_span(cluster, WEEK_SECONDS, sample_seconds=60)
-    what = f"an idle virtual week: {NODES:,} nodes"
-    return Figure(what, WEEK_SECONDS / seconds, "virtual s per CPU s", "≥", 10_000, note)
+    return [
+        Figure("an idle virtual week: 3 nodes, 10 Pods with probes", seconds, "CPU s"),
+        Figure("the same cluster, every heartbeat simulated", speed, "virtual s per CPU s"),
+    ]
 
 
 async def day_with_cron_job() -> Figure:
     async with SimCluster(3) as cluster:
         await cluster.kubectl.run("create cronjob tick --image=busybox --schedule='0 * * * *' -- true")
         await cluster.run_for(60)
-        seconds, note = await time_span(cluster, DAY_SECONDS, sample_seconds=2 * HOUR_SECONDS)
+        seconds = await time_span(cluster, DAY_SECONDS)
         assert all("lastSuccessfulTime" in cron_job.object["status"] for cron_job in cluster.all(CRON_JOBS))
-    return Figure("a virtual day with an hourly CronJob", seconds, "CPU s", "≤", 2, note)
+    return Figure("a virtual day with an hourly CronJob", seconds, "CPU s")
 
 
-async def time_span(cluster: SimCluster, span_seconds: int, sample_seconds: int) -> tuple[float, str]:
-    """The CPU seconds of a span of virtual time, and a note if they were extrapolated from a sample."""
-    skips = getattr(cluster.sim.loop, "skips_idle_time", False)
+async def many_nodes() -> Figure:
+    async with SimCluster(NODES, behavior="hollow") as cluster:
+        await cluster.run_for(20)
+        speed = await speed_without_skipping(cluster, 60)
+    return Figure(f"{NODES:,} idle nodes, every heartbeat simulated", speed, "virtual s per CPU s")
+
+
+async def speed_without_skipping(cluster: SimCluster, span_seconds: int) -> float:
+    cluster.sim.loop.skips_idle_time = False
+    return span_seconds / await time_span(cluster, span_seconds)
+
+
+async def time_span(cluster: SimCluster, span_seconds: int) -> float:
+    """The CPU seconds of a span of virtual time."""
     started = cpu_seconds()
-    await cluster.run_for(span_seconds if skips else sample_seconds)
-    seconds = cpu_seconds() - started
-    if skips:
-        return seconds, ""
-    return seconds * span_seconds / sample_seconds, f"extrapolated from {sample_seconds:,} virtual s"
-
-
-def simulate_every_heartbeat(cluster: SimCluster) -> None:
-    """Turns off the skipping of idle time."""
-    loop: Any = cluster.sim.loop  # Older versions lack the attribute.
-    loop.skips_idle_time = False
+    await cluster.run_for(span_seconds)
+    return cpu_seconds() - started

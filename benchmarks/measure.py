@@ -7,30 +7,38 @@ import subprocess
 import sys
 import time
 from collections.abc import Sequence
+from pathlib import Path
+from statistics import median
 from typing import NamedTuple
 
 
 class Figure(NamedTuple):
-    """One measurement. `better` is "≤" or "≥": the side of the limit on which it must stay."""
+    """One measurement. Only a figure that does not depend on the machine may have a limit: bytes, or a ratio."""
 
     what: str
     measured: float
     unit: str
-    better: str = ""
-    limit: float | None = None
+    at_most: float | None = None
+    at_least: float | None = None
     note: str = ""
 
     @property
-    def higher_is_better(self) -> bool:
-        """Without `better`, this is true of rates."""
-        return self.better == "≥" if self.better else self.unit.endswith(("per s", "per CPU s"))
+    def is_rate(self) -> bool:
+        return self.unit.endswith(("per s", "per CPU s"))
 
     @property
-    def met(self) -> bool | None:
-        """Whether it is within its limit; None without one."""
-        if self.limit is None:
-            return None
-        return self.measured <= self.limit if self.better == "≤" else self.measured >= self.limit
+    def has_limit(self) -> bool:
+        return self.at_most is not None or self.at_least is not None
+
+    @property
+    def is_beyond_limit(self) -> bool:
+        is_above = self.at_most is not None and self.measured > self.at_most
+        is_below = self.at_least is not None and self.measured < self.at_least
+        return is_above or is_below
+
+
+def median_figure(figures: Sequence[Figure]) -> Figure:
+    return figures[0]._replace(measured=median(figure.measured for figure in figures))
 
 
 def now() -> float:
@@ -49,21 +57,16 @@ def cpu_seconds_of(pid: int) -> float:
     return time.clock_gettime(clock_id)
 
 
-def resident_megabytes() -> float:
-    """What this process occupies now."""
-    with open("/proc/self/statm", encoding="ascii") as file:
-        return int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20
+def resident_megabytes(pid: int) -> float:
+    """The memory that a process occupies now."""
+    return int(Path(f"/proc/{pid}/statm").read_text(encoding="ascii").split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1e6
 
 
-def whole_process(command: Sequence[str], runs: int = 3) -> tuple[float, float]:
-    """The least CPU seconds and the largest resident megabytes of several runs of a command."""
-    best, peak = float("inf"), 0.0
-    for _ in range(runs):
-        process = subprocess.Popen([sys.executable, "-m", *command], stdout=subprocess.DEVNULL)
-        _, status, usage = os.wait4(process.pid, 0)
-        process.returncode = os.waitstatus_to_exitcode(status)
-        if process.returncode:
-            raise SystemExit(f"{' '.join(command)} ended with {process.returncode}")
-        best = min(best, usage.ru_utime + usage.ru_stime)
-        peak = max(peak, usage.ru_maxrss / (1 if sys.platform == "linux" else 1024) / 1024)
-    return best, peak
+def whole_process(*arguments: str) -> tuple[float, float]:
+    """The CPU seconds of a kubesim command, and the most megabytes that it occupied."""
+    process = subprocess.Popen([sys.executable, "-m", "kubesim.cli.main", *arguments], stdout=subprocess.DEVNULL)
+    _, status, usage = os.wait4(process.pid, 0)
+    process.returncode = os.waitstatus_to_exitcode(status)
+    if process.returncode:
+        raise SystemExit(f"kubesim {' '.join(arguments)} exited with {process.returncode}")
+    return usage.ru_utime + usage.ru_stime, usage.ru_maxrss * 1024 / 1e6

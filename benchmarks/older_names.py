@@ -3,41 +3,48 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from importlib import import_module
-from pkgutil import resolve_name
+from types import ModuleType
 
-# Benchmark module → current name → name in 0.1, both below `kubesim.`.
+# Benchmark module → current name → its names in 0.2 and 0.1, all below `kubesim.`.
 OLDER_NAMES = {
-    "browser": {"serve.browser.site.files:SiteHandler": "browser.site.files:SiteHandler"},
-    "dashboard": {
-        "serve.daemon.control_api:Control": "service.control.control:Control",
-        "serve.daemon.control_api:PREFIX": "service.control.control:PREFIX",
-    },
-    "etcd": {"etcd:Member.attach_storage": "etcd:Member.keep_in"},
-    "etcd_served": {"sim.real_time:run_in_wall_time": "sim.wall_timers:run_in_wall_time"},
+    "browser": {"serve.browser.site.files:SiteHandler": ("browser.site.files:SiteHandler",)},
     "explaining": {
-        "history.why:ClusterHistory": "history.why:PastOfCluster",
-        "serve.control.watch:NarrationStream": "service.control.watch:Telling",
-        "serve.control.why:answer_as_data": "service.control.why:answered",
-        "serve.dashboard.feed:Feed": "service.dashboard_feed:Feed",
-        "serve.daemon.history_limit:enforce_history_limit": "service.history_limit:keep_history_short",
-    },
-    "proxy": {
-        "proxy.config:ProxyNode": "proxy.config:NodeFacts",
-        "proxy.packet:ConnectionState": "proxy.packet:Memory",
+        "history.why:ClusterHistory": ("history.why:PastOfCluster",),
+        "serve.control.watch:NarrationStream": (
+            "serve.service.control.watch:NarrationStream",
+            "service.control.watch:Telling",
+        ),
+        "serve.control.why:answer_as_data": (
+            "serve.service.control.why:answer_as_data",
+            "service.control.why:answered",
+        ),
+        "serve.dashboard.feed:Feed": ("serve.service.dashboard_feed:Feed", "service.dashboard_feed:Feed"),
+        "serve.daemon.history_limit:enforce_history_limit": (
+            "serve.service.history_limit:enforce_history_limit",
+            "service.history_limit:keep_history_short",
+        ),
     },
 }
 
 
 def add_current_names(benchmark_module: str) -> None:
-    """Defines each name that a benchmark module uses and the measured kubesim lacks, as an alias of the older name."""
+    """Defines each name that a benchmark module uses and the measured kubesim lacks, as an alias of an older name."""
     for current, older in OLDER_NAMES.get(benchmark_module, {}).items():
-        module_name, _, path = f"kubesim.{current}".partition(":")
+        module, attribute = find_first((current, *older))
+        current_module, _, current_attribute = f"kubesim.{current}".partition(":")
+        setattr(sys.modules.setdefault(current_module, module), current_attribute, getattr(module, attribute))
+
+
+def find_first(names: Sequence[str]) -> tuple[ModuleType, str]:
+    """The module and the attribute of the first name that exists."""
+    errors = []
+    for name in names:
+        module_name, _, attribute = f"kubesim.{name}".partition(":")
         try:
-            module = import_module(module_name)
-        except ModuleNotFoundError:
-            module = sys.modules[module_name] = import_module(f"kubesim.{older.partition(':')[0]}")
-        class_name, _, attribute = path.rpartition(".")
-        owner = getattr(module, class_name) if class_name else module
-        if not hasattr(owner, attribute):
-            setattr(owner, attribute, resolve_name(f"kubesim.{older}"))
+            if hasattr(module := import_module(module_name), attribute):
+                return module, attribute
+        except ModuleNotFoundError as error:
+            errors.append(str(error))
+    raise ImportError(f"this version of kubesim has none of {', '.join(names)}: {'; '.join(errors)}")

@@ -49,30 +49,14 @@ class Workload(NamedTuple):
 
 
 def scheduling() -> list[Figure]:
-    """The five workloads with a limit."""
-    return [
-        figure("5,000 nodes, plain", Workload(5000, 10_000, plain), 1800),
-        figure("500 nodes, plain", Workload(500, 5_000, plain), 2000),
-        figure("5,000 nodes, required anti-affinity", Workload(5000, 2_000, apart, 1_000, apart), 500),
-        figure("5,000 nodes, preferred spread over zones", Workload(5000, 2_000, spread, 1_000, plain), 500),
-        figure("1,000 full nodes, preemption", Workload(1000, 1_000, important, 4_000, unimportant), 200),
-    ]
-
-
-def figure(what: str, workload: Workload, limit: float) -> Figure:
-    """One workload in a cluster of its own."""
-    return Figure(f"scheduler, {what}: bound", rate(workload), "Pods per CPU s", "≥", limit)
-
-
-def scheduling_curve() -> list[Figure]:
-    """What a plain Pod costs on more and more nodes: less than in proportion to the nodes."""
-    sizes = (500, 1000, 2000, 5000)
-    costs = [1e6 / rate(Workload(nodes, 4_000, plain)) for nodes in sizes]
-    rows = [
-        Figure(f"scheduler, {nodes:,} nodes: a plain Pod", cost, "CPU µs")
-        for nodes, cost in zip(sizes, costs, strict=True)
-    ]
-    return [*rows, Figure("the same, 5,000 nodes to 500", costs[-1] / costs[0], "times", "≤", sizes[-1] / sizes[0])]
+    """Each workload in a separate cluster."""
+    workloads = {
+        "2,000 nodes, plain": Workload(2000, 2000, plain),
+        "1,000 nodes, required anti-affinity": Workload(1000, 700, apart, 200, apart),
+        "1,000 nodes, preferred spread over zones": Workload(1000, 1000, spread, 200, plain),
+        "200 full nodes, preemption": Workload(200, 200, important, 800, unimportant),
+    }
+    return [Figure(f"scheduler, {what}", rate(workload), "Pods per CPU s") for what, workload in workloads.items()]
 
 
 def rate(workload: Workload) -> float:

@@ -1,17 +1,15 @@
 """The fault search of `simulate` in one process and in two.
 
-The CPU time of the busiest process is what the search takes on an idle machine, apart from waiting for each other.
+The CPU time of the busiest process is about what the search takes on an idle machine, and other load changes it little.
 """
 
 from __future__ import annotations
 
-import inspect
 import resource
 from contextlib import redirect_stdout
 from io import StringIO
-from typing import Any
 
-from benchmarks.measure import Figure, cpu_seconds, now
+from benchmarks.measure import Figure, cpu_seconds
 from kubesim.cluster import SimCluster
 from kubesim.testing import simulate
 from kubesim.testing.workloads import made, selected
@@ -20,27 +18,19 @@ RUNS = 200
 
 
 def search() -> list[Figure]:
-    """The same search with one worker and with two. A release without `workers` uses one process both times."""
+    """The same search with one worker and with two."""
     measure(workers=1, runs=3)  # Imports what a run needs.
-    wall_alone, cpu_alone = measure(workers=1, runs=RUNS)
-    wall_shared, cpu_shared = measure(workers=2, runs=RUNS)
-    return [
-        Figure(f"simulate, {RUNS} runs, one worker", wall_alone, "s"),
-        Figure(f"simulate, {RUNS} runs, two workers", wall_shared, "s"),
-        Figure("simulate on two cores: speedup", wall_alone / wall_shared, "times", "≥", 1.6),
-        Figure("simulate on two cores: speedup by the busiest process", cpu_alone / cpu_shared, "times", "≥", 1.6),
-    ]
+    speedup = measure(workers=1, runs=RUNS) / measure(workers=2, runs=RUNS)
+    return [Figure(f"simulate, {RUNS} runs: speedup with two workers", speedup, "times", at_least=1.6)]
 
 
-def measure(workers: int, runs: int) -> tuple[float, float]:
-    """The wall seconds of a search, and the CPU seconds of its busiest process."""
-    options: dict[str, Any] = {"workers": workers} if "workers" in inspect.signature(simulate).parameters else {}
-    wall_before = now()
+def measure(workers: int, runs: int) -> float:
+    """The CPU seconds of the busiest process of a search."""
     own_before = cpu_seconds()
     children_before = cpu_seconds_of_children()
     with redirect_stdout(StringIO()):
-        simulate(explore="all", runs=runs, **options)(deploy_and_scale)()
-    return now() - wall_before, max(cpu_seconds() - own_before, cpu_seconds_of_children() - children_before)
+        simulate(explore="all", runs=runs, workers=workers)(deploy_and_scale)()
+    return max(cpu_seconds() - own_before, cpu_seconds_of_children() - children_before)
 
 
 def cpu_seconds_of_children() -> float:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable
 from functools import partial
 
 from benchmarks.clusters import Progress
@@ -28,20 +28,8 @@ SELECTOR = {"matchLabels": {"app": "web"}}
 PREFERRED_TERM = {"weight": 1, "podAffinityTerm": {"labelSelector": SELECTOR, "topologyKey": "kubernetes.io/hostname"}}
 APART = {"affinity": {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [PREFERRED_TERM]}}}
 TEMPLATE = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "c", "image": "nginx"}]}}
-SERVICE = {SERVICES: {"selector": {"app": "web"}, "ports": [{"port": 80}]}}
-BUDGET = {POD_DISRUPTION_BUDGETS: {"selector": SELECTOR, "minAvailable": 1}}
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}
 VOLUMES = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": CLAIM}]}
-# What → its kind, more of its spec, and the specs of what is there before it.
-WORKS: dict[str, tuple[Resource, Object, Mapping[Resource, Object]]] = {
-    "a Deployment": (DEPLOYMENTS, {}, {}),
-    "a Deployment behind a Service": (DEPLOYMENTS, {}, SERVICE),
-    "a Deployment with a PodDisruptionBudget": (DEPLOYMENTS, {}, BUDGET),
-    "a StatefulSet": (STATEFUL_SETS, {}, {}),
-    "a StatefulSet with anti-affinity": (STATEFUL_SETS, {"template": with_fields(TEMPLATE, APART, "spec")}, {}),
-    "a StatefulSet with volumes": (STATEFUL_SETS, VOLUMES, {}),
-    "a DaemonSet": (DAEMON_SETS, {}, {}),
-}
 PARALLEL = {"podManagementPolicy": "Parallel"}
 GROWTH_SIZES = (100, 400)
 GROWTH_MAX = 1.5
@@ -54,52 +42,14 @@ LOCAL_CLASS = {
 Prepare = Callable[[SimCluster, int], Awaitable[Callable[[], Awaitable[None]]]]
 
 
-def sets(pods: int = 1000) -> list[Figure]:
-    """Until all Pods are Running, each after a plausible time. A node has ten of them, or one of a daemon."""
-    return [
-        Figure(f"{what}, {pods:,} Pods: Running", rate(pods, *work), "Pods per CPU s") for what, work in WORKS.items()
-    ]
-
-
-def huge_sets() -> list[Figure]:
-    """Five times the Pods on five times the nodes: a Pod must not cost much more."""
-    return [
-        Figure(f"{what}: the time of a Pod, 5,000 to 1,000", small.measured / large.measured, "times", "≤", 1.5)
-        for what, small, large in zip(WORKS, sets(), sets(5000), strict=True)
-    ]
-
-
-def rate(pods: int, resource: Resource, more: Object, before: Mapping[Resource, Object]) -> float:
-    """Pods per second of one work."""
-    spec: Object = {"selector": SELECTOR, "template": TEMPLATE, **more}
-    if resource != DAEMON_SETS:
-        spec["replicas"] = pods
-    if resource == STATEFUL_SETS:
-        spec["podManagementPolicy"] = "Parallel"
-
-    async def main() -> float:
-        async with SimCluster(pods if resource == DAEMON_SETS else pods // 10) as cluster:
-            if more is VOLUMES:
-                await enable_provisioner(cluster)
-            for other, its_spec in before.items():
-                await cluster.client.create(other, {"metadata": {"name": "web"}, "spec": its_spec}, "default")
-            await cluster.run_for(10)
-            progress = Progress()
-            cluster.observer.listen(progress.see)
-            started = cpu_seconds()
-            await cluster.client.create(resource, {"metadata": {"name": "web"}, "spec": spec}, "default")
-            await cluster.run_until(lambda: progress.running >= pods, timeout_seconds=3600)
-            return pods / (cpu_seconds() - started)
-
-    return run(main)
-
-
 def set_growth() -> list[Figure]:
-    """The CPU time per Pod at two sizes, for work in which each step must not read all Pods, nodes or volumes.
+    """How the CPU time per Pod grows with the set, for work in which no step may read all Pods, nodes or volumes.
 
     The containers start at once, because the heartbeats of many nodes during a long rollout would dominate.
     """
     works: dict[str, tuple[Prepare, int]] = {  # Name → the work and its number of Pods per node.
+        "a Deployment with a Service and a PDB starts": (prepare_deployment, 10),
+        "a StatefulSet with anti-affinity starts": (prepare_anti_affinity, 10),
         "an OrderedReady StatefulSet starts": (prepare_ordered_start, 10),
         "a DaemonSet is updated": (prepare_daemon_set_update, 1),
         "Pods wait for provisioned volumes": (prepare_provisioned_volumes, 10),
@@ -109,9 +59,8 @@ def set_growth() -> list[Figure]:
     for what, (prepare, pods_per_node) in works.items():
         cpu_ms_per_pod(prepare, 10, pods_per_node)  # The first run imports modules.
         small, large = (cpu_ms_per_pod(prepare, pods, pods_per_node) for pods in GROWTH_SIZES)
-        figures.append(Figure(f"{what}, {GROWTH_SIZES[0]} Pods", small, "CPU ms per Pod"))
-        figures.append(Figure(f"{what}, {GROWTH_SIZES[1]} Pods", large, "CPU ms per Pod"))
-        figures.append(Figure(f"{what}: growth of the time per Pod", large / small, "times", "≤", GROWTH_MAX))
+        note = f"{small:.1f} and {large:.1f} CPU ms per Pod"
+        figures.append(Figure(f"{what}: growth", large / small, "times", at_most=GROWTH_MAX, note=note))
     return figures
 
 
@@ -125,6 +74,21 @@ def cpu_ms_per_pod(prepare: Prepare, pods: int, pods_per_node: int) -> float:
             return (cpu_seconds() - started) * 1000 / pods
 
     return run(main)
+
+
+async def prepare_deployment(cluster: SimCluster, pods: int) -> Callable[[], Awaitable[None]]:
+    specs = {
+        SERVICES: {"selector": {"app": "web"}, "ports": [{"port": 80}]},
+        POD_DISRUPTION_BUDGETS: {"selector": SELECTOR, "minAvailable": 1},
+    }
+    for resource, spec in specs.items():
+        await cluster.client.create(resource, {"metadata": {"name": "web"}, "spec": spec}, "default")
+    return partial(start_set, cluster, DEPLOYMENTS, pods, {"replicas": pods})
+
+
+async def prepare_anti_affinity(cluster: SimCluster, pods: int) -> Callable[[], Awaitable[None]]:
+    spec = {"replicas": pods, **PARALLEL, "template": with_fields(TEMPLATE, APART, "spec")}
+    return partial(start_set, cluster, STATEFUL_SETS, pods, spec)
 
 
 async def prepare_ordered_start(cluster: SimCluster, pods: int) -> Callable[[], Awaitable[None]]:

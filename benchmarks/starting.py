@@ -1,42 +1,47 @@
-"""How long a user waits for a command, as a whole process: the help, a lesson, a start, a question to the cluster."""
+"""How long a user waits for a command, as a whole process: a lesson, a start, the help, a query of the cluster."""
 
 from __future__ import annotations
 
-from benchmarks.measure import Figure, now, whole_process
-from benchmarks.user import User, new_user
+from statistics import median
 
-RUNS = 3  # The least time counts: a busy machine only adds to it.
-SERVED = ("status", "why node/node-1")
+from benchmarks.measure import Figure, now, resident_megabytes, whole_process
+from benchmarks.user import new_user
+
+RUNS = 3
+COMMANDS = ("--help", "status", "why node/node-1", "kubectl --builtin get pods")
 
 
 def lesson() -> list[Figure]:
     """`kubesim run node-failure`."""
-    seconds, megabytes = whole_process(["kubesim.cli.main", "run", "node-failure"], RUNS)
+    seconds, megabytes = zip(*(whole_process("run", "node-failure") for _ in range(RUNS)), strict=True)
     return [
-        Figure("kubesim run node-failure, whole process", seconds, "CPU s", "≤", 1.2),
-        Figure("kubesim run node-failure, resident", megabytes, "MB", "≤", 150),
+        Figure("kubesim run node-failure, whole process", median(seconds), "CPU s"),
+        Figure("kubesim run node-failure, resident", median(megabytes), "MB"),
     ]
+
+
+def start() -> list[Figure]:
+    """A new user's first `kubesim start`, in wall time, because the command waits for another process."""
+    seconds, megabytes = zip(*(first_start() for _ in range(RUNS)), strict=True)
+    return [
+        Figure("kubesim start, to three Ready nodes", median(seconds), "s"),
+        Figure("memory of the new cluster", median(megabytes), "MB"),
+    ]
+
+
+def first_start() -> tuple[float, float]:
+    with new_user() as user:
+        started = now()
+        user.run("start")
+        return now() - started, resident_megabytes(user.pid)
 
 
 def commands() -> list[Figure]:
-    """`--help`, and the life of a served cluster."""
-    help_seconds, _ = whole_process(["kubesim.cli.main", "--help"], RUNS)
-    lives = [life() for _ in range(RUNS)]
-    least = {command: min(each[command] for each in lives) for command in lives[0]}
-    return [
-        Figure("kubesim --help", help_seconds, "CPU s", "≤", 0.15),
-        Figure("kubesim start, to three Ready nodes", least["start"], "s", "≤", 1.2),
-        *(Figure(f"kubesim {command}", least[command], "s") for command in (*SERVED, "stop")),
-    ]
-
-
-def life() -> dict[str, float]:
-    """The wall seconds of each command of a new user."""
+    """Short commands, with the CPU time that the cluster needs to answer them."""
     with new_user() as user:
-        return {command: waited(user, command) for command in ("start", *SERVED, "stop")}
-
-
-def waited(user: User, command: str) -> float:
-    started = now()
-    user.run(*command.split())
-    return now() - started
+        user.run("start")
+        user.run("kubectl", "--builtin", "create", "deployment", "web", "--image=nginx", "--replicas=10")
+        user.run("pause")
+        user.run("step", 30)
+        rounds = [{command: user.seconds(*command.split()) for command in COMMANDS} for _ in range(2 * RUNS)]
+    return [Figure(f"kubesim {command}", median(each[command] for each in rounds), "CPU s") for command in COMMANDS]

@@ -1,34 +1,31 @@
-"""Tests with the fixture `cluster`: how long each part takes of one CPU, the least of several runs."""
+"""What a user's tests cost: one with the fixture `cluster`, and `kubesim test app`."""
 
 from __future__ import annotations
 
-import resource
-import subprocess
-import sys
-import tempfile
 import time
-from pathlib import Path
+from statistics import median
 
+from benchmarks.checkouts import ROOT
 from benchmarks.measure import Figure
+from benchmarks.user import new_user
 from kubesim.api.resources import DEPLOYMENTS
 from kubesim.cluster import SimCluster
 from kubesim.sim import run
 from kubesim.testing.clusters import TestedCluster
 
-RUNS = 12
+RUNS = 25
 FAILURE_SECONDS = 400
-PYTESTS = 3
+APPLICATION = ROOT / "examples/availability/preferred-anti-affinity/fixed.yaml"
 
 
 def testing() -> list[Figure]:
-    """The life of a test, and what the plugin costs those who do not use it."""
+    """The median of each part of a test."""
     runs = [run(live) for _ in range(RUNS)]
-    ready, available, failure = (min(column) for column in zip(*runs, strict=True))
+    ready, available, failure = (median(column) for column in zip(*runs, strict=True))
     return [
-        Figure("a test: its cluster is ready", ready * 1000, "CPU ms", "≤", 32),
-        Figure("a test: a Deployment of 3 is Available", available * 1000, "CPU ms", "≤", 20),
-        Figure(f"a test: node failures of {FAILURE_SECONDS} virtual s", 1 / failure, "per CPU s", "≥", 15),
-        Figure("pytest with the unused plugin, relative to without it", plugin_overhead(), "times", "≤", 1.05),
+        Figure("a test: its cluster is ready", ready * 1000, "CPU ms"),
+        Figure("a test: a Deployment of 3 is Available", available * 1000, "CPU ms"),
+        Figure(f"a test: a node failure of {FAILURE_SECONDS} virtual s", failure * 1000, "CPU ms"),
     ]
 
 
@@ -51,18 +48,7 @@ def is_available(cluster: SimCluster) -> bool:
     return deployment is not None and (deployment.object.get("status") or {}).get("availableReplicas") == 3
 
 
-def plugin_overhead() -> float:
-    """The CPU time of one small test with the plugin installed, relative to that without it."""
-    with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "test_nothing.py").write_text("def test_nothing():\n    pass\n", encoding="utf-8")
-        without = [pytest_seconds(folder, "-p", "no:kubesim") for _ in range(PYTESTS)]
-        return min(pytest_seconds(folder) for _ in range(PYTESTS)) / min(without)
-
-
-def pytest_seconds(folder: str, *options: str) -> float:
-    """The CPU seconds of one pytest."""
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *options, "test_nothing.py"]
-    subprocess.run(command, cwd=folder, stdout=subprocess.DEVNULL, check=True)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+def application() -> list[Figure]:
+    """`kubesim test app` with its default options, as a whole process, for an application without findings."""
+    with new_user() as user:
+        return [Figure("test app, 2 replicas", user.seconds("test", "app", APPLICATION), "CPU s")]

@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import resource
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -15,7 +16,6 @@ from pathlib import Path
 from typing import Any
 
 import kubesim
-from benchmarks.https import credentials
 from benchmarks.measure import cpu_seconds_of
 
 ROOT = Path(kubesim.__file__).parent.parent  # The checkout that is measured.
@@ -89,6 +89,15 @@ def new_user(checkout: Path = ROOT) -> Iterator[User]:
         finally:
             if user.folder.exists():
                 user.run("delete")
+
+
+def credentials(home: Path) -> tuple[str, ssl.SSLContext]:
+    """The URL of a user's cluster, and the administrator's certificate."""
+    folder = home / "kubesim"
+    port = json.loads((folder / "profile.json").read_text())["port"]
+    context = ssl.create_default_context(cafile=str(folder / "ca.crt"))
+    context.load_cert_chain(str(folder / "admin.crt"), str(folder / "admin.key"))
+    return f"https://127.0.0.1:{port}", context
 
 
 def deployment(name: str, replicas: int, image: str = "nginx:1.25") -> dict[str, Any]:

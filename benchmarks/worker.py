@@ -21,14 +21,16 @@ class BenchmarkError(Exception):
     """A benchmark's process has failed."""
 
 
+def compile_bytecode(checkout: Checkout) -> None:
+    """An installed kubesim has bytecode. Without it, every import would be measured with its compilation."""
+    subprocess.run([sys.executable, "-m", "compileall", "-qq", checkout.directory / "kubesim"], check=False)
+
+
 def run_benchmark(name: str, checkout: Checkout, cpu: int | None = None) -> list[Figure]:
     """The figures of one run. With `cpu`, the calling thread and the benchmark's processes use only that CPU."""
     if cpu is not None:
         os.sched_setaffinity(0, {cpu})
     environment = {**os.environ, "PYTHONPATH": str(checkout.directory), "PYTHONHASHSEED": "0"}
-    # An installed kubesim has bytecode. Without it, every import would be measured with its compilation.
-    environment.pop("PYTHONDONTWRITEBYTECODE", None)
-    subprocess.run([sys.executable, "-m", "compileall", "-qq", checkout.directory / "kubesim"], check=False)
     command = [sys.executable, "-m", "benchmarks.worker", name, str(checkout.directory)]
     child = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=False)
     if child.returncode:

@@ -1,8 +1,8 @@
-"""Single writes, from a client through the store to a watcher, in process; and what a revision costs in memory."""
+"""Single writes, from a client through the store to a watcher, in process."""
 
 from __future__ import annotations
 
-from benchmarks.measure import Figure, cpu_seconds, resident_megabytes
+from benchmarks.measure import Figure, cpu_seconds
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import LEASES, NAMESPACES, PODS, SERVICE_ACCOUNTS
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH
@@ -11,12 +11,12 @@ from kubesim.cluster import ADMIN, SimCluster
 from kubesim.sim import run
 
 WRITES = 10_000
-CREATES = 5_000
+CREATES = 2_500
 POD = {"apiVersion": "v1", "kind": "Pod", "spec": {"containers": [{"name": "c", "image": "nginx"}]}}
 
 
 def writes() -> list[Figure]:
-    """A Lease renewal and a Pod status patch, each seen by an informer, and the memory that they leave."""
+    """A Lease renewal, a Pod status patch and a Pod create, each seen by an informer."""
 
     async def main() -> list[Figure]:
         async with SimCluster(0) as cluster:
@@ -27,17 +27,14 @@ def writes() -> list[Figure]:
             watching = cluster.sim.loop.create_task(informers.run())
             await informers.wait_synced()
             lease = await lease_writes(cluster)
-            before = resident_megabytes()
-            lease_bytes = await lease_writes(cluster, "node-2") and resident_megabytes() - before
             pod = await pod_writes(cluster)
             watching.cancel()
             return [
-                Figure("one Lease write, client to watchers", lease, "CPU µs", "≤", 120),
-                Figure("one Pod status write, client to watchers", pod, "CPU µs", "≤", 250),
-                Figure("memory of a Lease revision", lease_bytes * 2**20 / WRITES, "bytes"),
+                Figure("one Lease write, client to watchers", lease, "CPU µs"),
+                Figure("one Pod status write, client to watchers", pod, "CPU µs"),
             ]
 
-    return run(main)
+    return [*run(main), Figure("one Pod create, client to watchers", run(pod_creates), "CPU µs")]
 
 
 async def lease_writes(cluster: SimCluster, name: str = "node-1") -> float:
@@ -66,23 +63,18 @@ async def pod_writes(cluster: SimCluster) -> float:
     return (cpu_seconds() - started) / count * 1e6
 
 
-def creates() -> list[Figure]:
-    """Pods made one after another, each seen by an informer; no controller and no scheduler looks at them."""
-
-    async def main() -> float:
-        async with SimCluster(0, without=("scheduler", "controller-manager")) as cluster:
-            await cluster.client.create(NAMESPACES, {"metadata": {"name": "bench"}})
-            await cluster.client.create(SERVICE_ACCOUNTS, {"metadata": {"name": "default"}}, "bench")
-            informers = Informers(cluster.sim, cluster.client_for("benchmark", ADMIN))
-            informers.of(PODS)
-            watching = cluster.sim.loop.create_task(informers.run())
-            await informers.wait_synced()
-            started = cpu_seconds()
-            for number in range(CREATES):
-                made = {**POD, "metadata": {"name": f"web-{number}", "labels": {"app": "web"}}}
-                await cluster.client.create(PODS, made, "bench")
-            rate = CREATES / (cpu_seconds() - started)
-            watching.cancel()
-            return rate
-
-    return [Figure("Pod creates, client to watchers", run(main), "per CPU s", "≥", 3000)]
+async def pod_creates() -> float:
+    """Microseconds of one create. No controller and no scheduler runs."""
+    async with SimCluster(0, without=("scheduler", "controller-manager")) as cluster:
+        await cluster.client.create(NAMESPACES, {"metadata": {"name": "bench"}})
+        await cluster.client.create(SERVICE_ACCOUNTS, {"metadata": {"name": "default"}}, "bench")
+        informers = Informers(cluster.sim, cluster.client_for("benchmark", ADMIN))
+        informers.of(PODS)
+        watching = cluster.sim.loop.create_task(informers.run())
+        await informers.wait_synced()
+        started = cpu_seconds()
+        for number in range(CREATES):
+            pod = {**POD, "metadata": {"name": f"web-{number}", "labels": {"app": "web"}}}
+            await cluster.client.create(PODS, pod, "bench")
+        watching.cancel()
+        return (cpu_seconds() - started) / CREATES * 1e6

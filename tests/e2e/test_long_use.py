@@ -18,8 +18,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from benchmarks.https import credentials
-from benchmarks.user import CONFIG_MAPS, DEPLOYMENTS, PODS, User, deployment, new_user
+from benchmarks.user import CONFIG_MAPS, DEPLOYMENTS, PODS, User, credentials, deployment, new_user
 from kubesim.serve.profiles import certificates
 
 DAYS = int(os.environ.get("CLASS_DAYS", "0"))
