@@ -7,7 +7,7 @@ PIP := $(BIN)/python -m pip --disable-pip-version-check --quiet
 SOURCES := kubesim kubesim_fidelity tests benchmarks examples tools
 # Versions and hashes of everything that is installed here; `pip install .` goes by pyproject.toml.
 LOCKED := --no-deps --require-hashes
-COMPILE := $(BIN)/uv --quiet pip compile --upgrade --no-annotate --custom-compile-command "make lock" pyproject.toml
+COMPILE := $(BIN)/uv --quiet pip compile --upgrade --no-annotate --custom-compile-command "make lock"
 EVERYWHERE := --universal --generate-hashes --python-version 3.11
 PYTEST := $(BIN)/pytest -q -n 2
 # The tests of a file share sites, runs and served clusters, so they stay on one worker. The longest files start first.
@@ -22,7 +22,7 @@ TSC = $(JS_BIN)/tsc --allowJs --noEmit --strict --target es2024 --module es2022 
 # Tests start thousands of commands, each of which would compile kubesim again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help demo site quick test lint types layers unit slow js e2e long kubelet minikube windows release-check nightly pythons newest bench reference screenshot fmt-js fmt lock clean
+.PHONY: help demo site manual quick test lint types layers unit slow js e2e long kubelet minikube windows release-check nightly pythons newest bench reference screenshot fmt-js fmt lock clean
 .DEFAULT_GOAL := help
 
 help:  ## Show this list
@@ -45,8 +45,11 @@ $(VENV)/.dev: $(VENV)/.run requirements/dev.txt
 demo: $(VENV)/.run  ## Run the node-failure lesson
 	$(BIN)/kubesim run node-failure --no-ask
 
-site: $(VENV)/.run  ## Build the browser version in site/ (needs Node.js)
+site: $(VENV)/.run  ## Build the browser version and the manual in site/ (needs Node.js)
 	$(BIN)/kubesim site site
+
+manual: $(VENV)/.run  ## Build only the manual, in site/manual/
+	$(BIN)/python -m kubesim.serve.browser.site.manual site
 
 quick: lint  ## Lint, and the fast tests of the six components
 	$(PYTEST) --dist worksteal -m 'not slow' $(CORE_TESTS)
@@ -162,7 +165,7 @@ bench: $(VENV)/.dev  ## Run the benchmarks
 	$(BIN)/python -m benchmarks
 
 reference: $(VENV)/.dev  ## Regenerate the generated pages in docs/
-	$(BIN)/python -m kubesim.cli.reference > docs/reference/cli.md
+	$(BIN)/python -m tools.cli_reference > docs/reference/cli.md
 	$(BIN)/python -m kubesim_fidelity.kubectl.reference > docs/reference/kubectl.md
 	$(BIN)/python -m kubesim.lessons.scenario.reference > docs/reference/scenarios.md
 	$(BIN)/python -m kubesim.lessons.exercise.reference > docs/reference/exercises.md
@@ -185,9 +188,10 @@ fmt: $(VENV)/.dev  ## Format, and fix lint errors where possible
 
 lock: $(BIN)/python  ## Update requirements/ to the newest versions
 	$(PIP) install uv
-	$(COMPILE) $(EVERYWHERE) --extra dev --group build --output-file requirements/dev.txt
-	$(COMPILE) $(EVERYWHERE) --group build --constraints requirements/dev.txt --output-file requirements/run.txt
-	$(COMPILE) --python-version 3.11 --resolution lowest-direct --extra mqtt --extra testing --output-file requirements/lowest.txt
+	$(COMPILE) pyproject.toml $(EVERYWHERE) --extra dev --group build --output-file requirements/dev.txt
+	$(COMPILE) pyproject.toml $(EVERYWHERE) --group build --constraints requirements/dev.txt --output-file requirements/run.txt
+	$(COMPILE) pyproject.toml --python-version 3.11 --resolution lowest-direct --extra mqtt --extra testing --output-file requirements/lowest.txt
+	$(COMPILE) $(EVERYWHERE) --fork-strategy fewest --group manual --output-file kubesim/serve/browser/site/manual_theme/requirements.txt
 
 clean:  ## Remove the environment, caches and build output
 	rm -rf $(VENV) tools/js/node_modules dist build site .mypy_cache .ruff_cache .pytest_cache .hypothesis

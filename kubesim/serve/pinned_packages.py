@@ -9,8 +9,10 @@ import os
 import shutil
 import subprocess
 import sys
+import sysconfig
 import tarfile
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from hashlib import sha256
 from importlib.util import find_spec
 from pathlib import Path
@@ -71,11 +73,32 @@ def npm_package(name: str, progress: Progress = lambda _: None, seconds_max: flo
 def wheel(name: str, progress: Progress = lambda _: None) -> Files:
     """The files of a package listed in `WHEELS`."""
     version, digest = WHEELS[name]
-    pip = [sys.executable, "-m", "pip"] if find_spec("pip") else ["pip3"]  # uv and pipx environments have no pip.
-    wanted = ["--only-binary=:all:", f"--python-version={PYTHON}", *(f"--platform={each}" for each in PLATFORMS)]
-    command = [*pip, "download", "--disable-pip-version-check", "--no-deps", *wanted, f"{name}=={version}"]
+    wanted = [f"--python-version={PYTHON}", *(f"--platform={each}" for each in PLATFORMS)]
+    command = pip("download", *wanted, f"{name}=={version}")
     with ZipFile(fetched(f"{name} {version}", digest, command, progress)) as archive:
         return {each.filename: archive.read(each) for each in archive.infolist() if not each.is_dir()}
+
+
+def installed(what: str, requirements: Path, progress: Progress) -> Path:
+    """A directory in the cache with the packages of a requirements file that has hashes, for this Python."""
+    version = sysconfig.get_python_version()
+    digest = sha256(f"{version} {sysconfig.get_platform()}".encode() + requirements.read_bytes()).hexdigest()
+    kept = cache_folder() / f"packages-{digest[:12]}"
+    if not kept.is_dir():
+        progress(f"fetching {what}")
+        with TemporaryDirectory(dir=kept.parent) as folder:
+            options = ["--no-user", "--no-compile", "--target=packages", f"--python-version={version}"]
+            command = pip("install", *options, "--require-hashes", f"--requirement={requirements}")
+            call(command, Path(folder), f"{what} cannot be fetched")
+            with suppress(OSError):  # Another build has installed them in the meantime.
+                Path(folder, "packages").rename(kept)
+    return kept
+
+
+def pip(*arguments: str) -> list[str]:
+    """A pip command that accepts only wheels, and ignores their dependencies."""
+    program = [sys.executable, "-m", "pip"] if find_spec("pip") else ["pip3"]  # uv and pipx environments have no pip.
+    return [*program, *arguments, "--disable-pip-version-check", "--no-deps", "--only-binary=:all:"]
 
 
 def fetched(

@@ -202,3 +202,23 @@ def test_the_site_runs_with_pyodide_from_a_cdn_and_draws_requests(site: Path, st
         student.type("kubesim speed 10; kubectl run web --image=nginx --port=80 --expose", "pod/web created")
         student.type("kubectl run asks --image=busybox -- sh -c 'while sleep 2; do wget -qO- web; done'")
         student.until(f"""{FRAME}.querySelector('.request[data-to="Pod default/web"]') !== null""")
+
+
+def test_the_manual_is_searchable_shows_live_figures_and_links_back(address: str, student: Student) -> None:
+    """The fixture fails on a missing file, and on a request to another host, which the page's policy blocks."""
+    browser = student.browser
+    browser.open(f"{address}?manual=reference/cli#kubesim-start")
+    student.until(f"location.href === '{address}manual/reference/cli.html#kubesim-start'")
+    results = "[...document.body.children].flatMap((each) => [...(each.shadowRoot?.querySelectorAll('a') ?? [])])"
+    field = "[...document.body.children].find((each) => each.shadowRoot?.activeElement?.matches('input'))"
+    student.until(f"Boolean({field}) || document.querySelector('.md-search__button').click()")
+    browser.type("quorum")
+    found = student.until(f"{results}.map((link) => link.pathname).join(' ')")
+    assert "/class/manual/reference/etcd.html" in found
+    assert "/adr/" not in found
+    browser.open(f"{address}manual/reference/etcd.html")
+    browser.run("document.querySelector('.live').scrollIntoView()")
+    lesson = "document.querySelector('.live iframe').contentDocument.querySelector('iframe').contentDocument"
+    student.until(f"{lesson}.querySelector('#figure').childElementCount")
+    student.click("kubesim")
+    student.sees("Start the course")

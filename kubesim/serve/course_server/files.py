@@ -8,8 +8,8 @@ from functools import cached_property
 from threading import Lock
 
 from kubesim.lessons.scenario.library import library
-from kubesim.serve.browser.site.manual import manual_files
 from kubesim.serve.browser.site.pages import HOME_LESSON, home_figure, lesson_files, page_files, record_lesson
+from kubesim.serve.course_server.manual import manual_files
 from kubesim.serve.pinned_packages import Files
 
 LESSON_FILE = re.compile(r"(?:lesson|film|details|manifests)-([\w-]+)\.(?:json|html)")

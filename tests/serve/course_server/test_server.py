@@ -14,11 +14,12 @@ from typing import NamedTuple
 import pytest
 
 from kubesim.lessons.exercise.course import CourseProgress, courses, read_course
-from kubesim.serve.browser.site.manual import ManualPage
 from kubesim.serve.course_server.cluster import CourseCluster
 from kubesim.serve.course_server.files import PageFiles
+from kubesim.serve.course_server.manual import PageRenderer
 from kubesim.serve.course_server.server import CourseServer
 from kubesim.serve.courses.course import load_progress
+from kubesim.serve.manual import Page
 from kubesim.serve.profiles.profile import Profile, Settings
 
 
@@ -118,12 +119,20 @@ def test_every_course_has_the_texts_of_its_first_and_last_page() -> None:
     assert [name for name in courses() if not (read_course(name).assumes and read_course(name).outcomes)] == []
 
 
+def test_the_manual_includes_the_tutorials_and_the_reference(client: Client) -> None:
+    for name in ("README", "tutorials/first-cluster", "reference/cli"):
+        assert json.loads(client.send(f"/files/manual/{name}.json").text)["blocks"][0][0] == "h1"
+
+
 def test_the_manual_links_its_pages_and_leaves_other_files_as_text() -> None:
-    page = ManualPage("reference/cli", ["labs"]).render("# `why` it is\n[a](../labs.md#b) [c](../../Makefile)")
+    figure = '[d](../../scenarios/06-drain/lesson.md "figure: stop 2")'
+    text = f"# `why` it is\n[a](../labs.md#b) [c](../../Makefile)\n\n{figure}"
+    page = PageRenderer(Page("reference/cli", text), ["labs"]).render()
     assert json.loads(page) == {
         "title": "why it is",
         "blocks": [
             ["h1", {"id": "section-why-it-is"}, ["code", {}, "why"], " it is"],
             ["p", {}, ["a", {"href": "?manual=labs#b"}, "a"], " ", "c"],
+            ["p", {}, ["a", {"href": "?lesson=drain&stop=2"}, "d"]],
         ],
     }

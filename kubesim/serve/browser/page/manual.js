@@ -1,17 +1,30 @@
 // @ts-check
-// A page of the manual, which site/manual.py has rendered.
+// The manual. A site has it in manual/; `kubesim course open` renders each page (course_server/manual.py).
 
 import { make } from "../../../history/web/page/dom.js";
 import { proseElements } from "../../../history/web/page/prose.js";
-import { addressOf, fetched, link } from "./link.js";
+import { addressOf, fetched, LOCAL, link } from "./link.js";
 import { showPage } from "./page.js";
 import { tell } from "./panels.js";
 
 const CONTENTS = "README";
+const PAGE_NAME = /^[\w/-]+$/;
 
-export async function showManual() {
+export function showManual() {
   const name = link.manual || CONTENTS;
-  const wanted = /^[\w/-]+$/.test(name) && (await fetched(`manual/${name}.json`).catch(() => undefined));
+  return LOCAL ? showRenderedPage(name) : openStaticPage(name);
+}
+
+/** An unknown page leads to the contents. @param {string} name */
+async function openStaticPage(name) {
+  const address = `manual/${name.replace(/README$/, "index")}.html`;
+  const exists = PAGE_NAME.test(name) && (await fetch(address, { method: "HEAD" })).ok;
+  location.replace(exists ? address + location.hash : "manual/index.html");
+}
+
+/** @param {string} name */
+async function showRenderedPage(name) {
+  const wanted = PAGE_NAME.test(name) && (await fetched(`manual/${name}.json`).catch(() => undefined));
   if (!wanted) tell(`The manual has no page "${name}".`);
   const { title, blocks } = wanted || (await fetched(`manual/${CONTENTS}.json`));
   const contents = wanted && name !== CONTENTS && make("a", { href: addressOf("manual") }, "← Contents of the manual");

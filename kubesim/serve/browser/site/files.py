@@ -1,6 +1,7 @@
 """The static files of a site, and a server to try them with.
 
-    index.html, offline.js      the only stable file names
+    index.html, offline.js      stable file names
+    manual/                     the manual, which is a separate static site (manual.py)
     kubesim-HASH/               everything else; the name is a content hash, so browsers cache it forever
         *.js, dashboard.html    the dashboard, as `kubesim dashboard` serves it but for server.js
         film-NAME.html          the stops of a recorded lesson
@@ -8,7 +9,7 @@
         lesson-NAME.json        its title, and the time and figure of each stop
         details-NAME.json       the rest of its recording, loaded when the reader selects Details or an object
         manifests-NAME.json     the YAML of its objects, loaded when one is opened
-        home*.json, manual/     the data of the home page, and the pages of the manual
+        home*.json              the data of the home page
         tab/                    the page around them (kubesim/serve/browser/page)
         others/                 Pyodide, xterm.js, CodeMirror, and the decoder of xz
 
@@ -35,7 +36,7 @@ from kubesim.history.web import live_page
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.browser.build import own_files
 from kubesim.serve.browser.site.bundle import bundle, empty_zip, write
-from kubesim.serve.browser.site.manual import manual_files
+from kubesim.serve.browser.site.manual import build_manual
 from kubesim.serve.browser.site.notices import license_notices
 from kubesim.serve.browser.site.pages import (
     HOME_LESSON,
@@ -92,6 +93,7 @@ def build_site(folder: Path, visit: Path, progress: Progress = lambda _: None, c
         if index.exists() and not FOLDER.search(index.read_text("utf-8", "replace")):
             raise SiteError(f"{index} is not a kubesim site and was not overwritten; choose another directory")
         folder.mkdir(parents=True, exist_ok=True)
+        manual_size = build_manual(folder, progress)
         site = site_files(build_artifacts(visit, progress), cdn)
         write(folder, site)
         for old in folder.iterdir():
@@ -99,7 +101,7 @@ def build_site(folder: Path, visit: Path, progress: Progress = lambda _: None, c
                 shutil.rmtree(old)
     except OSError as error:
         raise SiteError(f"{error.filename or folder} cannot be written ({error.strerror})") from None
-    return sum(map(len, site.values()))
+    return manual_size + sum(map(len, site.values()))
 
 
 def build_artifacts(visit: Path, progress: Progress = lambda _: None) -> BuildArtifacts:
@@ -153,7 +155,7 @@ def site_files(slow: BuildArtifacts, cdn: str) -> Files:
         del page["others/pyodide.js"], page["others/pyodide.asm.js"], packed["others/pyodide.wasm.xz"]
     large = [{"name": name, "bytes": len(content), "length": length} for name, (content, length) in packed.items()]
     page["site.json"] = json.dumps({"cdn": cdn, "large": large, "offline": [*page, "site.json"]}).encode()
-    page |= {name: content for name, (content, _) in packed.items()} | editor_files() | manual_files()
+    page |= {name: content for name, (content, _) in packed.items()} | editor_files()
     for name, data in slow.player_data.items():
         page |= lesson_files(name, data)
     page["others/licences.txt"] = license_notices(packages | {name: wheel(name) for name in WHEELS})

@@ -1,77 +1,86 @@
-"""Renders the pages of docs/ for the site, as the trees that page/prose.js turns into elements."""
+"""Builds the manual as a static site with search, with Zensical. It expects the browser version one directory above.
+
+python -m kubesim.serve.browser.site.manual SITE    # writes only SITE/manual/
+"""
 
 from __future__ import annotations
 
 import json
-import posixpath
-import re
-from collections.abc import Collection
+import shutil
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
-from markdown_it.tree import SyntaxTreeNode
-
-from kubesim.history.web.markdown import PARSER, SAFE_LINK, Node
 from kubesim.lessons.scenario.library import library_folder
-from kubesim.serve.pinned_packages import Files
+from kubesim.serve.browser.site.bundle import write
+from kubesim.serve.browser.site.manual_sources import PageSource
+from kubesim.serve.browser.site.notices import own_text
+from kubesim.serve.manual import CONTENTS, read_pages, table_of_contents
+from kubesim.serve.pinned_packages import Files, Progress, SiteError, call, installed
 
-COMMENT = re.compile(r"^<!--.*?-->$", re.DOTALL | re.MULTILINE)
-LESSON_LIST = "../scenarios/README"
-
-
-def manual_files() -> Files:
-    """Every page of the manual and of its reference, by its path in the site."""
-    folder = library_folder("docs")
-    paths = sorted([*folder.glob("*.md"), *folder.glob("reference/*.md")])
-    texts = {path.relative_to(folder).with_suffix("").as_posix(): path.read_text("utf-8") for path in paths}
-    return {f"manual/{name}.json": ManualPage(name, texts).render(text) for name, text in texts.items()}
-
-
-class ManualPage:
-    """The page `name`. A link to a file that is not one of the `pages`, such as source code, becomes plain text."""
-
-    def __init__(self, name: str, pages: Collection[str]) -> None:
-        self._name = name
-        self._pages = pages
-
-    def render(self, text: str) -> bytes:
-        """The page's title and blocks, as JSON."""
-        root = SyntaxTreeNode(PARSER.parse(COMMENT.sub("", text)))
-        return json.dumps({"title": plain_text(root.children[0]), "blocks": self._children(root)}).encode()
-
-    def _children(self, parent: SyntaxTreeNode) -> list[Node]:
-        return [node for child in parent.children for node in self._convert(child) if node]
-
-    def _convert(self, parsed: SyntaxTreeNode) -> list[Node]:
-        children = self._children(parsed)
-        match parsed.type:
-            case "text":
-                return [parsed.content]
-            case "softbreak":
-                return [" "]
-            case "code_inline":
-                return [["code", {}, parsed.content]]
-            case "fence" | "code_block":
-                return [["pre", {}, parsed.content.rstrip("\n")]]
-            case "heading":
-                anchor = re.sub(r"[^\w -]", "", plain_text(parsed).lower()).replace(" ", "-")
-                return [[parsed.tag, {"id": f"section-{anchor}"}, *children]]
-            case "link":
-                address = self._address(str(parsed.attrs["href"]))
-                return [["a", {"href": address}, *children]] if address else children
-            case _ if parsed.type in ("inline", "image") or parsed.hidden:
-                return children
-            case _:
-                return [[parsed.tag, {}, *children]]
-
-    def _address(self, target: str) -> str:
-        if SAFE_LINK.match(target) or target.startswith("#"):
-            return target
-        path, separator, anchor = target.partition("#")
-        name = posixpath.normpath(posixpath.join(posixpath.dirname(self._name), path)).removesuffix(".md")
-        if name == LESSON_LIST:
-            return "?course"
-        return f"?manual={name}{separator}{anchor}" if name in self._pages else ""
+THEME = Path(__file__).with_name("manual_theme")
+STYLES = "kubesim.css"  # It also identifies a directory that a build may replace.
+ZENSICAL = "import sys; sys.path.insert(0, sys.argv.pop(1)); from zensical.main import cli; cli()"
+# They need the site's URL, which a build does not know.
+UNUSED = ("404.html", "sitemap.xml", "objects.inv")
 
 
-def plain_text(parsed: SyntaxTreeNode) -> str:
-    """The text of a heading, without its markup."""
-    return "".join(node.content for node in parsed.walk() if node.type in ("text", "code_inline"))
+def build_manual(site: Path, progress: Progress = lambda _: None) -> int:
+    """Writes the directory `manual` of a site, replacing an earlier one, and returns its size in bytes."""
+    directory = site / "manual"
+    if directory.exists() and not (directory / STYLES).is_file():
+        raise SiteError(f"{directory} is not kubesim's manual and was not overwritten; choose another directory")
+    project = project_files(library_folder("docs"))
+    packages = installed("Zensical", THEME / "requirements.txt", progress)
+    progress("building the manual")
+    with TemporaryDirectory() as name:
+        write(Path(name), project)
+        command = [sys.executable, "-I", "-S", "-c", ZENSICAL, str(packages), "build", "--strict"]
+        call(command, Path(name), "the manual cannot be built")
+        files = read_files(Path(name, "site"))
+    files = {path: content for path, content in files.items() if path not in UNUSED}
+    files["licenses.txt"] = license_notices(packages)
+    shutil.rmtree(directory, ignore_errors=True)
+    write(directory, files)
+    return sum(map(len, files.values()))
+
+
+def project_files(docs: Path) -> Files:
+    """A Zensical project for the pages in `docs`. Raises SiteError if a link or a figure is broken."""
+    pages = read_pages(docs)
+    images = {path: content for path, content in read_files(docs).items() if not path.endswith(".md")}
+    sources = {f"{name}.md": PageSource(page, pages, images) for name, page in pages.items()}
+    files = images | {path: source.markdown().encode() for path, source in sources.items()}
+    if problems := [problem for source in sources.values() for problem in source.problems]:
+        raise SiteError("\n  ".join(["the manual has broken links:", *problems]))
+    files[STYLES] = (THEME / STYLES).read_bytes()
+    navigation = [
+        {heading: [{label: f"{name}.md"} for name, label in listed.items()]}
+        for heading, listed in table_of_contents(pages[CONTENTS]).items()
+    ]
+    nav = json.dumps([{"Contents": f"{CONTENTS}.md"}, *navigation])
+    project = {f"docs/{path}": content for path, content in files.items()}
+    project |= {f"overrides/{path}": content for path, content in read_files(THEME / "overrides").items()}
+    return project | {"mkdocs.yml": (THEME / "mkdocs.yml").read_bytes() + f"nav: {nav}\n".encode()}
+
+
+def license_notices(packages: Path) -> bytes:
+    """The licenses of the pages, and of the theme and the icons that they include."""
+    (theme,) = packages.glob("zensical_ui-*.dist-info/licenses/LICENSE")
+    templates = packages / "zensical_ui" / "templates"
+    parts = [b"== kubesim", own_text("NOTICE"), own_text("LICENSE"), b"== Zensical", theme.read_bytes()]
+    parts += [(templates / "assets" / "javascripts" / "LICENSE").read_bytes(), b"== Lucide"]
+    return b"\n\n".join([*parts, *(path.read_bytes() for path in templates.glob(".icons/lucide/LICENSE*"))])
+
+
+def read_files(directory: Path) -> Files:
+    """The files below a directory, by their relative paths."""
+    paths = [path for path in sorted(directory.rglob("*")) if path.is_file()]
+    return {path.relative_to(directory).as_posix(): path.read_bytes() for path in paths}
+
+
+if __name__ == "__main__":
+    try:
+        build_manual(Path(sys.argv[1]), print)
+    except SiteError as error:
+        sys.exit(f"Error: {error}")

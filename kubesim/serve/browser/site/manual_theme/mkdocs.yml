@@ -1,0 +1,18 @@
+# Zensical's configuration. The build appends `nav`, from the manual's contents.
+site_name: Manual
+site_description: The manual of kubesim, a Kubernetes control plane simulator.
+use_directory_urls: false
+extra_css: [kubesim.css]
+theme:
+  custom_dir: overrides
+  font: false
+  features: [navigation.sections, navigation.footer, content.code.copy, search.highlight]
+  palette:
+    - { media: "(prefers-color-scheme)", primary: custom, accent: custom }
+    - { media: "(prefers-color-scheme: light)", scheme: default, primary: custom, accent: custom }
+    - { media: "(prefers-color-scheme: dark)", scheme: slate, primary: custom, accent: custom }
+markdown_extensions:
+  - attr_list
+  - toc: { permalink: true, toc_depth: 3 }
+  - pymdownx.highlight
+  - pymdownx.superfences

@@ -1,0 +1,64 @@
+"""Renders the manual for `kubesim course open`, as the trees that page/prose.js turns into elements."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection
+
+from markdown_it.tree import SyntaxTreeNode
+
+from kubesim.history.web.markdown import PARSER, Node
+from kubesim.serve.manual import DECISIONS, Page, read_pages
+from kubesim.serve.pinned_packages import Files
+
+
+def manual_files() -> Files:
+    """Every page but the decision records, by the path that page/manual.js requests."""
+    pages = {name: page for name, page in read_pages().items() if not name.startswith(DECISIONS)}
+    return {f"manual/{name}.json": PageRenderer(page, pages).render() for name, page in pages.items()}
+
+
+class PageRenderer:
+    """A link to a file that is neither one of the `pages` nor a lesson, such as source code, becomes plain text."""
+
+    def __init__(self, page: Page, pages: Collection[str]) -> None:
+        self._page = page
+        self._pages = pages
+        self._anchors = {section.line: section.anchor for section in page.sections}
+
+    def render(self) -> bytes:
+        """The page's title and blocks, as JSON."""
+        root = SyntaxTreeNode(PARSER.parse(self._page.text))
+        return json.dumps({"title": self._page.sections[0].title, "blocks": self._children(root)}).encode()
+
+    def _children(self, parent: SyntaxTreeNode) -> list[Node]:
+        return [node for child in parent.children for node in self._convert(child) if node]
+
+    def _convert(self, parsed: SyntaxTreeNode) -> list[Node]:
+        children = self._children(parsed)
+        match parsed.type:
+            case "text":
+                return [parsed.content]
+            case "softbreak":
+                return [" "]
+            case "code_inline":
+                return [["code", {}, parsed.content]]
+            case "fence" | "code_block":
+                return [["pre", {}, parsed.content.rstrip("\n")]]
+            case "heading" if parsed.map:
+                return [[parsed.tag, {"id": f"section-{self._anchors[parsed.map[0]]}"}, *children]]
+            case "link":
+                address = self._address(str(parsed.attrs["href"]), str(parsed.attrs.get("title", "")))
+                return [["a", {"href": address}, *children]] if address else children
+            case _ if parsed.type in ("inline", "image") or parsed.hidden:
+                return children
+            case _:
+                return [[parsed.tag, {}, *children]]
+
+    def _address(self, href: str, title: str) -> str:
+        if href.startswith("#"):
+            return href
+        target = self._page.target(href, title)
+        if target.page in self._pages:
+            return f"?manual={target.page}#{target.anchor}".removesuffix("#")
+        return f"?{target.query}" if target.query else target.url
