@@ -1,4 +1,4 @@
-# The glossary of the manual (docs/glossary.md, written by `make reference`) and of the library page in the browser.
+# The glossary of the manual (written by `make reference`) and of the library page in the browser.
 Kubernetes:
   Actual state: What currently exists in the cluster. Components report it in an object's `status`.
   Admission: The stage of an API request, after authorization, in which plugins and webhooks change or reject an object before it is stored.

@@ -78,8 +78,7 @@ def timeline(
 
     The steps run in bash with the installed kubectl against an HTTPS endpoint of the cluster. Virtual time jumps from
     step to step, and passes as fast as real time while a command runs. It compares all recorded changes, by content,
-    number, order and time (see docs/reference/recordings.md in the kubesim repository). Exit code 1 if anything
-    differs.
+    number, order and time (see `kubesim manual recordings`). Exit code 1 if anything differs.
 
     \b
     Example:

@@ -108,7 +108,7 @@ def reporting_errors() -> Iterator[None]:
 @click.option(
     "-a", "--more-a", "more_a", metavar="A", multiple=True, help="More runs of A: files, directories or glob patterns."
 )
-@click.option("-b", "--more-b", "more_b", metavar="B", multiple=True, help="More runs of B.")
+@click.option("-b", "--more-b", "more_b", metavar="B", multiple=True, help="More runs of B, as for --more-a.")
 @options(*RULES, "everything")
 @output_option
 # Released scripts select a subcommand with an option.

@@ -161,9 +161,8 @@ def rendered(item: Item, verdict: str, report: Report) -> list[Text]:
 
 def footnotes(report: Report) -> list[Text]:
     """The explanations of known differences, as footnotes."""
-    notes = [Text(f"  [{index}] {each.why} ({each.link})") for index, each in enumerate(report.known, 1)]
-    where = Text("  The directory docs/ is in the kubesim repository.", style="dim")
-    return [Text(), Text("Known", style="bold"), *notes, where] if notes else []
+    notes = [Text(f"  [{index}] {each.why} ({each.command})") for index, each in enumerate(report.known, 1)]
+    return [Text(), Text("Known", style="bold"), *notes] if notes else []
 
 
 def spread(times: Sequence[float], pairs: int) -> str:

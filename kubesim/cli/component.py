@@ -156,7 +156,7 @@ def controller_manager(
     type=click.Choice(["plausible", "hollow"]),
     default="plausible",
     show_default=True,
-    help="How containers behave.",
+    help="plausible: containers run simulated programs; hollow: they run nothing.",
 )
 def kubelet(access: Access, any_version: bool, names: tuple[str, ...], behavior: str, **node: str) -> int:
     """Run a kubelet for a simulated node. Its containers are simulated too.

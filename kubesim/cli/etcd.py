@@ -178,7 +178,7 @@ etcd.add_command(snapshot)
 @click.option("--data-dir", "folder", type=click.Path(file_okay=False, path_type=Path), default="default.etcd",
               show_default=True, metavar="DIR", help="The data directory.")  # fmt: skip
 @click.option("--cert-file", type=FILE, metavar="FILE", help="Serve TLS with this certificate.")
-@click.option("--key-file", type=FILE, metavar="FILE", help="The certificate's key.")
+@click.option("--key-file", type=FILE, metavar="FILE", help="The private key of --cert-file.")
 @click.option("--trusted-ca-file", type=FILE, metavar="FILE",
               help="Require client certificates signed by this CA.")  # fmt: skip
 @click.option("--unsafe-no-fsync", is_flag=True, help="Do not fsync: faster, but a power failure can lose writes.")

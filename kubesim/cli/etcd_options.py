@@ -32,5 +32,5 @@ etcd_port_option = click.option(
     "--etcd-port",
     type=click.IntRange(0, 65535),
     callback=check_etcd_port,
-    help="Serve the cluster's etcd on this port, and other members on the next ports; 0 disables it (default).",
+    help="Serve the cluster's etcd on this port, and other members on the next ports; 0 disables it (default 0).",
 )

@@ -49,7 +49,7 @@ def etcd_servers_options(command: Command) -> Command:
         (
             "The CA certificate of --etcd-servers.",
             "The client certificate for --etcd-servers.",
-            "The certificate's key.",
+            "The private key of --etcd-certfile.",
         ),
         strict=True,
     ):

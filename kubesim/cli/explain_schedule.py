@@ -26,7 +26,13 @@ Fields = dict[str, Any]
     "--scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names, help="Run this scenario and explain that run."
 )
 @click.option("--seed", type=int, help="With --scenario: override the scenario's seed.")
-@click.option("--set", "overrides", metavar="K=V", multiple=True, help="With --scenario: override a field.")
+@click.option(
+    "--set",
+    "overrides",
+    metavar="K=V",
+    multiple=True,
+    help="With --scenario: override a field, such as cluster.nodes=5.",
+)
 @click.option("--attempt", type=click.IntRange(1), metavar="N", help="Only the Nth attempt.")
 @output_option
 def explain_schedule(
@@ -45,8 +51,8 @@ def explain_schedule(
 
     Rejected nodes are shown with the reason. Feasible nodes are shown with the score of each plugin, normalized and
     multiplied by its weight (the raw score is in brackets). Without POD, it lists the Pods that have scheduling
-    attempts. It reads the profile's running cluster, a recording or a scenario. docs/reference/scheduling.md in the
-    kubesim repository explains the table.
+    attempts. It reads the profile's running cluster, a recording or a scenario. `kubesim manual scheduling` explains
+    the table.
 
     \b
     Example:

@@ -63,14 +63,18 @@ class Work(NamedTuple):
     help="An agent command, which receives the question on stdin.",
 )
 @click.option(
-    "--times", metavar="N", type=click.IntRange(1, 1000), default=1, help="The number of attempts per exercise."
+    "--times",
+    metavar="N",
+    type=click.IntRange(1, 1000),
+    default=1,
+    help="The number of attempts per exercise (default 1).",
 )
 @click.option(
     "--parallel",
     metavar="N",
     type=click.IntRange(1, PARALLEL_MAX),
     default=1,
-    help="The number of clusters to run in parallel.",
+    help="The number of clusters to run in parallel (default 1).",
 )
 @click.option(
     "--limit",

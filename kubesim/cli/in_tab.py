@@ -37,6 +37,7 @@ ON_THE_PAGE = {
     ),
     "course": 'the Instructions panel links to the next step, and "Library" lists all steps',
     "run": '"Library" at the top has every lesson',
+    "manual": 'select "kubesim" at the top, and then "Manual"',
 }
 
 

@@ -96,7 +96,7 @@ def start(name: str, directory: Path | None) -> int:
 @click.option("--stage", "stages", type=int, multiple=True, metavar="NUMBER", help="Check only this stage. Repeatable.")
 @click.option("--watch", "-w", is_flag=True, help="Check again whenever you save a file.")
 @click.option("--report", is_flag=True, help=f"Write the last run to {REPORT_FILE} and open it in the browser.")
-@click.option("--seed", type=int, metavar="NUMBER", help="Generate other workloads [default: 1].")
+@click.option("--seed", type=int, metavar="NUMBER", help="The random seed that generates the workloads [default: 1].")
 @output_option
 def check(directory: Path, stages: Sequence[int], seed: int | None, output: str, *, watch: bool, report: bool) -> int:
     """Run your program through the stages, until one fails.

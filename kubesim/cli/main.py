@@ -97,6 +97,7 @@ GROUPS = {
         "fidelity": ("kubesim_fidelity.command:fidelity", "Measure kubesim against recordings of a real cluster."),
     },
     "Other": {
+        "manual": ("kubesim.cli.manual:manual", "Read or search the manual."),
         "version": ("kubesim.cli.version:version", "Print the version."),
         "completion": ("kubesim.cli.completion:completion", "Print a shell completion script."),
     },
@@ -104,7 +105,7 @@ GROUPS = {
 # What a new user needs. `kubesim --help` lists these, and `--help --all` every command.
 ESSENTIAL = (
     "course", "run", "scenarios", "exercise", "lab", "start", "status", "stop", "delete", "kubectl", "dashboard",
-    "watch", "why", "test", "compare",
+    "watch", "why", "test", "compare", "manual",
 )  # fmt: skip
 ALIASES = {"unpause": "resume"}  # Accepted, but not listed.
 RENAMED = {"replay-test": "kubesim.cli.replay_test:replay_test"}  # Now `test replay`; accepted, but not listed.
@@ -121,7 +122,7 @@ REPLACED = {
     "mount": "a simulated node cannot read this machine's files; use `kubectl create configmap --from-file`",
     "update-context": "`kubesim start` updates the kubeconfig",
 }
-IGNORES_PROFILE = ("completion", "list", "profile", "version", *WITHOUT_EFFECT)  # As in minikube.
+IGNORES_PROFILE = ("completion", "list", "manual", "profile", "version", *WITHOUT_EFFECT)  # As in minikube.
 TABLE = {name: row for group in GROUPS.values() for name, row in group.items()}
 COMMANDS = {name: target for name, (target, _) in TABLE.items()}
 SUMMARIES = {name: summary for name, (_, summary) in TABLE.items()}

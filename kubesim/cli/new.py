@@ -133,7 +133,7 @@ Created {file}. Edit it, and then:
   kubesim share {directory} --site URL
       prints a link for your students
 
-The tutorial is "Writing a lesson" in the manual (`kubesim course open`)."""
+`kubesim manual writing-lessons` shows the tutorial."""
 AUTOGRADER = Path(__file__).with_name("autograder")
 AUTOGRADER_STEPS = """\
 Created setup.sh and run_autograder in {directory}. Next:

@@ -20,7 +20,7 @@ def output_option(command: Command, *others: str) -> Command:
         return "text" if form == "text" else "json"
 
     forms = click.Choice(["text", "json", "yaml", *others])
-    words = "json or yaml for programs" + ("; minikube: JSON as minikube prints it." if others else ".")
+    words = "The output format" + ("; minikube is JSON as minikube prints it." if others else ".")
     return click.option("--output", "-o", type=forms, default="text", callback=remember, help=words)(command)
 
 

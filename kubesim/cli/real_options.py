@@ -44,7 +44,7 @@ def real_options(command: Command) -> Command:
         click.option("--skip-impossible", is_flag=True, help="Skip the steps that the driver does not support."),
         click.option("--any-version", is_flag=True, help="Accept any Kubernetes version."),
         click.option("--slack", type=click.FloatRange(0), default=0.0, metavar="SECONDS",
-                     help="Extra time for every expectation."),
+                     help="Allow every expected change to happen this much later (default 0)."),
     )  # fmt: skip
     for decorate in reversed(decorators):
         wrapper = decorate(wrapper)

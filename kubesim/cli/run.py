@@ -72,7 +72,12 @@ class SpeedType(click.ParamType[float | None]):
 @click.command(short_help="Run a scenario and narrate it.")
 @click.argument("scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names)
 @click.option("--seed", type=int, help="The random seed. The same seed gives exactly the same run.")
-@click.option("--speed", type=SpeedType(), default="max", help="Virtual seconds per real second, or max (default).")
+@click.option(
+    "--speed",
+    type=SpeedType(),
+    default="max",
+    help="Virtual seconds per real second, or max for as fast as possible (default max).",
+)
 @click.option(
     "--trace",
     "trace_file",

@@ -7,6 +7,7 @@ module adds the accepted input formats and the short forms that are expanded bef
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
 import click
@@ -15,6 +16,7 @@ Schema = dict[str, Any]
 KINDS = ("scenario", "exercise", "course", "behavior")
 DRAFT = "http://json-schema.org/draft-07/schema#"  # The draft that all editors support.
 PARAMETER = {"type": "string", "pattern": r"\$\{\w+\}"}
+MANUAL_LINK = re.compile(r"\[([^][]+)\]\((?:\.\./)?([\w-]+)\.md(#[\w-]+)?\)")  # In a description.
 OR_ITS_TEXT = {"type": ["object", "string", "number", "boolean"]}  # A question or a choice.
 
 
@@ -59,7 +61,8 @@ def schema_text(kind: str) -> str:
         found = {"anyOf": [*forms, one, {"type": "object", "additionalProperties": one}], "$defs": parts}
     else:
         found = _with_short_forms(_as_written(Scenario if kind == "scenario" else ExerciseFile))
-    return json.dumps({"$schema": DRAFT, **found}, indent=1) + "\n"
+    text = json.dumps({"$schema": DRAFT, **found}, indent=1)
+    return MANUAL_LINK.sub(r"\1 (`kubesim manual \2\3`)", text) + "\n"
 
 
 def _as_written(model: Any) -> Schema:

@@ -127,7 +127,9 @@ def each_profile(command: Command, *, may_be_missing: bool = False) -> Command:
         if not profiles:
             click.echo("There are no clusters.", err=True)
 
-    return profile_options(click.option("--all", "everything", is_flag=True, help="All clusters.")(wrapper))
+    return profile_options(
+        click.option("--all", "everything", is_flag=True, help="Apply to the clusters of all profiles.")(wrapper)
+    )
 
 
 def print_table(heads: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> None:

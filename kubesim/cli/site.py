@@ -40,11 +40,11 @@ VISIT = Path(__file__).with_name("site_compiling.py")
 )
 @click.option("--cdn", is_flag=True, help="Load Pyodide from its public CDN instead of including it.")
 def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
-    """Build the browser version: a static site with all lessons, exercises and courses.
+    """Build the browser version: a static site with all lessons, exercises and courses, and the manual.
 
     The clusters run in the visitor's browser, so any web server can host it and no data is sent anywhere. The first
-    build needs Node.js, npm, pip and network access, and takes a minute or two. See docs/browser.md in the kubesim
-    repository for links, embedding and GitHub Pages.
+    build needs Node.js, npm, pip and network access, and takes a minute or two. See `kubesim manual browser` for links,
+    embedding and GitHub Pages.
 
     \b
     Example:

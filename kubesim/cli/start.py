@@ -103,11 +103,23 @@ def minikube_options(command: Command) -> Command:
     """Adds minikube's options. The command gets `addons`, `cpus` and `memory`, each None if it was not given."""
     silent: dict[str, Any] = {"expose_value": False, "is_eager": False}
     options: tuple[Callable[[Command], Command], ...] = (
-        click.option("--kubernetes-version", metavar="V", callback=note_version, help="Has no effect.", **silent),
+        click.option(
+            "--kubernetes-version",
+            metavar="V",
+            callback=note_version,
+            help="Accepted as in minikube, but has no effect.",
+            **silent,
+        ),
         *(ignored_option(name, why) for why, names in WITHOUT_EFFECT.items() for name in names.split()),
         click.option("--memory", type=MemoryType(), help="Memory of each node (default 4Gi)."),
         click.option("--cpus", type=click.IntRange(1, 1024), help="CPUs of each node (default 2)."),
-        click.option("--addons", metavar="NAMES", multiple=True, callback=addon_names, help="Enable these addons."),
+        click.option(
+            "--addons",
+            metavar="NAMES",
+            multiple=True,
+            callback=addon_names,
+            help="Enable these addons, separated by commas; `kubesim addons list` names them.",
+        ),
     )
     for option in options:
         command = option(command)
@@ -173,7 +185,7 @@ def require_odd(_: click.Context, __: click.Parameter, members: int | None) -> i
     "--nodes",
     "-n",
     type=click.IntRange(0, NODES_MAX),
-    help="The number of nodes of a new cluster (default 3; 1 as minikube).",
+    help="The number of nodes of a new cluster (default 3, or 1 if kubesim is called as minikube).",
 )
 @click.option(
     "--kubeconfig",
@@ -187,7 +199,9 @@ def require_odd(_: click.Context, __: click.Parameter, members: int | None) -> i
 )
 @click.option("--speed", type=SPEED, help="Virtual seconds per second (default 1).")
 @click.option(
-    "--behavior", type=click.Choice(["plausible", "hollow"]), help="How containers behave (default plausible)."
+    "--behavior",
+    type=click.Choice(["plausible", "hollow"]),
+    help="plausible: containers run simulated programs; hollow: they run nothing (default plausible).",
 )
 @click.option(
     "--container-runtime",
@@ -219,7 +233,7 @@ def require_odd(_: click.Context, __: click.Parameter, members: int | None) -> i
 @click.option(
     "--scheduler-annotations/--no-scheduler-annotations",
     default=None,
-    help="Annotate Pods with scheduling attempts, as kube-scheduler-simulator does.",
+    help="Annotate Pods with scheduling attempts, as kube-scheduler-simulator does (default: no).",
 )
 @minikube_options
 @click.option(
@@ -229,7 +243,7 @@ def require_odd(_: click.Context, __: click.Parameter, members: int | None) -> i
     "--etcd-members",
     type=click.IntRange(1, 5),
     callback=require_odd,
-    help="The number of etcd members of a new cluster: 1 (default), 3 or 5.",
+    help="The number of etcd members of a new cluster: 1, 3 or 5 (default 1).",
 )
 @click.option(
     "--apiservers",
@@ -246,7 +260,7 @@ def require_odd(_: click.Context, __: click.Parameter, members: int | None) -> i
 @click.option(
     "--durability",
     type=click.Choice(["crash", "power-loss"]),
-    help="What an acknowledged write survives: a process crash (default), or also a power failure.",
+    help="What an acknowledged write survives: a process crash, or also a power failure (default crash).",
 )
 @click.option("--discard-damaged", is_flag=True, help="Drop the unreadable part of a damaged state.")
 @click.option("--foreground", is_flag=True, help="Run in the foreground and log to the terminal; Ctrl-C stops it.")

@@ -99,7 +99,13 @@ def check_quantity(_ctx: click.Context, _: click.Parameter, value: str | None) -
     callback=parse_quorums,
     help="A workload that needs a majority of its Pods, or N of them. Can be repeated.",
 )
-@click.option("--depth", type=click.IntRange(1, 5), default=2, show_default=True, help="Disruptions per sequence.")
+@click.option(
+    "--depth",
+    type=click.IntRange(1, 5),
+    default=2,
+    show_default=True,
+    help="The maximum number of disruptions in a sequence.",
+)
 @click.option("--exhaustive", is_flag=True, help="Also run similar sequences of a large application.")
 @click.option("--seed", type=click.IntRange(0), help="The random seed, which breaks ties between nodes.")
 @click.option(
@@ -109,7 +115,7 @@ def check_quantity(_ctx: click.Context, _: click.Parameter, value: str | None) -
     type=DIRECTORY,
     default=".kubesim/findings",
     show_default=True,
-    help="Where each finding is saved as a scenario.",
+    help="Save each finding as a scenario in this directory.",
 )
 @click.option(
     "--output", "-o", type=click.Choice(["text", "json", "yaml", "junit"]), default="text", help="The output format."

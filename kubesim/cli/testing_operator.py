@@ -51,8 +51,13 @@ class ReplayableCommand(click.Command):
 @click.option("--crd", type=MANIFESTS, multiple=True, help="A file or directory with the operator's CRDs.")
 @click.option("--apply", type=MANIFESTS, multiple=True, help="Objects to apply. Repeat it for later changes.")
 @click.option("--rbac", type=MANIFESTS, multiple=True, help="The operator's roles. A forbidden request is a finding.")
-@click.option("--webhooks", type=MANIFESTS, multiple=True, help="The manifests of the webhooks that it serves.")
-@click.option("--webhook-port", type=click.IntRange(1, 65535), metavar="N", help="Their fixed port (default 9443).")
+@click.option("--webhooks", type=MANIFESTS, multiple=True, help="The manifests of the operator's webhooks.")
+@click.option(
+    "--webhook-port",
+    type=click.IntRange(1, 65535),
+    metavar="N",
+    help="The fixed port on which the operator serves its webhooks (default 9443).",
+)
 @click.option(
     "--seconds",
     type=Number(0, min_open=True),
@@ -61,13 +66,32 @@ class ReplayableCommand(click.Command):
     help="Stop after this much CPU time (default 60).",
 )
 @click.option("--runs", type=click.IntRange(min=1), metavar="N", help="Stop after this many runs instead.")
-@click.option("--workers", type=click.IntRange(1, 256), metavar="N", help="Share the runs among N processes.")
-@click.option("--skip", metavar="FAMILY", multiple=True, help="Do not try this fault family.")
-@click.option("--fail-on", type=FAIL_ON, multiple=True, help="Make this a finding instead of a question.")
-@click.option("--keep", metavar="KIND", multiple=True, help="The only kinds that may outlive their custom resource.")
+@click.option(
+    "--workers",
+    type=click.IntRange(1, 256),
+    metavar="N",
+    help="Share the runs among N processes [default: automatic for Python, 1 for a binary].",
+)
+@click.option(
+    "--skip",
+    metavar="FAMILY",
+    multiple=True,
+    help="Do not try this fault family, such as deleted_objects; see `kubesim manual faults`.",
+)
+@click.option(
+    "--fail-on", type=FAIL_ON, multiple=True, help="Fail on this, which the summary otherwise only asks about."
+)
+@click.option(
+    "--keep", metavar="KIND", multiple=True, help="Allow only objects of this kind to outlive their custom resource."
+)
 @click.option("--nodes", type=click.IntRange(1, 100), metavar="N", default=3, help="The number of nodes (default 3).")
-@click.option("--without", metavar="COMPONENTS", type=ComponentsType(), help="Disable these built-in components.")
-@click.option("--speed", type=SPEED, metavar="N", help="Run a child process, at N times real time.")
+@click.option(
+    "--without",
+    metavar="COMPONENTS",
+    type=ComponentsType(),
+    help="Disable these built-in components, as for `kubesim start`.",
+)
+@click.option("--speed", type=SPEED, metavar="N", help="Run the operator as a child process, at N times real time.")
 @output_option
 @click.argument("command", nargs=-1, required=True)
 @click.pass_context
@@ -79,7 +103,7 @@ def operator(ctx: click.Context, /, output: str, **options: Any) -> None:
     the operator must reach the same state as without them. Without --apply, objects are generated from the CRDs.
 
     The operator gets the simulated cluster's $KUBECONFIG; {kubeconfig} in COMMAND is that path. Go runs in virtual time
-    on Linux on x86-64, and elsewhere in slower, paced time. See docs/testing-operators.md in the kubesim repository.
+    on Linux on x86-64, and elsewhere in slower, paced time. See `kubesim manual testing-operators`.
 
     A Python program runs in kubesim's interpreter, whichever one COMMAND names, so install both in one environment.
     With --speed it runs as a child process with its own interpreter, in paced time.

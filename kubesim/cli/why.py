@@ -55,7 +55,7 @@ def why(
     KIND is as in kubectl (pod, deploy, svc, node, job …). NAME alone is a Pod, or the newest Pod with that prefix.
     `refusal` is the last request that was denied for lack of permissions. A URL, or a DNS name with --from, is tried
     without side effects. Without an argument, it lists what is wrong in the namespace. It reads the profile's running
-    cluster, a recording, a scenario or a real cluster. docs/why.md in the kubesim repository explains the output.
+    cluster, a recording, a scenario or a real cluster. `kubesim manual why` explains the output.
 
     \b
     Example:

@@ -70,7 +70,7 @@ def test_known_differences_come_with_their_explanation(call: Call, tmp_path: Pat
     assert done.code == 1
     assert "(1 of the differences have a known reason)" in done.out
     assert (
-        "[1] the real controller emitted SawCompletedJob twice for one Job (docs/fidelity.md#the-recordings)"
+        "[1] the real controller emitted SawCompletedJob twice for one Job (kubesim manual fidelity#the-recordings)"
         in done.out
     )
 

@@ -62,6 +62,11 @@ class KnownDifference(msgspec.Struct, frozen=True):
     verdicts: tuple[str, ...] = ()
     only_if: str = ""  # One of the `circumstances` of the runs.
 
+    @property
+    def command(self) -> str:
+        """The command that shows the documentation. JSON output has the `link` instead."""
+        return f"kubesim manual {self.link.removeprefix('docs/').replace('.md', '')}"
+
     def explains(self, finding: Finding, scenario: str) -> bool:
         """Whether this known difference matches the finding."""
         words = f"{finding.what} {finding.expected} {finding.found}"

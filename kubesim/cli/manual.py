@@ -1,0 +1,87 @@
+"""`kubesim manual`: shows and searches the installed manual in the terminal."""
+
+from __future__ import annotations
+
+import difflib
+import posixpath
+import sys
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING
+
+import click
+
+if TYPE_CHECKING:
+    from kubesim.serve.manual import Page
+
+
+@click.command(short_help="Read or search the manual.")
+@click.argument("words", nargs=-1, metavar="[PAGE[#SECTION] | WORD…]")
+def manual(words: tuple[str, ...]) -> None:
+    """Show a page of the manual, or one of its sections. Without an argument, show the contents.
+
+    For words that do not name a page, list the sections that contain all of them. A terminal shows formatted text in
+    a pager, and a pipe gets Markdown.
+
+    \b
+    Example:
+      kubesim manual
+      kubesim manual why
+      kubesim manual fidelity#the-recordings
+      kubesim manual quorum
+    """
+    from kubesim.serve.manual import CONTENTS, read_pages
+
+    pages = read_pages()
+    wanted = " ".join(words).strip()
+    name, _, anchor = (wanted or CONTENTS).partition("#")
+    page = find_page(pages, name)
+    if page is None:
+        click.echo("\n".join(search_results(pages, wanted)))
+        return
+    text = section_text(page, anchor) if anchor else page.text
+    if sys.stdout.isatty():
+        from kubesim.cli.manual_terminal import show
+
+        show(page, text)
+    else:
+        click.echo(text, nl=False)
+
+
+def find_page(pages: Mapping[str, Page], name: str) -> Page | None:
+    """Accepts a page's name, its file, or its name without the directory, such as `etcd` for `reference/etcd`."""
+    name = name.removeprefix("docs/").lstrip("./").removesuffix(".md").lower()
+    exact = [page for page in pages.values() if page.name.lower() == name]
+    shortened = [page for page in pages.values() if posixpath.basename(page.name) == name]
+    return next(iter(exact + shortened), None)
+
+
+def section_text(page: Page, anchor: str) -> str:
+    """The Markdown of a section. The error for an unknown one lists the page's main sections."""
+    if section := page.section(anchor.lower()):
+        return page.text_of(section)
+    anchors = ", ".join(section.anchor for section in page.sections if section.level <= 2)
+    raise click.UsageError(f'the page {page.name} has no section "{anchor}"; it has: {anchors}')
+
+
+def search_results(pages: Mapping[str, Page], wanted: str) -> list[str]:
+    """One line for each section that contains all words, those with the words in their title first."""
+    matches = sorted(matching_sections(pages, wanted.lower().split()), key=lambda match: match[0], reverse=True)
+    if not matches:
+        near = difflib.get_close_matches(wanted.partition("#")[0], pages, n=1)
+        hint = f'did you mean "{near[0]}"?' if near else "`kubesim manual` lists the pages"
+        raise click.UsageError(f'the manual has no page or text "{wanted}"; {hint}')
+    return [f'Sections that contain "{wanted}":', *(f"  kubesim manual {reference}" for _, reference in matches)]
+
+
+def matching_sections(pages: Mapping[str, Page], words: list[str]) -> Iterator[tuple[tuple[bool, int], str]]:
+    """The rank and the reference of each match. As on the site, the decision records are not searched."""
+    from kubesim.serve.manual import DECISIONS
+
+    for page in pages.values():
+        if page.name.startswith(DECISIONS) or not all(word in page.text.lower() for word in words):
+            continue
+        for section in page.sections:
+            text = page.text_of(section, subsections=False).lower()
+            if all(word in text for word in words):
+                rank = all(word in section.title.lower() for word in words), sum(map(text.count, words))
+                yield rank, page.name if section.level == 1 else f"{page.name}#{section.anchor}"
