@@ -52,6 +52,7 @@ OF_THE_READER = ("WebsiteController", "my-tool")  # A snippet that uses them is 
 PASTED_AS_A_WHOLE = "docs/course.md"  # By test_course.py.
 # By tests/cli/test_new.py and test_tutorial_pages.py.
 FOLLOWED_IN_ORDER = ("docs/writing-lessons.md", "docs/tutorials/", "docs/running-a-cluster.md")
+ONLY_PARSED = "docs/reference/cli.md"  # Its examples do not build on each other.
 WITH_CLUSTERS_OF_ITS_OWN = "docs/reference/etcd.md"
 
 
@@ -78,7 +79,7 @@ class Shown(NamedTuple):
     @property
     def is_concrete(self) -> bool:
         """Whether a reader can type it as it is."""
-        is_own = self.page.startswith(FOLLOWED_IN_ORDER) or any(option in self.text for option in ELSEWHERE)
+        is_own = self.page.startswith((*FOLLOWED_IN_ORDER, ONLY_PARSED)) or any(each in self.text for each in ELSEWHERE)
         return self.is_block and not is_own and not any(PLACEHOLDER.fullmatch(word) for word in self.words)
 
 
