@@ -222,3 +222,5 @@ def test_the_manual_is_searchable_shows_live_figures_and_links_back(address: str
     student.until(f"{lesson}.querySelector('#figure').childElementCount")
     student.click("kubesim")
     student.sees("Start the course")
+    # Chromium notes that the URL's fragment took precedence over the search field's autofocus.
+    browser.complaints = [each for each in browser.complaints if "Autofocus processing was blocked" not in each]
