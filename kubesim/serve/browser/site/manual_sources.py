@@ -77,7 +77,7 @@ class PageSource:
             self._report('a figure is a link to a lesson.md with the title "figure: stop N" or "figure: lesson"')
         elif target.lesson in library() and title != "figure: lesson":
             steps = load_scenario(library()[target.lesson]).scenario.spec.steps
-            if not 1 <= target.stop <= sum(len(step.stops) for step in steps):
+            if not 1 <= target.stop <= sum(len(step.stops or ()) for step in steps):
                 self._report(f"the lesson {target.lesson} has no stop {target.stop}")
         address = self._address(target)
         source = f"{address}&embed=stop" if target.stop else f"{address}&embed"
