@@ -1,4 +1,4 @@
-"""Reads the manual, which is docs/ in a checkout and kubesim/_docs in a wheel: its pages, sections and links.
+"""Reads the pages, sections and links of the manual, from docs/ or from its copy in the wheel.
 
 The static site, the course server and `kubesim manual` all show these pages.
 """
