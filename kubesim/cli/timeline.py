@@ -117,7 +117,8 @@ class Timeline:
             parts = wrapped(each, self._width - ACTOR_COLUMN, mark, "    ")
             text = Text(f"\n{' ' * ACTOR_COLUMN}".join(parts), STYLES[line.style])
             self._console.print(Text.assemble((f"{time:>10}  ", "dim"), text))
-            time, mark = "", "  "
+            time = ""
+            mark = "  "
 
     def show_verdict(self, line: Line) -> None:
         """Prints the result of an expectation after the stops."""

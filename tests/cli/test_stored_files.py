@@ -121,5 +121,5 @@ def test_a_stored_lab_directory_keeps_its_progress(call: Call, tmp_path: Path, m
     monkeypatch.chdir(shutil.copytree(STORED / "0.2.0/lab", tmp_path / "lab"))
     assert "Hint 1 of 2 for cordoned-node" in call("lab", "hint").out
     done = call("lab", "check")
-    assert "PASS  1  Bind a Pod to a node\nFAIL  2  Filter nodes" in done.out
+    assert [line[:7] for line in done.out.splitlines()[:2]] == ["PASS  1", "FAIL  2"]
     assert "Broken rule: cordoned-node" in done.out

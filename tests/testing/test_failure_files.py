@@ -41,7 +41,13 @@ def test_a_recorded_failure_is_reproduced_even_if_a_search_would_only_ask_about_
     assert NOT_REACHED not in str(failed.value)
 
 
-def test_a_file_of_the_second_release_reproduces_its_failure(replay: Any) -> None:
+def test_a_file_of_format_2_reproduces_its_failure(replay: Any) -> None:
+    with pytest.raises(AssertionError, match="port is 8001 instead of 8002") as failed:
+        replay(STORED / "format-2.json", mistakes.NumbersFromMemory, runs=3)
+    assert NOT_REACHED not in str(failed.value)
+
+
+def test_a_file_of_format_3_reproduces_its_failure(replay: Any) -> None:
     with pytest.raises(AssertionError, match=r"^retries-at-once retries without backoff"):
         replay(STORED.parent / "0.2.0/RetriesAtOnce.json", mistakes.RetriesAtOnce, runs=3)
 

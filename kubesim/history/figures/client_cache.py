@@ -69,7 +69,10 @@ class ClientCache:
             self._clear()
 
     def _clear(self) -> None:
-        self.objects, self.revision, self.is_synced, self.watch = {}, None, False, ""
+        self.objects = {}
+        self.revision = None
+        self.is_synced = False
+        self.watch = ""
 
     def _remember(self, write: Write) -> None:
         self._versions[write.change.revision] = write.change.object
@@ -86,8 +89,11 @@ class ClientCache:
         self.received = record
         self.revision = fields["revision"]
         if record.event == LIST:
-            self.objects, self.is_synced, self.watch = {}, True, ""
-            self.key, self.replaced = "", None
+            self.objects = {}
+            self.is_synced = True
+            self.watch = ""
+            self.key = ""
+            self.replaced = None
             for path, revision in fields.get("items", {}).items():
                 self._store(f"{self._kind} {path}", revision)
             return
@@ -124,7 +130,8 @@ class KubectlCache(ClientCache):
         if isinstance(source, Write) and source.change.kind == self._kind:
             self._remember(source)
         elif isinstance(source, Record) and self.is_own(source):
-            fields, reached = source.fields, self.revision or 0
+            fields = source.fields
+            reached = self.revision or 0
             if source.event == WATCH:
                 if not fields["revision"] or fields["namespace"] != self.namespace:
                     self._clear()

@@ -110,7 +110,8 @@ class ControlLoopFigure(Figure):
     def _label_of_event(self, focus: Focus) -> str:
         """Describes the watch event of the last moment; "" if it changes nothing that is drawn."""
         cache = self._pods if self._pods.received else self._sets
-        before, after = cache.replaced, cache.objects.get(cache.key)
+        before = cache.replaced
+        after = cache.objects.get(cache.key)
         if cache.received is None or not (version := after or before):
             return ""
         replica_set = self._replica_set(focus)
@@ -133,7 +134,8 @@ class ControlLoopFigure(Figure):
             before = source.change.old.object if source.change.old else None
             after = self.cluster.get(key_of(source))
         elif self._pods.received is not None:
-            before, after = self._pods.replaced, self._pods.objects.get(self._pods.key)
+            before = self._pods.replaced
+            after = self._pods.objects.get(self._pods.key)
         else:
             return False
         return before is not None and after is not None and state_of(before)[0] == state_of(after)[0]
@@ -142,7 +144,8 @@ class ControlLoopFigure(Figure):
     def state(self, focus: Focus) -> ControlLoop:
         cluster = self.cluster
         key = self._replica_set(focus)
-        stored, cached = owned_by(key, cluster.all("Pod")), owned_by(key, self._pods.objects)
+        stored = owned_by(key, cluster.all("Pod"))
+        cached = owned_by(key, self._pods.objects)
         unready = [each for each, pod in stored.items() if state_of(pod)[0] != "ready"]
         places = self._places.assign(list(stored | cached), [*focus.objects, *unready])
 
@@ -163,7 +166,8 @@ class ControlLoopFigure(Figure):
         decision = self._reconciles.get(key)
         if decision is None:
             return None
-        values, verb = decision.values, ACTIONS[decision.rule.id]
+        values = decision.values
+        verb = ACTIONS[decision.rule.id]
         action = f"{verb} {pluralize(values['count'], 'Pod')}" if verb and not hides_action else ""
         return Reconcile(values["desired"], values["actual"], action)
 
@@ -186,7 +190,9 @@ class ControlLoopFigure(Figure):
 
     @override
     def describe(self, state: ControlLoop, focus: Focus) -> str:
-        stored, cached, reconcile = state.stored, state.cached, state.reconcile
+        stored = state.stored
+        cached = state.cached
+        reconcile = state.reconcile
         if stored.replicas is None:
             return "The API server stores no ReplicaSet."
         sentences = [

@@ -145,7 +145,8 @@ class ListAndWatchFigure(Figure):
 
     @override
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
-        record, cache = moment.source, self._cache
+        record = moment.source
+        cache = self._cache
         if not isinstance(record, Record) or not cache.is_own(record):
             return ()
         fields = record.fields
@@ -202,9 +203,13 @@ class ListAndWatchFigure(Figure):
 
     @override
     def state(self, focus: Focus) -> ListAndWatch:
-        cluster, cache = self.cluster, self._cache
-        stored, cached, stale = self._stored_pods(), self._cached_pods(), self._stale_pods()
-        is_recorded, is_informer = self._is_recorded(), self._client != KUBECTL
+        cluster = self.cluster
+        cache = self._cache
+        stored = self._stored_pods()
+        cached = self._cached_pods()
+        stale = self._stale_pods()
+        is_recorded = self._is_recorded()
+        is_informer = self._client != KUBECTL
         watch = cache.watch if is_recorded else ""
 
         def slot(key: str) -> Slot:

@@ -114,8 +114,10 @@ class ServiceFigure(Figure):
             if not is_same_way or moment.seconds != self._packet_seconds:
                 self._results.clear()
             self._results[fields["endpoint"], fields["failure"]] += 1
-            self._packet, self._packet_seconds = fields, moment.seconds
-            self._service, self._node = service_of(fields), fields["node"]
+            self._packet = fields
+            self._packet_seconds = moment.seconds
+            self._service = service_of(fields)
+            self._node = fields["node"]
         elif isinstance(source, Line) and source.verb:
             for end in (source.target, source.peer):
                 if end.startswith("kube-proxy/"):
@@ -138,7 +140,8 @@ class ServiceFigure(Figure):
         node, services = fields.get("node"), fields["services"]
         self._has_relisted = False
         if fields.get("complete"):
-            self._shared, self._own = dict(services), {}
+            self._shared = dict(services)
+            self._own = {}
         elif not node:
             self._shared |= services
         elif services is not None:

@@ -98,7 +98,9 @@ def traffic_expectations(load: Load, end: float) -> list[TrafficExpectation]:
     ):
         if count is not None:
             holds = count.min <= number and (count.max is None or number <= count.max)
-            text = f"{amount(count)} from {traffic.name} {verb}"
+            requests = amount(count)
+            predicate = verb.replace("were", "was") if requests.endswith("request") else verb
+            text = f"{requests} from {traffic.name} {predicate}"
             verdict = Verdict.MET if holds else Verdict.FAILED
             found.append(TrafficExpectation(text, f"until {load.until:g} s", end, report.words(), verdict))
     for index, answers in enumerate(traffic.answers):
@@ -125,10 +127,10 @@ def describe_share(answers: Answers, name: str) -> str:
 def amount(count: Count) -> str:
     """`no requests`, `at most 3 requests` …"""
     if count.max is None:
-        return f"at least {count.min} requests"
+        return f"at least {pluralize(count.min, 'request')}"
     if not count.max:
         return "no requests"
-    return f"{count.min} to {count.max} requests" if count.min else f"at most {count.max} requests"
+    return f"{count.min} to {count.max} requests" if count.min else f"at most {pluralize(count.max, 'request')}"
 
 
 class Load:
