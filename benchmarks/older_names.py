@@ -8,7 +8,7 @@ from importlib import import_module
 from types import ModuleType
 
 # Benchmark module → current name → its names in 0.2 and 0.1, all below `kubesim.`.
-OLDER_NAMES = {
+OLDER_NAMES: dict[str, dict[str, tuple[str, ...]]] = {
     "browser": {"serve.browser.site.files:SiteHandler": ("browser.site.files:SiteHandler",)},
     "explaining": {
         "history.why:ClusterHistory": ("history.why:PastOfCluster",),

@@ -41,7 +41,8 @@ def run_benchmark(name: str, checkout: Checkout, cpu: int | None = None) -> list
 def main(name: str, directory: str) -> None:
     """The separate process: prints the figures as JSON."""
     if name in DEFAULT:
-        signal.signal(signal.SIGALRM, signal.default_int_handler)  # As Ctrl-C, which stops served clusters too.
+        # An exception, so that the benchmark still stops the processes that it has started.
+        signal.signal(signal.SIGALRM, lambda *_: sys.exit(f"timed out after {TIMEOUT_SECONDS} s; is the machine busy?"))
         signal.alarm(TIMEOUT_SECONDS)
     sys.path.insert(0, directory)
     os.chdir(directory)  # `python -m kubesim…` in a benchmark must find the same version.

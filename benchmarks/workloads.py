@@ -5,6 +5,7 @@ All parts run, with hollow kubelets. Measured is the CPU time of the only thread
 
 from __future__ import annotations
 
+from functools import partial
 from time import process_time
 
 from benchmarks.measure import Figure
@@ -52,7 +53,7 @@ def is_rolled_out(cluster: SimCluster, name: str) -> bool:
 
 def idle_objects(nodes: int = 20) -> list[Figure]:
     """What it costs to scale one Deployment, beside no others and beside many that do nothing."""
-    alone, beside = (run(lambda others=others: scaling(nodes, others)) for others in (0, IDLE))
+    alone, beside = (run(partial(scaling, nodes, others)) for others in (0, IDLE))
     return [Figure(f"scaling a Deployment, beside {IDLE} idle ones to alone", beside / alone, "times", at_most=1.5)]
 
 
