@@ -34,7 +34,7 @@ def test_the_first_class_runs_from_its_first_step_to_its_last(address: str, stud
         student.click("Finish" if step == steps[-1] else "Next")
     student.sees("You have completed every step.")
     student.click("Go to the labs")
-    student.sees("kubesim lab list")
+    student.sees("kubesim lab start scheduler")
 
 
 def solve(student: Student, step: str) -> None:
