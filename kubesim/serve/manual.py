@@ -38,7 +38,7 @@ class Section(NamedTuple):
 
 
 class Target(NamedTuple):
-    """Where a link leads. All fields are empty for a file that only a checkout has, such as source code."""
+    """Where a link leads."""
 
     url: str = ""  # On another site.
     page: str = ""
@@ -46,6 +46,7 @@ class Target(NamedTuple):
     query: str = ""  # Of the browser version.
     lesson: str = ""
     stop: int = 0
+    file: str = ""  # Outside the manual, such as source code. Only a checkout has it.
 
 
 class Page:
@@ -86,7 +87,8 @@ class Page:
         path, _, anchor = href.partition("#")
         if not path:
             return Target(page=self.name, anchor=anchor)
-        name = posixpath.normpath(posixpath.join(posixpath.dirname(self.name), path)).removesuffix(".md")
+        path = posixpath.normpath(posixpath.join(posixpath.dirname(self.name), path))
+        name = path.removesuffix(".md")
         if name == LESSON_LIST:
             return Target(query="course")
         if found := LESSON.fullmatch(name):
@@ -94,7 +96,7 @@ class Page:
             figure = FIGURE.fullmatch(title)
             stop = int(figure[1] or 0) if figure else 0
             return Target(query=f"lesson={lesson}" + (f"&stop={stop}" if stop else ""), lesson=lesson, stop=stop)
-        return Target() if name.startswith("../") else Target(page=name, anchor=anchor)
+        return Target(file=path) if name.startswith("../") else Target(page=name, anchor=anchor)
 
 
 def read_pages(directory: Path | None = None) -> dict[str, Page]:

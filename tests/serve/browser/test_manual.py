@@ -18,8 +18,8 @@ LESSON = "../../scenarios/01-node-failure/lesson.md"
 
 def converted(directory: Path, text: str) -> str:
     """Zensical's input for reference/a.md."""
-    write(directory, {"README.md": b"# Contents\n## Tutorials", "reference/a.md": text.encode()})
-    return project_files(directory)["docs/reference/a.md"].decode()
+    write(directory, {"docs/README.md": b"# Contents\n## Tutorials", "docs/reference/a.md": text.encode()})
+    return project_files(directory / "docs")["docs/reference/a.md"].decode()
 
 
 def test_the_contents_list_every_page_in_four_sections() -> None:
@@ -57,6 +57,7 @@ def test_every_broken_link_and_figure_fails_the_build(tmp_path: Path) -> None:
         "[a](b.md)": "there is no page or image reference/b",
         "![a](b.svg)": "there is no page or image reference/b.svg",
         "[a](../README.md#b)": "README.md has no section #b",
+        "[a](../../b.py)": "there is no file ../b.py",
         "[a](#b)": "reference/a.md has no section #b",
         "[a](../../scenarios/99-b/lesson.md)": "there is no lesson b",
         f'[a]({LESSON} "figure: stop 99")': "the lesson node-failure has no stop 99",
@@ -65,6 +66,7 @@ def test_every_broken_link_and_figure_fails_the_build(tmp_path: Path) -> None:
         ),
         f'See [a]({LESSON} "figure: stop 1")': f"the figure {LESSON} is not a paragraph of its own",
     }
+    (tmp_path / "pyproject.toml").touch()  # Source files can be checked only in a checkout.
     with pytest.raises(SiteError) as raised:
         converted(tmp_path, "\n\n".join(problems))
     assert str(raised.value).splitlines()[1:] == [f"  reference/a.md: {problem}" for problem in problems.values()]

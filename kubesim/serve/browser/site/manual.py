@@ -49,7 +49,7 @@ def project_files(docs: Path) -> Files:
     """A Zensical project for the pages in `docs`. Raises SiteError if a link or a figure is broken."""
     pages = read_pages(docs)
     images = {path: content for path, content in read_files(docs).items() if not path.endswith(".md")}
-    sources = {f"{name}.md": PageSource(page, pages, images) for name, page in pages.items()}
+    sources = {f"{name}.md": PageSource(page, pages, docs) for name, page in pages.items()}
     files = images | {path: source.markdown().encode() for path, source in sources.items()}
     if problems := [problem for source in sources.values() for problem in source.problems]:
         raise SiteError("\n  ".join(["the manual has broken links:", *problems]))

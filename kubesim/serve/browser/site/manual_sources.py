@@ -7,8 +7,9 @@ and code blocks as Markdown, and the other blocks as HTML.
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from html import escape
+from pathlib import Path
 
 from markdown_it.token import Token
 from markdown_it.tree import SyntaxTreeNode
@@ -22,12 +23,12 @@ NOT_SEARCHED = "---\nsearch:\n  exclude: true\n---"
 
 
 class PageSource:
-    """One page. `images` are the manual's other files. Converting it fills `problems`."""
+    """One of the `pages` in the directory `docs`. Converting it fills `problems`."""
 
-    def __init__(self, page: Page, pages: Mapping[str, Page], images: Collection[str]) -> None:
+    def __init__(self, page: Page, pages: Mapping[str, Page], docs: Path) -> None:
         self._page = page
         self._pages = pages
-        self._images = images
+        self._docs = docs
         self.problems: list[str] = []
 
     def markdown(self) -> str:
@@ -90,6 +91,9 @@ class PageSource:
     def _address(self, target: Target) -> str:
         if target.lesson and target.lesson not in library():
             self._report(f"there is no lesson {target.lesson}")
+        is_checkout = (self._docs.parent / "pyproject.toml").is_file()
+        if target.file and is_checkout and not (self._docs / target.file).exists():
+            self._report(f"there is no file {target.file}")
         if target.query:
             return f"{'../' * (self._page.name.count('/') + 1)}?{target.query}"
         if not target.page:
@@ -99,7 +103,7 @@ class PageSource:
             path = html_path(target.page)
             if target.anchor and not self._pages[target.page].section(target.anchor):
                 self._report(f"{target.page}.md has no section #{target.anchor}")
-        elif target.page not in self._images:
+        elif not (self._docs / target.page).is_file():
             self._report(f"there is no page or image {target.page}")
         relative = posixpath.relpath(f"/{path}", f"/{posixpath.dirname(self._page.name)}")
         return f"{relative}#{target.anchor}".removesuffix("#")
