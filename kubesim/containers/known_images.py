@@ -1,6 +1,6 @@
 """The table of well-known images: their contents, their default program and its behaviour.
 
-The rows are in `images/*.json`, one image per line; docs/containers.md explains the fields and how to add a row. A
+The rows are in `images/*.json`, one image per line; CONTRIBUTING.md explains the fields and how to add a row. A
 row's key is a suffix of the repository path, and the longest match wins: `bitnami/redis` takes precedence over
 `redis`. A key with a tag, such as `luksa/kubia:v3`, describes one tag that differs. Rows are decoded on first use,
 because a cluster runs few images.

@@ -141,6 +141,7 @@ def type_words(model: type[BaseModel], name: str) -> str:
             return " or ".join([*models, *(f"`{word}`" for word in get_args(part))])
     written = next(each.__annotations__[name] for each in model.__mro__ if name in each.__annotations__)
     text = re.sub(r"\bNone\b", "", str(written)).strip(" |")
+    text = re.sub(r"Annotated\[(\w+), Field\(.*?\)\]", r"\1", text)
     text = re.sub(r"tuple\[str, str\]", "list of two texts", text)
     text = re.sub(r"dict\[str, (\w+)\]", r"map to \1", text)
     text = re.sub(r"list\[(\w+)\]", r"list of \1", text)
