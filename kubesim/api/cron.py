@@ -11,7 +11,6 @@ Upstream: github.com/robfig/cron/v3 (ParseStandard, SpecSchedule.Next), Go's tim
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta, tzinfo
 from functools import lru_cache
@@ -20,6 +19,7 @@ from typing import NamedTuple, Protocol
 from zoneinfo import ZoneInfo
 
 from kubesim.api.durations import parse_go_duration
+from kubesim.by_need import compile_by_need
 
 DESCRIPTORS = {
     "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *", "@weekly": "0 0 * * 0",
@@ -31,7 +31,7 @@ YEARS_AHEAD = 5  # The search for the next scheduled time stops after five years
 SECOND = timedelta(seconds=1)
 MINUTE = timedelta(minutes=1)
 HOUR = timedelta(hours=1)
-PART = re.compile(r"[A-Za-z._0-9+-]+")
+PART = compile_by_need(r"[A-Za-z._0-9+-]+")
 PACKAGE = "tzdata"
 FOLDER = "zoneinfo"
 COMPILED_ZONE = b"TZif"

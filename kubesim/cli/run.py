@@ -6,6 +6,7 @@ import asyncio
 import gzip
 import io
 import math
+import os
 import shlex
 import sys
 from contextlib import suppress
@@ -193,6 +194,7 @@ def is_browser_download(path: Path) -> bool:
 
 def load(scenario: str, overrides: tuple[str, ...], *, untrusted: bool) -> Loaded:
     """Loads the scenario, after the user has agreed to its Python code and outside files."""
+    os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")  # Otherwise pydantic reads every installed package's files.
     try:
         loaded = load_with_consent(scenario, overrides, refuses=untrusted)
     except ScenarioError as error:

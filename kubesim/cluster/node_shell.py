@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from dataclasses import replace
 from functools import partial
+
+from msgspec.structs import replace
 
 from kubesim.api.session import STDERR, STDOUT, Session
 from kubesim.cluster.control_plane_pods import flag_notices

@@ -7,9 +7,10 @@ k8s.io/cri-api/pkg/apis/runtime/v1/api.proto.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
 from enum import Enum
 from typing import Protocol
+
+import msgspec
 
 from kubesim.api.quantity import milli, value
 from kubesim.api.views import Container as ContainerSpec
@@ -47,8 +48,7 @@ class ContainerState(Enum):
     EXITED = "exited"
 
 
-@dataclass(slots=True)
-class Container:
+class Container(msgspec.Struct):
     """One container instance. Timestamps are RFC 3339; `finished_ns` is virtual time, used for back-off."""
 
     id: str
@@ -75,11 +75,11 @@ class Container:
     requests: int = 0  # The number of requests served.
     http_responses: int = 0  # Unlike `requests`, this includes the responses to probes.
     # Recent CPU usage of requests and programs, by second.
-    cpu_milliseconds: dict[int, float] = field(default_factory=dict)
+    cpu_milliseconds: dict[int, float] = {}
     held_bytes: int = 0  # Memory allocated by simulated programs.
     cached_bytes: int = 0  # Memory used by their files in a tmpfs.
     is_growing: bool = False  # Whether simulated programs use enough memory or disk to be monitored.
-    main: MainProcess = field(default_factory=MainProcess)
+    main: MainProcess = msgspec.field(default_factory=MainProcess)
     is_operator: bool = False  # Whether its program is not simulated and has a dedicated ServiceAccount.
     workload: PythonWorkload | None = None  # Its program, if it is written in Python.
     is_live: bool = False  # Process 1 runs step by step, because its exit cannot be predicted.
@@ -88,7 +88,7 @@ class Container:
     explains_empty_log: bool = False  # Whether to log a notice if its program is not simulated.
     programs: Callable[[], Programs] = dict  # Its programs that are connected to the simulation, such as etcdctl.
     lacks: str = ""  # The Service that it needs and cannot reach.
-    pod_limits: Mapping[str, str | float] = field(default_factory=dict)  # These apply where the container has no limit.
+    pod_limits: Mapping[str, str | float] = {}  # These apply where the container has no limit.
 
     def limit(self, resource: str) -> int | None:
         """The container's limit, or else the Pod's, in millicores or bytes; None if there is no limit."""

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
 from typing import Any, NamedTuple
+
+import msgspec
 
 from kubesim.containers.capabilities import DEFAULT_CAPABILITIES
 from kubesim.containers.known_images import KnownImage, known_image
@@ -86,16 +87,15 @@ Programs = Mapping[str, Callable[[Any, Sequence[str]], Program]]
 Folder = dict[str, File | None]  # The changes to a file system, by path; None marks a deleted file.
 
 
-@dataclass
-class ContainerEnvironment:
+class ContainerEnvironment(msgspec.Struct):
     """The environment of a process, which the kubelet builds from the Pod, its ConfigMaps and Secrets."""
 
     hostname: str = ""
     pod_ip: str = ""
-    variables: dict[str, str] = field(default_factory=dict)
-    files: dict[str, File] = field(default_factory=dict)  # The content of volumes, by absolute path.
+    variables: dict[str, str] = {}
+    files: dict[str, File] = {}  # The content of volumes, by absolute path.
     mounts: tuple[str, ...] = ()  # The mount paths of all volumes, including empty ones.
-    file_systems: dict[str, str] = field(default_factory=dict)  # For mounts that are not on the node's disk.
+    file_systems: dict[str, str] = {}  # For mounts that are not on the node's disk.
     is_changing: bool = True  # Whether the content of volumes may change later.
     read_only: tuple[str, ...] = ()  # The read-only mount paths; "/" is the root file system.
     working_dir: str = "/"
@@ -115,9 +115,9 @@ class ContainerEnvironment:
     host_aliases: tuple[tuple[str, ...], ...] = ()  # Extra lines of /etc/hosts: an address and its names.
     resolver: Resolver = CLUSTER_FIRST
     # The programs that exist only on a node, by path, wherever the node's root file system is mounted.
-    programs: Programs = field(default_factory=dict)
+    programs: Programs = {}
     row: KnownImage | None = None  # The configuration of its image, which may be a custom image.
-    sizes: dict[str, int] = field(default_factory=dict)  # The capacity in bytes of each tmpfs mount.
+    sizes: dict[str, int] = {}  # The capacity in bytes of each tmpfs mount.
     target_ports: tuple[int, ...] = ()  # The target ports of the Services that select its Pod.
     running: Callable[[], Sequence[ProcessInfo]] = tuple  # The visible processes of this container and others.
     received_sigterm: Callable[[], bool] = bool  # Whether the container is being stopped.

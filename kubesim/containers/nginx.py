@@ -90,6 +90,7 @@ class Nginx:
     def __init__(self, files: Readable, version: str = "", path: str = MAIN_CONFIG) -> None:
         self._files = files
         self._version = version
+        self._last: tuple[object, HttpAnswer] | None = None
         reader = ConfigurationReader(files)
         self.main = reader.read(path)
         self.texts = reader.texts  # The content of each configuration file, for `nginx -T`.
@@ -108,7 +109,14 @@ class Nginx:
         self._tls_ports = {port for site in self.sites for port in site.tls_ports}
 
     def answer(self, request: HttpRequest, hostname: str, port: int) -> HttpAnswer:
-        """Handles a request on a port."""
+        """Handles a request on a port. A probe repeats its request, so the last response is cached."""
+        version = self._files.version
+        key = (version, request, hostname, port)
+        if version is None or self._last is None or self._last[0] != key:
+            self._last = (key, self._handle(request, hostname, port))
+        return self._last[1]
+
+    def _handle(self, request: HttpRequest, hostname: str, port: int) -> HttpAnswer:
         host = request.headers.get("host", "").partition(":")[0]
         site = self._select_site(host, port)
         if site is None:

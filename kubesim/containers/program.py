@@ -7,8 +7,9 @@ runs lazily, when its log is read.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Generator, Sequence
-from dataclasses import dataclass, field
 from typing import NamedTuple, NoReturn, TypeVar
+
+import msgspec
 
 from kubesim.api.session import STDERR, STDOUT
 from kubesim.api.traffic import TCP, UDP, Addresses, HttpCall, Reply
@@ -57,8 +58,7 @@ class ResourceUse(NamedTuple):
     memory_bytes: int | None = None
 
 
-@dataclass(slots=True)
-class Lookup:
+class Lookup(msgspec.Struct):
     """A DNS query. The runner sets `found`."""
 
     name: str
@@ -73,8 +73,7 @@ class Lookup:
     dots: int = 5
 
 
-@dataclass(slots=True)
-class Dial:
+class Dial(msgspec.Struct):
     """Opens a connection. The runner sets `reply`, or leaves it empty if there is no network."""
 
     source: str
@@ -87,26 +86,23 @@ class Dial:
     loopback: bool = False  # Whether the program connects to 127.0.0.1. `address` is still that of its Pod.
 
 
-@dataclass(slots=True)
-class Await:
+class Await(msgspec.Struct):
     """Waits for a coroutine, for programs that run as a task, such as kubectl in `kubesim shell`."""
 
     begin: Callable[[], Awaitable[object]]
 
 
-@dataclass(slots=True)
-class WaitAny:
+class WaitAny(msgspec.Struct):
     """Waits for the first of several effects.
 
     The runner sets `answers` by index. If it leaves them empty, the effects are yielded one at a time.
     """
 
     effects: tuple[Effect, ...]
-    answers: dict[int, bytes | None] = field(default_factory=dict)
+    answers: dict[int, bytes | None] = {}
 
 
-@dataclass(slots=True, frozen=True)
-class ServeHttp:
+class ServeHttp(msgspec.Struct, frozen=True):
     """Starts serving HTTP on a port; `answer` returns a program for each request."""
 
     port: int
@@ -116,8 +112,7 @@ class ServeHttp:
     host: str = ""  # The address that it binds to; "" for all.
 
 
-@dataclass(slots=True, frozen=True)
-class ServeBytes:
+class ServeBytes(msgspec.Struct, frozen=True):
     """Starts serving raw TCP or UDP on a port; `answer` receives the data and the client's address."""
 
     port: int
@@ -133,8 +128,7 @@ class Exit(NamedTuple):
     reason: str = ""
 
 
-@dataclass(slots=True, frozen=True)
-class Until:
+class Until(msgspec.Struct, frozen=True):
     """Waits for a condition that another process of the session fulfils (`shell/processes.py`)."""
 
     holds: Callable[[], bool]

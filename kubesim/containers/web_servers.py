@@ -65,6 +65,11 @@ Response = HttpAnswer | HttpHandling  # A response, or a program that takes virt
 class Readable(Protocol):
     """Read access to the files of a server's container."""
 
+    @property
+    def version(self) -> int | None:
+        """A number that stays the same only while all files do; None if that is not known."""
+        ...
+
     def read(self, path: str) -> bytes | None:
         """The content; None if there is no such file."""
         ...

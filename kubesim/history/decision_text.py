@@ -41,6 +41,18 @@ class DecisionText(NamedTuple):
 
 def describe_decision(record: DecisionRecord, now_ns: int | None = None) -> DecisionText:
     """Describes a decision as seen at `now_ns`; by default, at the moment when it was made."""
+    values = _values_of(record, now_ns)
+    rule = record.rule
+    formatter = TemplateFormatter()
+    return DecisionText(*(formatter.fill(each, values) for each in (rule.brief, rule.text, rule.remedy)))
+
+
+def describe_briefly(record: DecisionRecord) -> str:
+    """Returns only the `brief` of `describe_decision`."""
+    return TemplateFormatter().fill(record.rule.brief, _values_of(record, None))
+
+
+def _values_of(record: DecisionRecord, now_ns: int | None) -> dict[str, Any]:
     kind, _, key = record.subject.partition(" ")
     namespace, _, name = key.rpartition("/")
     fields = {"kind": kind, "name": name, "namespace": namespace, "part": record.decision.part}
@@ -48,10 +60,7 @@ def describe_decision(record: DecisionRecord, now_ns: int | None = None) -> Deci
     if record.until_ns is not None:
         since_ns = record.time_ns if now_ns is None else now_ns
         fields["wait"] = format_seconds(max(0, record.until_ns - since_ns) / 1e9)
-    values = {**fields, **record.values}
-    rule = record.rule
-    formatter = TemplateFormatter()
-    return DecisionText(*(formatter.fill(each, values) for each in (rule.brief, rule.text, rule.remedy)))
+    return {**fields, **record.values}
 
 
 def short_name(subject: str) -> str:
@@ -89,6 +98,8 @@ class TemplateFormatter(Formatter):
 
     def fill(self, template: str, values: Mapping[str, Any]) -> str:
         """Returns the filled-in template, or the template itself if it does not fit the values."""
+        if "{" not in template and "}" not in template:
+            return template
         try:
             return self.vformat(template, (), values)
         except (LookupError, TypeError, ValueError, OverflowError):

@@ -8,13 +8,12 @@ Upstream: k8s.io/client-go/util/flowcontrol/backoff.go.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import msgspec
 
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
 
-@dataclass(slots=True)
-class Entry:
+class Entry(msgspec.Struct):
     """The current delay of a key, and the time of its last update."""
 
     delay_seconds: float

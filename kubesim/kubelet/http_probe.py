@@ -7,6 +7,7 @@ Upstream: pkg/probe/http.
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import NamedTuple, Protocol
 from urllib.parse import urljoin, urlsplit
 
@@ -35,10 +36,8 @@ class HttpProbeResult(NamedTuple):
 
 def do_http_probe(get: Get, url: str, requests: int = 1) -> HttpProbeResult | Deferred[HttpProbeResult]:
     """Probes a URL. `requests` counts this request and those that redirected to it."""
-    target = urlsplit(url)
-    port = target.port or DEFAULT_PORTS[target.scheme]
-    path = target._replace(scheme="", netloc="", fragment="").geturl() or "/"
-    response = get(port, path, tls=target.scheme == "https")
+    scheme, port, path = _parse_url(url)
+    response = get(port, path, tls=scheme == "https")
     if not callable(response):
         return _handle_response(get, url, response, requests)
 
@@ -47,6 +46,14 @@ def do_http_probe(get: Get, url: str, requests: int = 1) -> HttpProbeResult | De
         return await result() if callable(result) else result
 
     return wait
+
+
+@lru_cache(maxsize=1024)
+def _parse_url(url: str) -> tuple[str, int, str]:
+    """The scheme, the port, and the path with its query."""
+    target = urlsplit(url)
+    path = target._replace(scheme="", netloc="", fragment="").geturl() or "/"
+    return target.scheme, target.port or DEFAULT_PORTS[target.scheme], path
 
 
 def _handle_response(

@@ -8,9 +8,10 @@ Upstream spreads this state over `podSyncStatus` in pkg/kubelet/pod_workers.go a
 from __future__ import annotations
 
 import asyncio
-from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any, NamedTuple
+
+import msgspec
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import Pod, PodSpec
@@ -41,8 +42,7 @@ class Rejection(NamedTuple):
     decision: Decision
 
 
-@dataclass(slots=True, eq=False)
-class PodState:
+class PodState(msgspec.Struct, eq=False):
     """One Pod on this node."""
 
     stored: Stored  # The latest object from the API server.
@@ -57,14 +57,14 @@ class PodState:
     dirty: bool = False  # Whether another sync is needed.
     timer: asyncio.TimerHandle | None = None  # The timer for the next sync, if one is scheduled.
     causes: tuple[Cause, ...] = ()
-    reasons: dict[str, tuple[str, str]] = field(default_factory=dict)  # Waiting reason and message, by container.
+    reasons: dict[str, tuple[str, str]] = {}  # Waiting reason and message, by container.
     # By container: the ID in the last BackOff event, and when to repeat the event.
-    back_offs: dict[str, tuple[str, int]] = field(default_factory=dict)
-    ready: dict[str, bool] = field(default_factory=dict)  # Readiness probe results, by container.
-    started: dict[str, bool] = field(default_factory=dict)  # Startup probe results, by container.
-    failed_probes: dict[str, str] = field(default_factory=dict)  # Container ID → kind of probe.
+    back_offs: dict[str, tuple[str, int]] = {}
+    ready: dict[str, bool] = {}  # Readiness probe results, by container.
+    started: dict[str, bool] = {}  # Startup probe results, by container.
+    failed_probes: dict[str, str] = {}  # Container ID → kind of probe.
     # By container: the ID of the last instance that the kubelet or the kernel killed, and why.
-    kills: dict[str, tuple[str, str]] = field(default_factory=dict)
+    kills: dict[str, tuple[str, str]] = {}
     failure: tuple[str, str] | None = None  # The reason and message if the kubelet failed the Pod.
     disruption: str = ""  # The message of the DisruptionTarget condition, if the kubelet terminated the Pod.
     rejection: Rejection | None = None
@@ -74,7 +74,7 @@ class PodState:
     is_static: bool = False  # Whether the Pod comes from a manifest on the node.
     mirror: Stored | None = None  # The mirror Pod of a static Pod.
     gone: bool = False  # Whether the Pod object was deleted.
-    other_conditions: list[dict[str, Any]] = field(default_factory=list)  # Conditions owned by other components.
+    other_conditions: list[dict[str, Any]] = []  # Conditions owned by other components.
     allocated_cache: tuple[PodSpec, dict[str, Any]] | None = None  # See `allocated`.
 
     @property

@@ -13,10 +13,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from functools import partial
 from random import Random
 from typing import Any
+
+import msgspec
 
 from kubesim.api.views import ContainerPort, HTTPGetAction, Probe
 from kubesim.kubelet import probe_rules
@@ -36,8 +37,7 @@ OnChange = Callable[[PodState], None]
 STATUS_CODES = {"startup": 503, "readiness": 503, "liveness": 500}
 
 
-@dataclass(slots=True, eq=False)
-class ProbeWorker:
+class ProbeWorker(msgspec.Struct, eq=False):
     """One probe of one running container."""
 
     pod: PodState

@@ -12,7 +12,8 @@ Left out: reconstruction from disk, filesystem resizing and SELinux.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+
+import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.api.views import PodSpec
@@ -33,20 +34,18 @@ RETRY_NS_MAX = 122 * NANOSECONDS_PER_SECOND
 CLAIM_RETRY_NS = 10 * NANOSECONDS_PER_SECOND  # The interval at which the Pod is synced again.
 
 
-@dataclass(slots=True)
-class Retry:
+class Retry(msgspec.Struct):
     """The time of a volume's next mount attempt, and the backoff after that."""
 
     at_ns: int = 0
     backoff_ns: int = FIRST_RETRY_NS
 
 
-@dataclass(slots=True)
-class PodVolumes:
+class PodVolumes(msgspec.Struct):
     """The state of one Pod's volumes."""
 
-    mounted: dict[str, str] = field(default_factory=dict)  # Volume name → attached volume, or "".
-    retries: dict[str, Retry] = field(default_factory=dict)
+    mounted: dict[str, str] = {}  # Volume name → attached volume, or "".
+    retries: dict[str, Retry] = {}
     waits_for_attach: bool = False
     done: bool = False
 

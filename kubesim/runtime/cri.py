@@ -9,7 +9,6 @@ Upstream: k8s.io/cri-api/pkg/apis/runtime/v1/api.proto.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
-from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
@@ -135,8 +134,7 @@ class CriError(Exception):
         self.description = description  # The message without gRPC's prefix, which the kubelet sometimes omits.
 
 
-@dataclass(slots=True)
-class Sandbox:
+class Sandbox(msgspec.Struct):
     """A Pod's network and IPC namespaces, kept alive by the pause container."""
 
     id: str
@@ -146,7 +144,7 @@ class Sandbox:
     ready: bool = True
     namespace: str = ""  # The Pod's namespace.
     name: str = ""
-    limits: Mapping[str, str | float] = field(default_factory=dict)  # The Pod-level limits.
+    limits: Mapping[str, str | float] = {}  # The Pod-level limits.
     created_ns: int = 0  # In virtual time.
     shares_processes: bool = False
     has_own_account: bool = False
@@ -158,8 +156,7 @@ WRITE_BITS = 0o660
 DIRECTORY_BITS = 0o2110
 
 
-@dataclass(frozen=True, slots=True)
-class Place:
+class Place(msgspec.Struct, frozen=True):
     """Where a volume that outlives its Pod is stored."""
 
     location: str  # A host path, or the name of a network disk.
@@ -167,14 +164,13 @@ class Place:
     fs_group: int | None = None  # The group that gets its files when it is mounted.
 
 
-@dataclass(slots=True)
-class RuntimePod:
+class RuntimePod(msgspec.Struct):
     """The sandboxes and containers of one Pod, oldest first."""
 
-    sandboxes: list[Sandbox] = field(default_factory=list)
-    containers: list[Container] = field(default_factory=list)
-    volumes: dict[str, Folder] = field(default_factory=dict)  # The files that containers wrote, by volume.
-    places: dict[str, str] = field(default_factory=dict)  # The locations of volumes stored outside the Pod.
+    sandboxes: list[Sandbox] = []
+    containers: list[Container] = []
+    volumes: dict[str, Folder] = {}  # The files that containers wrote, by volume.
+    places: dict[str, str] = {}  # The locations of volumes stored outside the Pod.
 
     def sandbox(self) -> Sandbox | None:
         """The latest sandbox."""
@@ -203,8 +199,8 @@ class RuntimePod:
     def copy(self) -> RuntimePod:
         """Returns a copy that can be changed independently."""
         return RuntimePod(
-            [replace(sandbox) for sandbox in self.sandboxes],
-            [replace(container) for container in self.containers],
+            [msgspec.structs.replace(sandbox) for sandbox in self.sandboxes],
+            [msgspec.structs.replace(container) for container in self.containers],
             {name: dict(files) for name, files in self.volumes.items()},
             dict(self.places),
         )

@@ -10,8 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import closing
-from dataclasses import replace
 from functools import partial
+
+from msgspec.structs import replace
 
 from kubesim.api.traffic import ANSWERED, CONNECTED, Addresses, HttpCall, Reply
 from kubesim.api.views import Container as ContainerSpec

@@ -18,9 +18,10 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
 from functools import partial
 from random import Random
+
+import msgspec
 
 from kubesim.api.quantity import value
 from kubesim.api.traffic import ANSWERED, CONNECTED, Addresses, Connection, Name, Reply, containers_on, kernel_of
@@ -50,8 +51,7 @@ PATIENCE_SECONDS = 1.0  # The timeout of one connection attempt.
 DEFAULT_PORT = 80
 
 
-@dataclass(slots=True)
-class Process:
+class Process(msgspec.Struct):
     """The timers of a running container, and the future that completes when it exits."""
 
     exit_timer: asyncio.TimerHandle | None = None

@@ -14,9 +14,10 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
-from dataclasses import dataclass, field
 from random import Random
 from typing import Any
+
+import msgspec
 
 Handler = Callable[[Any], Awaitable[Any]]
 ANY = "*"
@@ -42,8 +43,7 @@ class NetworkError(Exception):
         self.definite = definite
 
 
-@dataclass(slots=True)
-class Link:
+class Link(msgspec.Struct):
     """The rules of one direction between two names."""
 
     latency_seconds: float = 0.0
@@ -57,23 +57,21 @@ class Link:
         return not (self.latency_seconds or self.partitioned or self.loss or self.held or self.lag_seconds)
 
 
-@dataclass(slots=True)
-class Endpoint:
+class Endpoint(msgspec.Struct):
     """A reachable endpoint: its host and its request handler."""
 
     host: str
     handler: Handler | None = None
 
 
-@dataclass(slots=True)
-class Network:
+class Network(msgspec.Struct):
     """The network of one simulation."""
 
     random: Random
-    _endpoints: dict[str, Endpoint] = field(default_factory=dict)
-    _links: dict[tuple[str, str], Link] = field(default_factory=dict)
-    _down: dict[str, None] = field(default_factory=dict)  # Hosts and endpoints that are dead.
-    _observers: dict[Callable[[], None], None] = field(default_factory=dict)
+    _endpoints: dict[str, Endpoint] = {}
+    _links: dict[tuple[str, str], Link] = {}
+    _down: dict[str, None] = {}  # Hosts and endpoints that are dead.
+    _observers: dict[Callable[[], None], None] = {}
     # True while there are no rules and every host is up. Hot paths check it to skip the network entirely.
     is_free: bool = True
     # Why the API server may not call the URL of a webhook on the real network; "" if it may.

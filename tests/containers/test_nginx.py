@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubesim.containers.environment import ContainerEnvironment
+from kubesim.containers.environment import ContainerEnvironment, File
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.nginx import Nginx
 from kubesim.containers.nginx_config import ConfigurationError
@@ -78,3 +78,16 @@ def test_a_configuration_with_a_mistake_is_refused(site: str, words: str) -> Non
     with pytest.raises(ConfigurationError) as refused:
         nginx(site)
     assert str(refused.value) == f"{words} in {SITE}:1"
+
+
+def test_a_repeated_request_gets_the_current_file() -> None:
+    files = Files()
+    page = "/usr/share/nginx/html/a.txt"
+    files.show(ContainerEnvironment(image="nginx:1.27"))
+    server = Nginx(files)
+    assert get(server, "/a.txt").code == 404
+    files.show(ContainerEnvironment(image="nginx:1.27", files={page: File(b"mounted")}))
+    assert get(server, "/a.txt").body == b"mounted"
+    for text in (b"written", b"written again"):
+        assert not files.write(page, text)
+        assert get(server, "/a.txt").body == text

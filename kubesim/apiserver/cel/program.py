@@ -5,15 +5,17 @@ from __future__ import annotations
 import base64
 import binascii
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.escaping import unescape
 from kubesim.apiserver.cel.functions import Overload, overloads
 from kubesim.apiserver.cel.functions.times import parse_duration, parse_timestamp
 from kubesim.apiserver.cel.scope import Budget, Evaluate, Scope
-from kubesim.apiserver.cel.tree import Node
 from kubesim.apiserver.cel.types import BYTES, DURATION, TIMESTAMP, Type
+
+if TYPE_CHECKING:
+    from kubesim.apiserver.cel.tree import Node
 
 COST_MAX = 1_000_000  # Upstream's PerCallLimit.
 

@@ -7,7 +7,6 @@ Upstream: pkg/apis/resource/validation.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
@@ -29,6 +28,7 @@ from kubesim.apiserver.validation.go_pod import internal_value
 from kubesim.apiserver.validation.resource_names import is_extended_resource
 from kubesim.apiserver.validation.selectors import validate_node_selector
 from kubesim.apiserver.validation.volumes import validate_csi_driver_name
+from kubesim.by_need import compile_by_need
 
 ItemRule = Callable[[Any, str], list[FieldError]]
 
@@ -60,10 +60,10 @@ IDENTIFIER_RULE = (
 
 _NUMBER = "(0|[1-9][0-9]*)"
 _PRE_RELEASE = rf"({_NUMBER}|[0-9]*[a-zA-Z-][0-9a-zA-Z-]*)"
-_version_match = re.compile(
+_VERSION_PATTERN = compile_by_need(
     rf"{_NUMBER}\.{_NUMBER}\.{_NUMBER}(-{_PRE_RELEASE}(\.{_PRE_RELEASE})*)?(\+[0-9a-zA-Z-]+(\.[0-9a-zA-Z-]+)*)?"
-).fullmatch
-_identifier_match = re.compile(IDENTIFIER).fullmatch
+)
+_IDENTIFIER_PATTERN = compile_by_need(IDENTIFIER)
 
 
 def validate_device_class(spec: Object) -> list[FieldError]:
@@ -202,7 +202,11 @@ def _validate_attribute_name(name: str, path: str) -> list[FieldError]:
         return [*problems, invalid(path, "", "the name must not be empty")]
     if len(identifier) > IDENTIFIER_LENGTH_MAX:
         problems.append(too_long(path, IDENTIFIER_LENGTH_MAX))
-    return problems if _identifier_match(identifier) else [*problems, invalid(path, identifier, IDENTIFIER_RULE)]
+    return (
+        problems
+        if _IDENTIFIER_PATTERN.fullmatch(identifier)
+        else [*problems, invalid(path, identifier, IDENTIFIER_RULE)]
+    )
 
 
 def _validate_configuration(configuration: Object, path: str) -> list[FieldError]:
@@ -306,7 +310,7 @@ def _validate_device(device: Object, path: str, *, has_own_nodes: bool) -> list[
 def _validate_attribute(attribute: Object, path: str) -> list[FieldError]:
     problems = []
     version = attribute.get("version")
-    if version is not None and not _version_match(version):
+    if version is not None and not _VERSION_PATTERN.fullmatch(version):
         problems.append(invalid(f"{path}.version", version, "must be a string compatible with semver.org spec 2.0.0"))
     texts = [name for name in ("string", "version") if len(attribute.get(name) or "") > VALUE_LENGTH_MAX]
     problems += [too_long(f"{path}.{name}", VALUE_LENGTH_MAX) for name in texts]

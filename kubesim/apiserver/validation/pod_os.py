@@ -6,13 +6,12 @@ validateWindowsHostProcessPod in pkg/apis/core/validation.
 
 from __future__ import annotations
 
-import re
-
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_subdomain
 from kubesim.apiserver.validation.common import validate_optional_name, visit_containers
+from kubesim.by_need import compile_by_need
 
 SYSTEMS = ("linux", "windows")
 NOT_FOR_LINUX = "windows options cannot be set for a linux pod"
@@ -30,8 +29,8 @@ NOT_IN_USER_NAMES = '"/\\:;|=,+*?<>@[]'
 
 _DNS_LABEL = "[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?"
 _NET_BIOS = r'[^\\/:*?"<>|.][^\\/:*?"<>|]{0,14}'
-_domain_match = re.compile(rf"{_NET_BIOS}|{_DNS_LABEL}(?:\.{_DNS_LABEL})*").fullmatch
-_control_search = re.compile(r"[\x00-\x1f\x7f]").search
+_DOMAIN_PATTERN = compile_by_need(rf"{_NET_BIOS}|{_DNS_LABEL}(?:\.{_DNS_LABEL})*")
+_CONTROL_PATTERN = compile_by_need(r"[\x00-\x1f\x7f]")
 
 
 def validate_os(spec: Object, path: str) -> list[FieldError]:
@@ -78,14 +77,14 @@ def _user_name_problems(name: str) -> list[str]:
     """Validates `USER` or `DOMAIN\\USER`."""
     if not name:
         return ["runAsUserName cannot be an empty string"]
-    if _control_search(name):
+    if _CONTROL_PATTERN.search(name):
         return ["runAsUserName cannot contain control characters"]
     if name.count("\\") > 1:
         return ["runAsUserName cannot contain more than one backslash"]
     domain, backslash, user = name.rpartition("\\")
     checks = (
         (len(domain) >= DOMAIN_LENGTH_LIMIT, f"Domain length must be under {DOMAIN_LENGTH_LIMIT} characters"),
-        (backslash and not _domain_match(domain), "Domain doesn't match the NetBios nor the DNS format"),
+        (backslash and not _DOMAIN_PATTERN.fullmatch(domain), "Domain doesn't match the NetBios nor the DNS format"),
         (not user, "User cannot be empty"),
         (len(user) > USER_LENGTH_MAX, f"User length must not be longer than {USER_LENGTH_MAX} characters"),
         (user and not user.strip(". "), "User cannot contain only periods or spaces"),

@@ -140,6 +140,7 @@ class Files:
         self._on_size = on_size  # Called when a large file changes.
         self._written: Folder = {}
         self._shown: dict[str, File] = {}
+        self._shows = 0
         self._environment = ContainerEnvironment()
         self._volumes = sorted(volumes, key=lambda volume: -len(volume.mount))
         self.saw_volume = False  # Whether a mounted volume was read …
@@ -149,6 +150,11 @@ class Files:
         self._streams = 0  # How many descriptors `stream` has created.
         self.process_count = 0  # In all sessions of the container, which share nothing but its files.
 
+    @property
+    def version(self) -> int | None:
+        """Counts the calls of `show`. None once a program has written a file, because writes are not counted."""
+        return None if self._written or any(volume.folder for volume in self._volumes) else self._shows
+
     def access_steps(self) -> int:
         """The cost of one file operation in steps (see `work.py`). Most operations scan every entry."""
         return 20 + len(self._written) // 4 + sum(len(volume.folder) for volume in self._volumes)
@@ -156,6 +162,7 @@ class Files:
     def show(self, environment: ContainerEnvironment) -> None:
         """Sets the files that the image, volumes and the runtime provide."""
         self._environment = environment
+        self._shows += 1
         mounts = (*environment.mounts, *(volume.mount for volume in self._volumes))
         covered = tuple(f"{mount}/" for mount in mounts)
         mounted = {f"{mount}/": File(mode=0o777) for mount in mounts if mount not in environment.files}

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from dataclasses import replace
 from functools import partial
+
+from msgspec.structs import replace
 
 from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.commands import stress_options, with_stress

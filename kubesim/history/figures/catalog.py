@@ -2,30 +2,27 @@
 
 from __future__ import annotations
 
-from kubesim.history.figures.control_loop import ControlLoopFigure
+from kubesim.by_need import TableByNeed
 from kubesim.history.figures.figure import Figure
-from kubesim.history.figures.list_and_watch import ListAndWatchFigure
-from kubesim.history.figures.node_failure import NodeFailureFigure
-from kubesim.history.figures.raft import RaftFigure
-from kubesim.history.figures.request import RequestFigure
-from kubesim.history.figures.rolling_update import RollingUpdateFigure
-from kubesim.history.figures.scheduler import SchedulerFigure
-from kubesim.history.figures.service import ServiceFigure
-from kubesim.history.figures.whole_cluster import ClusterFigure
 
-FIGURES: dict[str, type[Figure]] = {
-    each.name: each
-    for each in (
-        ClusterFigure,
-        ControlLoopFigure,
-        ListAndWatchFigure,
-        NodeFailureFigure,
-        SchedulerFigure,
-        RaftFigure,
-        RequestFigure,
-        ServiceFigure,
-        RollingUpdateFigure,
-    )
-}
-DEFAULT_FIGURE = ClusterFigure.name
-FIGURE_EVENTS = frozenset(event for figure in FIGURES.values() for event in figure.events)
+FIGURES = TableByNeed[type[Figure]](
+    "kubesim.history.figures",
+    {
+        "cluster": "whole_cluster:ClusterFigure",
+        "control-loop": "control_loop:ControlLoopFigure",
+        "list-and-watch": "list_and_watch:ListAndWatchFigure",
+        "node-failure": "node_failure:NodeFailureFigure",
+        "scheduler": "scheduler:SchedulerFigure",
+        "raft": "raft:RaftFigure",
+        "request": "request:RequestFigure",
+        "service": "service:ServiceFigure",
+        "rolling-update": "rolling_update:RollingUpdateFigure",
+    },
+)
+DEFAULT_FIGURE = "cluster"
+# The `events` of all figures. They are repeated here so that a lesson imports only the figures that it shows.
+FIGURE_EVENTS = frozenset((
+    "api_request", "client_request", "connection_moved", "connection_opened", "container_memory", "etcd_members",
+    "etcd_restored", "etcd_saved", "heartbeat", "list", "packet", "proxy_current", "proxy_rules", "proxy_stale",
+    "raft_message", "scheduling_attempt", "watch", "watch_ended", "watch_event",
+))  # fmt: skip

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
-from dataclasses import dataclass
+
+import msgspec
 
 from kubesim.api.quantity import value
 from kubesim.api.stored import Object
@@ -44,8 +45,7 @@ class Chart(View, frozen=True):
     is_limit: bool = False
 
 
-@dataclass
-class Run:
+class Run(msgspec.Struct):
     """One instance of a container."""
 
     pod: str

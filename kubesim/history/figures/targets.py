@@ -11,6 +11,10 @@ from kubesim.history.figures.cluster_state import kind_of
 from kubesim.history.picture.entries import is_of_system, short
 from kubesim.history.where import CheckError, target_of
 
+# The `show` of a stop can name this many objects, and one panel.
+OBJECTS_MAX = 3
+PANELS = ("requests", "memory", "replicas")
+
 
 def is_target(text: str) -> bool:
     """Whether a text has the form KIND/NAME."""

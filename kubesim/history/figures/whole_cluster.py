@@ -27,7 +27,7 @@ from kubesim.history.figures.node_views import (
     taint_of,
 )
 from kubesim.history.figures.object_facts import Fact, facts_of
-from kubesim.history.figures.targets import find_target
+from kubesim.history.figures.targets import OBJECTS_MAX, PANELS, find_target
 from kubesim.history.figures.timers import Timer, timer_of
 from kubesim.history.figures.write_labels import label_of
 from kubesim.history.moment_order import Moment
@@ -42,10 +42,8 @@ PODS_MAX = 9  # On each node.
 SMALL_NODES_MAX = 6  # A cluster of up to this many nodes is shown whole, in two rows.
 SMALL_PODS_MAX = 6
 UNSCHEDULED_MAX = 5
-OBJECTS_MAX = 3
 FACTS_MAX = 5
 COMPONENTS = (CLIENTS, SCHEDULER, CONTROLLER_MANAGER, APISERVER, ETCD)
-PANELS = ("requests", "memory", "replicas")
 REQUEST = "api_request"
 API_SERVICE = "Service default/kubernetes"
 ZONE = "topology.kubernetes.io/zone"

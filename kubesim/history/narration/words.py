@@ -11,7 +11,7 @@ from collections.abc import Hashable, Iterable, Sequence
 from functools import partial
 from typing import Any, TypeVar
 
-from kubesim.history.decision_text import describe_decision
+from kubesim.history.decision_text import describe_briefly
 from kubesim.history.narration.events import (
     COUNTS,
     INCIDENTAL,
@@ -309,9 +309,9 @@ def _describe_cause(events: Sequence[Event]) -> str:
 
 def _describe_decisions(first: DecisionRecord, events: Sequence[Event]) -> str:
     """Describes the first decision, and marks it as an example if another event's decision has a different text."""
-    brief = describe_decision(first).brief
+    brief = describe_briefly(first)
     by_number = {decision.number: decision for event in events if (decision := event.because.decision) is not None}
-    applies_to_all = all(describe_decision(decision).brief == brief for decision in by_number.values())
+    applies_to_all = all(describe_briefly(decision) == brief for decision in by_number.values())
     return brief if applies_to_all else f"for example, {brief}"
 
 

@@ -13,7 +13,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import DELETED
 from kubesim.controllers.controller import SYNC_BACK_OFF, SYNC_RECOVERED
 from kubesim.controllers.reconcile_tracing import RECONCILE
-from kubesim.history.decision_text import describe_decision, short_name
+from kubesim.history.decision_text import describe_briefly, describe_decision, short_name
 from kubesim.history.narration.events import name_of
 from kubesim.history.picture.actors import CONTROLLER_MANAGER, component_of
 from kubesim.history.picture.component import ComponentBuilder, Step
@@ -80,7 +80,7 @@ class ControllerManagerBuilder(ComponentBuilder):
             self.put(key, None)
             return
         decision = replace(record.decision, values={**record.values, "wait": WAIT})
-        text = describe_decision(replace(record, decision=decision)).brief
+        text = describe_briefly(replace(record, decision=decision))
         timer = {"type": "Timer", "object": record.subject, "until": record.until_ns / 1e9, "rule": record.rule.id}
         timer["text"] = text if WAIT in text else f"{text}: {WAIT} left"
         self.put(key, timer)

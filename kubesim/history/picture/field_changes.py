@@ -18,7 +18,8 @@ VALUE_LENGTH_MAX = 32
 def field_changes(old: Object, new: Object) -> Iterator[str]:
     """Yields the changes to the spec first, then those to the status, and then the others."""
     for key in dict.fromkeys(("spec", "status", *new, *old)):
-        yield from map(_describe, find_differences(old.get(key), new.get(key), _split, (key,)))
+        if old.get(key) != new.get(key):
+            yield from map(_describe, find_differences(old.get(key), new.get(key), _split, (key,)))
 
 
 def _split(pair: Pair) -> list[Pair] | None:
@@ -29,8 +30,9 @@ def _split(pair: Pair) -> list[Pair] | None:
         after = _by_key(new)
         return [Pair((*path, f"[{key}]"), before.get(key), after.get(key)) for key in after | before]
     if isinstance(old, dict) and isinstance(new, dict):
-        plain_first = sorted(new | old, key=lambda key: isinstance(new.get(key), dict | list))
-        return [Pair((*path, f".{key}"), old.get(key), new.get(key)) for key in plain_first if key not in BOOKKEEPING]
+        changed = [key for key in new | old if key not in BOOKKEEPING and old.get(key) != new.get(key)]
+        changed.sort(key=lambda key: isinstance(new.get(key), (dict, list)))
+        return [Pair((*path, f".{key}"), old.get(key), new.get(key)) for key in changed]
     return None
 
 

@@ -17,7 +17,7 @@ from typing_extensions import override
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.api.traffic import PROXY_RULES, SERVICE_TRAFFIC
-from kubesim.history.decision_text import describe_decision
+from kubesim.history.decision_text import describe_briefly, describe_decision
 from kubesim.history.narration.events import What, name_of
 from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS
 from kubesim.history.picture.actors import NODES, component_of
@@ -134,7 +134,7 @@ class NodesBuilder(ComponentBuilder):
 def wait_entry(record: DecisionRecord, node: str) -> Object:
     """The entry for a wait. The page joins the parts of `text` with the time until `due`."""
     decision = msgspec.structs.replace(record.decision, values={**record.values, "wait": COUNTDOWN})
-    brief = describe_decision(msgspec.structs.replace(record, decision=decision)).brief
+    brief = describe_briefly(msgspec.structs.replace(record, decision=decision))
     due = None if record.until_ns is None else record.until_ns / 1e9
     return {"node": node, "object": record.subject, "rule": record.rule.id, "text": brief.split(COUNTDOWN), "due": due}
 

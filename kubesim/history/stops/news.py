@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import re
-from dataclasses import dataclass, field
 from enum import Enum, auto
 from functools import cache
 
+import msgspec
+
 from kubesim.api.meta import controller_of
+from kubesim.by_need import compile_by_need
 from kubesim.history.narration.events import Fact, Line, What
 from kubesim.history.narration.meaning import facts_of_change
 from kubesim.history.picture.actors import CLIENTS, component_of
@@ -85,13 +86,12 @@ OBSERVED_FACTS = (
     *USER_FACTS,
 )  # fmt: skip
 BOOKKEEPING_KINDS = ("Endpoints", "EndpointSlice", "ReplicaSet")
-GENERATED_SUFFIX = re.compile(r"(-\d+)?(-[bcdfghjklmnpqrstvwxz2456789]{5})?$")
+GENERATED_SUFFIX = compile_by_need(r"(-\d+)?(-[bcdfghjklmnpqrstvwxz2456789]{5})?$")
 
 Source = DecisionRecord | Fact | Line
 
 
-@dataclass(eq=False)
-class News:
+class News(msgspec.Struct, eq=False):
     """Similar things that happen together, and may become one stop."""
 
     rank: Rank
@@ -101,7 +101,7 @@ class News:
     group: str = ""  # The workload that it is about.
     variant: str = ""  # Distinguishes repetitions.
     limit: int = WORKLOADS_MAX  # How many of its type a step shows.
-    written: list[Fact] = field(default_factory=list)  # What the decisions or commands changed.
+    written: list[Fact] = []  # What the decisions or commands changed.
     began: float = 0.0
     seconds: float = 0.0  # The time of its last moment.
     first: int = 0  # The indexes of its first and last moment.

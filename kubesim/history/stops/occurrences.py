@@ -56,9 +56,13 @@ def known_types() -> tuple[str, ...]:
 @cache
 def is_known_type(type_: str) -> bool:
     """Whether a stop can select a type. Finding all rules is slow, so it first tries those that are imported."""
-    modules = (module for name, module in list(sys.modules.items()) if name.startswith("kubesim."))
-    imported = (each.id for module in modules for each in vars(module).values() if type(each) is Rule)
-    return type_ in _types_except_rules() or type_ in imported or type_ in known_types()
+    return type_ in _types_except_rules() or type_ in _imported_rules() or type_ in known_types()
+
+
+@cache
+def _imported_rules() -> frozenset[str]:
+    modules = [module for name, module in list(sys.modules.items()) if name.startswith("kubesim.")]
+    return frozenset(each.id for module in modules for each in vars(module).values() if type(each) is Rule)
 
 
 def _types_except_rules() -> list[str]:

@@ -67,8 +67,7 @@ def recent_activity(past: History, owner: Stored) -> list[Statement]:
     if kind not in DEPENDENT_KINDS or past.source is Source.SNAPSHOT or not past.has_decisions:
         return []
     edit = _latest_edit(past, owner)
-    changes = (_dependent_change(past, each) for each in _dependents(past, owner))
-    groups = [max(filter(None, changes), key=lambda each: each[0].time_ns, default=[])]
+    groups = [_latest_dependent_change(past, owner)]
     if edit is not None and not (edit.is_scaling and any(manual_scaling(past, owner))):
         groups.append([_describe_edit(past, edit)])
     newest_first = sorted(filter(None, groups), key=lambda each: -each[0].time_ns)
@@ -114,8 +113,26 @@ def _describe_edit(past: History, edit: Edit) -> Statement:
     return Statement(text, time_ns=change.time_ns)
 
 
-def _dependents(past: History, owner: Stored) -> Iterator[Stored]:
-    """Yields the last state of the objects that an owner controls or has controlled, directly or by a ReplicaSet."""
+def _latest_dependent_change(past: History, owner: Stored) -> list[Statement]:
+    """Explains the latest notable change to what a workload owns."""
+    latest: list[Statement] = []
+    since_ns = past.now_ns - RECENT_NS
+    for write in _dependents(past, owner):
+        dependent = write.change.new
+        if past.get(dependent.object["kind"], dependent.key) is not None and not dependent.metadata.deletion_timestamp:
+            found = _notable_decision(past, dependent)
+        elif write.time_ns > since_ns:
+            found = _deletion(past, dependent)
+        else:
+            continue  # Following the causes of a deletion is slow, and none is later than the last write.
+        if found and found[0].time_ns > since_ns:
+            latest = found
+            since_ns = found[0].time_ns
+    return latest
+
+
+def _dependents(past: History, owner: Stored) -> Iterator[Write]:
+    """Yields the last write to the objects that an owner controls or has controlled, directly or by a ReplicaSet."""
     owner_kind = owner.object["kind"]
     kinds = ("Pod", "ReplicaSet") if owner_kind == "Deployment" else (DEPENDENT_KINDS[owner_kind],)
     for kind in kinds:
@@ -123,9 +140,8 @@ def _dependents(past: History, owner: Stored) -> Iterator[Stored]:
         keys = dict.fromkeys([*past.keys(kind, f"{owner.key}-"), *adopted])
         latest = sorted((-past.revisions(f"{kind} {key}")[-1], key) for key in keys)
         for _, key in latest[:DEPENDENTS_MAX]:
-            states = [each.change.new for each in past.life(f"{kind} {key}")]
-            if any(_is_controlled(past, each, owner) for each in states):
-                yield states[0]
+            if any(_is_controlled(past, each.change.new, owner) for each in past.life(f"{kind} {key}")):
+                yield next(past.life(f"{kind} {key}"))
 
 
 def _is_controlled(past: History, stored: Stored, owner: Stored) -> bool:
@@ -136,20 +152,21 @@ def _is_controlled(past: History, stored: Stored, owner: Stored) -> bool:
     return reference.get("uid") == owner.uid
 
 
-def _dependent_change(past: History, dependent: Stored) -> list[Statement]:
-    """Explains the recent deletion, adoption, release or restart of a dependent."""
-    name = subject_name(dependent)
-    if past.get(dependent.object["kind"], dependent.key) is not None and not dependent.metadata.deletion_timestamp:
-        records = [each for each in latest_decisions(past, name) if each.rule.id.startswith(NOTABLE)]
-        found = [statement_of(past, each) for each in sorted(records, key=lambda each: -each.number)[:1]]
-    else:
-        chains = explain_changes(past, own_changes(past, Chain(past), name))
-        found = chains[0][:1] if chains else []
-        if found and found[0].rule.startswith("pod-ranking.") and _is_owner_empty(past, dependent):
-            return []  # A rollout or a scale-down to 0 removes every Pod, so the order is of no interest.
-        if found and found[0].decision is None and dependent.object["kind"] == "Pod":
-            found += replacement(past, dependent)
-    return found if found and past.now_ns - found[0].time_ns < RECENT_NS else []
+def _notable_decision(past: History, dependent: Stored) -> list[Statement]:
+    """Explains the latest adoption, release or restart of a dependent."""
+    records = [each for each in latest_decisions(past, subject_name(dependent)) if each.rule.id.startswith(NOTABLE)]
+    return [statement_of(past, each) for each in sorted(records, key=lambda each: -each.number)[:1]]
+
+
+def _deletion(past: History, dependent: Stored) -> list[Statement]:
+    """Explains the deletion of a dependent."""
+    chains = explain_changes(past, own_changes(past, Chain(past), subject_name(dependent)))
+    found = chains[0][:1] if chains else []
+    if found and found[0].rule.startswith("pod-ranking.") and _is_owner_empty(past, dependent):
+        return []  # A rollout or a scale-down to 0 removes every Pod, so the order is of no interest.
+    if found and found[0].decision is None and dependent.object["kind"] == "Pod":
+        found += replacement(past, dependent)
+    return found
 
 
 def _is_owner_empty(past: History, pod: Stored) -> bool:

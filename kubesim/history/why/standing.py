@@ -14,7 +14,7 @@ from typing import NamedTuple
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED
-from kubesim.history.decision_text import describe_decision, short_name
+from kubesim.history.decision_text import describe_briefly, short_name
 from kubesim.history.imported import Source
 from kubesim.history.recording.moments import Write
 from kubesim.history.why.outages import BREAKS, last_fault, process_of
@@ -130,7 +130,7 @@ def action_statement(past: History, action: DecisionRecord, latest: list[Decisio
         if is_failure and follows and each.by == action.by and past.source is not Source.SNAPSHOT:
             text = (
                 f"{age(action.time_ns, past.now_ns).capitalize()}, {describe_component(action.by)} decided about "
-                f'{short_name(action.subject)}: "{describe_decision(action).brief}". That sync ended with an error.'
+                f'{short_name(action.subject)}: "{describe_briefly(action)}". That sync ended with an error.'
             )
             return Statement(text, decision=action, time_ns=action.time_ns)
     return statement_of(past, action)
@@ -198,6 +198,6 @@ def is_unobserved(obj: Object) -> bool:
 def _outdated_statement(past: History, record: DecisionRecord, outdated: str) -> Statement:
     text = (
         f"The last decision of {describe_component(record.by)} about {short_name(record.subject)} is outdated, "
-        f'because {outdated}. It was made {age(record.time_ns, past.now_ns)}: "{describe_decision(record).brief}".'
+        f'because {outdated}. It was made {age(record.time_ns, past.now_ns)}: "{describe_briefly(record)}".'
     )
     return Statement(text, decision=record, outdated=outdated)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from kubesim.history.decision_text import describe_decision
+from kubesim.history.decision_text import describe_briefly
 from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.words import describe_fault
 from kubesim.history.why.relevance import RELAYS, distinct_remedies
@@ -97,7 +97,7 @@ def _replacement(reasons: list[Statement], lines: Sequence[Line], now_ns: int) -
         return []
     deletion = steps[2]
     is_choice = deletion.rule.startswith("pod-ranking.")  # It says which Pod was deleted, and not why one was.
-    because = "" if deletion.decision is None or is_choice else f": {describe_decision(deletion.decision).brief}"
+    because = "" if deletion.decision is None or is_choice else f": {describe_briefly(deletion.decision)}"
     faults = [f" Before that, {line.target} {describe_fault(line.verb)}." for line in lines if line.type is What.FAULT]
     return [f"It replaces a Pod that was deleted {age(deletion.time_ns, now_ns)}{because}.{''.join(faults[:1])}"]
 

@@ -6,8 +6,9 @@ Consistently.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import Enum
+
+import msgspec
 
 from kubesim.lessons.scenario.check import ParsedCheck, World, parse_check
 from kubesim.lessons.scenario.schema import Expectation
@@ -24,8 +25,7 @@ class Verdict(Enum):
     FAILED = "failed"
 
 
-@dataclass(slots=True)
-class TrackedExpectation:
+class TrackedExpectation(msgspec.Struct):
     """One expectation and its verdict. Times are in seconds from the start of the run.
 
     `judge` must be called after every change, and also at `from_seconds` and `by_seconds`, because time passes without
@@ -90,8 +90,7 @@ class TrackedExpectation:
         return Verdict.FAILED if must_happen else Verdict.MET
 
 
-@dataclass(slots=True)
-class TrafficExpectation:
+class TrafficExpectation(msgspec.Struct):
     """An expectation about how many requests succeeded or failed; decided at the end of the run."""
 
     text: str

@@ -21,6 +21,7 @@ from kubesim.api import go_yaml
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.schema import Schema
 from kubesim.api.yaml_nodes import lenient_syntax
+from kubesim.by_need import compile_by_need
 from kubesim.kubectl import Kubectl, KubectlError, Manifest, ManifestError, compose, parse_command
 from kubesim.kubectl.command import unknown
 from kubesim.kubectl.documents import step_manifests
@@ -39,7 +40,7 @@ from kubesim.scheduler import ConfigurationError
 
 AnyModel = TypeVar("AnyModel", bound=Model)
 COMPONENTS = ("apiserver", "controller-manager", "scheduler", "control-plane")
-PROBLEM = re.compile(r", line (\d+): (?:(?:spec\.)?steps\.\d+)?(.*)", re.DOTALL)
+PROBLEM = compile_by_need(r", line (\d+): (?:(?:spec\.)?steps\.\d+)?(.*)", re.DOTALL)
 
 
 class ScenarioError(Exception):
@@ -77,6 +78,8 @@ def load_scenario(
     for override in overrides:
         data = _overridden(data, override)
     document, problems = expand_scenario(document._replace(object=data))
+    for part in (Stop, Step):  # A run serializes these. Built first, their schemas are reused in that of the file.
+        part.model_rebuild()
     try:
         scenario = Scenario.model_validate(document.object)
     except ValidationError as error:

@@ -145,6 +145,7 @@ class StagedRun:
         self._inject = inject
         self._kubectl = Kubectl(stage.client, loaded.folder, consent=loaded.consent)
         self.judged = track_expectations(self.scenario.spec.expect, self.scenario.spec.until, stage.sim.clock)
+        self._checked_kinds = {each.kind for one in self.judged for each in one.check.resources}
         self.narrator = Narrator(self._told, "everything" if everything else "story")
         self.narrator.go_live(stage.sim)
         self._tell = tell
@@ -366,7 +367,7 @@ class StagedRun:
             if self._records_heartbeats and is_heartbeat(change):
                 record = Record(change.time_ns, HEARTBEAT, {"node": change.new.name}, change.revision)
                 self._writer.record(self._since(change.time_ns), record)
-        if not self._judging and any(each.kind == change.kind for one in self.judged for each in one.check.resources):
+        if self.judged and not self._judging and change.kind in self._checked_kinds:
             self._judging = True
             loop = self.stage.sim.loop
             loop.call_at_ns(loop.now_ns, self._judge)

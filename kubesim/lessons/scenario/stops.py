@@ -94,8 +94,7 @@ def problem_with_stop(stop: Stop, figure: str) -> str:
     """Returns what is wrong with a stop's selector, figure or mark, or "". `figure` is the figure that it shows."""
     # Imported here, because most scenarios have no stops.
     from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
-    from kubesim.history.figures.targets import is_target
-    from kubesim.history.figures.whole_cluster import OBJECTS_MAX, PANELS
+    from kubesim.history.figures.targets import OBJECTS_MAX, PANELS, is_target
     from kubesim.history.stops.selection import Selector
 
     figure = figure or DEFAULT_FIGURE

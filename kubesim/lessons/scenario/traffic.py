@@ -11,9 +11,10 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import urlsplit
+
+import msgspec
 
 from kubesim.api.resources import PODS
 from kubesim.api.selectors import parse_label_selector
@@ -36,17 +37,16 @@ OK_CODES = range(200, 400)
 Tell = Callable[[str, str, str], None]  # Actor, text, style.
 
 
-@dataclass
-class Report:
+class Report(msgspec.Struct):
     """The results of one load's requests. Latencies are in virtual seconds and only cover successful requests."""
 
     name: str
     sent: int = 0
     answered: int = 0
-    failures: Counter[str] = field(default_factory=Counter)  # By reason.
-    pods: Counter[str] = field(default_factory=Counter)  # By the Pod that responded.
-    meant: Counter[int] = field(default_factory=Counter)  # Matching responses, by index in `answers`.
-    latencies: list[float] = field(default_factory=list)
+    failures: Counter[str] = msgspec.field(default_factory=Counter)  # By reason.
+    pods: Counter[str] = msgspec.field(default_factory=Counter)  # By the Pod that responded.
+    meant: Counter[int] = msgspec.field(default_factory=Counter)  # Matching responses, by index in `answers`.
+    latencies: list[float] = []
     first_failure: float | None = None  # Seconds from the start of the run.
     last_failure: float | None = None
 
