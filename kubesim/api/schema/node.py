@@ -36,10 +36,11 @@ class Node:
 
     __slots__ = (
         "_always",
+        "_fields",
+        "compile_fields",
         "default",
         "drops_zero",
         "embedded_in",
-        "fields",
         "go_type",
         "item",
         "keeps_null",
@@ -62,7 +63,8 @@ class Node:
         self.go_type = go_type  # As Go's decoder names it: int32, []v1.Container.
         self.struct = ""  # For an OBJECT: the name of the Go struct, without its package.
         self.embedded_in = ""  # The embedded structs that declare the field, such as "VolumeSource.".
-        self.fields: dict[str, Node] = {}
+        self.compile_fields: Callable[[], dict[str, Node]] = dict  # Called at the first use of `fields`.
+        self._fields: dict[str, Node] | None = None
         self.item: Node | None = None
         self.quick: Quick = _anything
         self.drops_zero = False  # "omitempty" on a non-pointer field: an empty value is not written.
@@ -79,6 +81,17 @@ class Node:
         self.walk: Any = None
         self.zero_plan: Any = None  # A cache that `zero_values` fills.
         self._always: dict[str, Any] | None = None
+
+    @property
+    def fields(self) -> dict[str, Node]:
+        """The fields of an OBJECT. Most structs of a kind, such as a Pod's volume types, are never used."""
+        if self._fields is None:
+            self._fields = self.compile_fields()
+        return self._fields
+
+    @fields.setter
+    def fields(self, fields: dict[str, Node]) -> None:
+        self._fields = fields
 
     def child(self, name: str) -> Node | None:
         """The node of a field of an object, or of a value of a map."""

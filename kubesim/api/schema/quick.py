@@ -57,20 +57,21 @@ def quick_of(node: Node) -> Quick:
     return _or_null(quick) if node.keeps_null and not isinstance(quick, type) else quick
 
 
-def quick_object(fields: dict[str, Node]) -> Predicate:
-    """The predicate of an object with these fields."""
-    # The tables are filled on the first call, after the kind is compiled, because a type may contain itself.
+def quick_object(struct: Node) -> Predicate:
+    """The predicate of an object with the fields of a node."""
+    # The tables are filled on the first call, because the fields are compiled only then.
     types: dict[str, Quick] = {}
     checks: dict[str, Predicate] = {}
     drops: set[str] = set()
 
     def fill() -> None:
+        fields = struct.fields
         for name, node in fields.items():
-            types[name] = node.quick
             if not isinstance(node.quick, type):
                 checks[name] = node.quick
             if node.drops_zero:
                 drops.add(name)
+        types.update({name: node.quick for name, node in fields.items()})  # Last, since it marks the tables as filled.
 
     def check(value: Any) -> bool:
         if type(value) is not dict:
@@ -156,7 +157,7 @@ def _is_fine_since(node: Node, value: dict[str, Any], trusted: dict[str, Any]) -
 
 
 def _schema_or_other(node: Node) -> Predicate:
-    check = quick_object(node.fields)
+    check = quick_object(node)
 
     def check_schema(value: Any) -> bool:
         if type(value) is list:

@@ -8,7 +8,7 @@ Upstream: k8s.io/apimachinery/pkg/runtime/serializer/json, sigs.k8s.io/json, kub
 from __future__ import annotations
 
 import re
-from functools import cache
+from functools import cache, partial
 from typing import Any, NamedTuple
 
 from kubesim.api import json_codec
@@ -251,16 +251,19 @@ class Compiler:
         """Sets the fields and the predicate of an object node."""
         node.struct = struct.rpartition(".")[2]
         node.map_type = "atomic" if is_atomic(struct) else ""
-        if (known := self._fields.get(struct)) is not None:
-            node.fields = known
-            node.quick = self._quick[struct]
-            return
-        fields = self._fields[struct] = node.fields  # Before its fields are compiled: a type may contain itself.
-        node.quick = self._quick[struct] = quick_object(fields)
-        for name, field in sorted(shown(struct).items()):
-            fields[name] = self._field(field, struct)
+        node.compile_fields = partial(self._fields_of, struct)
+        if struct not in self._quick:
+            self._quick[struct] = quick_object(node)
+        node.quick = self._quick[struct]
+
+    def _fields_of(self, struct: str) -> dict[str, Node]:
+        """The nodes of a struct's fields."""
+        if struct in self._fields:
+            return self._fields[struct]
+        fields = {name: self._field(field, struct) for name, field in sorted(shown(struct).items())}
         for name, prefix in embedded_fields(struct).items():
             fields[name].embedded_in = prefix
+        return self._fields.setdefault(struct, fields)  # Another thread may have been faster.
 
 
 def describe(node: Node, struct: str, field: Field) -> None:

@@ -150,6 +150,8 @@ class Narrator:
             self.looked_ns = origin.time_ns
         if change.initial and not origin.by and change.kind != "Event":
             return  # An initial object explains nothing, and there may be tens of thousands.
+        if _is_leader_renewal(change):
+            return  # It has no facts and causes nothing, and most writes of a quiet cluster are these.
         interpretation = self._memory.ingest(change, origin)
         # The command and kubectl's output were just narrated and already show this change.
         is_echo = change.verb != "MODIFIED" and any(map(is_command, origin.causes))
@@ -348,3 +350,13 @@ def tolerated_seconds(pod: Object, key: str) -> int | None:
 def last_monitor_run_ns(trace: Trace) -> int:
     """The time of the last node monitor run that caused a write; 0 if there is none."""
     return next((origin.time_ns for origin in reversed(trace.origins.values()) if MONITOR in origin.causes), 0)
+
+
+def _is_leader_renewal(change: Change) -> bool:
+    """Whether a control plane component renewed its Lease."""
+    if change.resource is not LEASES or change.verb != "MODIFIED" or change.old is None:
+        return False
+    old = change.old.object.get("spec") or {}
+    new = change.object.get("spec") or {}
+    is_renewed = old.get("holderIdentity") == new.get("holderIdentity") and old.get("renewTime") != new.get("renewTime")
+    return is_renewed and change.new.namespace == "kube-system"
