@@ -37,15 +37,14 @@ def by_need(package: str, **names_by_module: str) -> Callable[[str], object]:
 
 
 class TableByNeed(Mapping[str, Value]):
-    """A table that imports a value when it is looked up. `paths` has `MODULE:NAME` by key, relative to the package."""
+    """A table that imports a value when it is looked up. `paths` has `MODULE:NAME` by key."""
 
-    def __init__(self, package: str, paths: Mapping[str, str]) -> None:
-        self._package = package
+    def __init__(self, paths: Mapping[str, str]) -> None:
         self._paths = paths
 
     def __getitem__(self, key: str) -> Value:
         module, _, name = self._paths[key].partition(":")
-        value: Value = getattr(import_module(f"{self._package}.{module}"), name)
+        value: Value = getattr(import_module(module), name)
         return value
 
     def __contains__(self, key: object) -> bool:

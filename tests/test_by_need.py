@@ -22,7 +22,7 @@ def test_an_unknown_name_raises_attribute_error() -> None:
 
 
 def test_a_table_imports_only_the_value_that_is_looked_up() -> None:
-    table = TableByNeed[object]("kubesim", {"found": "by_need:TableByNeed", "lost": "missing:Name"})
+    table = TableByNeed[object]({"found": "kubesim.by_need:TableByNeed", "lost": "kubesim.missing:Name"})
     assert (list(table), "lost" in table, table.get("other")) == (["found", "lost"], True, None)
     assert table["found"] is TableByNeed
     with pytest.raises(ModuleNotFoundError):

@@ -6,17 +6,16 @@ from kubesim.by_need import TableByNeed
 from kubesim.history.figures.figure import Figure
 
 FIGURES = TableByNeed[type[Figure]](
-    "kubesim.history.figures",
     {
-        "cluster": "whole_cluster:ClusterFigure",
-        "control-loop": "control_loop:ControlLoopFigure",
-        "list-and-watch": "list_and_watch:ListAndWatchFigure",
-        "node-failure": "node_failure:NodeFailureFigure",
-        "scheduler": "scheduler:SchedulerFigure",
-        "raft": "raft:RaftFigure",
-        "request": "request:RequestFigure",
-        "service": "service:ServiceFigure",
-        "rolling-update": "rolling_update:RollingUpdateFigure",
+        "cluster": "kubesim.history.figures.whole_cluster:ClusterFigure",
+        "control-loop": "kubesim.history.figures.control_loop:ControlLoopFigure",
+        "list-and-watch": "kubesim.history.figures.list_and_watch:ListAndWatchFigure",
+        "node-failure": "kubesim.history.figures.node_failure:NodeFailureFigure",
+        "scheduler": "kubesim.history.figures.scheduler:SchedulerFigure",
+        "raft": "kubesim.history.figures.raft:RaftFigure",
+        "request": "kubesim.history.figures.request:RequestFigure",
+        "service": "kubesim.history.figures.service:ServiceFigure",
+        "rolling-update": "kubesim.history.figures.rolling_update:RollingUpdateFigure",
     },
 )
 DEFAULT_FIGURE = "cluster"
