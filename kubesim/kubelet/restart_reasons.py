@@ -41,11 +41,16 @@ def describe_loss(pod: PodState, container: Container) -> str:
 
 
 def last_log(runtime: ContainerRuntime, pod: PodState, exited: Container | None) -> dict[str, Any]:
-    """The value `log` of a decision: the last lines of a container whose program has exited by itself."""
+    """The last lines of a container whose program has exited by itself, as the values `log` and `notice`."""
     if exited is None or exited.lost_with or exited.reason in (OOM_KILLED, "StartError") or pod.kill_cause(exited):
         return {}
-    lines = runtime.log_tail(exited)
-    return {"log": list(lines)} if lines else {}
+    lines = list(runtime.log_tail(exited))
+    values: dict[str, Any] = {}
+    if lines and lines[0].startswith("kubesim:"):
+        values["notice"] = lines.pop(0)
+    if lines:
+        values["log"] = lines
+    return values
 
 
 def lost_files(runtime: ContainerRuntime, pod: PodState, *containers: Container) -> dict[str, Any]:

@@ -44,6 +44,7 @@ TITLES = {
     "deployment.scale-down": "Old ReplicaSet scaled down", "deployment.scale-up": "New ReplicaSet scaled up",
     "endpoints": "No endpoints", "endpoints.some": "Fewer endpoints", "eviction": "Eviction",
     "eviction.refused": "Eviction refused", "gc": "Garbage collection", "hpa": "No scaling", "hpa.scale": "Autoscaling",
+    "hpa.out-of-range": "Autoscaling", "hpa.scale-limited": "Autoscaling",
     "hpa.stabilized": "Stabilization window", "job": "Job", "job.back-off": "Job backoff", "job.create": "Pod creation",
     "job.outcome": "Job failed", "job.outcome.completions": "Job complete", "job.outcome.success": "Job complete",
     "kubelet.admission": "Pod rejected", "kubelet.container": "Container not ready",

@@ -75,12 +75,18 @@ def describe_crash(past: History, failure: Failure) -> list[Statement]:
     if cause.endswith(" code 0"):
         return [*_split_script(failure), Statement("\n".join([_completion(failure), *lines[-QUOTED_LINES:]]))]
     if not lines:
-        return [Statement(failure.sentence(f"{cause}.")), *_split_script(failure)]
+        return [Statement(failure.sentence(f"{cause}.")), *_simulator_notice(failure), *_split_script(failure)]
     line = _telling_line(lines)
     quotation = "".join(f"\n{each}" for each in lines[min(lines.index(line), max(0, len(lines) - QUOTED_LINES)) :])
     text = failure.sentence(f'{cause} after it logged "{TIMESTAMP.sub("", line).strip()}".')
     facts = [*_split_script(failure), *_file_facts(past, failure, line), *_service_links(past, failure, lines)]
-    return [Statement(text + quotation * (len(lines) > 1)), *facts]
+    return [Statement(text + quotation * (len(lines) > 1)), *_simulator_notice(failure), *facts]
+
+
+def _simulator_notice(failure: Failure) -> Iterator[Statement]:
+    """Reports that the program used something that is not simulated, so that it may work on a real cluster."""
+    if notice := failure.record.values.get("notice"):
+        yield Statement(f'The simulator may be the cause, because the log has the notice "{printable(notice)}".')
 
 
 def _service_links(past: History, failure: Failure, lines: list[str]) -> Iterator[Statement]:

@@ -1,19 +1,23 @@
-"""Facts about why running Pods are distributed over the nodes as they are."""
+"""Facts about how running Pods are distributed over the nodes, and why."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
+from msgspec.structs import replace
+
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import format_list
+from kubesim.history.why.outages import node_outage
 from kubesim.history.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods
 from kubesim.history.why.past import History
 from kubesim.history.why.state import pods_on
 from kubesim.history.why.statement import Statement
 
 AFFINITIES = {"nodeAffinity": "node affinity", "podAffinity": "Pod affinity", "podAntiAffinity": "Pod anti-affinity"}
+WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet")
 NEVER_MOVES = "The scheduler places each Pod once, and never moves a running Pod to balance the nodes."
 REBALANCE = "Only new Pods are scheduled: delete some Pods, or run `kubectl rollout restart` on their workload."
 
@@ -63,6 +67,19 @@ def single_node(past: History, workload: Stored, reasons: list[Statement]) -> It
     if len(nodes) > 1 and nodes[0] and len(set(nodes)) == 1:
         name = f"{workload.object['kind']} {workload.name}"
         yield Statement(f"All {len(nodes)} Pods of {name} are on {nodes[0]}. {NEVER_MOVES}", REBALANCE)
+
+
+def unnoticed_outages(past: History, workload: Stored) -> Iterator[Statement]:
+    """Reports the nodes that are down while a workload's Pods on them still show as Ready."""
+    if workload.object["kind"] not in WORKLOADS:
+        return
+    for node in past.living("Node"):
+        if (outage := node_outage(past, node.name)) is None:
+            continue
+        pods = [pod for pod in pods_on(past, node.name) if is_active(pod) and is_ready(pod.object)]
+        if names := [pod.name for pod in pods if is_controlled_by(past, pod, workload)]:
+            stale = f"The control plane has not noticed that yet, so it still counts {format_list(names)} as ready."
+            yield replace(outage, text=f"{outage.text} {stale}")
 
 
 def empty_node(past: History, node: Stored, reasons: list[Statement]) -> Iterator[Statement]:

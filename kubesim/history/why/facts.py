@@ -14,7 +14,7 @@ from kubesim.api.stored import Stored
 from kubesim.history.imported import Source
 from kubesim.history.why.account_denials import with_denial
 from kubesim.history.why.blockers import BlockerSearch
-from kubesim.history.why.distribution import empty_node, ignored_cordon, preferences, single_node
+from kubesim.history.why.distribution import empty_node, ignored_cordon, preferences, single_node, unnoticed_outages
 from kubesim.history.why.drift import drift_of
 from kubesim.history.why.observations import selected_pods
 from kubesim.history.why.ownership import (
@@ -114,11 +114,10 @@ def _related_facts(past: History, stored: Stored, reasons: list[Statement]) -> l
         return []  # The objects of a real cluster may be incomplete, for example those of only one namespace.
     explain = EXPLAINERS.get(stored.object["kind"])
     found = [] if explain is None else list(explain(past, stored, reasons))
-    return (
-        found
-        if is_blocked(reasons)
-        else [*drift_of(past, stored), *unmounted_claims(stored), *found, *recreation(past, stored)]
-    )
+    if is_blocked(reasons):
+        return found
+    own = [*drift_of(past, stored), *unmounted_claims(stored), *found, *recreation(past, stored)]
+    return [*unnoticed_outages(past, stored), *own]
 
 
 def _no_progress_deadline(stored: Stored) -> Iterator[Statement]:

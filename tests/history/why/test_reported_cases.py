@@ -196,3 +196,25 @@ async def test_scaling_is_explained_after_a_rollout_has_replaced_that_decision(c
     await cluster.run_for(0.5)
 
     assert stated(ask(cluster, "deploy/web"), "deployment.scale", before=2, after=3)
+
+
+async def test_a_workload_names_a_stopped_node_before_the_control_plane_notices_it(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
+    await cluster.kubectl.run("create deployment idle --image=nginx --replicas=0")
+    await cluster.run_for(20)
+    await cluster.faults.stop("node-2")
+    await cluster.run_for(3)
+    (pod,) = [pod.name for pod in cluster.pods(owner="web") if pod.object["spec"]["nodeName"] == "node-2"]
+    answer = ask(cluster, "deploy/web")
+    assert answer["reasons"][0].startswith("Node node-2 was stopped 3 s ago.")
+    assert answer["reasons"][0].endswith(f"so it still counts {pod} as ready.")
+    assert "kubesim node start node-2" in answer["remedies"][0]
+    assert "node-2" not in json.dumps(ask(cluster, "deploy/idle"))
+
+
+async def test_a_failure_after_a_program_that_is_not_simulated_names_the_simulator(cluster: SimCluster) -> None:
+    script = 'apk add jq >/dev/null; test -n "$(echo {} | jq .a)"'
+    await cluster.kubectl.run(f"run check --image=alpine --restart=Never -- sh -c '{script}'")
+    await cluster.run_for(30)
+    reasons = " ".join(ask(cluster, "pod/check")["reasons"])
+    assert 'may be the cause, because the log has the notice "kubesim: the program jq is not simulated' in reasons
