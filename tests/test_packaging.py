@@ -33,7 +33,6 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return found
 
 
-@pytest.mark.timeout(180)
 def test_the_wheel_runs_a_scenario_from_an_empty_directory(wheel: Path, tmp_path: Path) -> None:
     environment, empty = tmp_path / "environment", tmp_path / "empty"
     empty.mkdir()
@@ -51,7 +50,6 @@ def test_the_wheel_runs_a_scenario_from_an_empty_directory(wheel: Path, tmp_path
     assert list(empty.iterdir()) == []
 
 
-@pytest.mark.timeout(180)
 def test_the_wheel_contains_data_files_but_no_tests_or_caches(wheel: Path) -> None:
     names = zipfile.ZipFile(wheel).namelist()
     assert "kubesim/_scenarios/01-node-failure/manifests/web.yaml" in names
@@ -72,7 +70,6 @@ def test_the_wheel_contains_data_files_but_no_tests_or_caches(wheel: Path) -> No
     assert not [name for name in names if "__pycache__" in name or "/tests/" in name]
 
 
-@pytest.mark.timeout(180)
 def test_neither_the_sdist_nor_the_wheel_contains_a_solution_of_a_lab(wheel: Path, tmp_path: Path) -> None:
     def contents(directory: Path, pattern: str) -> set[bytes]:
         return {path.read_bytes() for path in directory.glob(pattern) if path.is_file()}

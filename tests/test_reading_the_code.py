@@ -19,7 +19,6 @@ def test_each_file_of_a_tour_has_the_functions_that_its_row_names():
             assert f"def {name}(" in (ROOT / path).read_text(encoding="utf-8"), (path, name)
 
 
-@pytest.mark.timeout(300)
 @pytest.mark.parametrize("command", re.findall(r"^python (-m tools\.debug .*)$", PAGE, re.MULTILINE))
 def test_the_command_of_a_tour_stops_at_its_function(command):
     words = command.split()

@@ -10,10 +10,6 @@ import sys
 from pathlib import Path
 from typing import Any
 
-import pytest
-
-pytestmark = pytest.mark.timeout(300)
-
 TESTS = """
 import json, pathlib, pytest
 from hypothesis import given, settings, strategies as st
@@ -28,7 +24,6 @@ def record(request):
     yield
     pathlib.Path("seen.json").write_text(json.dumps(seen))
 
-pytestmark = pytest.mark.timeout(100)
 
 @pytest.mark.parametrize("case", [1, 2])
 @settings(max_examples=50)

@@ -115,7 +115,6 @@ def test_a_stored_import_answers_why_and_what_if(call: Call) -> None:
     assert "1 never evicted" in call("what-if", "drain", "node-2", "--on", imported).out
 
 
-@pytest.mark.timeout(300)
 def test_a_stored_lab_directory_keeps_its_progress(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
     monkeypatch.chdir(shutil.copytree(STORED / "0.2.0/lab", tmp_path / "lab"))

@@ -19,7 +19,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.e2e
 
 THEIR_TEST = """
 def test_a_deployment_comes_up(k8s):

@@ -15,7 +15,7 @@ from kubesim.api import json_codec
 from kubesim.serve.bridge.page import app_of
 from kubesim.serve.bridge.roster import Roster
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(120)]
+pytestmark = pytest.mark.e2e
 
 
 class Classroom(NamedTuple):

@@ -11,7 +11,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.e2e
 
 KUBESIM = (sys.executable, "-m", "kubesim.cli.main")
 

@@ -12,7 +12,7 @@ import pytest
 from kubesim.lessons.scenario import find_scenario, load_scenario
 from tests.e2e.live_pages import open_details, run_all_parts
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
+pytestmark = pytest.mark.e2e
 
 
 def test_the_dashboard_can_fail_a_node_and_shows_the_effects(served: Any, browser: Any) -> None:

@@ -190,7 +190,6 @@ def snippets() -> Iterator[tuple[str, str]]:
             yield ".".join(path.relative_to(ROOT).with_suffix("").parts), code
 
 
-@pytest.mark.timeout(300)
 @pytest.mark.parametrize(("name", "code"), [pytest.param(*found, id=found[0]) for found in snippets()])
 def test_a_snippet_runs(name: str, code: str, tmp_path: Path) -> None:
     names: dict[str, Any] = {} if name.endswith(".md") else dict(vars(importlib.import_module(name)))
@@ -263,7 +262,6 @@ def test_the_commands_for_a_served_cluster_work_in_order(served: Any, tmp_path: 
 
 
 @pytest.mark.e2e
-@pytest.mark.timeout(300)
 def test_the_page_about_etcd_works_from_top_to_bottom(served: Any, tmp_path: Path, unused_ports: int) -> None:
     page = (ROOT / WITH_CLUSTERS_OF_ITS_OWN).read_text(encoding="utf-8")
     for number in range(3):

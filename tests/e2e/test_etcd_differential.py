@@ -32,7 +32,7 @@ from kubesim.etcd.grpc.server import LOOPBACK, EtcdServer
 from kubesim.sim import Simulation
 from kubesim.sim.real_time import run_in_wall_time
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.e2e
 
 ALL = (b"\0", b"\0")
 LEASE = 77

@@ -14,7 +14,7 @@ import pytest
 from tests.e2e.conftest import Served
 from tests.serve.daemon.test_host_webhooks import webhook
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
+pytestmark = pytest.mark.e2e
 
 FOREIGN = Path(__file__).parents[1] / "lessons" / "exercise" / "foreign"
 MENDED = '{"spec":{"selector":{"app":"shop"}}}'

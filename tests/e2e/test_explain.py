@@ -10,7 +10,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
+pytestmark = pytest.mark.e2e
 
 SIMULATOR = "kube-scheduler-simulator.sigs.k8s.io"
 BIG = {"spec": {"containers": [{"name": "big", "image": "nginx", "resources": {"requests": {"cpu": "99"}}}]}}

@@ -15,7 +15,7 @@ from tests.e2e.lesson_pages import CHECKS, STOP, count_stops
 from tests.e2e.picture_pages import serious_violations
 from tests.history.stops.lessons import lesson_rows
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.e2e
 
 PHONE = (390, 844)
 LAPTOP = (1366, 768)

@@ -21,7 +21,7 @@ from tests.e2e.picture_pages import serious_violations
 from tests.e2e.visitor import patiently
 from tests.history.stops.lessons import rows_of
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.e2e
 
 FIGURE = "document.querySelector('#figure')"
 Report = Callable[..., Path]

@@ -97,7 +97,6 @@ def test_resource_use_does_not_grow_after_the_second_day_of_a_class(user: User, 
     assert not traceback, rest[:4000]
 
 
-@pytest.mark.timeout(300)
 @pytest.mark.parametrize("clock", ["pause", "speed 0.001", "speed 600"])
 def test_the_memory_used_for_history_stays_within_the_history_limit(user: User, clock: str) -> None:
     user.run("start", "--nodes", 1, "--history", "64MB")

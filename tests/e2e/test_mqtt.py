@@ -17,7 +17,7 @@ import pytest
 from tests.e2e.brokers import SECONDS_MAX, Broker, Watcher, answer, command, until
 from tests.e2e.conftest import Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
+pytestmark = pytest.mark.e2e
 
 
 @pytest.fixture

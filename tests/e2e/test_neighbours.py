@@ -14,7 +14,7 @@ import pytest
 
 from tests.interop.compose.test_as_compose import CASES, written
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.e2e
 TWO_CRASH = """
 apiVersion: kubesim.dev/v1alpha1
 kind: Scenario

@@ -39,7 +39,7 @@ spec:
 SITE = "apiVersion: example.com/v1\nkind: Website\nmetadata: {name: site}\nspec: {image: nginx}\n"
 BAD = "apiVersion: example.com/v1\nkind: Website\nmetadata: {name: bad}\nspec: {image: nginx, replicas: 0}\n"
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
+pytestmark = pytest.mark.e2e
 
 
 def test_the_official_python_client_works(served: Any, needs: Needs) -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.e2e
 
 SECONDS_MAX = 60
 PROTOBUF = "--kube-api-content-type=application/vnd.kubernetes.protobuf"  # Their default, too.

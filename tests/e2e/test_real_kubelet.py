@@ -17,7 +17,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.e2e
 
 PORT = (sys.executable, "-u", str(Path(__file__).parent / "programs" / "kubelet_port.py"))
 

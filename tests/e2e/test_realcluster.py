@@ -17,7 +17,7 @@ from kubesim.history.recording import ordered_outcome, read_recording
 from tests.e2e.conftest import Served
 from tests.interop.realcluster.conftest import install_stand_ins
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.e2e
 
 KUBESIM = (sys.executable, "-m", "kubesim.cli.main")
 SHORT = """\

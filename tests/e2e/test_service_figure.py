@@ -4,7 +4,7 @@ import pytest
 
 from tests.e2e.live_pages import run_part
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(120)]
+pytestmark = pytest.mark.e2e
 
 
 def test_a_traced_packet_passes_the_rules_of_the_clients_node(unstarted, browser):

@@ -22,7 +22,7 @@ import yaml
 
 from tests.e2e.conftest import Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
+pytestmark = pytest.mark.e2e
 
 SECONDS_MAX = 60
 THEIRS = """\

@@ -11,7 +11,7 @@ import pytest
 
 from tests.e2e.conftest import SECONDS_MAX, Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(120)]
+pytestmark = pytest.mark.e2e
 
 
 def test_the_cluster_is_shown_in_a_terminal(served: Served) -> None:

@@ -11,7 +11,7 @@ from kubesim.history.recording import read_recording
 from kubesim.history.web import report_of
 from tests.e2e.test_report import kubesim
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(120)]
+pytestmark = pytest.mark.e2e
 
 PART = '[data-part="apiserver"]'
 

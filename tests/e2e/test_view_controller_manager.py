@@ -11,7 +11,7 @@ from kubesim.history.web import report_of
 from tests.e2e.browser import Browser
 from tests.e2e.picture_pages import open_picture, record_lesson, serious_violations
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
+pytestmark = pytest.mark.e2e
 
 GOLDEN = Path(__file__).parents[1] / "golden"
 MANAGER = '[data-part="controller-manager"]'

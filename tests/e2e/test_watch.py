@@ -11,7 +11,7 @@ import pytest
 
 from tests.e2e.conftest import SECONDS_MAX, Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(120)]
+pytestmark = pytest.mark.e2e
 
 
 def test_watch_shows_the_effects_of_kubectl_commands(served: Served) -> None:

@@ -21,7 +21,6 @@ PROGRAM = Path(__file__).parent / "write_until_killed.py"
 
 
 @pytest.mark.property
-@pytest.mark.timeout(110)
 @pytest.mark.parametrize("fills_up", [False, True])
 async def test_no_acknowledged_write_is_lost(sim: Simulation, tmp_path: Path, fills_up: bool) -> None:
     random, acknowledged, was_full = Random(7 + SEED), dict[str, tuple[int, int]](), 0

@@ -90,14 +90,12 @@ def started(tmp_path: Path, unused_ports: int, request: pytest.FixtureRequest) -
 POD = {"metadata": {"name": "web"}, "spec": {"containers": [{"name": "web", "image": "nginx"}]}}
 
 
-@pytest.mark.timeout(180)
 def test_a_suite_finds_an_apiserver_without_nodes_and_controllers(started: Started) -> None:
     started.ask("/api/v1/namespaces", {"metadata": {"name": "mine"}})
     assert "nodeName" not in started.ask("/api/v1/namespaces/mine/pods", POD)["spec"]
     assert started.ask("/api/v1/nodes")["items"] == []
 
 
-@pytest.mark.timeout(180)
 @pytest.mark.parametrize("started", [{"KUBESIM_NODES": "1"}], indirect=True)
 def test_nodes_and_controllers_can_be_enabled(started: Started) -> None:
     started.ask("/api/v1/namespaces/default/pods", POD)

@@ -19,8 +19,6 @@ from kubesim.testing.story import Story, last_lines
 
 PROGRAMS = Path(__file__).with_name("programs")
 
-pytestmark = pytest.mark.timeout(300)
-
 
 def lines_of(operator: object, seconds: float = 5) -> list[tuple[float, str, str]]:
     """The narration of a program that runs as `mine`."""

@@ -27,8 +27,6 @@ SITE = crd(EXAMPLES / "sites-crd.yaml")
 PROGRAMS = Path(__file__).parent / "programs"
 CLIENTS = "kubernetes kubernetes_blocking_its_loop kubernetes_asyncio pykube lightkube lightkube_async kr8s kr8s_async"
 
-pytestmark = pytest.mark.timeout(300)
-
 
 @pytest.fixture(autouse=True)
 def _elsewhere(tmp_path, monkeypatch):

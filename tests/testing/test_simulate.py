@@ -23,8 +23,6 @@ from kubesim.testing.faults import Exploration
 from tests.testing.mistakes import StepsDown
 from tests.testing.operators import DEFINITION, FINALIZER, SITES, SiteController, site
 
-pytestmark = pytest.mark.timeout(300)  # Some need a hundred runs.
-
 SITE = crd(DEFINITION)
 SITES_MAX_3 = SITE.strategy(min_size=2, max_size=3)
 

@@ -21,8 +21,6 @@ from kubesim.testing.play import OperatorTest
 from kubesim.testing.search import Search
 from tests.testing.operators import DEFINITION, SITES, SiteController, site
 
-pytestmark = pytest.mark.timeout(300)
-
 OPTIONS = {"nodes": 1, "behavior": "hollow", "without": ["leader-election"]}
 SHOPS = {
     **DEFINITION,

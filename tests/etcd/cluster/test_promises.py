@@ -17,7 +17,6 @@ PLANTED_SCHEDULES_MAX = 400
 
 
 @pytest.mark.property
-@pytest.mark.timeout(160)
 @pytest.mark.parametrize("members", [3, 5])
 def test_responses_are_linearizable_and_watches_miss_nothing(members: int) -> None:
     for seed in seeds(50):

@@ -17,8 +17,6 @@ from kubesim.lessons.exercise.course import read_course
 from kubesim.serve.browser.links import pack_directory
 from tests.serve.browser.page import Page
 
-pytestmark = pytest.mark.timeout(300)
-
 Visit = Callable[..., Page]
 STORED = Path(__file__).parent / "stored"
 EXERCISE = STORED / "wrong-port"

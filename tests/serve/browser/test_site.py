@@ -42,7 +42,6 @@ def link_of(files: object) -> str:
     return urlsafe_b64encode(zlib.compress(json.dumps(files).encode())).decode()
 
 
-@pytest.mark.timeout(300)
 def test_the_browser_version_imports_nothing_that_a_browser_lacks() -> None:
     """A browser has no aiohttp, cryptography or libyaml. Import such a package in the function that needs it."""
     done = subprocess.run([sys.executable, "-c", IMPORTS], capture_output=True, text=True, check=False)

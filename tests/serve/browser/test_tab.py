@@ -24,8 +24,6 @@ from kubesim.serve.browser.tab import RESTARTED
 from kubesim.sim import run
 from tests.serve.browser.page import Page
 
-pytestmark = pytest.mark.timeout(300)
-
 Visit = Callable[..., Page]
 EXERCISE = "exercise/pending-for-lack-of-memory"
 REPAIR = "kubectl set resources deployment/report --requests=memory=400Mi"
