@@ -24,7 +24,7 @@ from kubesim.kubectl.manifests import ManifestError
 
 ANNOTATION = "kubesim.dev/accept-"
 KINDS = tuple(each.value for each in (*FindingKind, *WarningKind))
-UPGRADE_KINDS = (FindingKind.UPGRADE_REJECTED, WarningKind.REMOVED, WarningKind.NEW_NODES)
+UPGRADE_KINDS = (FindingKind.UPGRADE_REJECTED, WarningKind.REMOVED, WarningKind.NEW_NODES, WarningKind.NEW_SECRET)
 # Which of these similar disruptions reveals a mistake depends on the placement, so they count as one.
 SAME_AS = {DisruptionKind.UPGRADE: DisruptionKind.ROLLOUT, DisruptionKind.NODE_UPGRADE: DisruptionKind.DRAIN}
 INSTALLATION = "installation"

@@ -28,6 +28,7 @@ from kubesim.availability.limits import WAIT_SECONDS_MAX, check_limits
 from kubesim.availability.monitor import backends_of
 from kubesim.availability.policy_ports import blocked_ports
 from kubesim.availability.prerequisites import DISKS, foreign_storage_classes, supply_prerequisites
+from kubesim.availability.secret_names import misspelt_secrets
 from kubesim.availability.selection import listing, select_objects
 from kubesim.availability.untested import untested_workloads
 from kubesim.cluster import NotReachedError, SimCluster
@@ -70,6 +71,7 @@ class Installation(msgspec.Struct, frozen=True):
     untested: tuple[Untested, ...] = ()
     supplied: tuple[Object, ...] = ()  # Those of `objects` that stand for the cluster, not for the application.
     mistakes: tuple[Mistake, ...] = ()  # Those that the installed objects cannot show.
+    notes: tuple[str, ...] = ()
 
 
 async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installation:
@@ -146,7 +148,17 @@ def plan_installation(
         untested=untested_workloads(selection.custom),
         supplied=tuple(obj for key, obj in added.items() if key not in own),
         mistakes=tuple(_unsimulated_mistakes(well_formed, selection.policies)),
+        notes=tuple(_typo_notes(well_formed, existing, selection.custom)),
     )
+
+
+def _typo_notes(objects: Sequence[Object], existing: Sequence[Object], custom: Sequence[Object]) -> Iterator[str]:
+    for (namespace, name), other in misspelt_secrets(objects, custom).items():
+        if ("Secret", namespace, name) not in map(key_of, existing):
+            yield (
+                f"Secret {namespace}/{name} looks like a typo of the unused Secret {other}, so it is not assumed to "
+                "exist. If your cluster has it, pass it in an additional file."
+            )
 
 
 def _unsimulated_mistakes(objects: Sequence[Object], policies: Sequence[Object]) -> Iterator[Mistake]:

@@ -1,7 +1,7 @@
 """Supplies what an application expects from its cluster: Namespaces, Secrets, ServiceAccounts, storage and classes.
 
-These are usually managed separately. A missing ConfigMap or PersistentVolumeClaim, a misspelt ServiceAccount, or a
-wrong key of a Secret that the manifests fill, is a mistake to be found.
+These are usually managed separately. A missing ConfigMap or PersistentVolumeClaim, a misspelt ServiceAccount or
+Secret, or a wrong key of a Secret that the manifests fill, is a mistake to be found.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from kubesim.addons.provisioner import ZONAL
 from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
 from kubesim.api.volume_match import annotations_of
+from kubesim.availability.secret_names import misspelt_secrets
 from kubesim.availability.selection import listing
 from kubesim.interop.importing.references import pod_references
 from kubesim.interop.importing.world import Key, key_of, missing_namespaces, pod_specs, secrets_of
@@ -50,7 +51,7 @@ def supply_prerequisites(
     known = {key_of(obj): obj for obj in (*existing, *objects)}
     supplied = [
         _namespaces(objects, known),
-        _missing_secrets(objects, known),
+        _missing_secrets(objects, known, custom),
         _filled_secrets(objects, custom),
         _service_accounts(objects, known),
         _config_maps(objects, known, custom),
@@ -76,7 +77,8 @@ def _namespaces(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied
     return Supplied(missing, f"These Namespaces exist: {_names(missing)}.")
 
 
-def _missing_secrets(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
+def _missing_secrets(objects: Sequence[Object], known: dict[Key, Object], custom: Sequence[Object]) -> Supplied:
+    misspelt = misspelt_secrets(objects, custom)
     secrets = [
         {
             "apiVersion": "v1",
@@ -85,7 +87,7 @@ def _missing_secrets(objects: Sequence[Object], known: dict[Key, Object]) -> Sup
             "stringData": dict.fromkeys(sorted(keys), PLACEHOLDER),
         }
         for (namespace, name), keys in sorted(secrets_of(list(objects)).items())
-        if name
+        if name and (namespace, name) not in misspelt
     ]
     missing = _unknown(secrets, known)
     return Supplied(missing, f"These Secrets exist, with the keys that the Pods use: {_names(missing)}.")

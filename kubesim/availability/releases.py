@@ -26,7 +26,7 @@ from kubesim.availability.nodes import ClusterShape, fit_nodes
 from kubesim.availability.search import Disruptions, Search, SearchOptions
 from kubesim.availability.selection import is_custom
 from kubesim.availability.upgrade import METHOD, Upgrade
-from kubesim.availability.upgrade_plan import UpgradePlan, plan_upgrade, removals
+from kubesim.availability.upgrade_plan import UpgradePlan, plan_upgrade, removals, unknown_secrets
 from kubesim.history.decision_text import format_list
 from kubesim.kubectl import ManifestError
 from kubesim.lessons.scenario import Loaded
@@ -104,7 +104,7 @@ class Release:
         return msgspec.structs.replace(
             report,
             findings=[*added, *report.findings],
-            warnings=[*removals(plan), *self._new_nodes(), *report.warnings],
+            warnings=[*removals(plan), *unknown_secrets(plan), *self._new_nodes(), *report.warnings],
             tolerated_seconds=max(report.tolerated_seconds, *tolerated, 0),
             assumptions=[*report.assumptions, METHOD],
             has_upgrade=True,

@@ -79,7 +79,7 @@ class Search:
             sequences=self._sequences,
             skipped=self._skipped,
             tolerated_seconds=self._tolerated_seconds,
-            notes=list(dict.fromkeys([*self.application.notes, *self._notes])),
+            notes=list(dict.fromkeys([*self._environment.installation.notes, *self.application.notes, *self._notes])),
             assumptions=[*self._environment.assumptions, REPAIRS],
             warnings=list(self.application.warnings),
             untested=list(self._environment.installation.untested),

@@ -12,6 +12,7 @@ from kubesim.api.stored import Object
 from kubesim.availability.assumptions import Installation
 from kubesim.availability.findings import FindingKind, Fix, Mistake, Risk, WarningKind, subject_of
 from kubesim.availability.hook_order import dependencies, early_hooks
+from kubesim.availability.secret_names import is_typo, names_outside_pods, required_secrets
 from kubesim.availability.selection import HOOK
 
 # Annotation → a part of the value with which Helm, Argo CD or Flux delete an object before they create it again.
@@ -45,6 +46,7 @@ class UpgradePlan(msgspec.Struct, frozen=True):
     recreated: tuple[str, ...]  # Those of `applied` that are deleted first.
     deleted: tuple[str, ...]
     supplied: frozenset[str]  # Those that stand for the cluster.
+    new_secrets: tuple[str, ...]  # The supplied Secrets that only the new release uses, and that nothing in it creates.
 
     @property
     def updated(self) -> list[str]:
@@ -66,7 +68,12 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
     own = [name for name in old if old[name] not in previous.supplied and not _is_kept(old[name])]
     lost = [name for name in own if new.get(name) in release.supplied and not _is_named_by(old[name], custom)]
     deleted = [name for name in own if name not in new or name in lost]
-    return UpgradePlan(old, new, tuple(applied), tuple(recreated), tuple(reversed(deleted)), frozenset(supplied))
+    created = names_outside_pods([obj for obj in release.objects if obj["kind"] == "Ingress"], custom)
+    secrets = (obj for obj in release.supplied if obj["kind"] == "Secret" and obj["metadata"]["name"] not in created)
+    new_secrets = tuple(name for name in map(subject_of, secrets) if name not in old)
+    return UpgradePlan(
+        old, new, tuple(applied), tuple(recreated), tuple(reversed(deleted)), frozenset(supplied), new_secrets
+    )
 
 
 def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
@@ -84,6 +91,36 @@ def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
                 f"They need {lost[0]}, which only the previous release has, so the upgrade deletes it.",
                 Fix(subject, "spec", advice),
             )
+    for subject, secret, previous in _uses_of_new_secrets(plan):
+        if previous:
+            yield Mistake(
+                FindingKind.NOT_STARTED,
+                subject,
+                f"New Pods of {subject} cannot start after the upgrade",
+                f"They need {secret}, which neither release has. In the previous release, they used {previous}.",
+                Fix(subject, "spec", f"Refer to {previous}. If your cluster has {secret}, pass it in another file."),
+            )
+
+
+def unknown_secrets(plan: UpgradePlan) -> Iterator[Risk]:
+    """Warnings about the Secrets that have to be created before the upgrade."""
+    users = {secret: subject for subject, secret, previous in _uses_of_new_secrets(plan) if not previous}
+    for secret, subject in users.items():
+        summary = f"{subject} now needs {secret}, which neither release has"
+        fix = Fix(secret, "metadata.name", "Check the name, and create the Secret before the upgrade.")
+        yield Risk(WarningKind.NEW_SECRET, secret, summary, fix)
+
+
+def _uses_of_new_secrets(plan: UpgradePlan) -> Iterator[tuple[str, str, str]]:
+    """An object, a new Secret that its Pods need, and the Secret whose name that misspells; "" if it is no typo."""
+    for subject, obj in plan.new.items():
+        names = required_secrets(obj)
+        replaced = [each for each in required_secrets(plan.old.get(subject, obj)) if each not in names]
+        prefix = f"Secret {obj['metadata'].get('namespace')}/"
+        for name in (each for each in names if prefix + each in plan.new_secrets):
+            similar = (prefix + each for each in replaced if is_typo(name, each))
+            own = (each for each in similar if each in plan.new and each not in plan.supplied)
+            yield subject, prefix + name, next(own, "")
 
 
 def removals(plan: UpgradePlan) -> Iterator[Risk]:

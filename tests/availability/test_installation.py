@@ -112,6 +112,7 @@ async def test_a_chart_starts_without_editing_and_every_assumption_is_listed():
     [
         "envFrom: [{configMapRef: {name: absent}}]",
         "env: [{name: A, valueFrom: {secretKeyRef: {name: login, key: pasword}}}]",
+        "envFrom: [{secretRef: {name: lgoin}}]",
         "readinessProbe: {httpGet: {port: undeclared}}",
     ],
 )
@@ -120,6 +121,28 @@ async def test_a_mistake_in_the_manifests_is_not_assumed_away(mistake):
         await install(cluster, objects_of(WEB % mistake))
         await cluster.run_for(60)
         assert not cluster.get(DEPLOYMENTS, "default/web").object["status"].get("readyReplicas")
+
+
+@pytest.mark.parametrize(
+    ("own", "needed", "others", "is_supplied"),
+    [
+        ("orders-db", "orders-bd", "", False),
+        ("app-secret", "app-secrets", "", False),
+        ("orders-db", "ordersdb", "", False),
+        ("db-1", "db-2", "", True),
+        ("db-12", "db-21", "", True),
+        ("db-ro", "db-rw", "", True),
+        ("sharda", "shardb", "", True),
+        ("app-tls", "app-mtls", "", True),
+        ("orders-db", "orders-bd", "kind: ExternalSecret, metadata: {name: orders-bd}", True),
+        ("orders-db", "orders-bd", "kind: Database, metadata: {name: a}, spec: {secret: orders-db}", True),
+    ],
+)
+def test_a_missing_secret_is_supplied_unless_it_is_a_typo_of_an_unused_one(own, needed, others, is_supplied):
+    text = WEB.replace("login", own) % f"envFrom: [{{secretRef: {{name: {needed}}}}}]"
+    installation = plan_installation(objects_of(text + f"---\n{{apiVersion: a.io/v1, {others}}}" * bool(others)))
+    assert (needed in [obj["metadata"]["name"] for obj in installation.supplied]) == is_supplied
+    assert any(f"typo of the unused Secret {own}" in each for each in installation.notes) != is_supplied
 
 
 async def test_a_pre_stop_hook_keeps_its_sleep():

@@ -171,3 +171,12 @@ def test_an_unusable_previous_release_does_not_block_its_repair(tmp_path, old) -
     assert result.return_value == 0
     assert "? The upgrade was not tested" in result.stdout
     assert "✔" not in result.stdout
+
+
+def test_a_secret_that_neither_release_has_is_a_warning_unless_it_misspells_the_previous_one(tmp_path) -> None:
+    user = HOOK.replace("pre-", "post-").replace('"web:1"', '"web:1", envFrom: [{secretRef: {name: db}}]')
+    new = WITH_SECRET.replace("{name: db}}", "{name: bd}}, {secretRef: {name: db-2}}")
+    report = compare(tmp_path, WITH_SECRET + user + SECRET, new + user + SECRET, "--nodes=1")
+    assert changes(report) == [("not-started", DEPLOYMENT, "spec")]
+    assert "they used Secret default/db" in report["findings"][0]["cause"][0]
+    assert [(each["kind"], each["subject"]) for each in report["warnings"]] == [("new-secret", "Secret default/db-2")]
