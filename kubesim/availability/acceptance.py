@@ -33,6 +33,7 @@ OCCASIONS = (INSTALLATION, *(each.value for each in DisruptionKind if each not i
 WORSE_FACTOR = 1.25
 WORSE_SECONDS = 10
 PINNING_FIELDS = ("nodeName", "nodeSelector", "nodeAffinity", "podAffinity", "persistentVolumeClaim")
+AUTOSCALER_FIELDS = ("spec.minReplicas", "spec.minReplicaCount")
 
 Key = tuple[str, str]  # A kind and a subject.
 Extent = dict[str, float]  # For each kind of disruption that reveals a mistake, the longest downtime; 0 if it has none.
@@ -108,8 +109,9 @@ def is_known(problem: Finding | Risk, known: Mapping[Key, Known]) -> bool:
 
 
 def _annotated_key(problem: Finding | Risk, annotations: Mapping[Key, str]) -> Key | None:
-    """The annotation that accepts a problem. It is on the subject or on the object to change."""
-    keys = ((problem.kind.value, each) for each in (problem.subject, problem.fix.object))
+    """The annotation that accepts a problem. It is on the subject or on the object to change, or on what that scales."""
+    scaled = problem.workloads if isinstance(problem, Finding) and problem.fix.field in AUTOSCALER_FIELDS else ()
+    keys = ((problem.kind.value, each) for each in (problem.subject, problem.fix.object, *scaled))
     return next((key for key in keys if key in annotations), None)
 
 

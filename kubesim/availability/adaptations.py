@@ -21,6 +21,7 @@ SYSTEMS = "Pods for these operating systems behave like Linux Pods: {}."
 SYSCTLS = "The kubelets allow these sysctls: {}."
 APP_ARMOR = "Every node has these AppArmor profiles: {}."
 KEDA = "The load is low, so these ScaledObjects keep their minReplicaCount, or one replica if that is 0: {}."
+SCALED_BY = "kubesim.dev/scaled-object"  # The annotation that names the ScaledObject, which is not installed.
 
 
 def adapt_workloads(
@@ -44,6 +45,7 @@ def adapt_workloads(
             for scaler in _scaled_objects_of(obj, scalers):
                 names.append((KEDA, scaler["metadata"]["name"]))
                 result = with_fields(result, {"replicas": max(1, scaler["spec"].get("minReplicaCount") or 0)}, "spec")
+                result = with_fields(result, {SCALED_BY: str(scaler["metadata"]["name"])}, "metadata", "annotations")
         adapted.append(result)
         for sentence, name in names:
             assumed.setdefault(sentence, []).append(str(name))

@@ -17,6 +17,7 @@ from kubesim.api.selectors import expression_selector, label_selector
 from kubesim.api.services import ZONE
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import NodeSelectorRequirement
+from kubesim.availability.adaptations import SCALED_BY
 from kubesim.availability.findings import Disruption, DisruptionKind, Fix
 from kubesim.availability.fixes import (
     PREFERRED,
@@ -28,12 +29,13 @@ from kubesim.availability.fixes import (
     pod_field,
 )
 from kubesim.availability.placement import HOSTNAME, PlacedNode, Placement
-from kubesim.availability.workloads import Workload, desired_replicas, labels_of, pod_template
+from kubesim.availability.workloads import Workload, desired_replicas, labels_of, pod_template, target_of
 from kubesim.history.decision_text import format_list
 from kubesim.sim import subject_name
 
 READINESS_PROBE = "containers[].readinessProbe"
 CONSTRAINTS = "topologySpreadConstraints"
+HAS_DATA = "The program must replicate its data between the Pods, because Kubernetes does not."
 
 
 class Exposure(NamedTuple):
@@ -46,6 +48,7 @@ class Exposure(NamedTuple):
     sequence: Sequence[Disruption]
     placement: Placement
     budgets: Sequence[Stored]
+    autoscalers: Sequence[Stored]
 
     @property
     def pods(self) -> int:
@@ -103,8 +106,21 @@ def _more_replicas(exposure: Exposure) -> Fix:
     if exposure.workload.kind == "DaemonSet":
         return exposure.fix("nodeSelector", "Run the DaemonSet on more nodes.")
     count = max(3, exposure.needed + 1) if exposure.needed > 1 else 2
-    advice = f"Run at least {count} replicas. If a HorizontalPodAutoscaler or KEDA scales it, raise that minimum."
-    return Fix(exposure.workload.subject, "spec.replicas", advice)
+    advice = f"Run at least {count} replicas."
+    volumes = exposure.template["spec"].get("volumes") or ()
+    if exposure.workload.kind == "StatefulSet" or any("persistentVolumeClaim" in each for each in volumes):
+        advice += f" {HAS_DATA}"
+    return Fix(*_replicas_field(exposure), advice)
+
+
+def _replicas_field(exposure: Exposure) -> tuple[str, str]:
+    """The object and the field that decide how many replicas run while the load is low."""
+    workload = exposure.workload
+    if name := (field(exposure.object, "metadata.annotations") or {}).get(SCALED_BY):
+        return f"ScaledObject {workload.namespace}/{name}", "spec.minReplicaCount"
+    for autoscaler in (each for each in exposure.autoscalers if target_of(each) == workload):
+        return subject_name(autoscaler), "spec.minReplicas"
+    return workload.subject, "spec.replicas"
 
 
 def _for_strategy(exposure: Exposure) -> Fix | None:

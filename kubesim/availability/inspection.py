@@ -8,7 +8,7 @@ from typing import Protocol
 
 from kubesim.api.conditions import condition
 from kubesim.api.meta import field
-from kubesim.api.resources import JOBS, POD_DISRUPTION_BUDGETS, PODS, SERVICES, Resource
+from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, JOBS, POD_DISRUPTION_BUDGETS, PODS, SERVICES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.availability import downtime_fixes, fixes
 from kubesim.availability.application import Application, ServiceGroup
@@ -230,7 +230,14 @@ class Inspector:
         longest = max(outages, key=lambda outage: outage.seconds)
         workload = max(workloads, key=lambda each: desired_replicas(self._objects[each]))
         exposure = downtime_fixes.Exposure(
-            workload, self._objects[workload], tuple(workloads), needed, self._sequence, self._placement, self._budgets
+            workload,
+            self._objects[workload],
+            tuple(workloads),
+            needed,
+            self._sequence,
+            self._placement,
+            self._budgets,
+            self._cluster.all(HORIZONTAL_POD_AUTOSCALERS),
         )
         fix = downtime_fixes.for_downtime(exposure)
         cause = [downtime_fixes.describe_exposure(exposure, fix)]

@@ -119,11 +119,14 @@ def _is_plain_single_replica(finding: Finding) -> bool:
 def _single_replicas(singles: Sequence[Saved]) -> Iterator[str]:
     names = ", ".join(f"{each.subject.rpartition('/')[2]} ({format_seconds(each.seconds or 0)})" for each, _ in singles)
     yield _wrap(f"Single replica, down when its Pod is lost: {names}", "✘ ")
-    advice = (
-        "Raise spec.replicas. To accept this, pass --allow-single-replica, or annotate a workload with "
-        "kubesim.dev/accept-single-replica: REASON."
-    )
-    yield _wrap(advice, "  Change:")
+    objects: dict[tuple[str, str], list[str]] = {}
+    for finding, _ in singles:
+        objects.setdefault((finding.fix.field, finding.fix.advice), []).append(finding.fix.object)
+    for (name, advice), subjects in objects.items():
+        yield _wrap(f"{name} of {', '.join(subjects)}", "  Change:")
+        yield _wrap(advice, "")
+    acceptance = "Pass --allow-single-replica, or annotate a workload with kubesim.dev/accept-single-replica: REASON."
+    yield _wrap(acceptance, "  Accept:")
     yield f"{'  Replay:':{LABEL_WIDTH}}kubesim run {shlex.quote(str(singles[0][1]))}"
 
 

@@ -62,6 +62,14 @@ def test_an_annotation_accepts_a_finding_and_is_reported_when_it_is_obsolete() -
     assert "The annotation kubesim.dev/accept-single-replica of Deployment default/web no" in obsolete.stdout
 
 
+def test_the_advice_for_a_single_replica_names_its_scaled_object_and_mentions_its_data() -> None:
+    scaler = "{apiVersion: keda.sh/v1alpha1, kind: ScaledObject, metadata: {name: a}, spec: {scaleTargetRef: %s}}"
+    manifests = f"{SINGLE.replace('Deployment', 'StatefulSet')}---\n{scaler % '{kind: StatefulSet, name: web}'}"
+    text = check(manifests, "--nodes=1").stdout
+    assert "  Change:   spec.minReplicaCount of ScaledObject default/a\n" in text
+    assert "must replicate its data" in text
+
+
 def test_an_application_that_does_not_start_is_never_accepted_and_keeps_its_baseline() -> None:
     Path(BASELINE[1]).write_text("version: 1\n", encoding="utf-8")
     broken = SINGLE.replace("image: web:1", "image: web:1\n        envFrom: [{configMapRef: {name: missing}}]")

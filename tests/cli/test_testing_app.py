@@ -90,6 +90,8 @@ def test_an_autoscaled_workload_is_tested_at_its_minimum_and_secrets_are_not_sav
     report = report_of("-", stdin=SINGLE.replace("replicas: 1", "replicas: 3") + AUTOSCALER + SECRET)
     (finding,) = report["findings"]
     assert finding["kind"] == "single-replica"
+    assert finding["fix"]["object"].startswith("HorizontalPodAutoscaler default/")
+    assert finding["fix"]["field"] == "spec.minReplicas"
     saved = (Path(finding["scenario"]) / "application.yaml").read_text(encoding="utf-8")
     assert "password" in saved
     assert "hunter2" not in saved
