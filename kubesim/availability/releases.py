@@ -101,10 +101,12 @@ class Release:
         findings = Upgrade(self._previous_environment, application, plan, self._directory / "upgrade").run()
         tolerated = [each.seconds or 0 for each in findings if options.tolerates(each)]
         added = [each for each in findings if not options.tolerates(each) and not _is_explained(each, report.findings)]
+        confirmed = [each.summary for each in added]
+        warnings = [each for each in report.warnings if each.summary not in confirmed]
         return msgspec.structs.replace(
             report,
             findings=[*added, *report.findings],
-            warnings=[*removals(plan), *unknown_secrets(plan), *self._new_nodes(), *report.warnings],
+            warnings=[*removals(plan), *unknown_secrets(plan), *self._new_nodes(), *warnings],
             tolerated_seconds=max(report.tolerated_seconds, *tolerated, 0),
             assumptions=[*report.assumptions, METHOD],
             has_upgrade=True,

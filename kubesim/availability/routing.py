@@ -15,6 +15,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.availability.findings import FindingKind, Fix, Mistake, Risk, WarningKind
 from kubesim.availability.fixes import pod_field
 from kubesim.availability.ports import PodPorts, client_ports, probed_ports
+from kubesim.availability.upgrade_plan import UpgradePlan
 from kubesim.availability.workloads import BATCH_RESOURCES, Workload, labels_of
 from kubesim.cluster import SimCluster
 from kubesim.history.decision_text import format_list
@@ -170,7 +171,7 @@ class ServiceRouting:
 def ingress_mistakes(cluster: SimCluster, ingress: Stored) -> Iterator[Mistake | Risk]:
     """The backends that do not exist. A missing Service is only a warning, because another release may have it."""
     subject = f"Ingress {ingress.key}"
-    for path, backend in _backends(ingress.object["spec"]):
+    for _, path, backend in _backends(ingress.object["spec"]):
         name = backend["name"]
         port = backend["port"].get("name") or backend["port"]["number"]
         if port == "use-annotation":  # An action of the AWS Load Balancer Controller.
@@ -178,8 +179,7 @@ def ingress_mistakes(cluster: SimCluster, ingress: Stored) -> Iterator[Mistake |
         service = cluster.get(SERVICES, f"{ingress.namespace}/{name}")
         if service is None:
             fix = Fix(subject, f"{path}.service.name", "Use the name of a Service in the same namespace.")
-            summary = f"{subject} routes to Service {name}, which is not in the manifests"
-            yield Risk(WarningKind.MISSING_TARGET, subject, summary, fix)
+            yield Risk(WarningKind.MISSING_TARGET, subject, _missing_service(subject, name), fix)
             continue
         spec = service.object["spec"]
         ports = spec.get("ports", ())
@@ -198,13 +198,46 @@ def ingress_mistakes(cluster: SimCluster, ingress: Stored) -> Iterator[Mistake |
             )
 
 
-def _backends(spec: Object) -> Iterator[tuple[str, Object]]:
+def lost_backends(cluster: SimCluster, plan: UpgradePlan) -> Iterator[Mistake]:
+    """The routes of Ingresses that led to a Service of the previous release, and have none in the upgraded cluster."""
+    for subject, ingress in plan.new.items():
+        if ingress["kind"] != "Ingress" or subject not in plan.old:
+            continue
+        namespace = ingress["metadata"]["namespace"]
+        before = {route: backend["name"] for route, _, backend in _backends(plan.old[subject]["spec"])}
+        for route, path, backend in _backends(ingress["spec"]):
+            name = backend["name"]
+            previous = f"Service {namespace}/{before.get(route)}"
+            # An operator names the Services that it creates after its custom resource.
+            is_elsewhere = backend["port"].get("name") == "use-annotation" or name.startswith(plan.operated)
+            if previous not in plan.old or is_elsewhere or cluster.get(SERVICES, f"{namespace}/{name}") is not None:
+                continue
+            result = f"Neither release has Service {name}"
+            advice = f"Use a Service of this release. If your cluster has Service {name}, pass it in another file."
+            if f"Service {namespace}/{name}" in plan.old:
+                result = f"The upgrade deletes Service {name}"
+            yield Mistake(
+                FindingKind.PARTIAL_OUTAGE,
+                subject,
+                _missing_service(subject, name),
+                f"In the previous release, {route} led to {previous}. {result}, so these requests fail.",
+                Fix(subject, f"{path}.service.name", advice),
+            )
+
+
+def _missing_service(ingress: str, name: str) -> str:
+    return f"{ingress} routes to Service {name}, which is not in the manifests"
+
+
+def _backends(spec: Object) -> Iterator[tuple[str, str, Object]]:
+    """The route, the field and the Service of each backend."""
     if service := field(spec, "defaultBackend.service"):
-        yield "spec.defaultBackend", service
-    for rule in spec.get("rules", ()):
+        yield "the default backend", "spec.defaultBackend", service
+    for rule in spec.get("rules") or ():
         for path in field(rule, "http.paths") or ():
             if service := path["backend"].get("service"):
-                yield "spec.rules[].http.paths[].backend", service
+                route = f"the route {rule.get('host') or '*'}{path.get('path') or '/'}"
+                yield route, "spec.rules[].http.paths[].backend", service
 
 
 def _program(container: Object) -> tuple[object, ...]:

@@ -20,6 +20,7 @@ from kubesim.availability.environment import Environment, without_secret_values
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind
 from kubesim.availability.monitor import Outage, OutageMonitor
 from kubesim.availability.placement import placement_of
+from kubesim.availability.routing import lost_backends
 from kubesim.availability.trial import Trial
 from kubesim.availability.upgrade_plan import UpgradePlan, missing_prerequisites
 from kubesim.history.scenario_writer import write_files
@@ -78,7 +79,8 @@ class Upgrade:
                 stuck = await after.recover(FindingKind.STUCK_ROLLOUT)
             outages = monitor.outages
             downtime = [self._explained(each, outages) for each in before.inspector.downtime(outages)]
-            lost = [before.inspector.of_mistake(each) for each in missing_prerequisites(plan)]
+            mistakes = (*missing_prerequisites(plan), *lost_backends(cluster, plan))
+            lost = [before.inspector.of_mistake(each) for each in mistakes]
             stuck = [each for each in stuck if all(each.subject != other.subject for other in lost)]
             return [*self._rejections(before, errors), *lost, *stuck, *downtime]
 

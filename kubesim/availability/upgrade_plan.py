@@ -14,6 +14,7 @@ from kubesim.availability.findings import FindingKind, Fix, Mistake, Risk, Warni
 from kubesim.availability.hook_order import dependencies, early_hooks
 from kubesim.availability.secret_names import is_typo, names_outside_pods, required_secrets
 from kubesim.availability.selection import HOOK
+from kubesim.availability.untested import may_cause_pods
 
 # Annotation → a part of the value with which Helm, Argo CD or Flux delete an object before they create it again.
 RECREATED = {
@@ -47,6 +48,7 @@ class UpgradePlan(msgspec.Struct, frozen=True):
     deleted: tuple[str, ...]
     supplied: frozenset[str]  # Those that stand for the cluster.
     new_secrets: tuple[str, ...]  # The supplied Secrets that only the new release uses, and that nothing in it creates.
+    operated: tuple[str, ...]  # The names of the new release's custom resources that may cause Pods.
 
     @property
     def updated(self) -> list[str]:
@@ -71,8 +73,9 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
     created = names_outside_pods([obj for obj in release.objects if obj["kind"] == "Ingress"], custom)
     secrets = (obj for obj in release.supplied if obj["kind"] == "Secret" and obj["metadata"]["name"] not in created)
     new_secrets = tuple(name for name in map(subject_of, secrets) if name not in old)
+    operated = tuple(str(obj["metadata"].get("name")) for obj in custom if may_cause_pods(obj))
     return UpgradePlan(
-        old, new, tuple(applied), tuple(recreated), tuple(reversed(deleted)), frozenset(supplied), new_secrets
+        old, new, tuple(applied), tuple(recreated), tuple(reversed(deleted)), frozenset(supplied), new_secrets, operated
     )
 
 

@@ -180,3 +180,17 @@ def test_a_secret_that_neither_release_has_is_a_warning_unless_it_misspells_the_
     assert changes(report) == [("not-started", DEPLOYMENT, "spec")]
     assert "they used Secret default/db" in report["findings"][0]["cause"][0]
     assert [(each["kind"], each["subject"]) for each in report["warnings"]] == [("new-secret", "Secret default/db-2")]
+
+
+def test_a_missing_service_of_an_ingress_is_a_finding_only_if_that_route_had_one(tmp_path) -> None:
+    def routing(**services: str) -> str:
+        route = "{path: /%s, pathType: Prefix, backend: {service: {name: %s, port: {number: 80}}}}"
+        spec = f"{{rules: [{{http: {{paths: [{', '.join(route % each for each in services.items())}]}}}}]}}"
+        return f"{WEB}---\n{{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {{name: a}}, spec: {spec}}}"
+
+    report = compare(tmp_path, routing(cart="shop"), routing(cart="shpo", blog="blog"), "--nodes=1")
+    (finding,) = report["findings"]
+    assert (finding["kind"], finding["subject"]) == ("partial-outage", "Ingress default/a")
+    assert "the route */cart led to Service default/shop" in finding["cause"][0]
+    (warning,) = report["warnings"]
+    assert "Service blog" in warning["summary"]
