@@ -35,6 +35,11 @@ APPLICATION_FILE = "application.yaml"
 WEBHOOKS_FILE = "webhooks.yaml"
 WEBHOOK_MARGIN_SECONDS = 30  # The probes of a scenario run at other times than those of the first installation.
 INSTALL_SECONDS = 0.5
+SHOWN = "The expectations describe the finding, so they are met for as long as the mistake exists."
+NOT_SHOWN = (
+    "This scenario does not show the failure, so the application can appear to work: it applies hooks together with "
+    "the other objects, has no NetworkPolicies, and sends no requests. The finding is inferred from the manifests."
+)
 FILE_FLAGS = (
     "-f",
     "-k",
@@ -95,9 +100,9 @@ class Environment:
     def save(self, finding: Finding, directory: Path) -> None:
         """Writes a finding as a scenario."""
         fix = finding.fix
+        scope = SHOWN if finding.replay.shows_finding else " ".join((NOT_SHOWN, *finding.cause))
         paragraphs = (
-            f"Found by `kubesim test app`. The sequence is: {describe_sequence(finding.sequence)}. The expectations "
-            "describe the finding, so they are met for as long as the mistake exists.",
+            f"Found by `kubesim test app`. The sequence is: {describe_sequence(finding.sequence)}. {scope}",
             f"Change {fix.field} of {fix.object}. {fix.advice}",
         )
         self._write(directory, {"title": finding.summary, "about": "\n\n".join(paragraphs)}, finding.replay)

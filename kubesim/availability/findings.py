@@ -79,6 +79,7 @@ class Replay(msgspec.Struct, frozen=True):
     expect: tuple[Object, ...] = ()
     traffic: tuple[Object, ...] = ()
     files: Mapping[str, list[Object]] = {}  # The manifests that the steps name.
+    shows_finding: bool = True  # False if the simulated application appears to work, or nothing checks that it fails.
 
 
 class Finding(msgspec.Struct, frozen=True, kw_only=True):

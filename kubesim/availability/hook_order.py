@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from kubesim.api.stored import Object
 from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
 from kubesim.availability.selection import HOOK
+from kubesim.history.decision_text import format_list
 from kubesim.interop.importing.references import pod_references
 from kubesim.interop.importing.world import pod_specs
 
@@ -20,6 +21,7 @@ BEFORE_INSTALLATION: Phases = {
     HOOK: ("pre-install", "helm.sh/hook-weight"),
     "argocd.argoproj.io/hook": ("PreSync", "argocd.argoproj.io/sync-wave"),
 }
+LATER = {"pre-install": "post-install", "pre-upgrade": "post-upgrade", "PreSync": "Sync or PostSync"}
 
 
 def early_hooks(objects: Sequence[Object], *, is_upgrade: bool = False) -> Iterator[Mistake]:
@@ -32,16 +34,24 @@ def early_hooks(objects: Sequence[Object], *, is_upgrade: bool = False) -> Itera
         if rank is None or hook["kind"] not in ("Job", "Pod"):
             continue
         needed = (f"{kind} {hook['metadata']['namespace']}/{name}" for kind, name in dependencies(hook))
-        late = [each for each in needed if each in by_subject and _is_later(by_subject[each], rank, phases)]
-        if late:
-            advice = f"Give the hook a separate {late[0].partition(' ')[0]} that is an earlier hook, or run it later."
+        own = (each for each in dict.fromkeys(needed) if each in by_subject)
+        if late := [each for each in own if _is_later(by_subject[each], rank, phases)]:
             yield Mistake(
                 FindingKind.NOT_STARTED,
                 subject,
                 f"{subject} blocks the {occasion}",
-                f"It is a hook that has to finish before {late[0]} is created, but its Pod needs that object.",
-                Fix(subject, "metadata.annotations", advice),
+                f"Its Pod needs {format_list(late)}, which will be created only after this hook has finished.",
+                Fix(subject, "metadata.annotations", _advice(hook, phases)),
             )
+
+
+def _advice(hook: Object, phases: Phases) -> str:
+    annotations = hook["metadata"]["annotations"]
+    name, (phase, weight) = next(each for each in phases.items() if each[1][0] in str(annotations.get(each[0])))
+    return (
+        f"In {name}, replace {phase} with {LATER[phase]}. If it has to run first, give it separate copies of these "
+        f"objects that are {phase} hooks with a lower {weight}."
+    )
 
 
 def _rank(obj: Object, phases: Phases) -> int | None:

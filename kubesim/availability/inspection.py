@@ -6,6 +6,8 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import Protocol
 
+from msgspec.structs import replace
+
 from kubesim.api.conditions import condition
 from kubesim.api.meta import field
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, JOBS, POD_DISRUPTION_BUDGETS, PODS, SERVICES, Resource
@@ -121,7 +123,8 @@ class Inspector:
     def of_mistake(self, mistake: Mistake) -> Finding:
         """A mistake that the manifests show, such as a Service that sends requests to a port that does not exist."""
         cause = [Statement(mistake.cause)]
-        return self._finding(mistake.kind, mistake.subject, mistake.summary, cause, mistake.fix, mistake.check)
+        finding = self._finding(mistake.kind, mistake.subject, mistake.summary, cause, mistake.fix, mistake.check)
+        return replace(finding, replay=replace(finding.replay, shows_finding=False))
 
     def stuck_job(self, owner: Workload, job: Stored) -> Finding:
         """A Job without a Pod that runs or has succeeded. `owner` is its CronJob, or the Job itself."""
@@ -251,6 +254,7 @@ class Inspector:
         # The API shows a lost quorum unless Pods are Ready too early. Only requests show an outage.
         is_visible = kind is FindingKind.LOST_QUORUM and not fix.field.endswith(downtime_fixes.READINESS_PROBE)
         expect = (_too_few_ready(workload, needed, start),) if is_visible and workload.kind != "Pod" else ()
+        traffic = self._traffic(longest, start)
         return Finding(
             kind=kind,
             subject=workload.subject if kind is FindingKind.SINGLE_REPLICA else longest.subject,
@@ -258,7 +262,9 @@ class Inspector:
             sequence=self._sequence,
             cause=tuple(cause),
             fix=fix,
-            replay=Replay(tuple(steps), math.ceil(self._run.now), expect, self._traffic(longest, start)),
+            replay=Replay(
+                tuple(steps), math.ceil(self._run.now), expect, traffic, shows_finding=bool(expect or traffic)
+            ),
             seconds=round(_total_seconds(outages), 3),
             workloads=tuple(each.subject for each in workloads),
         )

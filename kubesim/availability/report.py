@@ -81,7 +81,13 @@ def details(finding: Finding, path: Path) -> Iterator[str]:
         yield _wrap(sentence, "" if index else "  Cause:")
     yield _wrap(f"{finding.fix.field} of {finding.fix.object}", "  Change:")
     yield _wrap(finding.fix.advice, "")
-    yield f"{'  Replay:':{LABEL_WIDTH}}kubesim run {shlex.quote(str(path))}"
+    yield from _replay([(finding, path)])
+
+
+def _replay(saved: Sequence[Saved]) -> list[str]:
+    """The line for the first replay that shows its finding. Any other replay would look like a false alarm."""
+    paths = [path for finding, path in saved if finding.replay.shows_finding]
+    return [f"{'  Replay:':{LABEL_WIDTH}}kubesim run {shlex.quote(str(path))}" for path in paths[:1]]
 
 
 def remarks(report: Report, *, is_verbose: bool) -> Iterator[str]:
@@ -127,7 +133,7 @@ def _single_replicas(singles: Sequence[Saved]) -> Iterator[str]:
         yield _wrap(advice, "")
     acceptance = "Pass --allow-single-replica, or annotate a workload with kubesim.dev/accept-single-replica: REASON."
     yield _wrap(acceptance, "  Accept:")
-    yield f"{'  Replay:':{LABEL_WIDTH}}kubesim run {shlex.quote(str(singles[0][1]))}"
+    yield from _replay(singles)
 
 
 def _warnings(warnings: Sequence[Risk]) -> Iterator[str]:

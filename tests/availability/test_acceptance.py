@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from kubesim.availability.findings import Accepted, Finding, FindingKind, Fix, Replay, Report, Untested
 from kubesim.availability.junit import as_junit
 from kubesim.cli.main import kubesim
-from tests.availability.test_upgrade import SINGLE, WEB
+from tests.availability.test_upgrade import HOOK, SECRET, SINGLE, WEB
 
 pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
 
@@ -68,6 +68,18 @@ def test_the_advice_for_a_single_replica_names_its_scaled_object_and_mentions_it
     text = check(manifests, "--nodes=1").stdout
     assert "  Change:   spec.minReplicaCount of ScaledObject default/a\n" in text
     assert "must replicate its data" in text
+
+
+def test_an_early_hook_names_all_that_it_needs_and_offers_no_replay() -> None:
+    sources = "envFrom: [{secretRef: {name: db}}, {configMapRef: {name: settings}}]"
+    settings = "\n---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}}"
+    manifests = WEB + HOOK.replace('"web:1"', f'"web:1", {sources}') + SECRET + settings
+    text = " ".join(check(manifests, "--nodes=1", "--max-downtime=1h").stdout.split())
+    assert "needs Secret default/db and ConfigMap default/settings" in text
+    assert "In helm.sh/hook, replace pre-install with post-install" in text
+    assert "Replay:" not in text
+    saved = Path(".kubesim/findings/not-started-migrate/scenario.yaml").read_text(encoding="utf-8")
+    assert "does not show the failure" in " ".join(saved.split())
 
 
 def test_an_application_that_does_not_start_is_never_accepted_and_keeps_its_baseline() -> None:
