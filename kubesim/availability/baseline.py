@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Annotated, Literal
 
@@ -56,6 +56,15 @@ def read_baseline(path: Path, *, may_be_missing: bool = False) -> dict[Key, Know
     if unknown := [each.subject for each in entries if " " not in each.subject]:
         raise ManifestError(f'{path}: the subject "{unknown[0]}" needs its kind, as in "Deployment default/web"')
     return {(each.kind, each.subject): Known(each.after, each.reason or "") for each in entries}
+
+
+def describe_additions(baseline: Mapping[Key, Known], before: Mapping[Key, Known]) -> Iterator[str]:
+    """One line for each entry that is new, or that accepts more disruptions or more downtime than `before`."""
+    for (kind, subject), entry in baseline.items():
+        if (kind, subject) not in before:
+            yield f"  Added: {kind} of {subject}"
+        elif any(seconds > before[kind, subject].after.get(name, -1) for name, seconds in entry.after.items()):
+            yield f"  Extended: {kind} of {subject}"
 
 
 def write_baseline(path: Path, mistakes: Mapping[Key, Known], before: Mapping[Key, Known]) -> None:

@@ -135,7 +135,7 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
       kubesim test app new.yaml --from old.yaml --baseline baseline.yaml
     """
     from kubesim.availability.acceptance import Review, read_annotations, unannotated_mistakes
-    from kubesim.availability.baseline import read_baseline, write_baseline
+    from kubesim.availability.baseline import describe_additions, read_baseline, write_baseline
     from kubesim.availability.manifests import read_application
     from kubesim.availability.releases import Release
     from kubesim.availability.report import save_findings
@@ -161,8 +161,10 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
             report = release.test(limits, progress.show)
         if options["update_baseline"] and report.sequences:
             write_baseline(path, unannotated_mistakes(report, annotations), baseline)
-            baseline = read_baseline(path)
-            click.echo(visible(f"Wrote the baseline {path}. Each entry has a field for your reason."), err=True)
+            written = read_baseline(path)
+            heading = f"Wrote the baseline {path}. Each entry has a field for your reason."
+            click.echo(visible("\n".join((heading, *describe_additions(written, baseline)))), err=True)
+            baseline = written
         report = Review(annotations, baseline, release.previous).apply(report)
         print_report(report, save_findings(report, release.save, save_to), options)
     return FAILED if report.findings else 0

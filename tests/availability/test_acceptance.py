@@ -39,10 +39,13 @@ def annotated(manifests: str, annotation: str) -> str:
 
 def test_a_baseline_accepts_a_finding_until_it_is_worse_or_gone() -> None:
     path = Path(BASELINE[1])
-    assert check(SINGLE, *BASELINE, "--update-baseline").return_value == 0
+    first = check(SINGLE, *BASELINE, "--update-baseline")
+    assert first.return_value == 0
+    assert "  Added: single-replica of Deployment default/web\n" in first.stderr
     path.write_text(path.read_text(encoding="utf-8").replace("reason: ''", "reason: Für Tests"), encoding="utf-8-sig")
     accepted = check(SINGLE, *BASELINE, "--update-baseline", "--verbose")
     assert "single-replica of Deployment default/web: accepted by the baseline (Für Tests)" in accepted.stdout
+    assert len(accepted.stderr.splitlines()) == 1
 
     worse = check(SINGLE.replace("{port: http}", "{port: http}, initialDelaySeconds: 90"), *BASELINE)
     assert worse.return_value == 1
