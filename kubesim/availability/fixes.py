@@ -66,8 +66,16 @@ INTENDED_WAITS = {
     "scheduler.host-port": "its host port is in use on the others",
     "scheduler.volume": "its volume is not available on the others",
 }
-# These rules only say that an owner waits for its Pods, or that preemption does not help.
-SYMPTOMS = ("deployment.progress", "deployment.unavailable", "job.running", "preemption.", "replicaset.", "workqueue.")
+# These rules only say that an owner waits for its Pods, that preemption does not help, or that an HPA has no metrics.
+SYMPTOMS = (
+    "deployment.progress",
+    "deployment.unavailable",
+    "hpa.",
+    "job.running",
+    "preemption.",
+    "replicaset.",
+    "workqueue.",
+)
 
 
 def for_blockers(workload: Workload, obj: Object, reasons: Sequence[Statement], *, is_rollout: bool = False) -> Fix:

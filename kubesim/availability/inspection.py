@@ -41,6 +41,8 @@ CAUSES_MAX = 3
 CRASH_NOTICED_SECONDS = 60  # By then, the control plane has marked a crashed node as unreachable.
 REQUESTS_PER_OUTAGE_MIN = 4
 COUNTS = ("replicas", "updatedReplicas", "availableReplicas", "updatedNumberScheduled", "numberAvailable")
+# These rules describe every rollout, so they explain no downtime.
+ROUTINE = ("deployment.complete", "deployment.revision.", "statefulset.complete", *fixes.SYMPTOMS)
 INCOMPLETE = {
     FindingKind.NOT_STARTED: "{} does not start",
     FindingKind.STUCK_ROLLOUT: "The rollout of {} is stuck",
@@ -244,11 +246,12 @@ class Inspector:
         )
         fix = downtime_fixes.for_downtime(exposure)
         cause = [downtime_fixes.describe_exposure(exposure, fix)]
-        if kind is not FindingKind.SINGLE_REPLICA:
+        if kind is not FindingKind.SINGLE_REPLICA and not fix.field.endswith(downtime_fixes.READINESS_PROBE):
             moment_ns = longest.start_ns
             if self._sequence[-1].kind in (DisruptionKind.CRASH, DisruptionKind.ZONE_LOSS):
                 moment_ns = min(moment_ns + nanoseconds(CRASH_NOTICED_SECONDS), longest.end_ns)
-            cause += _texts(self._reasons(workload.resource, workload.key, moment_ns))[: CAUSES_MAX - 1]
+            reasons = self._reasons(workload.resource, workload.key, moment_ns)
+            cause += _texts([each for each in reasons if not each.rule.startswith(ROUTINE)])[: CAUSES_MAX - 1]
         start = self._run.now - (self._cluster.sim.clock.now_ns() - longest.start_ns) / 1e9
         steps = sorted([*self._steps, (round(start, 3), {"say": f"{summary}."})], key=lambda step: round(step[0], 3))
         # The API shows a lost quorum unless Pods are Ready too early. Only requests show an outage.
@@ -329,8 +332,16 @@ def _too_few_ready(workload: Workload, needed: int, start: float) -> Object:
 
 
 def _texts(reasons: Sequence[Statement]) -> list[str]:
+    """The sentences of a cause. If one rule applies to several Pods, the first stands for all."""
     telling = [each for each in reasons if not each.rule.startswith(fixes.SYMPTOMS)]
-    return [each.text for each in telling or reasons if not each.text.startswith("The same applies")]
+    first_pods: dict[str, str] = {}  # By rule.
+    texts = []
+    for each in telling or reasons:
+        subject = "" if each.decision is None else each.decision.subject
+        is_repeated = subject.startswith("Pod ") and first_pods.setdefault(each.rule, subject) != subject
+        if not is_repeated and not each.text.startswith("The same applies"):
+            texts.append(each.text)
+    return texts
 
 
 def _total_seconds(outages: Sequence[Outage]) -> float:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from kubesim.api.errors import ApiError
 from kubesim.api.meta import field
+from kubesim.api.quantity import milli
 from kubesim.api.stored import Object
 from kubesim.availability.findings import Fix
 from kubesim.availability.upgrade_plan import UpgradePlan
@@ -32,6 +33,11 @@ REJECTED_FIELDS = {
     ),
     ("PersistentVolumeClaim", "spec"): "Keep the old value, or create a second PVC and copy the data.",
 }
+RESIZE = (
+    "Resize the existing PVCs, which needs a StorageClass with allowVolumeExpansion. Then delete the StatefulSet with "
+    "`kubectl delete --cascade=orphan`, so that its Pods keep running and the upgrade creates it again."
+)
+SHRINK = "A volume cannot shrink. Keep the old size, or copy the data to the volumes of a new StatefulSet."
 STATEFUL_SET_FIELDS = ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates")
 CONFLICTS = (
     "may not be specified",
@@ -54,9 +60,26 @@ def for_rejection(subject: str, plan: UpgradePlan, error: ApiError) -> tuple[str
         path = next((f"spec.{each}" for each in _changed(plan, subject, STATEFUL_SET_FIELDS)), path)
     rows = REJECTED_FIELDS.items()
     advice = next((text for (kind, start), text in rows if kind in ("", obj["kind"]) and path.startswith(start)), "")
+    if path == "spec.volumeClaimTemplates":
+        advice = _for_sizes(plan.old[subject], obj) or advice
     if not advice and any(each in reason for each in CONFLICTS):
         advice = "A new installation works, but the existing object keeps a field that conflicts. Set that to null."
     return f"The API server answers: {reason.rstrip('.')}.", Fix(subject, path, advice or RECREATE)
+
+
+def _for_sizes(old: Object, new: Object) -> str:
+    """The advice for a StatefulSet whose volumeClaimTemplates request other sizes; "" if they do not."""
+    before = _sizes(old)
+    growths = [size - before[name] for name, size in _sizes(new).items() if size != before.get(name, size)]
+    if not growths:
+        return ""
+    return RESIZE if min(growths) > 0 else SHRINK
+
+
+def _sizes(stateful_set: Object) -> dict[str, int]:
+    claims = stateful_set["spec"].get("volumeClaimTemplates") or ()
+    sizes = {field(each, "metadata.name"): field(each, "spec.resources.requests.storage") for each in claims}
+    return {name: milli(str(size)) for name, size in sizes.items() if size}
 
 
 def for_outage(service: str, plan: UpgradePlan, workloads: Sequence[Workload]) -> tuple[str, Fix] | None:

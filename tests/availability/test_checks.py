@@ -347,6 +347,15 @@ def test_a_hook_that_helm_deletes_does_not_block_a_drain(tmp_path: Path) -> None
     assert search(tmp_path, [deployment(replicas=3), budget(), deleted]).findings == []
 
 
+def test_a_cause_describes_one_pod_and_leaves_out_the_autoscaler(tmp_path: Path) -> None:
+    scaler = autoscaler("web")
+    scaler["spec"]["minReplicas"] = 2
+    web = deployment(WEB | {"resources": {"limits": {"memory": "512m"}}}, replicas=2)
+    (finding,) = search(tmp_path, [web, scaler]).findings
+    (cause,) = finding.cause
+    assert "OOM-killed" in cause
+
+
 def test_the_only_node_is_not_drained(tmp_path: Path) -> None:
     assert search(tmp_path, [deployment(), service(8080)], nodes=1).findings == []
 

@@ -66,6 +66,7 @@ def test_the_mistake_is_found_and_replayed(name: str, tmp_path: Path) -> None:
     first = findings[0]
     assert [each["kind"] for each in first["sequence"]] == sequence.split()
     assert cause in " ".join(first["cause"])
+    assert "Only a change to spec.template" not in " ".join(first["cause"])
     loaded = load_scenario(Path(first["scenario"]) / "scenario.yaml")
     replay = run(lambda: run_scenario(loaded, lambda _: None))
     assert replay.judged

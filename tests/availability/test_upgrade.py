@@ -8,6 +8,10 @@ import pytest
 from click.testing import CliRunner
 
 from kubesim.api import json_codec
+from kubesim.api.errors import ApiError
+from kubesim.availability.assumptions import Installation
+from kubesim.availability.upgrade_fixes import for_rejection
+from kubesim.availability.upgrade_plan import plan_upgrade
 from kubesim.cli.main import kubesim
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
@@ -194,3 +198,15 @@ def test_a_missing_service_of_an_ingress_is_a_finding_only_if_that_route_had_one
     assert "the route */cart led to Service default/shop" in finding["cause"][0]
     (warning,) = report["warnings"]
     assert "Service blog" in warning["summary"]
+
+
+@pytest.mark.parametrize(("size", "advice"), [("2Gi", "Resize the"), ("1M", "cannot shrink"), ("1024Mi", "labels")])
+def test_the_advice_for_a_rejected_volume_claim_template_depends_on_its_size(size, advice) -> None:
+    def release(storage: str):
+        claim = {"metadata": {"name": "data"}, "spec": {"resources": {"requests": {"storage": storage}}}}
+        spec = {"volumeClaimTemplates": [claim]}
+        return Installation(({"kind": "StatefulSet", "metadata": {"name": "db"}, "spec": spec},), ())
+
+    plan = plan_upgrade(release("1Gi"), release(size), [])
+    _, fix = for_rejection("StatefulSet db", plan, ApiError(422, "Invalid", "updates are forbidden"))
+    assert advice in fix.advice
