@@ -124,7 +124,7 @@ def _is_plain_single_replica(finding: Finding) -> bool:
 
 def _single_replicas(singles: Sequence[Saved]) -> Iterator[str]:
     names = ", ".join(f"{each.subject.rpartition('/')[2]} ({format_seconds(each.seconds or 0)})" for each, _ in singles)
-    yield _wrap(f"Single replica, down when its Pod is lost: {names}", "✘ ")
+    yield _wrap(f"Single replica, so losing the Pod causes an outage: {names}", "✘ ")
     objects: dict[tuple[str, str], list[str]] = {}
     for finding, _ in singles:
         objects.setdefault((finding.fix.field, finding.fix.advice), []).append(finding.fix.object)
@@ -146,8 +146,8 @@ def _warnings(warnings: Sequence[Risk]) -> Iterator[str]:
         objects = ", ".join(dict.fromkeys(each.fix.object for each in (first, *others)))
         if subjects := ", ".join(dict.fromkeys(each.subject for each in others if each.subject != first.subject)):
             yield _wrap(subjects, "  Also:")
-        is_listed = subjects and all(each.fix.object == each.subject for each in others)
-        yield _wrap(f"{first.fix.field} of {'each' if is_listed else objects}", "  Change:")
+        is_listed = subjects and all(each.fix.object == each.subject for each in (first, *others))
+        yield _wrap(f"{first.fix.field} of {'each of these objects' if is_listed else objects}", "  Change:")
         yield _wrap(first.fix.advice, "")
         yield ""
 

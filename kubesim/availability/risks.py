@@ -104,7 +104,7 @@ class WorkloadRisks:
         if not self._has_replicas or not self._ports:
             return
         budgets = budgets_of(self._template, self._workload.namespace, self._cluster.all(POD_DISRUPTION_BUDGETS))
-        summary = f"Drains can evict all {self._replicas} Pods of {self._subject} at the same time"
+        summary = f"Drains can evict all Pods of {self._subject} at the same time"
         if not budgets:
             budget = f"PodDisruptionBudget {self._workload.key}"
             fix = Fix(budget, "spec.maxUnavailable", "Create this PodDisruptionBudget with maxUnavailable: 1.")
