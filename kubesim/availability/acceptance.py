@@ -109,7 +109,7 @@ def is_known(problem: Finding | Risk, known: Mapping[Key, Known]) -> bool:
 
 
 def _annotated_key(problem: Finding | Risk, annotations: Mapping[Key, str]) -> Key | None:
-    """The annotation that accepts a problem. It is on the subject or on the object to change, or on what that scales."""
+    """The annotation that accepts a problem. It is on the subject, the object to change, or what that scales."""
     scaled = problem.workloads if isinstance(problem, Finding) and problem.fix.field in AUTOSCALER_FIELDS else ()
     keys = ((problem.kind.value, each) for each in (problem.subject, problem.fix.object, *scaled))
     return next((key for key in keys if key in annotations), None)

@@ -42,7 +42,7 @@ CRASH_NOTICED_SECONDS = 60  # By then, the control plane has marked a crashed no
 REQUESTS_PER_OUTAGE_MIN = 4
 COUNTS = ("replicas", "updatedReplicas", "availableReplicas", "updatedNumberScheduled", "numberAvailable")
 # These rules describe every rollout, so they explain no downtime.
-ROUTINE = ("deployment.complete", "deployment.revision.", "statefulset.complete", *fixes.SYMPTOMS)
+ROUTINE = ("deployment.complete", "deployment.revision.", "statefulset.in-sync", *fixes.SYMPTOMS)
 INCOMPLETE = {
     FindingKind.NOT_STARTED: "{} does not start",
     FindingKind.STUCK_ROLLOUT: "The rollout of {} is stuck",

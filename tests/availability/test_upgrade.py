@@ -208,5 +208,5 @@ def test_the_advice_for_a_rejected_volume_claim_template_depends_on_its_size(siz
         return Installation(({"kind": "StatefulSet", "metadata": {"name": "db"}, "spec": spec},), ())
 
     plan = plan_upgrade(release("1Gi"), release(size), [])
-    _, fix = for_rejection("StatefulSet db", plan, ApiError(422, "Invalid", "updates are forbidden"))
+    _, fix = for_rejection("StatefulSet db", plan, ApiError("updates are forbidden"))
     assert advice in fix.advice
