@@ -20,7 +20,7 @@ from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.availability.application import ApplicationError
 from kubesim.availability.assumptions import BEHAVIOR, Installation, install, plan_installation
-from kubesim.availability.findings import Finding, Replay, describe_sequence
+from kubesim.availability.findings import Finding, FindingKind, Replay, describe_sequence
 from kubesim.availability.nodes import ClusterShape, fit_nodes
 from kubesim.availability.prerequisites import PLACEHOLDER
 from kubesim.availability.webhooks import called_services
@@ -36,6 +36,7 @@ WEBHOOKS_FILE = "webhooks.yaml"
 WEBHOOK_MARGIN_SECONDS = 30  # The probes of a scenario run at other times than those of the first installation.
 INSTALL_SECONDS = 0.5
 SHOWN = "The expectations describe the finding, so they are met for as long as the mistake exists."
+REJECTED = "It shows the command that the API server rejects, and has no further expectations."
 NOT_SHOWN = (
     "This scenario does not show the failure, so the application can appear to work: it applies hooks together with "
     "the other objects, has no NetworkPolicies, and sends no requests. The finding is inferred from the manifests."
@@ -101,6 +102,8 @@ class Environment:
         """Writes a finding as a scenario."""
         fix = finding.fix
         scope = SHOWN if finding.replay.shows_finding else " ".join((NOT_SHOWN, *finding.cause))
+        if finding.kind is FindingKind.UPGRADE_REJECTED:
+            scope = REJECTED
         paragraphs = (
             f"Found by `kubesim test app`. The sequence is: {describe_sequence(finding.sequence)}. {scope}",
             f"Change {fix.field} of {fix.object}. {fix.advice}",
