@@ -339,9 +339,16 @@ def _texts(reasons: Sequence[Statement]) -> list[str]:
     for each in telling or reasons:
         subject = "" if each.decision is None else each.decision.subject
         is_repeated = subject.startswith("Pod ") and first_pods.setdefault(each.rule, subject) != subject
-        if not is_repeated and not each.text.startswith("The same applies"):
+        if not is_repeated and not _is_about_sibling(each, telling) and not each.text.startswith("The same applies"):
             texts.append(each.text)
     return texts
+
+
+def _is_about_sibling(fact: Statement, reasons: Sequence[Statement]) -> bool:
+    """Whether it only quotes the status or an Event of a Pod, while a decision explains why another Pod waits."""
+    decisions = (each.decision for each in reasons if each.is_blocking and each.depth == fact.depth)
+    pods = [each.subject.rpartition("/")[2] for each in decisions if each and each.subject.startswith("Pod ")]
+    return fact.decision is None and fact.depth > 0 and bool(pods) and not any(name in fact.text for name in pods)
 
 
 def _total_seconds(outages: Sequence[Outage]) -> float:
