@@ -48,7 +48,7 @@ class Exposure(NamedTuple):
     sequence: Sequence[Disruption]
     placement: Placement
     budgets: Sequence[Stored]
-    autoscalers: Sequence[Stored]
+    autoscalers: Sequence[Stored] = ()
 
     @property
     def pods(self) -> int:
