@@ -39,7 +39,8 @@ def print_library(
 
     topics = {each["name"]: each for each in overview(CourseProgress(steps_done(home)))["topics"]}
     if topic and topic not in topics:
-        raise click.UsageError(unknown(f'topic "{topic}"', topic, list(topics)))
+        problem = unknown(f'topic "{topic}"', topic, list(topics))
+        raise click.UsageError(problem if problem.endswith("?") else f"{problem}; the topics are: {', '.join(topics)}")
     chosen = [topic] if topic else list(topics)
     items = {item["id"]: item for name in chosen for item in topics[name]["items"] if item["kind"] == kind}
     items = {step: item for step, item in items.items() if matches_search(item, search)}

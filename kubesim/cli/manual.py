@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import difflib
 import posixpath
+import re
 import sys
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
@@ -12,6 +13,27 @@ import click
 
 if TYPE_CHECKING:
     from kubesim.serve.manual import Page
+
+FILLER_WORDS = (
+    "a",
+    "an",
+    "can",
+    "do",
+    "does",
+    "for",
+    "how",
+    "i",
+    "in",
+    "is",
+    "it",
+    "my",
+    "on",
+    "own",
+    "the",
+    "to",
+    "what",
+)
+ENDING = re.compile(r"(?<=\w{4})(ing|es|e|s)$")
 
 
 @click.command(short_help="Read or search the manual.")
@@ -52,7 +74,8 @@ def find_page(pages: Mapping[str, Page], name: str) -> Page | None:
     name = name.removeprefix("docs/").lstrip("./").removesuffix(".md").lower()
     exact = [page for page in pages.values() if page.name.lower() == name]
     shortened = [page for page in pages.values() if posixpath.basename(page.name) == name]
-    return next(iter(exact + shortened), None)
+    singular = [page for page in pages.values() if posixpath.basename(page.name) == f"{name}s"]
+    return next(iter(exact + shortened + singular), None)
 
 
 def section_text(page: Page, anchor: str) -> str:
@@ -65,12 +88,19 @@ def section_text(page: Page, anchor: str) -> str:
 
 def search_results(pages: Mapping[str, Page], wanted: str) -> list[str]:
     """One line for each section that contains all words, those with the words in their title first."""
-    matches = sorted(matching_sections(pages, wanted.lower().split()), key=lambda match: match[0], reverse=True)
+    matches = sorted(matching_sections(pages, stems_of(wanted)), key=lambda match: match[0], reverse=True)
     if not matches:
         near = difflib.get_close_matches(wanted.partition("#")[0], pages, n=1)
         hint = f'did you mean "{near[0]}"?' if near else "`kubesim manual` lists the pages"
         raise click.UsageError(f'the manual has no page or text "{wanted}"; {hint}')
     return [f'Sections that contain "{wanted}":', *(f"  kubesim manual {reference}" for _, reference in matches)]
+
+
+def stems_of(question: str) -> list[str]:
+    """The words to search for, so that "how do I grade submissions?" also finds "Grading a submission"."""
+    words = [word.strip("?") for word in question.lower().split()]
+    nouns_and_verbs = [word for word in words if word not in FILLER_WORDS] or words
+    return [ENDING.sub("", word) for word in nouns_and_verbs]
 
 
 def matching_sections(pages: Mapping[str, Page], words: list[str]) -> Iterator[tuple[tuple[bool, int], str]]:

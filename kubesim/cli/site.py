@@ -43,7 +43,7 @@ def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
     """Build the browser version: a static site with all lessons, exercises and courses, and the manual.
 
     The clusters run in the visitor's browser, so any web server can host it and no data is sent anywhere. The first
-    build needs Node.js, npm, pip and network access, and takes a minute or two. See `kubesim manual browser` for links,
+    build needs Node.js, npm, pip and network access, and takes a few minutes. See `kubesim manual browser` for links,
     embedding and GitHub Pages.
 
     \b

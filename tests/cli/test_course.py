@@ -83,6 +83,7 @@ def test_bad_input_is_one_sentence(call: Call, home: Path) -> None:
     assert 'cka has no step "99"; `kubesim course cka` lists them' in call("course", "start", "cka", "99").err
     assert "no course was started" in call("course", "next").err
     assert 'did you mean "storage"' in call("exercise", "list", "--topic", "storag").err
+    assert "; the topics are: pods, " in call("exercise", "list", "--topic", "rollouts").err
     (home / "course.txt").write_bytes(b"\xff gone")
     assert (call("course").code, call("course", "next").code) == (0, 2)
 
@@ -109,4 +110,6 @@ def test_a_search_finds_steps_by_tag_in_any_letter_case(call: Call) -> None:
     listed = call("scenarios", "list", "--search", "raft quorum").out
     assert "etcd loses quorum [" in listed
     assert "node-failure" not in listed
+    assert "rolling-update" in call("scenarios", "list", "--search", "rolling updates").out
+    assert "running-and-never-ready" in call("exercise", "list", "--search", "readinessProbe").out
     assert 'No lesson matches "zzz"' in call("scenarios", "list", "--search", "zzz").out

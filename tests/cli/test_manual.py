@@ -67,6 +67,12 @@ def test_words_that_name_no_page_list_the_sections_that_contain_them() -> None:
     ]
 
 
+def test_a_question_finds_its_section_whatever_the_form_of_its_words() -> None:
+    assert manual("how do I put a figure on slides?").stdout.splitlines()[1].endswith("#put-a-stop-on-a-slide")
+    assert manual("write", "my", "own", "exercise").stdout.splitlines()[1].endswith("exercises#writing-an-exercise")
+    assert manual("writing-lesson").stdout.startswith("# Writing a lesson")
+
+
 def test_an_unknown_page_or_section_is_an_error_that_says_what_exists() -> None:
     page, section = manual("fidelty"), manual("cli#missing")
     assert (page.exit_code, section.exit_code) == (2, 2)

@@ -22,6 +22,7 @@ from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.library import files_in, library, library_folder
 
 LEVELS = {1: "easy", 2: "medium", 3: "hard"}
+PLURAL = re.compile(r"(?<=\w{3})(ies|s)$")
 HEADER_LINE = re.compile(r"^  (?:title|tags): .*$", re.MULTILINE)
 # Steps that an earlier release had near the start of their course, with the step that preceded them there.
 FORMER_PREDECESSORS = {"practice/compose": "practice/image"}
@@ -158,9 +159,13 @@ def title_in(path: Path) -> str:
 
 
 def matches_search(item: Mapping[str, Any], search: str) -> bool:
-    """Whether every word of `search` occurs in the item's name, title or tags, in any letter case."""
-    text = " ".join([item["name"], item["title"], *item["tags"]]).casefold()
-    return all(word in text for word in search.casefold().split())
+    """Whether every word of `search` occurs in the item's name, title or tags, in any letter case.
+
+    A plural finds the singular, and `readinessProbe` finds the tag "readiness probe".
+    """
+    tags = [tag.replace(" ", "") for tag in item["tags"]]
+    text = " ".join([item["name"], item["title"], *tags]).casefold()
+    return all(PLURAL.sub("", word) in text for word in search.casefold().split())
 
 
 def overview(learned: CourseProgress) -> dict[str, Any]:

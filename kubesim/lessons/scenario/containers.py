@@ -94,7 +94,7 @@ class ContainerBehavior(Model):
     exit_code: int = Field(0, ge=0, le=255, description="The exit code when it exits by itself.")
     fails: int | None = Field(None, ge=0, description="Only the first N starts exit; default: all of them.")
     message: str = Field("", description="The termination message when it exits by itself.")
-    ready_after: Seconds = Field(0, description="Readiness probes fail until this time.")
+    ready_after: Seconds = Field(0, description="A slow start: until then, connections and readiness probes fail.")
     ready_for: Seconds | None = Field(None, description="Readiness probes fail after this time; default: never.")
     healthy_for: Seconds | None = Field(None, description="Liveness probes fail after this long; default: never.")
     answer_time: Seconds = Field(0, description="Response time.")

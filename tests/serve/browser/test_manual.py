@@ -22,6 +22,9 @@ def converted(directory: Path, text: str) -> str:
     return project_files(directory / "docs")["docs/reference/a.md"].decode()
 
 
+TABLES = {"docs/reference/rules.md", "docs/reference/coverage.md"}
+
+
 def test_the_contents_list_every_page_in_four_sections() -> None:
     pages = read_pages()
     contents = table_of_contents(pages[CONTENTS])
@@ -33,7 +36,7 @@ def test_the_contents_list_every_page_in_four_sections() -> None:
 def test_the_manual_has_no_broken_link_and_its_decision_records_are_not_searched() -> None:
     files = project_files(library_folder("docs"))
     excluded = {path for path, content in files.items() if content.startswith(b"---\nsearch:\n  exclude: true")}
-    assert excluded == {path for path in files if path.startswith("docs/adr/")} != set()
+    assert excluded == {path for path in files if path.startswith("docs/adr/")} | TABLES
 
 
 def test_links_lead_to_pages_and_lessons_and_source_files_become_text(tmp_path: Path) -> None:

@@ -6,6 +6,13 @@ import { make } from "./dom.js";
 /** @typedef {Record<string, Record<string, string>>} Glossary The definitions by section and term. */
 /** @typedef {{name: string, title: string, tags: string[]}} Step */
 
+const PLURAL = /(?<=\w{3})(ies|s)$/;
+
+/** @param {string} tag */
+function withoutSpaces(tag) {
+  return tag.replaceAll(" ", "");
+}
+
 /** @param {Glossary} glossary */
 export function glossaryView(glossary) {
   const chapters = Object.entries(glossary).map(([title, terms]) => ({ title, terms: Object.entries(terms) }));
@@ -19,15 +26,16 @@ export function glossaryView(glossary) {
  * @param {Glossary} glossary
  */
 export function searchView(search, topics, glossary) {
-  const words = search.toLowerCase().trim().split(/\s+/);
+  const typed = search.toLowerCase().trim().split(/\s+/);
+  const words = typed.map((word) => word.replace(PLURAL, ""));
   const hasAllWords = (/** @type {string} */ text) => words.every((word) => text.toLowerCase().includes(word));
   const hasAnyWord = (/** @type {string} */ text) => words.some((word) => text.toLowerCase().includes(word));
 
   const matchingTopics = topics.map(({ title, items }) => ({
     title,
     steps: items
-      .filter((step) => hasAllWords([step.name, step.title, ...step.tags].join(" ")))
-      .map((step) => ({ ...step, matchedTags: step.tags.filter(hasAnyWord) })),
+      .filter((step) => hasAllWords([step.name, step.title, ...step.tags.map(withoutSpaces)].join(" ")))
+      .map((step) => ({ ...step, matchedTags: step.tags.filter((tag) => hasAnyWord(withoutSpaces(tag))) })),
   }));
   const terms = Object.values(glossary)
     .flatMap(Object.entries)

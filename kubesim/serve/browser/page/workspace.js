@@ -61,7 +61,7 @@ async function download(name) {
   const file = `${name}.tab.json`, address = URL.createObjectURL(new Blob([await ask("journal")]));
   make("a", { href: address, download: file }).click();
   URL.revokeObjectURL(address);
-  tell(`Saved. "kubesim run ${file}" replays everything that you did.`);
+  tell(`Saved as ${file}, which has everything that you did. To be graded, hand in this file.`);
 }
 
 // Gives the service worker this build's small files, then the page, and only then takes an older build's away.

@@ -19,6 +19,8 @@ from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.manual import CONTENTS, DECISIONS, FIGURE, Page, Target, plain_text
 
+# Their many short sections would outrank the guides.
+UNSEARCHED_PAGES = (DECISIONS, "reference/rules", "reference/coverage")
 NOT_SEARCHED = "---\nsearch:\n  exclude: true\n---"
 
 
@@ -34,7 +36,7 @@ class PageSource:
     def markdown(self) -> str:
         """The page as Zensical reads it."""
         blocks = [self._block(node) for node in SyntaxTreeNode(PARSER.parse(self._page.text)).children]
-        front_matter = [NOT_SEARCHED] if self._page.name.startswith(DECISIONS) else []
+        front_matter = [NOT_SEARCHED] if self._page.name.startswith(UNSEARCHED_PAGES) else []
         return "\n\n".join([*front_matter, *blocks]) + "\n"
 
     def _block(self, node: SyntaxTreeNode) -> str:
