@@ -19,6 +19,11 @@ from kubesim.serve.profiles.profile import Profile
 if TYPE_CHECKING:
     from kubesim.lessons.exercise.course import CourseProgress
 
+RESTORED = (
+    "The step's cluster was stopped, and is running again with your work. `kubesim exercise question` shows the task, "
+    "and `kubesim course next` checks it."
+)
+
 
 class ShowsByDefault(click.Group):
     """A group whose command `show` may be left out."""
@@ -163,6 +168,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
       kubesim course next
       kubesim course next --skip
     """
+    from kubesim.cli.exercise_cluster import resume_cluster
     from kubesim.lessons.exercise.course import read_course
     from kubesim.serve.courses.course import load_progress, loaded_step
 
@@ -176,6 +182,10 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
     if not skip and loaded == learned.at and profile.pid() and profile.settings().exercise:
         if not finish(profile, seconds):
             return 1
+    elif not skip and loaded == learned.at and profile.settings().exercise and learned.at not in learned.done:
+        resume_cluster(profile)
+        exercise.print_for_profile(profile, RESTORED)
+        return 0
     elif not skip and learned.at not in learned.done:  # It was interrupted, or its cluster was deleted.
         start_step(profile, move_to_step(learned, "", learned.at), replace=False)
         return 0

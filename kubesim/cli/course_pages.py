@@ -16,7 +16,7 @@ from threading import Event, Thread
 import click
 import msgspec
 
-from kubesim.cli.exercise_cluster import replace_cluster
+from kubesim.cli.exercise_cluster import replace_cluster, resume_cluster
 from kubesim.lessons.exercise.course import CourseProgress
 from kubesim.serve.course_server.cluster import CourseCluster
 from kubesim.serve.course_server.files import PageFiles
@@ -38,7 +38,7 @@ def course_server(profile: Profile) -> Iterator[CourseServer]:
     pool = process_pool(1)
     try:
         pool.submit(signal.signal, signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the pool's process, too.
-        cluster = CourseCluster(profile, partial(start_cluster, profile), Path.cwd())
+        cluster = CourseCluster(profile, partial(start_cluster, profile), resume_cluster, Path.cwd())
         with CourseServer(PageFiles(pool), cluster) as server:
             yield server
     finally:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import sys
 from pathlib import Path
 
@@ -13,11 +14,10 @@ from kubesim.cli.visible import visible
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.scenario.library import NUMBER
-from kubesim.serve.control.client import ask
-from kubesim.serve.courses.course import settings_for
+from kubesim.serve.courses.course import is_unfinished, settings_for
 from kubesim.serve.courses.exercise_cluster import renew, settings_of
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles import kubeconfig
+from kubesim.serve.profiles import daemon, kubeconfig
 from kubesim.serve.profiles.profile import Profile, Settings
 
 SCRIPTS_SHOWN = 5
@@ -44,6 +44,8 @@ def begin(profile: Profile, exercise: Exercise | Task, files: Path, **classroom:
     for problem in replace_cluster(profile, exercise, msgspec.structs.replace(settings, **classroom)):
         click.echo(visible(f"The exercise may not be set up as intended: {problem}"), err=True)
     click.echo(f'"{exercise.name}" is ready: kubectl uses context "{profile.name}" in {path}')
+    if shutil.which("kubectl") is None:
+        click.echo(f"kubectl is not installed. Type its commands in `kubesim shell -p {profile.name}`.", err=True)
 
 
 def begin_lesson(profile: Profile, step: str, files: Path) -> None:
@@ -64,6 +66,18 @@ def replace_cluster(profile: Profile, exercise: Exercise | Task | None, settings
     return problems
 
 
+def resume_cluster(profile: Profile) -> None:
+    """Starts a stopped cluster with its stored objects, and points kubectl at it."""
+    lock = profile.lock()
+    if lock is None:
+        raise ServiceError(f'profile "{profile.name}" is being started by another command')
+    settings = profile.settings()
+    profile.save(msgspec.structs.replace(settings, port=chosen_port(None, settings.port)))
+    ready = daemon.launch(profile, lock, lambda: None, show_progress)
+    hide_progress()
+    write_kubeconfig(profile, ready["port"], kubeconfig.target(None))
+
+
 def confirm_scripts(told: str, scripts: list[str]) -> None:
     """Asks whether the task's scripts may run. Raises ServiceError if declined or without a terminal."""
     if not scripts:
@@ -79,12 +93,18 @@ def confirm_scripts(told: str, scripts: list[str]) -> None:
 
 
 def ask_before_replacing(profile: Profile) -> None:
-    """Asks before replacing a running exercise. Raises ServiceError if declined or without a terminal."""
-    if profile.pid() is None or all(goal["holds"] for goal in ask(profile, "GET", "exercise")["goals"]):
+    """Asks before replacing an unfinished exercise. Raises ServiceError if declined.
+
+    Without a terminal, a stopped exercise is replaced, and a running one is not.
+    """
+    is_stopped = profile.pid() is None
+    if (is_stopped and not sys.stdin.isatty()) or not is_unfinished(profile):
         return
     file = Path(profile.settings().exercise)
     name = file.stem if file.parent.name == "practice" else NUMBER.sub("", file.parent.name)
     told = f'"{name}" is in progress, and your work in it would be lost'
+    if is_stopped:
+        told += f" (`kubesim start -p {profile.name}` restores it)"
     if not sys.stdin.isatty():
         raise ServiceError(f"{told}; use --replace to replace it, or -p NAME to start a second exercise")
     if not click.confirm(visible(f"{told}. Replace it?")):

@@ -33,6 +33,7 @@ FILLER_WORDS = (
     "to",
     "what",
 )
+RESULTS_MAX = 12
 ENDING = re.compile(r"(?<=\w{4})(ing|es|e|s)$")
 
 
@@ -93,7 +94,21 @@ def search_results(pages: Mapping[str, Page], wanted: str) -> list[str]:
         near = difflib.get_close_matches(wanted.partition("#")[0], pages, n=1)
         hint = f'did you mean "{near[0]}"?' if near else "`kubesim manual` lists the pages"
         raise click.UsageError(f'the manual has no page or text "{wanted}"; {hint}')
-    return [f'Sections that contain "{wanted}":', *(f"  kubesim manual {reference}" for _, reference in matches)]
+    lines = [*definitions(wanted), f'Sections that contain "{wanted}":']
+    lines += [f"  kubesim manual {reference}" for _, reference in matches[:RESULTS_MAX]]
+    if len(matches) > RESULTS_MAX:
+        lines.append(f"  and {len(matches) - RESULTS_MAX} more; add a word to narrow the search")
+    return lines
+
+
+def definitions(wanted: str) -> Iterator[str]:
+    """The glossary's entry for a term."""
+    from kubesim.lessons.glossary import read_glossary
+
+    for terms in read_glossary().values():
+        for term, meaning in terms.items():
+            if stems_of(term.partition(" (")[0]) == stems_of(wanted):
+                yield click.wrap_text(f"{term}: {meaning}") + "\n"
 
 
 def stems_of(question: str) -> list[str]:
@@ -104,11 +119,11 @@ def stems_of(question: str) -> list[str]:
 
 
 def matching_sections(pages: Mapping[str, Page], words: list[str]) -> Iterator[tuple[tuple[bool, int], str]]:
-    """The rank and the reference of each match. As on the site, the decision records are not searched."""
-    from kubesim.serve.manual import DECISIONS
+    """The rank and the reference of each match. It searches the same pages as the site."""
+    from kubesim.serve.manual import UNSEARCHED_PAGES
 
     for page in pages.values():
-        if page.name.startswith(DECISIONS) or not all(word in page.text.lower() for word in words):
+        if page.name.startswith(UNSEARCHED_PAGES) or not all(word in page.text.lower() for word in words):
             continue
         for section in page.sections:
             text = page.text_of(section, subsections=False).lower()

@@ -21,6 +21,8 @@ from kubesim.lessons.scenario.library import NUMBER, library_folder
 
 CONTENTS = "README"
 DECISIONS = "adr/"
+# Their many short sections would outrank the guides.
+UNSEARCHED_PAGES = (DECISIONS, "reference/rules", "reference/coverage")
 COMMENT = re.compile(r"^<!--.*?-->$\n?", re.DOTALL | re.MULTILINE)
 LESSON = re.compile(r"\.\./scenarios/([^/]+)(?:/lesson)?")
 LESSON_LIST = "../scenarios/README"

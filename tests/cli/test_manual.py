@@ -73,6 +73,13 @@ def test_a_question_finds_its_section_whatever_the_form_of_its_words() -> None:
     assert manual("writing-lesson").stdout.startswith("# Writing a lesson")
 
 
+def test_a_term_gets_its_definition_before_a_short_list_of_sections() -> None:
+    output = manual("pod").stdout
+    assert output.startswith("Pod: ")
+    assert output.count("kubesim manual ") == 12
+    assert "more; add a word" in output
+
+
 def test_an_unknown_page_or_section_is_an_error_that_says_what_exists() -> None:
     page, section = manual("fidelty"), manual("cli#missing")
     assert (page.exit_code, section.exit_code) == (2, 2)

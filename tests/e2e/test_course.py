@@ -11,6 +11,7 @@ from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
 
 import pytest
 
+from kubesim.cli.exercise_cluster import resume_cluster
 from kubesim.cli.timeline import Quiz
 from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.lessons.exercise.course import courses, file_of, read_course
@@ -18,6 +19,8 @@ from kubesim.lessons.exercise.schema import SHELL_BLOCK, Mistake
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.questions import Question
 from kubesim.serve.control.client import ask
+from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
+from kubesim.serve.courses.course import loaded_step
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
 from tests.cli.conftest import Call
@@ -112,6 +115,22 @@ def test_the_page_leads_through_a_lesson_to_an_exercise(student: Served, call: C
     assert " ✔ rolling-update " in call("scenarios", "list").out
     student.kubectl("rollout", "undo", "deployment/checkout")
     assert "3. Services (step 1 of 4)" in call("course", "next", "-p", "mine", "--wait", "60").out
+
+
+def test_a_stopped_step_is_restored_with_its_work(student: Served, call: Call) -> None:
+    profile = Profile(student.home / "profiles", "exercise")
+    call("course", "start", "first-class")
+    student.kubectl("create", "configmap", "mine")
+    call("stop", "-p", "exercise")
+    assert "running again with your work" in call("course", "next").out
+    student.kubectl("get", "configmap", "mine")
+
+    call("stop", "-p", "exercise")
+    pages = CourseCluster(profile, lambda _: pytest.fail("it was replaced"), resume_cluster, Path.cwd())
+    with pytest.raises(WorkInProgressError):
+        pages.open(ClusterRequest("practice/service"))
+    pages.open(ClusterRequest(loaded_step(profile)))
+    student.kubectl("get", "configmap", "mine")
 
 
 def loaded(profile: Profile) -> str:

@@ -15,7 +15,7 @@ import msgspec
 from kubesim.lessons.exercise.course import file_of, title_in
 from kubesim.serve.browser.tab_cluster import PLAIN
 from kubesim.serve.control.client import ask
-from kubesim.serve.courses.course import loaded_step, settings_for
+from kubesim.serve.courses.course import is_unfinished, loaded_step, settings_for
 from kubesim.serve.courses.hints import forget_hints
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, Settings
@@ -31,15 +31,18 @@ class ClusterRequest(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class WorkInProgressError(ServiceError):
-    """The running cluster contains work that its replacement would lose."""
+    """The cluster contains work that its replacement would lose."""
 
 
 class CourseCluster:
-    """A profile's cluster. `start` replaces it, and `files` is the student's working directory."""
+    """A profile's cluster. `start` replaces it, `resume` restarts it, and `files` is the student's directory."""
 
-    def __init__(self, profile: Profile, start: Callable[[Settings], object], files: Path) -> None:
+    def __init__(
+        self, profile: Profile, start: Callable[[Settings], object], resume: Callable[[Profile], object], files: Path
+    ) -> None:
         self.profile = profile
         self._start = start
+        self._resume = resume
         self._files = files
         self._lock = Lock()
         self._left = ""  # The identifier of the cluster that the student has left for the next step.
@@ -51,7 +54,7 @@ class CourseCluster:
         return sha256(f"{settings.exercise} {settings.scenario} {settings.scenario_seconds}".encode()).hexdigest()[:12]
 
     def open(self, request: ClusterRequest) -> None:
-        """Starts the requested cluster unless it is running. Raises WorkInProgressError or ServiceError."""
+        """Starts or restores the requested cluster. Raises WorkInProgressError or ServiceError."""
         seconds = request.seconds if request.step.startswith("lesson/") else None
         with self._lock:
             before = self.profile.settings()
@@ -60,11 +63,14 @@ class CourseCluster:
             is_running = self.profile.pid() is not None
             is_requested = (loaded_step(self.profile), before.scenario_seconds) == (request.step, seconds)
             is_own_exercise = bool(before.exercise) and not loaded_step(self.profile)
-            if request.is_new or not is_running or not is_requested or is_own_exercise:
-                if is_running and not request.replace:
+            has_state = is_running or bool(before.exercise)  # Of the stopped clusters, only exercises are kept.
+            if request.is_new or not has_state or not is_requested or is_own_exercise:
+                if has_state and not request.replace:
                     self._check_no_work_is_lost(before)
                 self._start(self._settings(request.step, seconds))
                 forget_hints(self.profile)
+            elif not is_running:
+                self._resume(self.profile)
             self._left = ""
             self._session = self._log_in()
 
@@ -88,17 +94,18 @@ class CourseCluster:
         settings = settings_for(step, Settings(exercise_files=str(self._files)))
         return msgspec.structs.replace(settings, scenario_seconds=seconds, speed=1)
 
-    def _check_no_work_is_lost(self, running: Settings) -> None:
+    def _check_no_work_is_lost(self, current: Settings) -> None:
         if self._left == self.identifier():
             return
-        if running.exercise and all(goal["holds"] for goal in ask(self.profile, "GET", "exercise")["goals"]):
+        if current.exercise and not is_unfinished(self.profile):
             return
-        if running.scenario and running.scenario_seconds is None:  # The lesson has run by itself.
+        if current.scenario and current.scenario_seconds is None:  # The lesson has run by itself.
             return
         step = loaded_step(self.profile)
-        name = f"“{title_in(file_of(step))}”" if step else "another exercise" if running.exercise else "the sandbox"
+        unnamed = "another exercise" if current.exercise else "the sandbox"
+        name = f"“{title_in(file_of(step))}”" if step else unnamed
         raise WorkInProgressError(
-            f"The cluster of {name} is still running. A new cluster replaces it, and your changes to it are lost."
+            f"The cluster of {name} still exists. A new cluster replaces it, and your changes to it are lost."
         )
 
     def _log_in(self) -> tuple[str, str]:

@@ -20,6 +20,7 @@ from kubesim.lessons.exercise.course import CourseProgress, file_of, overview, s
 from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.nodes import nodes_of
+from kubesim.serve.control.client import ask
 from kubesim.serve.courses.exercise_cluster import settings_of
 from kubesim.serve.courses.hints import forget_hints
 from kubesim.serve.errors import ServiceError
@@ -49,6 +50,13 @@ def loaded_step(profile: Profile) -> str:
     """The step that a profile's cluster was created for, or ""."""
     settings = profile.settings()
     return step_in(Path(settings.exercise or settings.scenario))
+
+
+def is_unfinished(profile: Profile) -> bool:
+    """Whether a profile's exercise has open goals. For a stopped cluster, only the stored progress can tell."""
+    if profile.pid() is None:
+        return loaded_step(profile) not in load_progress(profile.home).done
+    return not all(goal["holds"] for goal in ask(profile, "GET", "exercise")["goals"])
 
 
 def course_overview(profile: Profile, _: Object) -> Object:

@@ -244,7 +244,7 @@ def existing_profile(home: Path, name: str) -> Profile:
     profile = Profile(home, name)
     if not profile.exists():
         known = ", ".join(other.name for other in all_profiles(home))
-        hint = f"available: {known}" if known else "`kubesim start` creates one"
+        hint = f"available: {known} (select one with -p)" if known else "`kubesim start` creates one"
         raise NoProfileError(f'there is no profile "{name}"; {hint}')
     return profile
 

@@ -59,7 +59,7 @@ def files() -> Iterator[PageFiles]:
 @pytest.fixture
 def client(files: PageFiles, tmp_path: Path) -> Iterator[Client]:
     started: list[Settings] = []
-    with CourseServer(files, CourseCluster(Profile(tmp_path, "exercise"), started.append, tmp_path)) as server:
+    with CourseServer(files, CourseCluster(Profile(tmp_path, "exercise"), started.append, print, tmp_path)) as server:
         Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}, daemon=True).start()
         yield Client(server, started)
         server.shutdown()
@@ -86,7 +86,7 @@ def test_a_users_own_cluster_is_not_replaced(client: Client) -> None:
 
 
 def test_the_page_of_an_earlier_step_cannot_reach_a_later_cluster(client: Client) -> None:
-    path = f"/cluster/{CourseCluster(client.profile, print, Path()).identifier()}/do/course/go"
+    path = f"/cluster/{CourseCluster(client.profile, print, print, Path()).identifier()}/do/course/go"
     answer = client.send(path, {"course": "cka", "step": "lesson/drain"})
     assert json.loads(answer.text) == {"address": "/?lesson=drain&course=cka"}
     client.profile.save(Settings(exercise="later.yaml"))

@@ -96,7 +96,7 @@ async function keepTrying() {
     } catch (error) {
       if (!(error instanceof TypeError)) notice("This page has expired.", `${error.message}`); // The cluster is another one.
       else if (document.querySelector(".next:disabled, #path[open]")) notice("Preparing the next step.", "It starts with a new cluster.");
-      else notice("The cluster is not running.", "Start it with `kubesim start`; this page reconnects automatically.");
+      else notice("The cluster is not running.", "In a course, reload this page. Otherwise run `kubesim start` with the cluster's profile; this page then reconnects.");
       await new Promise((then) => { setTimeout(then, RESET_SECONDS * 1000); });
     }
   }

@@ -17,10 +17,8 @@ from markdown_it.tree import SyntaxTreeNode
 from kubesim.history.web.markdown import PARSER
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.library import library
-from kubesim.serve.manual import CONTENTS, DECISIONS, FIGURE, Page, Target, plain_text
+from kubesim.serve.manual import CONTENTS, FIGURE, UNSEARCHED_PAGES, Page, Target, plain_text
 
-# Their many short sections would outrank the guides.
-UNSEARCHED_PAGES = (DECISIONS, "reference/rules", "reference/coverage")
 NOT_SEARCHED = "---\nsearch:\n  exclude: true\n---"
 
 
