@@ -10,6 +10,10 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import pytest
+
+pytestmark = pytest.mark.timeout(300)
+
 TESTS = """
 import json, pathlib, pytest
 from hypothesis import given, settings, strategies as st
@@ -24,6 +28,7 @@ def record(request):
     yield
     pathlib.Path("seen.json").write_text(json.dumps(seen))
 
+pytestmark = pytest.mark.timeout(100)
 
 @pytest.mark.parametrize("case", [1, 2])
 @settings(max_examples=50)
