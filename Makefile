@@ -147,8 +147,10 @@ release-class: $(VENV)/.dev
 release-faults: $(VENV)/.dev
 	EVERY_FAULT=1 $(PYTEST) -m e2e tests/e2e/test_real_search.py tests/e2e/test_go_operators.py -k 'every_fault or single_fault'
 
+# This environment's pip runs under each of the Pythons, and an old pip fails under a new Python.
 release-pythons: $(VENV)/.dev $(CONDA_PYTHONS)
-	$(BIN)/python tools/pythons.py $(BIN)/python $(CONDA_PYTHONS)
+	$(PIP) install --upgrade pip
+	$(BIN)/python tools/pythons.py $(abspath $(BIN)/python) $(CONDA_PYTHONS)
 
 $(CACHE)/python-%/bin/python:
 	micromamba create -y -q -p $(CACHE)/python-$* -c conda-forge python=$*
