@@ -30,5 +30,5 @@ CPU_BOUND = (
     "lesson", "commands", "testing", "application", "idle-time", "explaining", "writes", "https", "scheduling", "large",
     "rollout",
 )  # fmt: skip
-# These need no baseline: they check the ratio of two of their own measurements against a limit.
+# These need no baseline: each checks the ratio of two measurements in one run against a limit.
 WITHOUT_BASELINE = ("huge", "idle-objects", "set-growth", "control-plane", "search", "growth")

@@ -332,7 +332,7 @@ def _too_few_ready(workload: Workload, needed: int, start: float) -> Object:
 
 
 def _texts(reasons: Sequence[Statement]) -> list[str]:
-    """The sentences of a cause. If one rule applies to several Pods, the first stands for all."""
+    """The sentences of a cause. If one rule applies to several Pods, only the first is described."""
     telling = [each for each in reasons if not each.rule.startswith(fixes.SYMPTOMS)]
     first_pods: dict[str, str] = {}  # By rule.
     texts = []

@@ -16,9 +16,8 @@ ADDRESS_OPTIONS = {
     "mariadb": ("bind-address",), "memcached": ("l", "listen"), "mongo": ("bind_ip",), "mysql": ("bind-address",),
     "nc": ("s",), "php": ("S",), "postgres": ("h", "listen_addresses"), "uvicorn": ("host",),
 }  # fmt: skip
-OF_LISTENER = compile_by_need(
-    r"bind|listen"
-)  # In any program, such an option with HOST:PORT sets the address of that port.
+# In any program, such an option with HOST:PORT sets the address of that port.
+OF_LISTENER = compile_by_need(r"bind|listen")
 ADDRESS = compile_by_need(r"(?:\w+://)?(\[.*\]|[^:]*)(?::(\d+))?/?")
 
 

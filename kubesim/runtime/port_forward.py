@@ -29,9 +29,8 @@ from kubesim.sim.clock import date_of
 REQUEST_BYTES_MAX = 1 << 20
 HANDSHAKE = b"\x16\x03"  # The first bytes of a TLS handshake.
 LOCAL = "127.0.0.1"
-HTTP_1 = compile_by_need(
-    rb"[A-Z-]*|[A-Z-]+ [^\x00\n]*|[A-Z-]+ \S+ HTTP/1\.[01]\r\n"
-)  # A request line, or the start of one.
+# A request line, or the start of one.
+HTTP_1 = compile_by_need(rb"[A-Z-]*|[A-Z-]+ [^\x00\n]*|[A-Z-]+ \S+ HTTP/1\.[01]\r\n")
 ONLY_HTTP = (
     "kubesim: port {port} is open, but only HTTP/1 and HTTPS are forwarded, and {what} is not simulated. "
     "Use `kubectl exec` to run a client in the cluster."

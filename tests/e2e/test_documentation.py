@@ -3,7 +3,8 @@
 A command is a line in a code block, or an inline code span, that begins with `kubesim`. All commands are checked
 against the real CLI, so an unknown flag fails. Commands in blocks are also run: in this process if they simulate their
 own cluster, and on one served cluster if they need one. Uppercase words are placeholders. Commands with a placeholder,
-and those that need a real cluster or a broker, are only parsed.
+and those that need a real cluster or a broker, are only parsed. So are the examples of the command reference, and the
+tutorials, which other tests follow in order.
 """
 
 from __future__ import annotations

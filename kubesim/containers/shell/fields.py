@@ -19,9 +19,8 @@ from kubesim.containers.shell.work import SCANNED_BYTES_PER_STEP, Work, Working
 
 INTEGER = r"(0|-?[1-9]\d{0,17})"
 BRACES = compile_by_need(rf"(?<!\$)\{{(?:{INTEGER}\.\.{INTEGER}|([^{{}}\s,'\"]*,[^{{}}\s'\"]*))\}}")
-OTHER_RANGE = compile_by_need(
-    r"(?<!\$)\{(?:[a-zA-Z]\.\.[a-zA-Z]|-?\d{1,18}(?:\.\.-?\d{1,18}){1,2})\}"
-)  # {a..z}, {01..09}
+# {a..z}, {01..09}
+OTHER_RANGE = compile_by_need(r"(?<!\$)\{(?:[a-zA-Z]\.\.[a-zA-Z]|-?\d{1,18}(?:\.\.-?\d{1,18}){1,2})\}")
 NOT_EXPANDED = compile_by_need(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*"|\$\([^)]*\)""", re.DOTALL)  # Braces in these are text.
 BLANKS = " \t\n"
 BREAK = "\0"  # Between the words of a quoted "$@".

@@ -297,9 +297,8 @@ PULLED = " in <duration> (<duration> including waiting). Image size: <number> by
 WORD = compile_by_need(r"[a-z0-9]+(?:[.-]+[a-z0-9]+)*")
 JOINT = compile_by_need(r"([.-])")
 PIECES_MAX = 63
-RUN_NAMESPACE = compile_by_need(
-    r"(?<=_)kubesim-[a-z0-9-]+-[0-9a-f]{5}(?=\()"
-)  # Older recordings have it in `POD_NS(UID)`.
+# Older recordings have it in `POD_NS(UID)`.
+RUN_NAMESPACE = compile_by_need(r"(?<=_)kubesim-[a-z0-9-]+-[0-9a-f]{5}(?=\()")
 NUMBERED_POD = compile_by_need(r"<p\d+>")
 
 

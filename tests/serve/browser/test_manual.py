@@ -67,7 +67,7 @@ def test_every_broken_link_and_figure_fails_the_build(tmp_path: Path) -> None:
         f'[a]({LESSON} "figure 1")': (
             'a figure is a link to a lesson.md with the title "figure: stop N" or "figure: lesson"'
         ),
-        f'See [a]({LESSON} "figure: stop 1")': f"the figure {LESSON} is not a paragraph of its own",
+        f'See [a]({LESSON} "figure: stop 1")': f"the figure {LESSON} is not a separate paragraph",
     }
     (tmp_path / "pyproject.toml").touch()  # Source files can be checked only in a checkout.
     with pytest.raises(SiteError) as raised:

@@ -25,7 +25,7 @@ STANDARD = f"lib/python{PYTHON}"
 LEFT_OUT = re.compile(
     r"(kubesim/(serve/(bridge|course_server|agent_tools|host_shell|manual|browser/(page|site))|grading|etcd/grpc|notebook"
     r"|cli/(classroom|completion|coverage|dashboard|delete|envtest|import_cluster|library_list|logs|manual\w*|mcp|narrate"
-    r"|new|pre_commit|profile|record|reference|report|scenarios|scheduler|schema|service|service_ports|service_tunnel"
+    r"|new|pre_commit|profile|record|report|scenarios|scheduler|schema|service|service_ports|service_tunnel"
     r"|shell|site|sweep|top|tunnel|watch|(compare|course|exercise|grade|lab|replay|run|stop|testing|what_if)\w*)"
     r"|history/(compare/(lesson_results|object_histories|pair|runs)|stops/(automatic|listing|news\w*|storyboard)"
     r"|web/(page|compared\w*|explanations|figures|lesson_data))"

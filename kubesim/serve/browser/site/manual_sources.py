@@ -65,7 +65,7 @@ class PageSource:
                 self._address(self._page.target(str(token.attrs["src"])))
             if token.type == "link_open":
                 if is_figure(token.attrs):
-                    self._report(f"the figure {token.attrs['href']} is not a paragraph of its own")
+                    self._report(f"the figure {token.attrs['href']} is not a separate paragraph")
                 address = self._address(self._page.target(str(token.attrs["href"])))
                 token.attrs["href"] = address
             if address or token.type not in ("link_open", "link_close"):
