@@ -30,6 +30,8 @@ def sections_of(answer: Mapping[str, Any], *, verbose: bool = False) -> list[Sec
     notes = list(answer.get("notes", ()))
     if "knownSince" in answer and (verbose or shown["changes"]):
         notes.append(f"The history before {answer['knownSince']} is no longer available.")
+    if "namesakes" in answer:
+        notes.append(f"Other objects have the name that you asked about: {', '.join(answer['namesakes'])}.")
     sections = [
         Section("", [shown["headline"], *shown["reasons"]]),
         Section("What would change it", [*shown["remedies"], *waits]),

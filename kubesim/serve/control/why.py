@@ -35,6 +35,7 @@ Fields = dict[str, Any]
 AGO = re.compile(r"(?:(\d+)h)?(?:(\d+)m)?(?:(\d+(?:\.\d+)?)s?)?")
 TIME_OF_DAY = re.compile(r"\d{1,2}:\d\d(:\d\d(\.\d+)?)?")
 NAMES_SHOWN_MAX = 5
+BARE_NAME_KINDS = ("deployment", "statefulset", "daemonset", "cronjob", "job", "service", "ingress", "pvc", "node")
 REFUSAL = "refusal"  # Requested like a kind: `refusal`, or `refusal/USER`.
 
 
@@ -94,8 +95,9 @@ def answer_as_data(past: History, wanted: str, namespace: str) -> Fields:
             )
         return as_data(refused, past.began_unix_ns)
     resource, name = resource_and_name(past, wanted)
-    if "/" not in wanted and past.last_state(PODS.kind, f"{namespace}/{name}") is None:
-        name = youngest_of(past, f"{namespace}/{name}-") or name
+    namesakes: list[str] = []
+    if "/" not in wanted:
+        resource, name, namesakes = resolve_bare_name(past, namespace, name)
     key = f"{namespace}/{name}" if resource.namespaced else name
     answer = why(past, resource, key)
     if answer is None:
@@ -111,7 +113,26 @@ def answer_as_data(past: History, wanted: str, namespace: str) -> Fields:
         ]
         raise NotFoundError(f'there is no {resource.kind} "{name}"{where}, now or in the history; {some_of(known)}')
     data = as_data(answer, past.began_unix_ns)
+    data |= {"namesakes": namesakes} if namesakes else {}
     return data | {"importedFrom": past.import_directory} if past.import_directory else data
+
+
+def resolve_bare_name(past: History, namespace: str, name: str) -> tuple[Resource, str, list[str]]:
+    """The object that a name without a kind refers to, and the other objects with that name, as `service/web`.
+
+    A Pod with that name or prefix takes precedence.
+    """
+    resources = [
+        resource
+        for resource in filter(None, map(find_resource, BARE_NAME_KINDS))
+        if past.get(resource.kind, f"{namespace}/{name}" if resource.namespaced else name) is not None
+    ]
+    namesakes = [f"{resource.kind.lower()}/{name}" for resource in resources]
+    if past.last_state(PODS.kind, f"{namespace}/{name}") is not None:
+        return PODS, name, namesakes
+    if pod := youngest_of(past, f"{namespace}/{name}-"):
+        return PODS, pod, namesakes
+    return next(iter(resources), PODS), name, namesakes[1:]
 
 
 def youngest_of(past: History, prefix: str) -> str:

@@ -11,6 +11,7 @@ from kubesim.api.errors import ApiError, BadRequestError, NotFoundError
 from kubesim.api.resources import NODES, PODS
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
+from kubesim.history.answer_text import sections_of
 from kubesim.serve.daemon.control_api import PREFIX, Control
 from tests.explained import rules_of, stated
 
@@ -47,6 +48,20 @@ async def test_a_replacement_pod_is_traced_back_to_the_stopped_node(cluster: Sim
     assert [line["actor"] for line in answer["lines"]][:3] == ["kubectl", "deployment-controller", "fault"]
     old = await ask(cluster, lost)
     assert rules_of(old)[:3] == ["pod-gc.kubelet-unreachable", "deletion.awaits-kubelet", "node.heartbeat.unreachable"]
+
+
+async def test_a_bare_name_prefers_a_pod_and_lists_the_other_objects_with_that_name(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=0")
+    await cluster.kubectl.run("expose deployment web --port=80")
+    without_pods = await ask(cluster, "web")
+    assert (without_pods["object"], without_pods["namesakes"]) == ("Deployment default/web", ["service/web"])
+    await cluster.kubectl.run("scale deployment web --replicas=1")
+    await cluster.run_for(10)
+    answer = await ask(cluster, "web")
+    assert answer["object"].startswith("Pod default/web-")
+    assert sections_of(answer)[-1].paragraphs[-1].endswith("asked about: deployment/web, service/web.")
+    assert "namesakes" not in await ask(cluster, "svc/web")
+    assert (await ask(cluster, "node-2"))["object"] == "Node node-2"
 
 
 async def test_an_object_can_be_explained_as_of_an_earlier_time(cluster: SimCluster) -> None:
