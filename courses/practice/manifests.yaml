@@ -46,8 +46,9 @@ spec:
 
     ## Edit the live object
 
-    If you have no file, `kubectl edit` opens the live object in an editor. Change the line `image: nginx:1.27` to
-    `image: nginx:1.28`, then save and close the editor. In vi, press `i` to type, then Escape and `:wq` to save.
+    If you have no file, `kubectl edit` opens the live object in an editor. Scroll past the annotations to
+    `containers:`, and change `image: nginx:1.27` to `image: nginx:1.28` there. Then save and close the editor. In vi,
+    press `i` to type, then Escape and `:wq` to save.
 
         kubectl edit deployment greeter
   expect:

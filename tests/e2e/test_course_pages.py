@@ -33,6 +33,7 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
 ) -> None:
     student = Student(browser)
     root = address.partition("?")[0]
+    unstarted.kubesim("run", "node-failure", "--no-ask")  # The README's first command does not start the course.
     browser.open(address)
     student.click("Start the course")
     student.click("Start chapter 1")
@@ -43,7 +44,7 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     student.until(f"{FRAME}.querySelector('.next') && ({FRAME}.defaultView.confirm = () => true, true)")
     browser.run(f"{FRAME}.querySelector('.next').click()")
     student.sees("Chapter 2 of 8")
-    assert "1/16" in unstarted.kubesim("course")
+    assert "2/16" in unstarted.kubesim("course")
 
     browser.open(f"{root}?lesson=node-failure&course=control-plane&stop=7")
     student.click("Try it yourself")

@@ -58,7 +58,8 @@ function startButton(courses, featured) {
   const course = courses.find(({ name }) => name === position?.course) ?? featured;
   const steps = stepsOf(course);
   const last = steps.findIndex(({ id }) => id === position?.step);
-  if (last < 0 && !steps.some((step) => step.done)) {
+  // A lesson that was run outside the course, as by `make demo`, does not start it.
+  if (course.name !== position?.course && !steps[0].done) {
     const remark = `${durationOf(course)}.${LOCAL ? "" : " Nothing to install."}`;
     return mainButton(addressOf(`course=${course.name}&start`), "Start the course", remark);
   }
