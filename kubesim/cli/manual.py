@@ -4,37 +4,18 @@ from __future__ import annotations
 
 import difflib
 import posixpath
-import re
 import sys
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 import click
 
+from kubesim.serve.search_words import stems_of
+
 if TYPE_CHECKING:
     from kubesim.serve.manual import Page
 
-FILLER_WORDS = (
-    "a",
-    "an",
-    "can",
-    "do",
-    "does",
-    "for",
-    "how",
-    "i",
-    "in",
-    "is",
-    "it",
-    "my",
-    "on",
-    "own",
-    "the",
-    "to",
-    "what",
-)
 RESULTS_MAX = 12
-ENDING = re.compile(r"(?<=\w{4})(ing|es|e|s)$")
 
 
 @click.command(short_help="Read or search the manual.")
@@ -109,13 +90,6 @@ def definitions(wanted: str) -> Iterator[str]:
         for term, meaning in terms.items():
             if stems_of(term.partition(" (")[0]) == stems_of(wanted):
                 yield click.wrap_text(f"{term}: {meaning}") + "\n"
-
-
-def stems_of(question: str) -> list[str]:
-    """The words to search for, so that "how do I grade submissions?" also finds "Grading a submission"."""
-    words = [word.strip("?") for word in question.lower().split()]
-    nouns_and_verbs = [word for word in words if word not in FILLER_WORDS] or words
-    return [ENDING.sub("", word) for word in nouns_and_verbs]
 
 
 def matching_sections(pages: Mapping[str, Page], words: list[str]) -> Iterator[tuple[tuple[bool, int], str]]:

@@ -212,7 +212,7 @@ def test_the_manual_is_searchable_shows_live_figures_and_links_back(address: str
     results = "[...document.body.children].flatMap((each) => [...(each.shadowRoot?.querySelectorAll('a') ?? [])])"
     field = "[...document.body.children].find((each) => each.shadowRoot?.activeElement?.matches('input'))"
     student.until(f"Boolean({field}) || document.querySelector('.md-search__button').click()")
-    browser.type("quorum")
+    browser.type("how do I keep quorums?")
     found = student.until(f"{results}.map((link) => link.pathname).join(' ')")
     assert "/class/manual/reference/etcd.html" in found
     assert "/adr/" not in found

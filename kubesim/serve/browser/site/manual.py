@@ -5,6 +5,7 @@ python -m kubesim.serve.browser.site.manual SITE    # writes only SITE/manual/
 
 from __future__ import annotations
 
+import fnmatch
 import json
 import shutil
 import sys
@@ -17,10 +18,12 @@ from kubesim.serve.browser.site.manual_sources import PageSource
 from kubesim.serve.browser.site.notices import own_text
 from kubesim.serve.manual import CONTENTS, read_pages, table_of_contents
 from kubesim.serve.pinned_packages import Files, Progress, SiteError, call, installed
+from kubesim.serve.search_words import ENDING, FILLER_WORDS
 
 THEME = Path(__file__).with_name("manual_theme")
 STYLES = "kubesim.css"  # It also identifies a directory that a build may replace.
 ZENSICAL = "import sys; sys.path.insert(0, sys.argv.pop(1)); from zensical.main import cli; cli()"
+SEARCH_WORKER = "assets/javascripts/workers/search.*.js"
 # They need the site's URL, which a build does not know.
 UNUSED = ("404.html", "sitemap.xml", "objects.inv")
 
@@ -39,6 +42,8 @@ def build_manual(site: Path, progress: Progress = lambda _: None) -> int:
         call(command, Path(name), "the manual cannot be built")
         files = read_files(Path(name, "site"))
     files = {path: content for path, content in files.items() if path not in UNUSED}
+    (worker,) = fnmatch.filter(files, SEARCH_WORKER)
+    files[worker] = search_preamble() + files[worker]
     files["licenses.txt"] = license_notices(packages)
     shutil.rmtree(directory, ignore_errors=True)
     write(directory, files)
@@ -62,6 +67,13 @@ def project_files(docs: Path) -> Files:
     project = {f"docs/{path}": content for path, content in files.items()}
     project |= {f"overrides/{path}": content for path, content in read_files(THEME / "overrides").items()}
     return project | {"mkdocs.yml": (THEME / "mkdocs.yml").read_bytes() + f"nav: {nav}\n".encode()}
+
+
+def search_preamble() -> bytes:
+    """The script that lets the site's search understand questions and word forms."""
+    invocation = f"searchForStems({json.dumps(FILLER_WORDS)}, {json.dumps(ENDING)});\n"
+    strict = b'"use strict";\n'  # The worker's own directive has no effect after the preamble.
+    return strict + (THEME / "search_words.js").read_bytes() + invocation.encode()
 
 
 def license_notices(packages: Path) -> bytes:
