@@ -35,6 +35,7 @@ PLACE = "student"
 CONTEXT = "exercise"  # As for a student who works with `kubesim exercise`.
 WAIT_SECONDS = 10.0  # The virtual time between two checks of the goals.
 LOOKS_MAX = 18  # The maximum number of these checks.
+COMMAND_NOT_FOUND = re.compile(r"line \d+: \S{1,80}: command not found")
 
 
 class Solution(NamedTuple):
@@ -46,7 +47,12 @@ class Solution(NamedTuple):
     @property
     def name(self) -> str:
         """The names of its files."""
-        return ", ".join(filter(None, (*self.scripts, *self.manifests)))
+        return ", ".join(self.files)
+
+    @property
+    def files(self) -> list[str]:
+        """The scripts and manifests."""
+        return list(filter(None, (*self.scripts, *self.manifests)))
 
 
 class GradingAttempt(NamedTuple):
@@ -176,7 +182,9 @@ def work(profile: Profile, place: ScriptEnvironment, each: GradingAttempt, files
     with speed_up_clock(profile):
         if script:
             check_scripts_can_run()
-            problems = [place.run(files / script, files, each.seconds_max).problem(script)]
+            ended = place.run(files / script, files, each.seconds_max)
+            missing = COMMAND_NOT_FOUND.search(ended.output)  # The exit code is only that of the last command.
+            problems = [ended.problem(script) or (f"{script}: {missing[0]}" if missing else "")]
         else:
             problems = apply_manifests(place, manifests, files, each.seconds_max)
     return list(filter(None, problems))

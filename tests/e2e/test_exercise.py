@@ -124,6 +124,29 @@ def test_a_class_and_an_agent_are_graded_on_separate_clusters(student: Student, 
     assert (graded.code, "3/3 ✔" in graded.output) == (0, True), graded.output
 
 
+def test_an_export_beside_its_backup_is_a_solution_and_a_missing_command_is_reported(
+    student: Student, tmp_path: Path
+) -> None:
+    exported = (
+        "apiVersion: v1\nkind: Service\nmetadata: {name: shop, resourceVersion: '7'}\n"
+        "spec: {clusterIP: 10.96.7.7, ports: [{port: 80}], selector: {app: shop}}"
+    )
+    files = {
+        "ana/shop.yaml": exported,
+        "ana/shop_old.yaml": exported.replace("app: shop", "app: webshop"),
+        "bo/solve.sh": "kubctl set selector svc shop app=shop\ntrue\n",
+    }
+    for name, text in files.items():
+        (tmp_path / "class" / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / "class" / name).write_text(text)
+    command = (sys.executable, "-m", "kubesim.cli.main", "grade", "service-without-an-answer", "-o", "json")
+    graded = student.try_(*command, "--students", str(tmp_path / "class"), "--allow-scripts")
+    ana, bo = map(json.loads, graded.output.splitlines())
+    assert ana["solved"]
+    assert ana["ignored"] == [{"path": "shop_old.yaml", "reason": "shop.yaml was graded instead"}]
+    assert bo["problem"] == "solve.sh: line 1: kubctl: command not found"
+
+
 def test_a_graded_agent_reaches_neither_the_hints_nor_the_host(student: Student, tmp_path: Path) -> None:
     hook, script, seen = (tmp_path / name for name in ("hook.json", "agent.sh", "seen"))
     script.write_text(

@@ -121,14 +121,15 @@ def grade_submission(submission: Submission, seconds_max: float | None, profile:
     else:
         chosen = max(grades, key=lambda name: (grades[name].solved, grades[name].points))
         best = grades[chosen]
-        others = [name for name in solution_names(submission) if name and name != chosen]
+        others = unused_files(submission, chosen)
         ignored = [*ignored, *(Ignored(name, f"{chosen or 'the answer'} was graded instead") for name in others)]
     return best._replace(ignored=[each._asdict() for each in ignored])
 
 
-def solution_names(submission: Submission) -> list[str]:
-    """The file names of each solution, for the teacher's report."""
-    return [*submission.downloads, *(each.name for each in submission.solutions)]
+def unused_files(submission: Submission, chosen: str) -> list[str]:
+    """The files that belong only to other solutions than the chosen one."""
+    files = {name: [name] for name in submission.downloads} | {each.name: each.files for each in submission.solutions}
+    return list(dict.fromkeys(path for paths in files.values() for path in paths if path not in files[chosen]))
 
 
 def grade_solutions(submission: Submission, seconds_max: float | None, profile: Profile) -> Iterator[tuple[str, Grade]]:

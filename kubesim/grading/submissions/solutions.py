@@ -5,11 +5,13 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import islice
 from pathlib import PurePosixPath
 from typing import NamedTuple
 
 from kubesim.grading.attempts import Solution, steps_of
 from kubesim.grading.submissions.entries import Ignored, SubmittedFile
+from kubesim.grading.submissions.manifests import overriding_files, without_cluster_state
 from kubesim.grading.submissions.names import COPY_NUMBER
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.files import decode_text
@@ -26,6 +28,7 @@ CREATED_FIRST = re.compile(rb"""\bkind["']?\s*:\s*["']?(Namespace|CustomResource
 WHOLE_DIRECTORY = re.compile(r"\*|\s\./?(\s|$)")
 WORD = re.compile(r"[\w./-]+")
 FILE_NAMES_MAX = 200
+ALTERNATIVES_MAX = 3
 
 
 class Plan(NamedTuple):
@@ -49,6 +52,9 @@ def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]
     if solve := find_file(SCRIPT, [path for path in contents if path not in scripts[1:]]):
         scripts[0] = solve
         manifests = []
+    given = given_contents(exercise)
+    own = {path: content for path, content in candidates.items() if content not in given}
+    contents |= {path: without_cluster_state(own[path]) for path in own if is_manifest(path, own[path])}
     run = [path for path in (*scripts, *manifests) if path]
     script_text = "\n".join(contents[path].decode(errors="replace") for path in scripts if path)
     root = root_of(run or list(contents), script_text, contents)
@@ -63,6 +69,9 @@ def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]
         solutions.append(Solution(scripts=tuple(inside.get(path, "") for path in scripts)))
     if manifests or (used and not solutions):
         solutions.append(Solution(manifests=tuple(inside[path] for path in manifests)))
+    for backups in islice(overriding_files({path: own[path] for path in manifests if path in own}), ALTERNATIVES_MAX):
+        remaining = tuple(inside[path] for path in manifests if path not in backups)
+        solutions.append(Solution(manifests=remaining))
     ignored = [Ignored(path, why_unused(path, contents[path], scripts, rivals)) for path in files if path not in used]
     return Plan(working, solutions, ignored, [files[path].origin for path in scripts if path])
 
