@@ -24,7 +24,13 @@ from kubesim.kubectl.manifests import ManifestError
 
 ANNOTATION = "kubesim.dev/accept-"
 KINDS = tuple(each.value for each in (*FindingKind, *WarningKind))
-UPGRADE_KINDS = (FindingKind.UPGRADE_REJECTED, WarningKind.REMOVED, WarningKind.NEW_NODES, WarningKind.NEW_SECRET)
+UPGRADE_KINDS = (
+    FindingKind.UPGRADE_REJECTED,
+    WarningKind.REMOVED,
+    WarningKind.NEW_NODES,
+    WarningKind.NEW_SECRET,
+    WarningKind.NEW_SERVICE_ACCOUNT,
+)
 # Which of these similar disruptions reveals a mistake depends on the placement, so they count as one.
 SAME_AS = {DisruptionKind.UPGRADE: DisruptionKind.ROLLOUT, DisruptionKind.NODE_UPGRADE: DisruptionKind.DRAIN}
 INSTALLATION = "installation"

@@ -129,6 +129,7 @@ class WarningKind(StrEnum):
     REMOVED = "removed"
     NEW_NODES = "new-nodes"
     NEW_SECRET = "new-secret"
+    NEW_SERVICE_ACCOUNT = "new-service-account"
     NO_PRESTOP = "no-prestop"
     SHORT_GRACE_PERIOD = "short-grace-period"
     NOT_SPREAD = "not-spread"

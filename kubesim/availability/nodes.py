@@ -71,8 +71,8 @@ def fit_nodes(shape: ClusterShape, releases: Sequence[Sequence[Object]]) -> Fitt
         assumptions += _describe_pool(own, size, is_only=len(own) == len(planned))
     if shape.nodes is None and len(planned) > DEFAULT_NODES:
         assumptions.append(
-            f"The cluster has {len(planned)} nodes, because the workloads need more than {DEFAULT_NODES} for their "
-            "replicas and scheduling constraints."
+            f"The cluster has {len(planned)} nodes, so that the workloads' replicas and scheduling constraints have "
+            "room while a node is unavailable."
         )
     return FittedNodes(nodes, [*assumptions, *_describe_topology(planned)])
 

@@ -26,7 +26,8 @@ from kubesim.availability.nodes import ClusterShape, fit_nodes
 from kubesim.availability.search import Disruptions, Search, SearchOptions
 from kubesim.availability.selection import is_custom
 from kubesim.availability.upgrade import METHOD, Upgrade
-from kubesim.availability.upgrade_plan import UpgradePlan, plan_upgrade, removals, unknown_secrets
+from kubesim.availability.upgrade_plan import UpgradePlan, plan_upgrade
+from kubesim.availability.upgrade_risks import upgrade_risks
 from kubesim.history.decision_text import format_list
 from kubesim.kubectl import ManifestError
 from kubesim.lessons.scenario import Loaded
@@ -101,12 +102,13 @@ class Release:
         findings = Upgrade(self._previous_environment, application, plan, self._directory / "upgrade").run()
         tolerated = [each.seconds or 0 for each in findings if options.tolerates(each)]
         added = [each for each in findings if not options.tolerates(each) and not _is_explained(each, report.findings)]
-        confirmed = [each.summary for each in added]
+        risks = list(upgrade_risks(plan))
+        confirmed = [*(each.summary for each in added), *(each.summary for each in risks)]
         warnings = [each for each in report.warnings if each.summary not in confirmed]
         return msgspec.structs.replace(
             report,
             findings=[*added, *report.findings],
-            warnings=[*removals(plan), *unknown_secrets(plan), *self._new_nodes(), *warnings],
+            warnings=[*risks, *self._new_nodes(), *warnings],
             tolerated_seconds=max(report.tolerated_seconds, *tolerated, 0),
             assumptions=[*report.assumptions, METHOD],
             has_upgrade=True,

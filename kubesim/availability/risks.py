@@ -149,9 +149,8 @@ class WorkloadRisks:
                 is_suspect = bool(names) and port not in known and (port in DEFAULT_PORTS or do_probes_differ)
                 is_missing = is_suspect and not self._pod.mentions(port)
             if is_missing:
-                summary = f"The {probe} of {self._subject} uses port {port}, which {container['name']} does not declare"
-                advice = "Use a port that the container declares. If the program listens on this one too, declare it."
-                yield self._risk(WarningKind.UNDECLARED_PORT, summary, f"containers[].{probe}", advice)
+                path = pod_field(self._workload, "containers")
+                yield undeclared_probe_port(self._subject, path, container["name"], probe, port)
                 return
 
     def _early_liveness_probe(self, container: Object) -> Iterator[Risk]:
@@ -254,3 +253,10 @@ def _missing_requests(autoscaler: Object, pod: Object) -> Iterator[tuple[str, st
         missing = [each["name"] for each in measured if field(each, path) is None]
         if missing and field(pod["spec"], path) is None:
             yield source["name"], missing[0]
+
+
+def undeclared_probe_port(subject: str, path: str, container: str, probe: str, port: int | str) -> Risk:
+    """The warning about a probe's port. `path` is the workload's field with the containers."""
+    summary = f"The {probe} of {subject} uses port {port}, which {container} does not declare"
+    advice = "Use a port that the container declares. If the program listens on this one too, declare it."
+    return Risk(WarningKind.UNDECLARED_PORT, subject, summary, Fix(subject, f"{path}[].{probe}", advice))

@@ -191,7 +191,7 @@ def ingress_mistakes(cluster: SimCluster, ingress: Stored) -> Iterator[Mistake |
             yield Mistake(
                 FindingKind.PARTIAL_OUTAGE,
                 subject,
-                f"{subject} routes to port {port} of Service {service.key}, which does not exist",
+                f"{subject} routes to port {port}, which Service {service.key} does not have",
                 f"The Service has only {format_list([_name_and_number(each) for each in ports])}.",
                 Fix(subject, f"{path}.service.port", f"Use the name or the number of a port of Service {name}."),
                 {"get": f"service/{name}", "namespace": service.namespace, "where": where},

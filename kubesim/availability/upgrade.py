@@ -23,6 +23,7 @@ from kubesim.availability.placement import placement_of
 from kubesim.availability.routing import lost_backends
 from kubesim.availability.trial import Trial
 from kubesim.availability.upgrade_plan import UpgradePlan, missing_prerequisites
+from kubesim.availability.upgrade_risks import replica_resets
 from kubesim.history.scenario_writer import write_files
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.errors import FAILURES
@@ -139,6 +140,9 @@ class Upgrade:
 
     def _explained(self, finding: Finding, outages: Sequence[Outage]) -> Finding:
         """Blames an outage on the change between the releases that caused it, if there is one."""
+        for reset in replica_resets(self._plan):
+            if (finding.kind, finding.subject) == (FindingKind.LOST_QUORUM, reset.subject):
+                return msgspec.structs.replace(finding, cause=(f"{reset.summary}.",), fix=reset.fix)
         for group in self._application.services:
             own = [each for each in outages if each.subject.removeprefix("Service ") in group.keys]
             if not own or not finding.summary.startswith(tuple(f"{each.subject} " for each in own)):

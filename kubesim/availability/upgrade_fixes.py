@@ -17,7 +17,7 @@ VALUE_LENGTH_MAX = 60
 RECREATE = "Keep the old value, or give the object a new name, so that the upgrade replaces it."
 # (Kind, the beginning of the rejected field) → the advice.
 REJECTED_FIELDS = {
-    ("Job", "spec"): "A Job cannot be changed. Name it after the release, or make it a Helm or Argo CD hook.",
+    ("Job", "spec"): "A Job cannot be changed. Put the version in its name, or make it a Helm or Argo CD hook.",
     ("Deployment", "spec.strategy"): (
         "The defaulted rollingUpdate stays, because no release has set it. First deploy a release that sets "
         "rollingUpdate explicitly, then change the type and remove it."

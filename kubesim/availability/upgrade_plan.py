@@ -10,7 +10,7 @@ from kubesim.api import json_codec
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.availability.assumptions import Installation
-from kubesim.availability.findings import FindingKind, Fix, Mistake, Risk, WarningKind, subject_of
+from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
 from kubesim.availability.hook_order import dependencies, early_hooks
 from kubesim.availability.secret_names import is_typo, names_outside_pods, required_secrets
 from kubesim.availability.selection import HOOK
@@ -30,12 +30,6 @@ KEPT = {
     "argocd.argoproj.io/sync-options": "Prune=false",
     "kustomize.toolkit.fluxcd.io/prune": "isabled",
 }
-# Kind → why its removal is worth a warning, and the advice.
-REMOVALS = {
-    "Service": ("its clients lose their address", "Keep it until no client uses it."),
-    "PersistentVolumeClaim": ("its data can be lost", "Keep it, or back up its volume first."),
-}
-ORPHANED_VOLUMES = ("no Pod uses its volumes afterwards", "Keep its name, or migrate the data.")
 
 
 class UpgradePlan(msgspec.Struct, frozen=True):
@@ -94,7 +88,7 @@ def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
                 f"They need {lost[0]}, which only the previous release has, so the upgrade deletes it.",
                 Fix(subject, "spec", advice),
             )
-    for subject, secret, previous in _uses_of_new_secrets(plan):
+    for subject, secret, previous in uses_of_new_secrets(plan):
         if previous:
             yield Mistake(
                 FindingKind.NOT_STARTED,
@@ -105,16 +99,7 @@ def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
             )
 
 
-def unknown_secrets(plan: UpgradePlan) -> Iterator[Risk]:
-    """Warnings about the Secrets that have to be created before the upgrade."""
-    users = {secret: subject for subject, secret, previous in _uses_of_new_secrets(plan) if not previous}
-    for secret, subject in users.items():
-        summary = f"{subject} now needs {secret}, which neither release has"
-        fix = Fix(secret, "metadata.name", "Check the name, and create the Secret before the upgrade.")
-        yield Risk(WarningKind.NEW_SECRET, secret, summary, fix)
-
-
-def _uses_of_new_secrets(plan: UpgradePlan) -> Iterator[tuple[str, str, str]]:
+def uses_of_new_secrets(plan: UpgradePlan) -> Iterator[tuple[str, str, str]]:
     """An object, a new Secret that its Pods need, and the Secret whose name that misspells; "" if it is no typo."""
     for subject, obj in plan.new.items():
         names = required_secrets(obj)
@@ -124,28 +109,6 @@ def _uses_of_new_secrets(plan: UpgradePlan) -> Iterator[tuple[str, str, str]]:
             similar = (prefix + each for each in replaced if is_typo(name, each))
             own = (each for each in similar if each in plan.new and each not in plan.supplied)
             yield subject, prefix + name, next(own, "")
-
-
-def removals(plan: UpgradePlan) -> Iterator[Risk]:
-    """Warnings about what the upgrade takes away from clients and data, which the manifests do not show."""
-    for subject in plan.deleted:
-        obj = plan.old[subject]
-        removal = ORPHANED_VOLUMES if field(obj, "spec.volumeClaimTemplates") else REMOVALS.get(obj["kind"])
-        if removal is not None:
-            summary = f"The upgrade deletes {subject}, so {removal[0]}"
-            yield Risk(WarningKind.REMOVED, subject, summary, Fix(subject, "metadata.name", removal[1]))
-    for subject in (each for each in plan.updated if plan.new[each]["kind"] == "Service"):
-        remaining = _port_references(plan.new[subject])
-        if gone := [each for each in _port_references(plan.old[subject]) if each not in remaining]:
-            summary = f"{subject} no longer has the port {' or '.join(gone)}, which its clients may use"
-            advice = "Add the new port beside the old one, and remove the old one when no client uses it."
-            yield Risk(WarningKind.REMOVED, subject, summary, Fix(subject, "spec.ports", advice))
-
-
-def _port_references(service: Object) -> list[str]:
-    """The numbers and names by which clients can refer to the ports of a Service."""
-    ports = field(service, "spec.ports") or ()
-    return list(dict.fromkeys(str(port[key]) for port in ports for key in ("port", "name") if port.get(key)))
 
 
 def _is_recreated(old: Object, new: Object) -> bool:

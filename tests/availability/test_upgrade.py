@@ -186,6 +186,27 @@ def test_a_secret_that_neither_release_has_is_a_warning_unless_it_misspells_the_
     assert [(each["kind"], each["subject"]) for each in report["warnings"]] == [("new-secret", "Secret default/db-2")]
 
 
+def test_removing_the_replicas_for_an_autoscaler_is_the_cause_of_a_lost_quorum(tmp_path) -> None:
+    autoscaler = (
+        "---\n{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: web}, spec: "
+        "{minReplicas: 4, maxReplicas: 8, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: web}}}"
+    )
+    old = WEB.replace("replicas: 2", "replicas: 4")
+    report = compare(tmp_path, old, WEB.replace("replicas: 2", "") + autoscaler, "--quorum=web=2")
+    assert changes(report) == [("lost-quorum", DEPLOYMENT, "spec.replicas")]
+    assert report["findings"][0]["cause"] == [f"{report['warnings'][0]['summary']}."]
+    assert report["warnings"][0]["summary"].endswith("from 4 to 1")
+
+
+def test_a_new_service_account_and_a_probe_that_moves_to_an_undeclared_port_are_warnings(tmp_path) -> None:
+    new = WEB.replace("{port: http}", "{port: 8081}").replace("containers:", "serviceAccountName: a\n      containers:")
+    warnings = compare(tmp_path, WEB, new, "--nodes=1")["warnings"]
+    assert [(each["kind"], each["subject"]) for each in warnings] == [
+        ("new-service-account", "ServiceAccount default/a"),
+        ("undeclared-port", DEPLOYMENT),
+    ]
+
+
 def test_a_missing_service_of_an_ingress_is_a_finding_only_if_that_route_had_one(tmp_path) -> None:
     def routing(**services: str) -> str:
         route = "{path: /%s, pathType: Prefix, backend: {service: {name: %s, port: {number: 80}}}}"
