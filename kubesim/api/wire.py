@@ -28,6 +28,8 @@ APPLY_PATCH = "application/apply-patch+yaml"
 
 # Marks the HTTP requests of a simulated shell, whose user cannot change headers. Such requests get fewer permissions.
 SANDBOX_HEADER = "Kubesim-Sandbox"
+# The user agent of the requests that kubesim sends for an unknown program, in case it is an operator.
+ASSUMED_OPERATOR = "assumed-operator"
 
 
 class ClientCertificate(msgspec.Struct, frozen=True, cache_hash=True):

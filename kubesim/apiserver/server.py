@@ -46,7 +46,7 @@ from kubesim.api.schema import Schema
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
 from kubesim.api.tokens import Trust, virtual_trust
-from kubesim.api.wire import BearerToken, Credential, Request, Response, WatchStream
+from kubesim.api.wire import ASSUMED_OPERATOR, BearerToken, Credential, Request, Response, WatchStream
 from kubesim.apiserver.access import API_SERVER_NAME, Authenticator, Authorizer, RequestContext
 from kubesim.apiserver.admission import DEFAULT_PLUGINS, MakePlugin, PluginContext
 from kubesim.apiserver.admission.chain import AdmissionChain
@@ -303,8 +303,9 @@ class ApiServer:
             self._authorizer.authorize(user, request)
         except ForbiddenError as error:
             self._tracer.denied(request, user, error)
-            attributes = attributes_of(request)._asdict()
-            self.sim.trace.emit("request_refused", user=user.name, groups=list(user.groups), **attributes)
+            if request.user_agent != ASSUMED_OPERATOR:
+                attributes = attributes_of(request)._asdict()
+                self.sim.trace.emit("request_refused", user=user.name, groups=list(user.groups), **attributes)
             raise
 
     def _kind_of(self, resource: Resource) -> Kind:

@@ -254,7 +254,7 @@ INVALID_IMAGE = Rule(
     Effect.REFUSES,
     brief="container {part}: its image name is invalid",
     text="Container {part} of Pod {name} cannot start, because `{image}` is not a valid image name: {error}.",
-    remedy="Correct the name with `kubectl set image`.",
+    remedy="Correct the name in the manifest, or with `kubectl set image`.",
     controlled_by="spec.containers[].image",
 )
 INSPECT_FAILED = Rule(

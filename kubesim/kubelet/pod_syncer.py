@@ -228,7 +228,8 @@ class PodSyncer:
         except CriError as error:
             self._events.warning(pod, "", "FailedCreatePodSandBox", f"Failed to create pod sandbox: {error}")
             wait_seconds = ERROR_RETRY_NS / NANOSECONDS_PER_SECOND
-            failed = sync_rules.SANDBOX_FAILED(node=pod.spec.node_name, error=str(error), wait_seconds=wait_seconds)
+            rule = sync_rules.SANDBOX_OOM_KILLED if "OOM-killed" in str(error) else sync_rules.SANDBOX_FAILED
+            failed = rule(node=pod.spec.node_name, error=str(error), wait_seconds=wait_seconds)
             self.decisions.record(pod, failed)
             return ERROR_RETRY_NS
         if not retries:

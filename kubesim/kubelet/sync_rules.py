@@ -28,6 +28,14 @@ SANDBOX_FAILED = Rule(
     "Pod's sandbox: {error}. The kubelet retries in {wait}.",
     remedy="Fix the container runtime or the Pod network of {node}.",
 )
+SANDBOX_OOM_KILLED = Rule(
+    "kubelet.pod.sandbox-oom-killed",
+    Effect.WAITS,
+    brief="the memory limit is too low for a sandbox: retry in {wait}",
+    text="The containers of Pod {name} cannot start, because its memory limit is too low for the container runtime of "
+    "{node} to create the Pod's sandbox: {error}. The kubelet retries in {wait}.",
+    remedy="Raise resources.limits.memory, and check its unit: 200Mi is 200 mebibytes, but 200m is 0.2 bytes.",
+)
 RUNTIME_DOWN = Rule(
     "kubelet.pod.runtime-down",
     Effect.WAITS,

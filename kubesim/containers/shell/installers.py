@@ -16,6 +16,7 @@ from itertools import chain, repeat
 from typing import Any
 
 from kubesim.api.traffic import ANSWERED, HttpCall
+from kubesim.api.wire import ASSUMED_OPERATOR
 from kubesim.containers.program import ERR, Effect, Program, Sleep, Write
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.net_tools import dial
@@ -37,10 +38,12 @@ FIRST_PAUSES = (1.0, 4.0, 10.0, 15.0)
 LATER_PAUSE = 60.0
 
 
-def call_api_server(shell: Shell, method: str, path: str, body: Any = None) -> Generator[Effect, bytes | None, Answer]:
+def call_api_server(
+    shell: Shell, method: str, path: str, body: Any = None, user_agent: str = ""
+) -> Generator[Effect, bytes | None, Answer]:
     """Sends a request to the API server; returns the status code (0 without a response) and the body."""
     token = (shell.files.read(TOKEN) or b"").decode()
-    headers = {"authorization": f"Bearer {token}", "content-type": "application/json"}
+    headers = {"authorization": f"Bearer {token}", "content-type": "application/json", "user-agent": user_agent}
     if method == "PATCH":
         headers["content-type"] = "application/merge-patch+json"
     call = HttpCall(method, path, headers, json.dumps(body).encode() if body is not None else b"", tls=True)
@@ -140,6 +143,11 @@ def operator(shell: Shell) -> Program:
     return 0
 
 
+def _assumed_call(shell: Shell, method: str, path: str, body: Any = None) -> Generator[Effect, bytes | None, Answer]:
+    """A request that the real program may never send, so its denial is not reported as the user's problem."""
+    return call_api_server(shell, method, path, body, user_agent=ASSUMED_OPERATOR)
+
+
 def _write_certificates(shell: Shell, namespace: str, authority: str) -> Generator[Effect, bytes | None, bool]:
     """Fills empty certificate Secrets, and creates the missing ones that Pods mount.
 
@@ -150,29 +158,29 @@ def _write_certificates(shell: Shell, namespace: str, authority: str) -> Generat
         name: base64.b64encode(fake_key(kind, namespace).encode()).decode()
         for name, kind in (("tls.crt", "CERTIFICATE"), ("tls.key", "EC PRIVATE KEY"))
     }
-    code, listed = yield from call_api_server(shell, "GET", f"{path}/secrets")
+    code, listed = yield from _assumed_call(shell, "GET", f"{path}/secrets")
     secrets = {each["metadata"]["name"]: each for each in listed.get("items", ())}
-    pods = (yield from call_api_server(shell, "GET", f"{path}/pods"))[1].get("items", ())
+    pods = (yield from _assumed_call(shell, "GET", f"{path}/pods"))[1].get("items", ())
     mounted = [
         each["secret"]["secretName"] for pod in pods for each in pod["spec"].get("volumes", ()) if "secret" in each
     ]
     for name in filter(OF_CERTIFICATE.search, dict.fromkeys((*secrets, *mounted))):
         if name not in secrets:
             secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "data": data}
-            yield from call_api_server(shell, "POST", f"{path}/secrets", secret)
+            yield from _assumed_call(shell, "POST", f"{path}/secrets", secret)
         elif not any((secrets[name].get("data") or {}).values()):
             secret = {"apiVersion": "v1", "kind": "Secret", **secrets[name], "data": data}
-            yield from call_api_server(shell, "PUT", f"{path}/secrets/{name}", secret)
+            yield from _assumed_call(shell, "PUT", f"{path}/secrets/{name}", secret)
     return code != 403
 
 
 def _write_authority(shell: Shell, path: str, namespace: str, authority: str) -> Generator[Effect, bytes | None, bool]:
     """Fills the empty caBundles of the objects at `path`; returns whether it has permission to read them."""
-    code, listed = yield from call_api_server(shell, "GET", path)
+    code, listed = yield from _assumed_call(shell, "GET", path)
     kind = {"apiVersion": listed.get("apiVersion"), "kind": listed.get("kind", "").removesuffix("List")}
     objects = [kind | each for each in listed.get("items", ())]
     for name in _usual_names(shell, path.rpartition("/")[2]) if code == 403 else ():
-        answer = yield from call_api_server(shell, "GET", f"{path}/{name}")
+        answer = yield from _assumed_call(shell, "GET", f"{path}/{name}")
         objects += [answer[1]] if answer[0] == 200 else []
     for found in objects:
         spec = found.get("spec") or {}
@@ -187,8 +195,8 @@ def _write_authority(shell: Shell, path: str, namespace: str, authority: str) ->
         for config in waiting:
             config["caBundle"] = authority
         own = f"{path}/{found['metadata']['name']}"
-        if waiting and (yield from call_api_server(shell, "PUT", own, found))[0] == 403:
-            yield from call_api_server(shell, "PATCH", own, found)
+        if waiting and (yield from _assumed_call(shell, "PUT", own, found))[0] == 403:
+            yield from _assumed_call(shell, "PATCH", own, found)
     return code != 403 or bool(objects)
 
 

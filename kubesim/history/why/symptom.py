@@ -135,11 +135,16 @@ def _pod_of(cluster: ObservedCluster, source: str, namespace: str) -> str:
     if workload is None:
         raise TraceError(f'there is no {resource.kind} "{name}" in the namespace "{namespace}"')
     selector = label_selector(field(workload.object, "spec.selector"))
-    for pod in cluster.all(PODS):
-        is_running = field(pod.object, "status.phase") == "Running" and not pod.metadata.deletion_timestamp
-        if is_running and pod.namespace == namespace and selector.matches(pod.metadata.labels):
-            return f"pod/{pod.name}"
-    raise TraceError(f"{source} has no running Pod; ask `kubesim why {source}`")
+    pods = [
+        pod
+        for pod in cluster.all(PODS)
+        if pod.namespace == namespace and selector.matches(pod.metadata.labels)
+        if field(pod.object, "status.phase") == "Running" and not pod.metadata.deletion_timestamp
+    ]
+    if not pods:
+        raise TraceError(f"{source} has no running Pod; ask `kubesim why {source}`")
+    alive = (pod for pod in pods if not cluster.sim.network.is_down(pod.object["spec"].get("nodeName", "")))
+    return f"pod/{next(alive, pods[0]).name}"
 
 
 def _connection(sender: Sender, target: Target, address: str) -> Connection:

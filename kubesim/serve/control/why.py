@@ -36,6 +36,7 @@ AGO = re.compile(r"(?:(\d+)h)?(?:(\d+)m)?(?:(\d+(?:\.\d+)?)s?)?")
 TIME_OF_DAY = re.compile(r"\d{1,2}:\d\d(:\d\d(\.\d+)?)?")
 NAMES_SHOWN_MAX = 5
 BARE_NAME_KINDS = ("deployment", "statefulset", "daemonset", "cronjob", "job", "service", "ingress", "pvc", "node")
+PAUSED = "The clock is paused, and the components are waiting to write. `kubesim resume` or `kubesim step` lets them."
 REFUSAL = "refusal"  # Requested like a kind: `refusal`, or `refusal/USER`.
 
 
@@ -48,9 +49,13 @@ async def explain_object(cluster: SimCluster, body: Body) -> Fields:
     clock = cluster.sim.clock
     until_ns = moment(clock, str(body.get("at") or "")) if body.get("at") else None
     past = ClusterHistory(cluster, until_ns)
-    return await off_loop(
+    answer = await off_loop(
         lambda: answer_as_data(past, str(body.get("object") or ""), str(body.get("namespace") or "default"))
     )
+    if cluster.gate.waiting and until_ns is None and "notes" in answer:
+        answer["notes"].append(PAUSED)
+        answer["said"].append(PAUSED)
+    return answer
 
 
 async def what_is_due(cluster: SimCluster, _: Body | None = None) -> Fields:

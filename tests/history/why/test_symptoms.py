@@ -298,3 +298,40 @@ async def test_a_packet_trace_does_not_change_which_pod_an_ingress_chooses(clust
     pods = [pod.name for pod in cluster.all(PODS) if pod.name.startswith("web-")]
     logs = ["".join(await cluster.kubectl.run(f"logs {pod}")) for pod in pods]
     assert [log.count("GET / ") for log in logs] == [1, 1]
+
+
+async def test_a_workload_sends_from_a_pod_whose_node_is_up(cluster):
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=2")
+    await cluster.run_for(20)
+    lost, alive = cluster.all(PODS)
+    cluster.faults.crash(lost.object["spec"]["nodeName"])
+    url = f"http://{alive.object['status']['podIP']}"
+    assert f"from Pod {alive.name}" in (await explain_object(cluster, {"object": url, "from": "deploy/web"}))["now"]
+
+
+async def test_the_requests_that_are_assumed_for_an_unknown_program_are_no_permission_problem(cluster):
+    await cluster.kubectl.run("create serviceaccount shop")
+    spec = {"serviceAccountName": "shop", "containers": [{"name": "shop", "image": "example.com/shop:1"}]}
+    await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "shop"}, "spec": spec})
+    await cluster.run_for(30)
+    assert (await explain_object(cluster, {}))["problems"] == []
+
+
+async def test_a_wrong_target_port_is_a_problem_until_it_is_fixed_although_its_client_is_gone(cluster):
+    await prepare(
+        cluster,
+        "expose deployment web --name=shop --port=8080",
+        "run once --image=busybox --restart=Never -- sh -c 'sleep 30; wget shop:8080'",
+    )
+    await cluster.kubectl.run("delete pod once")
+    assert [each["objects"] for each in (await explain_object(cluster, {}))["problems"]] == [["service/shop"]]
+    await cluster.kubectl.run("""patch service shop -p '{"spec": {"ports": [{"port": 8080, "targetPort": 80}]}}'""")
+    await cluster.run_for(5)
+    assert (await explain_object(cluster, {}))["problems"] == []
+
+
+async def test_a_memory_limit_in_thousandths_is_blamed_instead_of_the_node(cluster):
+    await prepare(cluster, "set resources deployment web --limits=memory=200m")
+    answer = await explain_object(cluster, {"object": "web"})
+    stated(answer, "kubelet.pod.sandbox-oom-killed")
+    assert answer["summary"]["remedies"][0].startswith("Raise resources.limits.memory")

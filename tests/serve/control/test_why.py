@@ -64,6 +64,16 @@ async def test_a_bare_name_prefers_a_pod_and_lists_the_other_objects_with_that_n
     assert (await ask(cluster, "node-2"))["object"] == "Node node-2"
 
 
+async def test_the_answer_says_if_a_pause_holds_the_writes_of_components(cluster: SimCluster) -> None:
+    cluster.gate.close()
+    await cluster.kubectl.run("run web --image=nginx")
+    await cluster.run_for(1)
+    assert (await ask(cluster, "web"))["notes"][-1].startswith("The clock is paused")
+    cluster.gate.open()
+    await cluster.run_for(10)
+    assert (await ask(cluster, "web"))["notes"] == []
+
+
 async def test_an_object_can_be_explained_as_of_an_earlier_time(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
     await cluster.run_for(30)

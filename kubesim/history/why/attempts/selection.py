@@ -181,7 +181,10 @@ def unresolved_attempts(past: History, namespace: str) -> list[tuple[str, Statem
         attempt = case.attempt
         is_over = case.has_recovered or past.now_ns - case.time_ns >= RECENT_NS
         is_client_error = attempt.failure.status.startswith("HTTP 4") and attempt.failure.pod and not attempt.ingress
-        if is_over or is_client_error or (attempt.pod and past.get("Pod", attempt.pod) is None):
+        # A Service that leads to a closed port fails for every client, also after `kubectl run --rm` has ended.
+        is_closed_port = attempt.failure.status == REFUSED and attempt.failure.pod
+        is_client_gone = attempt.pod and past.get("Pod", attempt.pod) is None
+        if is_over or is_client_error or (is_client_gone and not is_closed_port):
             continue
         subject = next((each for each in _subjects(past, case) if each.namespace == namespace), None)
         if subject is not None and (cause := find_cause(past, case)).persists and cause.blocked is None:
