@@ -21,8 +21,8 @@ spec:
     kubectl describe pod hello
     ```
 
-    The Events at the end show each step: Pulling, Pulled, Created, Started. The figure draws the Pod as a square
-    with a letter, on its node.
+    The Events at the end show each step: Pulling, Pulled, Created, Started. In a browser, the figure draws the Pod as
+    a square with a letter, on its node.
 
     ## Run images that no registry has
 

@@ -30,7 +30,7 @@ spec:
     kubectl get pods
     ```
 
-    **Watch:** The controller manager creates a new Pod for `frontend`, with a new letter. Nothing replaces `hello`.
+    **Watch:** The controller manager creates a new Pod for `frontend`, with a new name. Nothing replaces `hello`.
   steps:
     - kubectl: [run hello --image=nginx:1.27, create deployment frontend --image=nginx:1.27]
   expect:

@@ -123,6 +123,8 @@ def start(
     profile = Profile(home, profile_name)
     if in_dashboard and learned.at.startswith("lesson/"):
         serve_lesson(profile, learned, replace=replace)
+    elif not (replace or mqtt) and is_stopped_at(profile, learned):
+        restore_step(profile, learned)
     else:
         start_step(profile, learned, replace=replace, **classroom_settings(mqtt, student))
     if in_dashboard:
@@ -168,7 +170,6 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
       kubesim course next
       kubesim course next --skip
     """
-    from kubesim.cli.exercise_cluster import resume_cluster
     from kubesim.lessons.exercise.course import read_course
     from kubesim.serve.courses.course import load_progress, loaded_step
 
@@ -182,9 +183,8 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
     if not skip and loaded == learned.at and profile.pid() and profile.settings().exercise:
         if not finish(profile, seconds):
             return 1
-    elif not skip and loaded == learned.at and profile.settings().exercise and learned.at not in learned.done:
-        resume_cluster(profile)
-        exercise.print_for_profile(profile, RESTORED)
+    elif not skip and is_stopped_at(profile, learned):
+        restore_step(profile, learned)
         return 0
     elif not skip and learned.at not in learned.done:  # It was interrupted, or its cluster was deleted.
         start_step(profile, move_to_step(learned, "", learned.at), replace=False)
@@ -196,6 +196,24 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
     back = f" Steps left: {left}; `kubesim course start {learned.course}` opens the first one." if left else ""
     click.echo(f"\nThat was the last step of {learned.course}.{back or ' You have completed all steps.'}")
     return 0
+
+
+def is_stopped_at(profile: Profile, learned: CourseProgress) -> bool:
+    """Whether the profile has the stopped cluster of the current step, with unfinished work."""
+    from kubesim.serve.courses.course import loaded_step
+
+    is_unfinished = loaded_step(profile) == learned.at and learned.at not in learned.done
+    return is_unfinished and bool(profile.settings().exercise) and profile.pid() is None
+
+
+def restore_step(profile: Profile, learned: CourseProgress) -> None:
+    """Starts the current step's stopped cluster again."""
+    from kubesim.cli.exercise_cluster import resume_cluster
+    from kubesim.serve.courses.course import save_position
+
+    resume_cluster(profile)
+    save_position(profile.home, learned)
+    exercise.print_for_profile(profile, RESTORED)
 
 
 def move_to_step(learned: CourseProgress, name: str, step: str = "") -> CourseProgress:
@@ -258,6 +276,7 @@ def finish(profile: Profile, seconds: float) -> bool:
     if not solved:
         way = "reset` restarts the exercise" if any(goal["lost"] for goal in goals) else "hint` gives a hint"
         exercise.print_for_profile(profile, f"Not yet. `kubesim exercise {way}; `kubesim course next --skip` skips it.")
+        exercise.print_other_causes(profile, goals, seconds)
         return False
     spec = load_exercise(Path(profile.settings().exercise)).spec
     click.echo()

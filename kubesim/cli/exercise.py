@@ -181,7 +181,19 @@ def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
         click.echo("Not yet: the fix must also work for new Pods. The check did not change your cluster.")
     elif step_of(profile) == step:
         print_for_profile(profile, "Not yet. `kubesim exercise hint` gives a hint.")
+        print_other_causes(profile, goals, seconds)
     return 0 if solved else 1
+
+
+def print_other_causes(profile: Profile, goals: list[dict[str, Any]], waited_seconds: float) -> None:
+    """Says why a correct solution may not count yet: kubectl uses another cluster, or the change needs time."""
+    from kubesim.serve.profiles.kubeconfig import current_context
+
+    if (context := current_context()) not in ("", profile.name):
+        command = f"kubectl config use-context {profile.name}"
+        click.echo(visible(f'kubectl uses the context "{context}"; `{command}` selects this exercise.'), err=True)
+    elif not waited_seconds and not any(goal["lost"] for goal in goals):
+        click.echo("If you have just changed something, add `--wait 60`: Pods need time to become available.", err=True)
 
 
 def print_goals(goals: list[dict[str, Any]]) -> None:

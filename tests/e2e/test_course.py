@@ -117,13 +117,21 @@ def test_the_page_leads_through_a_lesson_to_an_exercise(student: Served, call: C
     assert "3. Services (step 1 of 4)" in call("course", "next", "-p", "mine", "--wait", "60").out
 
 
+def test_a_failed_check_says_if_kubectl_uses_another_cluster(student: Served, call: Call) -> None:
+    call("course", "start", "first-class")
+    assert "--wait 60" in call("exercise", "check").err
+    student.kubectl("config", "set", "current-context", "other")
+    assert 'the context "other"; `kubectl config use-context exercise`' in call("course", "next").err
+
+
 def test_a_stopped_step_is_restored_with_its_work(student: Served, call: Call) -> None:
     profile = Profile(student.home / "profiles", "exercise")
     call("course", "start", "first-class")
     student.kubectl("create", "configmap", "mine")
-    call("stop", "-p", "exercise")
-    assert "running again with your work" in call("course", "next").out
-    student.kubectl("get", "configmap", "mine")
+    for command in (["next"], ["start", "first-class"]):
+        call("stop", "-p", "exercise")
+        assert "running again with your work" in call("course", *command).out
+        student.kubectl("get", "configmap", "mine")
 
     call("stop", "-p", "exercise")
     pages = CourseCluster(profile, lambda _: pytest.fail("it was replaced"), resume_cluster, Path.cwd())

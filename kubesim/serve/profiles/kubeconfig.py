@@ -62,6 +62,14 @@ def target(given: Path | None) -> Path:
     return next(iter(listed_files()), Path.home() / ".kube" / "config")
 
 
+def current_context() -> str:
+    """The current context in the kubeconfig that kubesim edits; "" if there is none, or the file is unreadable."""
+    try:
+        return text_of(read(target(None)), "current-context")
+    except ServiceError:
+        return ""
+
+
 def listed_files() -> list[Path]:
     """The files of $KUBECONFIG, in order."""
     entries = os.environ.get("KUBECONFIG", "").split(os.pathsep)
