@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import difflib
+import math
 import posixpath
 import sys
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
@@ -18,12 +19,21 @@ if TYPE_CHECKING:
 RESULTS_MAX = 12
 
 
+class Match(NamedTuple):
+    """A section that contains some of the words. A greater match is a better one."""
+
+    words: int
+    words_in_title: int
+    density: float
+    reference: str
+
+
 @click.command(short_help="Read or search the manual.")
 @click.argument("words", nargs=-1, metavar="[PAGE[#SECTION] | WORD…]")
 def manual(words: tuple[str, ...]) -> None:
     """Show a page of the manual, or one of its sections. Without an argument, show the contents.
 
-    For words that do not name a page, list the sections that contain all of them. A terminal shows formatted text in
+    For words that do not name a page, list the sections that contain them. A terminal shows formatted text in
     a pager, and a pipe gets Markdown.
 
     \b
@@ -69,14 +79,17 @@ def section_text(page: Page, anchor: str) -> str:
 
 
 def search_results(pages: Mapping[str, Page], wanted: str) -> list[str]:
-    """One line for each section that contains all words, those with the words in their title first."""
-    matches = sorted(matching_sections(pages, stems_of(wanted)), key=lambda match: match[0], reverse=True)
+    """One line for each section that contains all words, or else as many of them as any section does."""
+    stems = stems_of(wanted)
+    found = sorted(matching_sections(pages, stems), reverse=True)
+    matches = [match for match in found if match.words == found[0].words]
     if not matches:
         near = difflib.get_close_matches(wanted.partition("#")[0], pages, n=1)
         hint = f'did you mean "{near[0]}"?' if near else "`kubesim manual` lists the pages"
         raise click.UsageError(f'the manual has no page or text "{wanted}"; {hint}')
-    lines = [*definitions(wanted), f'Sections that contain "{wanted}":']
-    lines += [f"  kubesim manual {reference}" for _, reference in matches[:RESULTS_MAX]]
+    part = "" if matches[0].words == len(stems) else "some words of "
+    lines = [*definitions(wanted), f'Sections that contain {part}"{wanted}":']
+    lines += [f"  kubesim manual {match.reference}" for match in matches[:RESULTS_MAX]]
     if len(matches) > RESULTS_MAX:
         lines.append(f"  and {len(matches) - RESULTS_MAX} more; add a word to narrow the search")
     return lines
@@ -92,15 +105,19 @@ def definitions(wanted: str) -> Iterator[str]:
                 yield click.wrap_text(f"{term}: {meaning}") + "\n"
 
 
-def matching_sections(pages: Mapping[str, Page], words: list[str]) -> Iterator[tuple[tuple[bool, int], str]]:
-    """The rank and the reference of each match. It searches the same pages as the site."""
+def matching_sections(pages: Mapping[str, Page], stems: list[str]) -> Iterator[Match]:
+    """The sections that contain any of the words. It searches the same pages as the site."""
     from kubesim.serve.manual import UNSEARCHED_PAGES
 
     for page in pages.values():
-        if page.name.startswith(UNSEARCHED_PAGES) or not all(word in page.text.lower() for word in words):
+        if page.name.startswith(UNSEARCHED_PAGES) or not any(stem in page.text.lower() for stem in stems):
             continue
         for section in page.sections:
             text = page.text_of(section, subsections=False).lower()
-            if all(word in text for word in words):
-                rank = all(word in section.title.lower() for word in words), sum(map(text.count, words))
-                yield rank, page.name if section.level == 1 else f"{page.name}#{section.anchor}"
+            if found := [stem for stem in stems if stem in text]:
+                yield Match(
+                    words=len(found),
+                    words_in_title=len([stem for stem in found if stem in section.title.lower()]),
+                    density=sum(map(text.count, found)) / math.sqrt(len(text)),
+                    reference=page.name if section.level == 1 else f"{page.name}#{section.anchor}",
+                )

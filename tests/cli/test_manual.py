@@ -73,6 +73,13 @@ def test_a_question_finds_its_section_whatever_the_form_of_its_words() -> None:
     assert manual("writing-lesson").stdout.startswith("# Writing a lesson")
 
 
+def test_a_word_that_the_manual_lacks_does_not_hide_the_sections_with_the_other_words() -> None:
+    assert manual("Gradescope", "xyzzy").stdout.splitlines()[:2] == [
+        'Sections that contain some words of "Gradescope xyzzy":',
+        "  kubesim manual reference/grading#gradescope",
+    ]
+
+
 def test_a_term_gets_its_definition_before_a_short_list_of_sections() -> None:
     output = manual("pod").stdout
     assert output.startswith("Pod: ")
