@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
@@ -38,6 +39,8 @@ ROWS_MAX = 5
 BEST_MAX = 2  # Feasible nodes, if there is no room for all nodes.
 LABEL_MAX = 20  # Characters.
 LETTER_SHARE_MIN = 0.115  # The part of the largest node that a Pod must request to be wide enough for its letter.
+UNTOLERATED_TAINTS = re.compile(r"it has the taints? (.*), which the Pod does not tolerate")
+KEY_PREFIX = re.compile(r"[\w.-]+/")
 FILTER_MARKS = ("resources", "node-affinity", "anti-affinity", "filter")
 STAGES = (*FILTER_MARKS, "free-resources", "score")  # Until the Pod is bound, a mark hides the stages after it.
 
@@ -312,6 +315,8 @@ class SchedulerFigure(Figure):
             for key in pods:
                 if selector.matches(self._active[key]["metadata"].get("labels")) and self.cluster.letter_of(key):
                     return f"Pod {self.cluster.letter_of(key)} is here"
+        if taints := UNTOLERATED_TAINTS.fullmatch(result.words):
+            return KEY_PREFIX.sub("", taints[1])
         return result.words.removeprefix("it has ").removeprefix("it is ")
 
     def _footnote(self, attempt: Attempt, shown: int, *, has_scores: bool) -> str:

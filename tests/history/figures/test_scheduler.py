@@ -4,6 +4,7 @@ import json
 import shutil
 
 import pytest
+import yaml
 
 from kubesim.history.figures.scheduling_rules import format_range
 from kubesim.history.stops.storyboard import stops_of
@@ -37,6 +38,15 @@ def test_one_attempt_is_revealed_over_several_stops():
     ]
     assert scores == [[[], []], [[25], [50]], [[25, 15], [50, 0]]]
     assert stops["Score: the total"].highlighted == ("Node node-4",)
+
+
+def test_an_untolerated_taint_is_shown_by_its_short_name():
+    taint = {"key": "example.com/gpu", "value": "true", "effect": "NoSchedule"}
+    nodes = yaml.safe_load(find_scenario(LESSON).read_bytes())["spec"]["cluster"]["nodes"]
+    nodes.append({"name": "node-5", "taints": [taint]})
+    stops, _ = lesson_stops(LESSON, f"cluster.nodes={json.dumps(nodes)}")
+    row = final_state(stops["Bind"]).nodes[-1]
+    assert (row.heading, row.detail) == ("Untolerated taint", "gpu=true:NoSchedule")
 
 
 def test_a_pod_reaches_its_node_only_after_the_binding():
