@@ -30,7 +30,7 @@ def compare_scenario(
     request: RealRuns, scenario: str, rules: Rules, *, everything: bool, report: Path | None, output: str
 ) -> int:
     """Compares one scenario. Returns 1 if it differs. Without --keep, the recordings are deleted afterwards."""
-    loaded = load(scenario, force=False)
+    loaded = load(scenario, force=request.recorded)
     name = loaded.scenario.metadata.name
     with output_directory(request.keep) as directory:
         comparison = LessonComparison(request, {name: loaded}, rules, {name: directory}, print_message)
@@ -45,7 +45,7 @@ def compare_scenario(
 
 def compare_lessons(request: RealRuns, names: Sequence[str], rules: Rules, *, report: Path | None, output: str) -> int:
     """Compares these lessons, or all. Returns 1 if one differs without a known reason."""
-    chosen = [load(name.strip(), force=False) for name in names]
+    chosen = [load(name.strip(), force=request.recorded) for name in names]
     lessons = {each.scenario.metadata.name: each for each in chosen} or comparable_lessons(recorded=request.recorded)
     with output_directory(request.keep) as directory:
         results = lesson_results(request, lessons, rules, directory, print_message)

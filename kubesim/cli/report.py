@@ -11,6 +11,7 @@ import click
 from kubesim.cli.recording_file import record_scenario, seconds_of
 
 FORMS = {".svg": "svg", ".md": "markdown", ".markdown": "markdown"}
+UNSUPPORTED_SUFFIXES = (".png", ".jpg", ".jpeg", ".gif", ".webp", ".pdf", ".mp4", ".pptx", ".docx")
 
 
 @click.command(short_help="Export a run as HTML, SVG or Markdown.")
@@ -105,6 +106,10 @@ def write_report(path: Path, rows: Iterable[dict[str, Any]]) -> None:
 
 def write_page(path: Path, text: str) -> None:
     """Writes the report, and turns an I/O error into a message."""
+    if path.suffix.lower() in UNSUPPORTED_SUFFIXES:
+        raise click.UsageError(
+            f"{path}: a report cannot be a {path.suffix} file; for a PNG, write FILE.html and press Export in it"
+        )
     try:
         path.write_text(text, encoding="utf-8")
     except OSError as error:

@@ -50,6 +50,8 @@ def words_of(problem: ErrorDetails) -> str:
         words = problem["msg"].removeprefix("Value error, ")
         words = words[:1].lower() + words[1:]
     found = problem.get("input")
+    if isinstance(found, bool) and kind == "string_type":
+        return f"{words}, but YAML reads yes, no, on, off, true and false as booleans; put the word in quotes"
     if isinstance(found, str | int | float | bool) and kind not in WITHOUT_VALUE:
         words += f", found {found!r}"
     return words

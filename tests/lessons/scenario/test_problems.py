@@ -33,6 +33,12 @@ spec:
         ),
         ("3", "{at: 1s, say: a}", "line 7: spec.cluster: expected a mapping, found 3"),
         ("{}", "{at: 1s, say: [a]}", "line 8: spec.steps.0.say: expected text"),
+        (
+            "{}",
+            "{at: 1s, say: Yes}",
+            "line 8: spec.steps.0.say: expected text, but YAML reads yes, no, on, off, true and false as booleans; "
+            "put the word in quotes",
+        ),
         ("{}", "{at: 1s, fault: {crash: 3}}", "line 8: spec.steps.0.fault.crash: expected text, found 3"),
         ("{}", "7", "line 8: spec.steps.0: expected a mapping, found 7"),
         ("{}", "{at: 1s, sya: a}", 'line 8: spec.steps.0.sya: there is no such field; did you mean "say"?'),
