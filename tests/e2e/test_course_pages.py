@@ -78,3 +78,19 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     student.until(f"{FRAME}.querySelector('.next') && ({FRAME}.defaultView.confirm = () => true, true)")
     browser.run(f"{FRAME}.querySelector('.next').click()")
     student.sees("What you have learned")
+
+
+def test_a_stopped_step_shows_its_last_state_and_a_reload_restores_it(
+    address: str, unstarted: Served, browser: Browser
+) -> None:
+    student = Student(browser)
+    browser.open(address)
+    browser.open(step := f"{address.partition('?')[0]}?practice=manifests&course=first-class")
+    student.until(READY)
+    unstarted.kubesim("kubectl", "-p", "exercise", "--", "create", "deployment", "my-work", "--image=nginx")
+    student.sees("my-work", FRAME)
+    unstarted.kubesim("stop", "-p", "exercise")
+    student.sees("The cluster is not running", FRAME)
+    student.sees("my-work", FRAME)
+    browser.open(step)
+    student.sees("my-work", FRAME)

@@ -107,6 +107,7 @@ function notice(what, why) {
   document.body.classList.toggle("is-stale", Boolean(what));
   if (view) {
     if (what && !view.notice) read({ ...clock, seconds: secondsNow(), isPaused: true });
+    if (what) updateTables();
     view.notice = what && { what, why };
     show();
     buttons();
