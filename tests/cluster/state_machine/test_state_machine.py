@@ -169,8 +169,10 @@ class ClusterMachine(RuleBasedStateMachine):
         self.wait(70)
         for node in NODE_NAMES:
             if self.cluster.get(NODES, node) is None:  # A kubelet registers its node only when it starts.
+                self.inject("crash", f"kubelet/{node}")
                 self.inject("restart", f"kubelet/{node}")
         self.wait(5)
+        assert len(self.cluster.all(NODES)) == len(NODE_NAMES)
         for node in NODE_NAMES:
             self.kubectl(f"uncordon {node}")
             self.kubectl(f"taint node {node} test-")
