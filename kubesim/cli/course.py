@@ -91,7 +91,7 @@ def show(name: str, home: Path, output: str) -> None:
 @course.command()
 @click.argument("name", metavar="NAME", shell_complete=course_names)
 @click.argument("step", metavar="[STEP]", default="")
-@click.option("--replace", is_flag=True, help="Replace a running exercise without asking.")
+@click.option("--replace", is_flag=True, help="Replace an unfinished exercise without asking.")
 @click.option("--dashboard", "in_dashboard", is_flag=True, help="Take the course in the browser, lessons included.")
 @classroom_options
 @exercise.exercise_options
