@@ -102,7 +102,7 @@ class Release:
         findings = Upgrade(self._previous_environment, application, plan, self._directory / "upgrade").run()
         tolerated = [each.seconds or 0 for each in findings if options.tolerates(each)]
         added = [each for each in findings if not options.tolerates(each) and not _is_explained(each, report.findings)]
-        risks = list(upgrade_risks(plan))
+        risks = [each for each in upgrade_risks(plan) if all(each.fix != finding.fix for finding in added)]
         confirmed = [*(each.summary for each in added), *(each.summary for each in risks)]
         warnings = [each for each in report.warnings if each.summary not in confirmed]
         return msgspec.structs.replace(

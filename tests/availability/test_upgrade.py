@@ -194,14 +194,17 @@ def test_removing_the_replicas_for_an_autoscaler_is_the_cause_of_a_lost_quorum(t
     old = WEB.replace("replicas: 2", "replicas: 4")
     report = compare(tmp_path, old, WEB.replace("replicas: 2", "") + autoscaler, "--quorum=web=2")
     assert changes(report) == [("lost-quorum", DEPLOYMENT, "spec.replicas")]
-    assert report["findings"][0]["cause"] == [f"{report['warnings'][0]['summary']}."]
-    assert report["warnings"][0]["summary"].endswith("from 4 to 1")
+    assert report["findings"][0]["cause"][0].endswith("from 4 to 1.")
+    assert "removed" not in [each["kind"] for each in report["warnings"]]
 
 
-def test_a_new_service_account_and_a_probe_that_moves_to_an_undeclared_port_are_warnings(tmp_path) -> None:
+def test_reset_replicas_a_new_service_account_and_a_probe_that_moves_to_an_undeclared_port_are_warnings(
+    tmp_path,
+) -> None:
     new = WEB.replace("{port: http}", "{port: 8081}").replace("containers:", "serviceAccountName: a\n      containers:")
-    warnings = compare(tmp_path, WEB, new, "--nodes=1")["warnings"]
+    warnings = compare(tmp_path, WEB, new.replace("replicas: 2", ""), "--nodes=1")["warnings"]
     assert [(each["kind"], each["subject"]) for each in warnings] == [
+        ("removed", DEPLOYMENT),
         ("new-service-account", "ServiceAccount default/a"),
         ("undeclared-port", DEPLOYMENT),
     ]

@@ -36,7 +36,7 @@ AGO = re.compile(r"(?:(\d+)h)?(?:(\d+)m)?(?:(\d+(?:\.\d+)?)s?)?")
 TIME_OF_DAY = re.compile(r"\d{1,2}:\d\d(:\d\d(\.\d+)?)?")
 NAMES_SHOWN_MAX = 5
 BARE_NAME_KINDS = ("deployment", "statefulset", "daemonset", "cronjob", "job", "service", "ingress", "pvc", "node")
-PAUSED = "The clock is paused, and the components are waiting to write. `kubesim resume` or `kubesim step` lets them."
+PAUSED = "The clock is paused, so the components cannot act. Run `kubesim resume` or `kubesim step`."
 REFUSAL = "refusal"  # Requested like a kind: `refusal`, or `refusal/USER`.
 
 
