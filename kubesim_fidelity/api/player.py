@@ -13,8 +13,9 @@ from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
 from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
 from kubesim.apiserver import ApiServer
-from kubesim.apiserver.http.api import ResourceHandler, call_for, warning_header, with_body
+from kubesim.apiserver.http.api import ResourceHandler, call_for, with_body
 from kubesim.apiserver.http.paths import parse_path
+from kubesim.apiserver.http.warning_headers import warning_headers
 from kubesim.cluster.sim_cluster import ADMIN, SimCluster
 from kubesim.sim import run
 from kubesim_fidelity.api.normalization import normalize
@@ -81,12 +82,8 @@ async def send(server: ApiServer, request: RecordedRequest) -> RawResponse:
         call = call_for(request.method, target, query, HEADERS, content_type, ADMIN)
         response = await ResourceHandler(server).respond(with_body(call, data, content_type, query))
     except ApiError as error:
-        return RawResponse(error.code, error.status(), _headers(error.warnings))
-    return RawResponse(response.code, json_codec.loads(response.body), _headers(response.warnings))
-
-
-def _headers(warnings: Sequence[str]) -> list[str]:
-    return [warning_header(text) for text in dict.fromkeys(warnings)]
+        return RawResponse(error.code, error.status(), list(warning_headers(error.warnings)))
+    return RawResponse(response.code, json_codec.loads(response.body), list(warning_headers(response.warnings)))
 
 
 def edit(node: Any, path: Sequence[str | int], value: Any) -> None:

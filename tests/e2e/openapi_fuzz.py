@@ -6,6 +6,7 @@ with valid and invalid input. It prints one line of JSON, as http_fuzz.py does.
 
 from __future__ import annotations
 
+import http.client
 import json
 import sys
 from pathlib import Path
@@ -88,6 +89,7 @@ class Fuzz:
 
 def main(kubeconfig: str, seed: str, count: str, *documents: str) -> None:
     """Runs, and reports."""
+    http.client._MAXHEADERS = 300  # As upstream, 4,096 characters of short warnings can exceed the default of 100.
     fuzz = Fuzz(Path(kubeconfig), int(seed))
     fuzz.call_operations(list(documents), int(count))
     print(json.dumps({"codes": fuzz.codes, "operations": fuzz.operations, "wrong": fuzz.wrong}))

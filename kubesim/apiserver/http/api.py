@@ -316,13 +316,6 @@ def add_deprecations(error: ApiError, request: Request) -> None:
         error.warnings = tuple(dict.fromkeys(deprecations(request) + error.warnings))
 
 
-def warning_header(text: str) -> str:
-    """Formats the value of a Warning header."""
-    clean = "".join(" " if ord(c) < 32 or ord(c) == 127 else c for c in text)
-    escaped = clean.replace("\\", "\\\\").replace('"', '\\"')
-    return f'299 - "{escaped}"'
-
-
 def yaml_list(resource: Resource, response: Response) -> Iterator[bytes]:
     """Encodes a list as YAML, one chunk per item because YAML encoding is slow."""
     if len(response.items) <= 1:

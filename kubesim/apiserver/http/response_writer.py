@@ -16,9 +16,10 @@ from itertools import chain, islice
 from aiohttp import web
 from multidict import CIMultiDict
 
-from kubesim.apiserver.http.api import HttpResponse, warning_header
+from kubesim.apiserver.http.api import HttpResponse
 from kubesim.apiserver.http.encoding import CHUNK_BYTES
 from kubesim.apiserver.http.response_pacer import ResponsePacer
+from kubesim.apiserver.http.warning_headers import warning_headers
 from kubesim.apiserver.http.watch import allow_any_length
 
 GZIP_BYTES_MIN = 128 * 1024
@@ -42,7 +43,7 @@ async def write_response(
     headers: list[tuple[str, str]] = [("Audit-Id", audit_id), ("Cache-Control", "no-cache, private")]
     if result.headers:
         headers = [pair for pair in headers if pair[0] not in result.headers] + list(result.headers.items())
-    headers += [("Warning", warning_header(text)) for text in dict.fromkeys(result.warnings)]
+    headers += [("Warning", value) for value in warning_headers(result.warnings)]
     headers.append(("Content-Type", result.content_type))
     chunks = body_chunks(result)
     first_chunks = list(islice(chunks, 2))
