@@ -24,8 +24,20 @@ MINUTES = float(os.environ.get("DASHBOARD_MINUTES", "1"))
 CHANGES_A_SECOND = 300 / MINUTES  # The same number of changes in any time: the page resets after 4,000.
 OTHER_VIEWERS = 4
 ADMIN = User("kubernetes-admin", (MASTERS,))
-LOOKS = 30
-CHANGES_PER_LOOK = 500  # Each third of the looks must include a reset of the page, however busy the machine is.
+RESETS = 8
+
+# The page's memory rises by half between two resets, so it is only comparable right after one. This script holds each
+# request for the full state until the test has stopped the changes.
+HOLD_RESETS = """{
+  const send = fetch;
+  window.fetch = async (url, ...rest) => {
+    if (`${url}`.endsWith("cluster")) await new Promise((release) => { window.releaseReset = release; });
+    return send(url, ...rest);
+  };
+  window.EventSource = class extends EventSource {
+    constructor(url) { super(url); window.hasReset = true; }
+  };
+}"""
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(MINUTES * 60 + 600)]
 
@@ -34,7 +46,7 @@ async def while_pods_change(
     nodes: int,
     changes_a_second: float,
     look: Callable[[str], list[float]],
-    on_change: Callable[[], None],
+    changing: threading.Event,
 ) -> list[float]:
     """Calls `look` with the dashboard's URL while Pods change and other viewers are connected."""
     loop = asyncio.get_running_loop()
@@ -46,7 +58,7 @@ async def while_pods_change(
         control = Control(cluster)
         url, *others = [await address(control) for _ in range(1 + OTHER_VIEWERS)]
         tasks = [
-            loop.create_task(change(cluster, changes_a_second, on_change)),
+            loop.create_task(change(cluster, changes_a_second, changing)),
             *(loop.create_task(view(each)) for each in others),
         ]
         try:
@@ -66,14 +78,15 @@ async def address(control: Control) -> str:
     return url
 
 
-async def change(cluster: SimCluster, a_second: float, on_change: Callable[[], None]) -> None:
-    """Labels the Pods in turn."""
+async def change(cluster: SimCluster, a_second: float, changing: threading.Event) -> None:
+    """Labels the Pods in turn, while `changing` is set."""
     pods = [pod for pod in cluster.all(PODS) if pod.namespace == "default"]
     for number in count():
+        while not changing.is_set():  # noqa: ASYNC110 - another thread sets it
+            await asyncio.sleep(0.05)
         pod = pods[number % len(pods)]
         await cluster.client.merge_patch(PODS, pod.name, {"metadata": {"labels": {"turn": str(number)}}}, "default")
         cluster.observer.flush()  # On a busy machine the loop is never idle, and the pages would get nothing.
-        on_change()
         await asyncio.sleep(1 / a_second)
 
 
@@ -91,21 +104,25 @@ async def view(url: str) -> None:
 
 
 def test_the_memory_of_an_open_dashboard_does_not_grow(browser: Any) -> None:
-    changes = threading.Semaphore(0)
+    changing = threading.Event()
 
     def look(url: str) -> list[float]:
         browser.open(f"{url}#details")
         browser.until("document.querySelectorAll('.node').length === 3")
+        browser.run(f"{HOLD_RESETS}; null")
         found = []
-        for _ in range(LOOKS):
-            while changes.acquire(blocking=False):  # Changes during a slow measurement do not count for the next.
-                pass
-            time.sleep(MINUTES * 60 / LOOKS)
-            assert all(changes.acquire(timeout=60) for _ in range(CHANGES_PER_LOOK))
+        for _ in range(RESETS):
+            changing.set()
+            deadline = time.monotonic() + MINUTES * 60 + 240
+            while not browser.run("Boolean(window.releaseReset)"):
+                assert time.monotonic() < deadline, "the page never drops its old changes"
+                time.sleep(0.2)
+            changing.clear()
+            browser.run("window.hasReset = false; releaseReset(); window.releaseReset = null")
+            browser.until("window.hasReset")
             found.append(browser.megabytes())
         return found
 
-    megabytes = run(lambda: while_pods_change(3, CHANGES_A_SECOND, look, changes.release))
-    before, after = megabytes[LOOKS // 3 : 2 * LOOKS // 3], megabytes[2 * LOOKS // 3 :]
-    assert min(after) < 1.2 * min(before), megabytes  # It goes up and down by half, as changes come and are forgotten.
+    megabytes = run(lambda: while_pods_change(3, CHANGES_A_SECOND, look, changing))
+    assert megabytes[-1] < 1.1 * megabytes[2], megabytes  # The first two resets warm up the page.
     assert browser.complaints == []
