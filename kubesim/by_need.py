@@ -4,9 +4,9 @@ Python runs a package's `__init__` before any module in it. If `__init__` import
 loads the whole package: a web server would load every shell program just to find a file. Such a package uses:
 
     if TYPE_CHECKING:
-        from kubesim.containers.shell.programs import Interpreter, is_shell
+        from kubesim.containers.shell.programs import Interpreter, find_program
     else:
-        __getattr__ = by_need(__name__, programs="Interpreter is_shell")
+        __getattr__ = by_need(__name__, programs="Interpreter find_program")
 
 Elsewhere, a rarely used module is imported in the function that uses it. tests/cli/test_imports.py lists the modules
 that a command must not import; `python -X importtime` shows where they are imported.

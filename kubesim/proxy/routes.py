@@ -47,10 +47,6 @@ class Routes:
         if self._networks.get(length, {}).get(bits) == node:
             del self._networks[length][bits]
 
-    def nodes(self) -> list[str]:
-        """All nodes, in the order in which they were added."""
-        return list(self._address_of)
-
     def address_of(self, node: str) -> str:
         """The address of a node, or "" if there is no such node."""
         return self._address_of.get(node, "")

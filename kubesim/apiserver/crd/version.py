@@ -22,11 +22,6 @@ class CustomVersion(NamedTuple):
     scale: Object | None = None
     warning: str = ""
 
-    @property
-    def has_status(self) -> bool:
-        """Whether the status subresource is enabled."""
-        return "status" in self.resource.subresources
-
 
 def versions_of(definition: Object) -> dict[str, CustomVersion]:
     """All served versions by name."""

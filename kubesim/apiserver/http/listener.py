@@ -19,7 +19,7 @@ import msgspec
 
 from kubesim.sim import Tasks
 from kubesim.sim.tasks import settle
-from kubesim.sim.wall_timers import WallTimer, WallTimers
+from kubesim.sim.wall_timers import WallTimers
 
 HANDSHAKE_SECONDS = 32.0
 TURN_SECONDS = 0.05
@@ -165,16 +165,10 @@ class SlowReaders:
         self._timers = timers
         self._transports = transports
         self._seen: dict[asyncio.Transport, WriteBacklog] = {}
-        self._next: WallTimer | None = None
 
     def start(self) -> None:
-        """Starts checking periodically, in real time."""
-        self._next = self._timers.call_later(CHECK_SECONDS, self._check_and_reschedule)
-
-    def stop(self) -> None:
-        """Stops checking."""
-        if self._next is not None:
-            self._next.cancel()
+        """Starts checking periodically, in real time, until the timers are stopped."""
+        self._timers.call_later(CHECK_SECONDS, self._check_and_reschedule)
 
     def check(self) -> None:
         """Checks all connections once."""

@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING
 from kubesim.by_need import by_need
 
 if TYPE_CHECKING:
-    from kubesim.containers.shell.programs import Interpreter, apps_of, find_program, is_shell
+    from kubesim.containers.shell.programs import Interpreter, apps_of, find_program
 else:
-    __getattr__ = by_need(__name__, programs="Interpreter apps_of find_program is_shell")
+    __getattr__ = by_need(__name__, programs="Interpreter apps_of find_program")
 
-__all__ = ["Interpreter", "apps_of", "find_program", "is_shell"]
+__all__ = ["Interpreter", "apps_of", "find_program"]

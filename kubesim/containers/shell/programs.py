@@ -195,11 +195,6 @@ def complete(shell: Shell, line: str) -> list[str]:
     return [f"{folder}{slash}{name}{'/' * shell.files.is_directory(f'{inside}/{name}')}" for name in names_in]
 
 
-def is_shell(word: str) -> bool:
-    """Whether a command is a simulated shell."""
-    return word.rsplit("/", 1)[-1] in SHELLS
-
-
 def find_program(word: str) -> str | None:
     """The name of the simulated program that a command resolves to; None if there is none."""
     folder, _, name = word.rpartition("/")

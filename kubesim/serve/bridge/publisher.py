@@ -182,11 +182,6 @@ class Outbox:
         with self._lock:
             return topic in self._known
 
-    def is_empty(self) -> bool:
-        """Whether no message is queued."""
-        with self._lock:
-            return not (self._records or self._states)
-
     def __len__(self) -> int:
         with self._lock:
             return len(self._records) + len(self._states)

@@ -76,16 +76,6 @@ def intersection(one: FieldSet, other: FieldSet) -> FieldSet:
     return result
 
 
-def has(fields: FieldSet, path: Path) -> bool:
-    """Whether the path is a member."""
-    node: FieldSet | None = fields
-    for element in path:
-        if node is None:
-            return False
-        node = node.get(element)
-    return node is not None and bool(path) and is_member(node)
-
-
 def is_member(node: FieldSet) -> bool:
     """Whether the path that led to this node (not the root) is in the set."""
     return not node or SELF in node

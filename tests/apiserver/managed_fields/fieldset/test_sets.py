@@ -13,7 +13,6 @@ from kubesim.apiserver.managed_fields.fieldset import (
     decode,
     difference,
     field_set_of,
-    has,
     intersection,
     path_text,
     paths,
@@ -53,7 +52,6 @@ def test_field_set_operations_match_sets_of_paths(
     assert model(intersection(a, b)) == one & other
     below = {path for path in one if any(path[: length + 1] in other for length in range(len(path)))}
     assert model(recursive_difference(a, b)) == one - below
-    assert all(has(a, path) == (path in one) for path in one | other)
 
 
 @given(PATH_SETS, PATH_SETS)
