@@ -22,6 +22,11 @@ async def test_a_csi_attribute_after_one_with_a_line_break_is_indented(cluster):
     assert f"\nlines\n\n{' ' * 14}b=c\n" in await describe(cluster, "pv data")
 
 
+async def test_an_empty_localhost_seccomp_profile_is_shown(cluster):
+    await cluster.apply(pod({"securityContext": {"seccompProfile": {"type": "Localhost", "localhostProfile": ""}}}))
+    assert "\n      LocalhostProfile:  \n" in await describe(cluster, "pod web")
+
+
 async def describe(cluster, arguments):
     return "\n".join(await cluster.kubectl.run(f"describe {arguments}"))
 

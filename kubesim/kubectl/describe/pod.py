@@ -53,7 +53,7 @@ def pod(obj: Fields, context: Context) -> Lines:
     else:
         yield f"Status:\t{status.phase}"
     yield from given(status, reason="Reason", message="Message")
-    yield from given(spec.securityContext.seccompProfile, type="SeccompProfile", localhostProfile="LocalhostProfile")
+    yield from _seccomp_profile(spec.securityContext.seccompProfile)
     yield f"IP:\t{status.podIP}"
     yield from _section_or_none("IPs", [f"IP:\t{each.ip}" for each in status.podIPs])
     yield from controlled_by(obj)
@@ -147,8 +147,7 @@ def _container(container: Fields, status: Fields | None, owner: Fields, context:
         )
     yield _ports("Port", container, "containerPort")
     yield _ports("Host Port", container, "hostPort")
-    seccomp = container.securityContext.seccompProfile
-    yield from given(seccomp, type="SeccompProfile", localhostProfile="  LocalhostProfile")
+    yield from _seccomp_profile(container.securityContext.seccompProfile, indent="  ")
     for title, words in (("Command", container.command), ("Args", container.args)):
         yield from section(title, (line for word in words for line in word.split("\n")))
     if status is not None:
@@ -166,6 +165,12 @@ def _container(container: Fields, status: Fields | None, owner: Fields, context:
     for variable in container.env:
         yield from indented(_variable(variable, container, owner))
     yield from _mounts(container)
+
+
+def _seccomp_profile(profile: Fields, indent: str = "") -> Lines:
+    yield from given(profile, type="SeccompProfile")
+    if profile.type == "Localhost":
+        yield f"{indent}LocalhostProfile:\t{profile.localhostProfile}"
 
 
 def _ports(title: str, container: Fields, number: str) -> str:
