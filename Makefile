@@ -112,7 +112,7 @@ CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubesim
 CONDA_PYTHONS := $(foreach version,3.12 3.13 3.14 3.15,$(CACHE)/python-$(version)/bin/python)
 
 # Every step runs, also after one has failed. A failed step can be repeated alone.
-release-check:  ## The check before a release: fresh seeds, long runs and the newest dependencies (90 minutes)
+release-check:  ## The check before a release: fresh seeds, long runs and the newest dependencies
 	@echo "Needs Linux on x86-64, PyPI, and these programs: micromamba, kubectl, etcd, Chromium, Go, kube-apiserver,"
 	@echo "kube-controller-manager and kube-scheduler. .ci/run installs the last seven, as root. The check needs no root."
 	@failed=; for step in $(RELEASE_STEPS); do \
@@ -160,7 +160,8 @@ pythons: $(VENV)/.dev  ## Compare the lessons' traces on every installed Python,
 
 newest: $(BIN)/python  ## Test with the newest versions of the dependencies
 	$(BIN)/python -m venv --clear $(VENV)/newest
-	$(VENV)/newest/bin/python -m pip install --quiet -e '.[etcd,mqtt,testing,tui]' pytest-timeout pytest-xdist jsonpatch jsonschema kubernetes
+	$(VENV)/newest/bin/python -m pip install --quiet -e '.[etcd,mqtt,testing,tui]' pytest-timeout pytest-xdist \
+		amqtt google-re2 hatchling jsonpatch jsonschema kubernetes kubernetes-validate
 	$(VENV)/newest/bin/python -m pytest -q -n 2 -m 'not e2e' $(DEPENDENCY_TESTS)
 
 bench: $(VENV)/.dev  ## Run the benchmarks
