@@ -134,7 +134,8 @@ class ChildClock:
         is_napping = False
         is_in_other_call = False
         tasks = f"/proc/{self.process.pid}/task"
-        for number, thread in enumerate(os.listdir(tasks)):  # In the order of their creation.
+        threads = os.listdir(tasks)  # In the order of their creation.
+        for number, thread in enumerate(threads):
             call, *arguments = read(f"{tasks}/{thread}/syscall").split()
             if call in EPOLL_WAITS:
                 self._poller = int(thread)
@@ -146,11 +147,14 @@ class ChildClock:
                     return False  # A short pause in real time, such as during a panic.
                 is_napping = True
             elif call != FUTEX:
-                if not call.isdigit() or read(f"{tasks}/{thread}/stat").rpartition(b") ")[2][:1] != b"S":
-                    return False  # It is running, or waits for the disk.
+                if not call.isdigit():
+                    return False  # It is running.
                 is_in_other_call = True
         # Go's monitor thread naps until it has moved the goroutines of a blocked thread to another one.
-        return not (is_napping and is_in_other_call)
+        if is_napping and is_in_other_call:
+            return False
+        # A thread also shows a system call while it waits for the disk, and after a wake-up until a CPU has queued it.
+        return all(read(f"{tasks}/{thread}/stat").rpartition(b") ")[2][:1] == b"S" for thread in threads)
 
     def _timeout_milliseconds(self, call: bytes, argument: int) -> int:
         """The timeout of an epoll call, rounded down; negative if it has none."""

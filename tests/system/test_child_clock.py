@@ -53,6 +53,23 @@ def test_the_next_timer_is_read_from_epoll_pwait_and_epoll_pwait2(number: int, t
 
 
 @on_linux
+@pytest.mark.parametrize("wait", ["threading.Event().wait()", "select.epoll().poll()"])
+def test_a_woken_thread_that_still_shows_its_system_call_is_not_idle(wait, monkeypatch):
+    read = child_clock.read
+    clock = ChildClock([sys.executable, "-ISc", f"import select, threading; {wait}"], 0)
+    with clock.process as process:
+        try:
+            while not clock.is_idle():
+                assert process.poll() is None
+                time.sleep(0.01)
+            monkeypatch.setattr(child_clock, "read", lambda path: read(path).replace(b") S ", b") R "))
+            assert not clock.is_idle()
+        finally:
+            process.kill()
+            clock.close()
+
+
+@on_linux
 def test_only_go_binaries_for_this_cpu_qualify(tmp_path: Path) -> None:
     reason = "it is not a Go binary for x86-64"
     assert why_unavailable(binary(tmp_path, rest=b"written in C")) == reason
