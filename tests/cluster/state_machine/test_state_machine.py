@@ -5,7 +5,7 @@ The invariants of `kubesim.testing` must hold after every step, and the repaired
 
 import asyncio
 import sys
-from contextlib import suppress
+from contextlib import closing, suppress
 
 import pytest
 from hypothesis import HealthCheck, Phase
@@ -15,10 +15,12 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, ru
 from kubesim.addons import Addons
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import NODES, PODS
+from kubesim.history.why import ClusterHistory
 from kubesim.kubectl import KubectlError
+from kubesim.testing.workloads import made, selected
 from kubesim.testing.world import World
 from tests.cluster.state_machine.convergence import violations
-from tests.cluster.state_machine.workloads import NAMES, STORAGE_CLASS, choice, workloads
+from tests.cluster.state_machine.workloads import CLAIM, NAMES, STORAGE_CLASS, choice, workloads
 from tests.seeding import SEED, run_state_machine
 
 NODE_NAMES = ("node-1", "node-2", "node-3")
@@ -39,12 +41,16 @@ class ClusterMachine(RuleBasedStateMachine):
 
     @initialize(seed=st.integers(0, 3), data=st.data())
     def start(self, seed, data):
+        kinds = data.draw(st.lists(st.sampled_from(list(NAMES)), min_size=1, max_size=2, unique=True))
+        self.start_with(seed, [data.draw(workloads(kind)) for kind in kinds])
+
+    def start_with(self, seed, manifests):
         self.world = World({"seed": seed, "without": ["leader-election"] if seed else []})
         self.cluster = self.world.cluster
         self.world.run(Addons(self.cluster).enable(STORAGE_CLASS))
-        self.kinds = data.draw(st.lists(st.sampled_from(list(NAMES)), min_size=1, max_size=2, unique=True))
-        for kind in self.kinds:
-            self.attempt(self.cluster.apply(data.draw(workloads(kind))))
+        self.kinds = [manifest["kind"] for manifest in manifests]
+        for manifest in manifests:
+            self.attempt(self.cluster.apply(manifest))
 
     def attempt(self, request, pause=0):
         """Sends a request that the API server may reject, or fail to answer."""
@@ -180,10 +186,17 @@ class ClusterMachine(RuleBasedStateMachine):
         self.kubectl("rollout resume deployment/web")
         self.kubectl("""patch job work -p '{"spec": {"suspend": false}}'""")
 
+    def sync_stalled_stateful_set(self):
+        """As upstream, the controller does not watch PVCs, so the deletion of a stale PVC triggers no sync."""
+        decisions = ClusterHistory(self.cluster).decisions("StatefulSet default/db")
+        if decisions and decisions[-1].rule.id == "statefulset.stale-pvc":
+            self.kubectl(f"annotate statefulset db --overwrite sync={self.cluster.sim.clock.now()}")
+
     def assert_convergence(self):
         deadline = self.cluster.sim.clock.now() + RECOVERY_SECONDS_MAX
         self.wait(20)
         while violations(self.cluster) and self.cluster.sim.clock.now() < deadline:
+            self.sync_stalled_stateful_set()
             self.wait(50)
         found = violations(self.cluster)
         assert not found, "\n".join([*found, self.world.story()])
@@ -207,3 +220,15 @@ def test_a_repaired_cluster_converges():
         ClusterMachine, max_examples=25, phases=phases, stateful_step_count=20, report_multiple_bugs=False,
         suppress_health_check=list(HealthCheck),
     )  # fmt: skip
+
+
+def test_a_stateful_set_that_waited_for_a_stale_pvc_converges_after_its_next_sync():
+    spec = selected("db", volumeClaimTemplates=[CLAIM], persistentVolumeClaimRetentionPolicy={"whenScaled": "Delete"})
+    machine = ClusterMachine()
+    machine.start_with(0, [made("apps/v1", "StatefulSet", "db", spec)])
+    with closing(machine.world):
+        machine.wait(4)
+        machine.scale(0, replicas=0, pause=0)
+        machine.scale(0, replicas=1, pause=60)
+        assert "StatefulSet db has 0 Pods instead of 1" in violations(machine.cluster)
+        machine.assert_convergence()
