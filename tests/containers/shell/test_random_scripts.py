@@ -176,15 +176,16 @@ async def run_pod(script: str, patch: pytest.MonkeyPatch, *, is_probe: bool) -> 
         with limited_turns(patch) as turns:
             await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": spec})
             await cluster.run_for(10)
-            log = await cluster.client.logs("p", tail_lines=3)
+            await cluster.client.logs("p", tailLines=3)
         assert max(turns) <= LINES_PER_TURN_MAX, script
-        assert "a bug in kubesim" not in log, script
+        assert "a bug in kubesim" not in await cluster.client.logs("p"), script
 
 
 @settings(max_examples=40, suppress_health_check=list(HealthCheck), phases=(Phase.explicit, Phase.generate))
 @example(script=f"echo {SENTENCE} | grep -E '^([a-z]+ ?)*$'", is_probe=False)
 @example(script="echo a | sed ':x;s/a/aa/;bx'", is_probe=True)
 @example(script="f(){ f | f & }; f; sleep 1000", is_probe=False)
+@example(script="while :; do yes & done", is_probe=False)
 @given(script=SCRIPTS, is_probe=st.sampled_from([False, False, False, True]))
 def test_no_script_blocks_the_event_loop(script: str, is_probe: bool) -> None:
     with pytest.MonkeyPatch.context() as patch:
