@@ -1,6 +1,9 @@
 """`describe` with unusual values. The expected lines are those of the real kubectl 1.36."""
 
 from kubesim.api.resources import NODES
+from kubesim.testing.workloads import made, selected
+
+CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 
 
 async def test_a_node_with_a_fraction_of_a_byte_counts_as_having_one_byte(cluster):
@@ -25,6 +28,20 @@ async def test_a_csi_attribute_after_one_with_a_line_break_is_indented(cluster):
 async def test_an_empty_localhost_seccomp_profile_is_shown(cluster):
     await cluster.apply(pod({"securityContext": {"seccompProfile": {"type": "Localhost", "localhostProfile": ""}}}))
     assert "\n      LocalhostProfile:  \n" in await describe(cluster, "pod web")
+
+
+async def test_a_volume_with_two_sources_shows_the_one_that_kubectl_prefers(cluster):
+    spec = selected("db", replicas=0, volumeClaimTemplates=[{"metadata": {"name": "data"}, "spec": CLAIM}])
+    sources = {"azureFile": {"secretName": "a", "shareName": "a"}, "persistentVolumeClaim": {"claimName": "old"}}
+    spec["template"]["spec"]["volumes"] = [{"name": "data", **sources}]
+    await cluster.apply(made("apps/v1", "StatefulSet", "db", spec))
+    assert "PersistentVolumeClaim (a reference" in await describe(cluster, "statefulset db")
+
+
+async def test_only_the_keys_of_an_ephemeral_volumes_annotations_are_indented(cluster):
+    template = {"metadata": {"annotations": {"a": "two\nlines", "b": "x\ty"}}, "spec": CLAIM}
+    await cluster.apply(pod({}, volumes=[{"name": "data", "ephemeral": {"volumeClaimTemplate": template}}]))
+    assert f" a:\n{' ' * 21}two\n{' ' * 21}lines\n{' ' * 23}b: x  y\n" in await describe(cluster, "pod web")
 
 
 async def describe(cluster, arguments):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from kubesim.api.quantity import milli
 from kubesim.kubectl.describe.lines import (
     ANNOTATION_BYTES_MAX,
@@ -32,67 +34,69 @@ AZURE = "mount on the host and bind mount to the pod)"
 DISK = "(a Persistent Disk resource in"
 # For each volume source: its description, and the fields to show. A field's title is its capitalized name unless one is
 # given (`Title=field`, with `_` for a space). A field with `+` is shown only for a PersistentVolume.
+# In kubectl's order of precedence: a volume that a claim template replaces is not validated, so it can have several.
 SOURCES = {
-    "awsElasticBlockStore": (f"AWSElasticBlockStore {DISK} AWS)", "volumeID fsType partition readOnly"),
-    "azureDisk": (f"AzureDisk (an Azure Data Disk {AZURE}", "diskName diskURI kind fsType cachingMode readOnly"),
-    "azureFile": (f"AzureFile (an Azure File Service {AZURE}", "secretName +secretNamespace shareName readOnly"),
-    "cephfs": (f"CephFS (a CephFS {MOUNT}", "monitors path user secretFile secretRef readOnly"),
-    "cinder": (f"Cinder {DISK} OpenStack)", "volumeID fsType readOnly secretRef"),
-    "configMap": ("ConfigMap (a volume populated by a ConfigMap)", "name optional"),
-    "csi": (
-        "CSI (a Container Storage Interface (CSI) volume source)",
-        "driver fsType +volumeHandle readOnly volumeAttributes",
-    ),
-    "downwardAPI": ("DownwardAPI (a volume populated by information about the pod)", ""),
+    "hostPath": ("HostPath (bare host directory volume)", "path HostPathType=type"),
     "emptyDir": ("EmptyDir (a temporary directory that shares a pod's lifetime)", "medium sizeLimit"),
-    "ephemeral": (
-        "EphemeralVolume (an inline specification for a volume that gets created and deleted with the pod)",
-        "",
-    ),
-    "fc": ("FC (a Fibre Channel disk)", "targetWWNs LUN=lun fsType readOnly"),
-    "flexVolume": (
-        "FlexVolume (a generic volume resource that is provisioned/attached using an exec based plugin)",
-        "driver fsType secretRef readOnly options",
-    ),
-    "flocker": ("Flocker (a Flocker volume mounted by the Flocker agent)", "datasetName datasetUUID"),
     "gcePersistentDisk": (
         f"GCEPersistentDisk {DISK} Google Compute Engine)",
         "PDName=pdName fsType partition readOnly",
     ),
+    "awsElasticBlockStore": (f"AWSElasticBlockStore {DISK} AWS)", "volumeID fsType partition readOnly"),
     "gitRepo": ("GitRepo (a volume that is pulled from git when the pod is created)", "repository revision"),
-    "glusterfs": (f"Glusterfs (a Glusterfs {MOUNT}", "EndpointsName=endpoints +endpointsNamespace path readOnly"),
-    "hostPath": ("HostPath (bare host directory volume)", "path HostPathType=type"),
-    "image": ("Image (a container image or OCI artifact)", "reference pullPolicy"),
+    "secret": ("Secret (a volume populated by a Secret)", "secretName optional"),
+    "configMap": ("ConfigMap (a volume populated by a ConfigMap)", "name optional"),
+    "nfs": ("NFS (an NFS mount that lasts the lifetime of a pod)", "server path readOnly"),
     "iscsi": (
         "ISCSI (an ISCSI Disk resource that is attached to a kubelet's host machine and then exposed to the pod)",
         "targetPortal IQN=iqn lun iscsiInterface fsType readOnly portals DiscoveryCHAPAuth=chapAuthDiscovery "
         "SessionCHAPAuth=chapAuthSession secretRef initiatorName",
     ),
-    "local": ("LocalVolume (a persistent volume backed by local storage on a node)", "path"),
-    "nfs": ("NFS (an NFS mount that lasts the lifetime of a pod)", "server path readOnly"),
+    "glusterfs": (f"Glusterfs (a Glusterfs {MOUNT}", "EndpointsName=endpoints +endpointsNamespace path readOnly"),
     "persistentVolumeClaim": (
         "PersistentVolumeClaim (a reference to a PersistentVolumeClaim in the same namespace)",
         "claimName readOnly",
     ),
-    "photonPersistentDisk": (f"PhotonPersistentDisk {DISK} photon platform)", "pdID fsType"),
-    "portworxVolume": ("PortworxVolume (a Portworx Volume resource)", "volumeID"),
-    "projected": ("Projected (a volume that contains injected data from multiple sources)", ""),
-    "quobyte": (f"Quobyte (a Quobyte {MOUNT}", "registry volume readOnly"),
+    "ephemeral": (
+        "EphemeralVolume (an inline specification for a volume that gets created and deleted with the pod)",
+        "",
+    ),
     "rbd": (
         f"RBD (a Rados Block Device {MOUNT}",
         "CephMonitors=monitors RBDImage=image fsType RBDPool=pool RadosUser=user keyring secretRef readOnly",
     ),
+    "quobyte": (f"Quobyte (a Quobyte {MOUNT}", "registry volume readOnly"),
+    "downwardAPI": ("DownwardAPI (a volume populated by information about the pod)", ""),
+    "azureDisk": (f"AzureDisk (an Azure Data Disk {AZURE}", "diskName diskURI kind fsType cachingMode readOnly"),
+    "vsphereVolume": (f"vSphereVolume {DISK} vSphere)", "volumePath fsType storagePolicyName"),
+    "cinder": (f"Cinder {DISK} OpenStack)", "volumeID fsType readOnly secretRef"),
+    "photonPersistentDisk": (f"PhotonPersistentDisk {DISK} photon platform)", "pdID fsType"),
+    "portworxVolume": ("PortworxVolume (a Portworx Volume resource)", "volumeID"),
     "scaleIO": (
         "ScaleIO (a persistent volume backed by a block device in ScaleIO)",
         "gateway system Protection_Domain=protectionDomain Storage_Pool=storagePool Storage_Mode=storageMode "
         "volumeName +SecretName=secretRef.name +SecretNamespace=secretRef.namespace fsType readOnly",
     ),
-    "secret": ("Secret (a volume populated by a Secret)", "secretName optional"),
+    "cephfs": (f"CephFS (a CephFS {MOUNT}", "monitors path user secretFile secretRef readOnly"),
     "storageos": ("StorageOS (a StorageOS Persistent Disk resource)", "volumeName volumeNamespace fsType readOnly"),
-    "vsphereVolume": (f"vSphereVolume {DISK} vSphere)", "volumePath fsType storagePolicyName"),
+    "fc": ("FC (a Fibre Channel disk)", "targetWWNs LUN=lun fsType readOnly"),
+    "azureFile": (f"AzureFile (an Azure File Service {AZURE}", "secretName +secretNamespace shareName readOnly"),
+    "flexVolume": (
+        "FlexVolume (a generic volume resource that is provisioned/attached using an exec based plugin)",
+        "driver fsType secretRef readOnly options",
+    ),
+    "flocker": ("Flocker (a Flocker volume mounted by the Flocker agent)", "datasetName datasetUUID"),
+    "projected": ("Projected (a volume that contains injected data from multiple sources)", ""),
+    "csi": (
+        "CSI (a Container Storage Interface (CSI) volume source)",
+        "driver fsType +volumeHandle readOnly volumeAttributes",
+    ),
+    "image": ("Image (a container image or OCI artifact)", "reference pullPolicy"),
+    "local": ("LocalVolume (a persistent volume backed by local storage on a node)", "path"),
 }
 TITLES = {"fsType": "FSType:", "iscsiInterface": "ISCSIInterface"}  # Upstream has no colon after the second.
 IF_MISSING = {"partition": "0", "lun": NONE, "initiatorName": NONE, "type": NONE, "endpointsNamespace": UNSET}
+BEFORE_KEY = re.compile(r"^[\w:]*\t(?! )", re.MULTILINE)
 ACCESS_MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "RWX", "ReadWriteOncePod": "RWOP"}
 DEFAULT_CLASS = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class")
 
@@ -106,7 +110,7 @@ def volumes(spec: Fields, *, is_template: bool) -> Lines:
 
 
 def _source(holder: Fields, *, is_persistent: bool) -> Lines:
-    kind = next((name for name in holder if name in SOURCES), None)
+    kind = next((name for name in SOURCES if name in holder), None)
     if kind is None:
         yield "  <unknown>"
         return
@@ -156,8 +160,8 @@ def _source_parts(kind: str, source: Fields) -> Lines:
     elif claim := source.volumeClaimTemplate:
         yield f"StorageClass:\t{_class_of(claim)}"
         yield f"Volume:\t{claim.spec.volumeName}"
-        # Upstream indents each piece of a line here, the values too.
-        yield from (line.replace("\t", "\t    ") for line in labels_and_annotations(claim))
+        # Upstream indents each key again here, but not the further lines of a value.
+        yield from (BEFORE_KEY.sub(r"\g<0>    ", line) for line in labels_and_annotations(claim))
         yield from _claimed(claim)
     for part in source.sources:
         if named := part.secret or part.configMap:
