@@ -98,7 +98,7 @@ def _gist(cause: str, suspect: Suspect) -> tuple[str, str]:
     """The key that equal causes share. Containers that have run share a cause only if they run the same program."""
     pod = suspect.evidence.object
     if pod["kind"] != "Pod":
-        return cause, suspect.evidence.uid
+        return cause, ""
     containers = pod["spec"]["containers"]
     names = "|".join(re.escape(each["name"]) for each in containers)
     text = re.sub(rf"(?<=ontainer )(?:{names})\b", "", cause.replace(suspect.evidence.name, ""))

@@ -58,6 +58,12 @@ async def test_equal_causes_are_grouped_but_different_programs_that_crash_are_no
     assert affected(cluster) == [["deployment/a", "deployment/b"], ["pod/c"], ["pod/d"]]
 
 
+async def test_a_quota_that_blocks_two_workloads_is_one_problem(cluster: SimCluster) -> None:
+    await run_all(cluster, "create quota none --hard pods=0", seconds=1)
+    await run_all(cluster, "create deployment a --image=nginx", "create deployment b --image=httpd")
+    assert affected(cluster) == [["deployment/a", "deployment/b"]]
+
+
 async def test_objects_without_a_failing_pod_are_listed(cluster: SimCluster) -> None:
     await run_all(
         cluster,
