@@ -77,10 +77,11 @@ def inspect_application(
     resolved = [each for name, members in quorums.items() for each in _quorums(cluster, workloads, name, members)]
     measured = [*(each for group in groups for each in group.workloads), *(each.workload for each in resolved)]
     notes = [
-        f"Services that select {what} are not measured: {', '.join(keys)}." for what, keys in services.skipped.items()
+        f"Downtime is not measured for Services that select {what}: {', '.join(keys)}."
+        for what, keys in services.skipped.items()
     ]
     if unmeasured := ", ".join(each.subject for each in pods if each not in measured):
-        notes.append(f"Downtime is measured only behind a working Service or with --quorum, so not for {unmeasured}.")
+        notes.append(f"Downtime is not measured for {unmeasured}: that needs a working Service, or --quorum.")
     mistakes = [*services.mistakes, *_other_mistakes(cluster, objects, pods, groups, has_operators=has_operators)]
     return Application(
         workloads,

@@ -71,7 +71,7 @@ def why_missed(goal: Mapping[str, Any]) -> str:
     seen: str = goal.get("found") or goal["seen"]
     if goal["lost"]:
         return f"violated during the attempt: {seen}" if seen else "violated during the attempt"
-    return seen or ("it was true at the start, but is no longer" if goal["given"] else "not reached")
+    return seen or ("it was true at the start, but is no longer" if goal["given"] else "this goal was not met")
 
 
 def print_csv(grades: Sequence[Grade]) -> None:
