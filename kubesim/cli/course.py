@@ -159,7 +159,7 @@ def open_(name: str, profile_name: str, home: Path, *, only_url: bool) -> None:
 
 
 @course.command("next")
-@click.option("--skip", is_flag=True, help="Continue even if this step is not done. Its cluster is replaced.")
+@click.option("--skip", is_flag=True, help="Continue even if this step is not done. Work in the cluster is lost.")
 @exercise.wait_option
 @exercise.exercise_options
 def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
@@ -171,7 +171,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
       kubesim course next --skip
     """
     from kubesim.lessons.exercise.course import read_course
-    from kubesim.serve.courses.course import load_progress, loaded_step
+    from kubesim.serve.courses.course import load_progress, loaded_step, mark_skipped
 
     profile = Profile(home, profile_name)
     learned = load_progress(home)
@@ -187,15 +187,31 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
         restore_step(profile, learned)
         return 0
     elif not skip and learned.at not in learned.done:  # It was interrupted, or its cluster was deleted.
-        start_step(profile, move_to_step(learned, "", learned.at), replace=False)
+        learned = move_to_step(learned, "", learned.at)
+        restart = f"`kubesim course start {learned.course} {learned.at} -p {profile.name} --replace`"
+        protect_work(profile, learned.at, restart if learned.at in steps else "--skip")
+        start_step(profile, learned, replace=True)
         return 0
     if step := learned.next_step():
-        start_step(profile, learned.going("", step), replace=loaded in steps)
+        if not skip and loaded != learned.at:
+            protect_work(profile, step, "--skip")
+        elif skip and loaded == learned.at and step.startswith("lesson/"):
+            mark_skipped(profile)
+        start_step(profile, learned.going("", step), replace=True)
         return 0
     left = len(set(steps) - set(load_progress(home).done))
     back = f" Steps left: {left}; `kubesim course start {learned.course}` opens the first one." if left else ""
     click.echo(f"\nThat was the last step of {learned.course}.{back or ' You have completed all steps.'}")
     return 0
+
+
+def protect_work(profile: Profile, step: str, override: str) -> None:
+    """Asks before a step replaces an unfinished exercise that was not skipped. A lesson replaces nothing."""
+    from kubesim.cli.exercise_cluster import ask_before_replacing
+    from kubesim.serve.courses.course import is_skipped
+
+    if not step.startswith("lesson/") and profile.settings().exercise and not is_skipped(profile):
+        ask_before_replacing(profile, override)
 
 
 def is_stopped_at(profile: Profile, learned: CourseProgress) -> bool:

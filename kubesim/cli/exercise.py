@@ -187,12 +187,18 @@ def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
 
 def print_other_causes(profile: Profile, goals: list[dict[str, Any]], waited_seconds: float) -> None:
     """Says why a correct solution may not count yet: kubectl uses another cluster, or the change needs time."""
+    from kubesim.serve.control.client import ask
     from kubesim.serve.profiles.kubeconfig import current_context
 
     if (context := current_context()) not in ("", profile.name):
         command = f"kubectl config use-context {profile.name}"
         click.echo(visible(f'kubectl uses the context "{context}"; `{command}` selects this exercise.'), err=True)
-    elif not waited_seconds and not any(goal["lost"] for goal in goals):
+    elif any(goal["lost"] for goal in goals):
+        return
+    elif ask(profile, "GET", "clock")["mode"] == "paused":
+        advice = "The clock is paused, so the components cannot act. `kubesim resume` resumes it."
+        click.echo(with_profile_flag(advice, profile.name), err=True)
+    elif not waited_seconds:
         click.echo("If you have just changed something, add `--wait 60`: Pods need time to become available.", err=True)
 
 

@@ -92,10 +92,10 @@ def confirm_scripts(told: str, scripts: list[str]) -> None:
         raise ServiceError("nothing was started")
 
 
-def ask_before_replacing(profile: Profile) -> None:
+def ask_before_replacing(profile: Profile, override: str = "--replace") -> None:
     """Asks before replacing an unfinished exercise. Raises ServiceError if declined.
 
-    Without a terminal, a stopped exercise is replaced, and a running one is not.
+    Without a terminal, a stopped exercise is replaced, and a running one is not: the error recommends `override`.
     """
     is_stopped = profile.pid() is None
     if (is_stopped and not sys.stdin.isatty()) or not is_unfinished(profile):
@@ -106,6 +106,6 @@ def ask_before_replacing(profile: Profile) -> None:
     if is_stopped:
         told += f" (`kubesim start -p {profile.name}` restores it)"
     if not sys.stdin.isatty():
-        raise ServiceError(f"{told}; use --replace to replace it, or -p NAME to start a second exercise")
+        raise ServiceError(f"{told}; use {override} to replace it, or -p NAME to start a second exercise")
     if not click.confirm(visible(f"{told}. Replace it?")):
         raise ServiceError("nothing was started")

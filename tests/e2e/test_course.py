@@ -14,13 +14,13 @@ import pytest
 from kubesim.cli.exercise_cluster import resume_cluster
 from kubesim.cli.timeline import Quiz
 from kubesim.lessons.exercise import exercises, load_exercise
-from kubesim.lessons.exercise.course import courses, file_of, read_course
+from kubesim.lessons.exercise.course import CourseProgress, courses, file_of, read_course
 from kubesim.lessons.exercise.schema import SHELL_BLOCK, Mistake
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.questions import Question
 from kubesim.serve.control.client import ask
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
-from kubesim.serve.courses.course import loaded_step
+from kubesim.serve.courses.course import loaded_step, save_position
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
 from tests.cli.conftest import Call
@@ -116,10 +116,25 @@ def test_the_page_leads_through_a_lesson_to_an_exercise(student: Served, call: C
     student.kubectl("rollout", "undo", "deployment/checkout")
     assert "3. Services (step 1 of 4)" in call("course", "next", "-p", "mine", "--wait", "60").out
 
+    # The unfinished practice is replaced only after the student has skipped it.
+    refusal = '"service" is in progress, and your work in it would be lost; use '
+    save_position(profile.home, CourseProgress(course="first-class", at="practice/pod"))
+    restart = "`kubesim course start first-class practice/pod -p mine --replace`"
+    assert f"{refusal}{restart}" in call("course", "next", "-p", "mine").err
+    for done in ("lesson/rolling-update", "exercise/rollout-that-hangs"):
+        save_position(profile.home, CourseProgress(course="first-class", at=done))
+        assert f"{refusal}--skip" in call("course", "next", "-p", "mine").err
+    save_position(profile.home, CourseProgress(course="first-class", at="practice/service"))
+    assert "3. Services (step 2 of 4)" in call("course", "next", "-p", "mine", "--skip").out
+    assert "3. Services (step 3 of 4)" in call("course", "next", "-p", "mine").out
+
 
 def test_a_failed_check_says_if_kubectl_uses_another_cluster(student: Served, call: Call) -> None:
     call("course", "start", "first-class")
     assert "--wait 60" in call("exercise", "check").err
+    call("pause", "-p", "exercise")
+    paused = "The clock is paused, so the components cannot act. `kubesim resume -p exercise` resumes it.\n"
+    assert call("exercise", "check").err == call("course", "next", "--wait", "0.5").err == paused
     student.kubectl("config", "set", "current-context", "other")
     assert 'the context "other"; `kubectl config use-context exercise`' in call("course", "next").err
 

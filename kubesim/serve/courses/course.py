@@ -59,6 +59,25 @@ def is_unfinished(profile: Profile) -> bool:
     return not all(goal["holds"] for goal in ask(profile, "GET", "exercise")["goals"])
 
 
+def mark_skipped(profile: Profile) -> None:
+    """Records that the student has skipped the running exercise, whose cluster remains during the next lessons."""
+    if run := _current_run(profile):
+        write_atomically(profile.folder / "skipped", " ".join(run).encode())
+
+
+def is_skipped(profile: Profile) -> bool:
+    """Whether the running exercise was skipped, and has not been restarted since."""
+    skipped = words_in(profile.folder / "skipped")
+    return bool(skipped) and skipped == _current_run(profile)
+
+
+def _current_run(profile: Profile) -> tuple[str, ...]:
+    """The step and the start time of the running exercise; empty if there is none."""
+    if profile.pid() is None or not profile.settings().exercise:
+        return ()
+    return loaded_step(profile), ask(profile, "GET", "exercise")["began"]
+
+
 def course_overview(profile: Profile, _: Object) -> Object:
     """The course overview for the dashboard. Only an exercise's cluster may be replaced."""
     found = render_overview(overview(load_progress(profile.home)))
