@@ -111,7 +111,9 @@ def is_known(problem: Finding | Risk, known: Mapping[Key, Known]) -> bool:
     seconds = entry.after.get(_occasion(problem))
     if seconds is None or (seconds and problem.seconds is None):  # An outage without a duration does not end.
         return False
-    return (problem.seconds or 0) <= max(seconds * WORSE_FACTOR, seconds + WORSE_SECONDS)
+    # How often a node upgrade evicts a single Pod depends on where its replacements happen to be scheduled.
+    downtime = problem.longest_seconds if problem.kind is FindingKind.SINGLE_REPLICA else problem.seconds
+    return (downtime or 0) <= max(seconds * WORSE_FACTOR, seconds + WORSE_SECONDS)
 
 
 def _annotated_key(problem: Finding | Risk, annotations: Mapping[Key, str]) -> Key | None:

@@ -35,6 +35,7 @@ from kubesim.sim import subject_name
 
 READINESS_PROBE = "containers[].readinessProbe"
 CONSTRAINTS = "topologySpreadConstraints"
+SHARED_CLAIM = "Replicas on different nodes need a ReadWriteMany PVC, or a StatefulSet with volumeClaimTemplates."
 HAS_DATA = "The program must replicate its data between the Pods, because Kubernetes does not."
 
 
@@ -107,8 +108,10 @@ def _more_replicas(exposure: Exposure) -> Fix:
         return exposure.fix("nodeSelector", "Run the DaemonSet on more nodes.")
     count = max(3, exposure.needed + 1) if exposure.needed > 1 else 2
     advice = f"Run at least {count} replicas."
-    volumes = exposure.template["spec"].get("volumes") or ()
-    if exposure.workload.kind == "StatefulSet" or any("persistentVolumeClaim" in each for each in volumes):
+    has_claim = any("persistentVolumeClaim" in each for each in exposure.template["spec"].get("volumes") or ())
+    if has_claim:
+        advice += f" {SHARED_CLAIM}"
+    if has_claim or exposure.workload.kind == "StatefulSet":
         advice += f" {HAS_DATA}"
     return Fix(*_replicas_field(exposure), advice)
 

@@ -93,6 +93,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     fix: Fix
     replay: Replay
     seconds: float | None = None  # The downtime, for an outage or a lost quorum.
+    longest_seconds: float | None = None  # The longest part of that downtime without an interruption.
     workloads: tuple[str, ...] = ()  # For an outage or a lost quorum, those whose Pods were down.
     worse_than: str = ""  # Where a milder form of it is known: `the baseline, in which it lasts 7 s`.
 

@@ -10,13 +10,16 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.findings import Fix
 from kubesim.availability.workloads import Workload, labels_of, pod_template
+from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
 from kubesim.containers.start_errors import INIT_KILLED
+from kubesim.history.decision_text import describe_decision
 from kubesim.history.why.statement import Statement
 from kubesim.sim import DecisionRecord, subject_name
 
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 REQUESTS = "containers[].resources.requests"
+PROBES = ("startup", "readiness", "liveness")
 LARGER_NODES = "If the real nodes are larger or more, pass --cpu, --memory, --nodes or --on."
 NO_NODE_LEFT = ("tolerations", "No available node accepts the Pod. Tolerate the taints of more nodes, or add a node.")
 # Rule → the field of the Pod's spec, and the advice.
@@ -76,12 +79,14 @@ SYMPTOMS = (
     "replicaset.",
     "workqueue.",
 )
+# These rules name the cause only if no other rule says why that container is stuck.
+WAITS_FOR_CONTAINER = ("kubelet.pod.init-container", "kubelet.pod.sidecar-starting")
 
 
 def for_blockers(workload: Workload, obj: Object, reasons: Sequence[Statement], *, is_rollout: bool = False) -> Fix:
     """The fix for the root cause among the reasons for which a workload or its Pod waits."""
     blocking = [each for each in reasons if each.is_blocking and not each.rule.startswith(SYMPTOMS)]
-    blocking.sort(key=lambda each: -each.depth)
+    blocking.sort(key=lambda each: (each.rule in WAITS_FOR_CONTAINER, -each.depth))
     rules = [each.rule for each in blocking]
     if is_rollout and (fix := _for_rollout(workload, rules)):
         return fix
@@ -90,12 +95,16 @@ def for_blockers(workload: Workload, obj: Object, reasons: Sequence[Statement], 
     if any(INIT_KILLED in each.text for each in reasons):
         advice = "Raise the limit, and check its unit: 512Mi is 512 mebibytes, but 512m is half a byte."
         return Fix(workload.subject, pod_field(workload, "containers[].resources.limits.memory"), advice)
+    if any(f"annotation {BEHAVIOUR_ANNOTATION}:" in each.text for each in blocking):
+        name = pod_field(workload, "").removesuffix("spec.") + "metadata.annotations"
+        return Fix(workload.subject, name, f"Correct the annotation {BEHAVIOUR_ANNOTATION}.")
     for rule in (each for each in rules if each in POD_FIELDS):
         name, advice = POD_FIELDS[rule]
         return Fix(workload.subject, pod_field(workload, name), advice)
     for statement in blocking:
-        if statement.decision is not None and statement.decision.rule.controlled_by:
-            return _from_rule(workload, statement.decision, statement.remedy)
+        if (decision := statement.decision) is not None and decision.rule.controlled_by:
+            remedy = statement.remedy or describe_decision(decision).remedy
+            return _from_rule(workload, decision, _field_of(decision, statement.text, obj), remedy)
     if workload.kind == "Pod":
         return Fix(workload.subject, "kind", "No controller replaces this Pod when it is evicted. Use a Deployment.")
     advice = next((each.remedy for each in reversed(reasons) if each.remedy), "Resolve the cause.")
@@ -117,9 +126,18 @@ def _for_rollout(workload: Workload, rules: Sequence[str]) -> Fix | None:
     return None
 
 
-def _from_rule(workload: Workload, decision: DecisionRecord, remedy: str) -> Fix:
-    """The field that the rule itself names. It belongs to the Pod template unless the rule is about another object."""
-    name = decision.rule.controlled_by.partition(", ")[0]
+def _field_of(decision: DecisionRecord, text: str, obj: Object) -> str:
+    """Of the fields that control a rule, the probe that its text mentions, or else the first one."""
+    names = decision.rule.controlled_by.split(", ")
+    mentioned = [f"spec.containers[].{kind}Probe" for kind in PROBES if f"{kind} probe" in text]
+    name = next((each for each in names if each in mentioned), names[0])
+    init_containers = pod_template(obj)["spec"].get("initContainers") or ()
+    is_init = any(each["name"] == decision.decision.part for each in init_containers)
+    return name.replace("spec.containers[]", "spec.initContainers[]") if is_init else name
+
+
+def _from_rule(workload: Workload, decision: DecisionRecord, name: str, remedy: str) -> Fix:
+    """A field that the rule names. It belongs to the Pod template unless the rule is about another object."""
     owner, _, path = name.rpartition(" ")
     is_about_pod = decision.subject.startswith("Pod ") or decision.rule.topic == "admission"
     if owner:

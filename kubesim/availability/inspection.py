@@ -269,11 +269,12 @@ class Inspector:
                 tuple(steps), math.ceil(self._run.now), expect, traffic, shows_finding=bool(expect or traffic)
             ),
             seconds=round(_total_seconds(outages), 3),
+            longest_seconds=round(longest.seconds, 3),
             workloads=tuple(each.subject for each in workloads),
         )
 
     def _duration(self, outages: Sequence[Outage]) -> str:
-        duration = format_seconds(_total_seconds(outages))
+        duration = format_seconds(_total_seconds(outages)) + " in total" * (len(outages) > 1)
         if not outages[-1].is_over:
             return f"at least {duration}"
         if any(each.start_ns < self._early_repair_ns < each.end_ns for each in outages):

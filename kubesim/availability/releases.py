@@ -23,8 +23,9 @@ from kubesim.availability.findings import (
     describe_sequence,
 )
 from kubesim.availability.nodes import ClusterShape, fit_nodes
+from kubesim.availability.release_namespace import placed_in
 from kubesim.availability.search import Disruptions, Search, SearchOptions
-from kubesim.availability.selection import is_custom
+from kubesim.availability.selection import is_custom, select_objects
 from kubesim.availability.upgrade import METHOD, Upgrade
 from kubesim.availability.upgrade_plan import UpgradePlan, plan_upgrade
 from kubesim.availability.upgrade_risks import upgrade_risks
@@ -47,6 +48,7 @@ class Release:
         directory: Path,
         seed: int | None,
     ) -> None:
+        objects, previous = _in_same_namespace(objects, previous), _in_same_namespace(previous, objects)
         self._objects = objects
         self._previous_objects = previous
         self._cluster = cluster
@@ -125,6 +127,13 @@ class Release:
             summary = f"Unlike the previous release, the new one is tested with {format_list(added)}"
             advice = "Check its requests and node selectors. To test your real nodes, pass --cpu, --memory or --on."
             yield Risk(WarningKind.NEW_NODES, "The cluster", summary, Fix("the workloads", "spec.template", advice))
+
+
+def _in_same_namespace(release: Sequence[Object], other: Sequence[Object]) -> Sequence[Object]:
+    """A Helm release that does not reveal its namespace is in that of the other release."""
+    if not release or not other or select_objects(release).namespace:
+        return release
+    return placed_in(release, select_objects(other).namespace or "default")
 
 
 def _is_explained(finding: Finding, others: Sequence[Finding]) -> bool:

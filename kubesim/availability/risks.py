@@ -13,7 +13,7 @@ from kubesim.api.meta import field
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, POD_DISRUPTION_BUDGETS, SERVICES
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
-from kubesim.availability.findings import Fix, Risk, WarningKind, subject_of
+from kubesim.availability.findings import FindingKind, Fix, Mistake, Risk, WarningKind, subject_of
 from kubesim.availability.fixes import PREFERRED, REQUIRED, budget_field, budgets_of, pod_field
 from kubesim.availability.ports import PodPorts, client_ports, probed_ports
 from kubesim.availability.workloads import (
@@ -54,7 +54,7 @@ class WorkloadRisks:
         stored = (cluster.get(SERVICES, key) for key in services)
         self._ports = [port for service in stored if service is not None for port in client_ports(service)]
 
-    def __iter__(self) -> Iterator[Risk]:
+    def __iter__(self) -> Iterator[Risk | Mistake]:
         yield from self._shutdown()
         yield from self._spreading()
         yield from self._evictions()
@@ -153,20 +153,27 @@ class WorkloadRisks:
                 yield undeclared_probe_port(self._subject, path, container["name"], probe, port)
                 return
 
-    def _early_liveness_probe(self, container: Object) -> Iterator[Risk]:
-        """Only the delay of the readiness probe and the behavior annotation tell how long a start takes."""
+    def _early_liveness_probe(self, container: Object) -> Iterator[Risk | Mistake]:
+        """The behavior annotation states how long a start takes. The delay of a readiness probe only suggests it."""
         probe = container.get("livenessProbe")
         if probe is None or "startupProbe" in container:
             return
         limit = probe.get("initialDelaySeconds", 0) + probe["failureThreshold"] * probe["periodSeconds"]
         delay = field(container, "readinessProbe.initialDelaySeconds") or 0
-        if (expected := max(delay, self._annotated_start_seconds(container))) > limit:
-            summary = (
-                f"The livenessProbe of {self._subject} can restart {container['name']} after {limit} s, but it is "
-                f"not ready for {expected:g} s"
-            )
-            advice = "Add a startup probe that allows for the slowest start."
-            yield self._risk(WarningKind.EARLY_LIVENESS_PROBE, summary, "containers[].startupProbe", advice)
+        stated = self._annotated_start_seconds(container)
+        if (expected := max(delay, stated)) <= limit:
+            return
+        summary = (
+            f"The livenessProbe of {self._subject} can restart {container['name']} after {limit} s, but it is "
+            f"not ready for {expected:g} s"
+        )
+        advice = "Add a startup probe that allows for the slowest start."
+        risk = self._risk(WarningKind.EARLY_LIVENESS_PROBE, summary, "containers[].startupProbe", advice)
+        if stated <= limit or "exec" in probe:  # A command can succeed before the program listens.
+            yield risk
+            return
+        cause = f"Container {container['name']} listens after {stated:g} s, but its liveness probe allows {limit} s."
+        yield Mistake(FindingKind.NOT_STARTED, self._subject, f"{self._subject} does not start", cause, risk.fix)
 
     def _annotated_start_seconds(self, container: Object) -> float:
         annotation = (field(self._template, "metadata.annotations") or {}).get(BEHAVIOUR_ANNOTATION, "{}")

@@ -10,6 +10,7 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import RESOURCES
 from kubesim.api.stored import Object
 from kubesim.availability import webhooks
+from kubesim.availability.release_namespace import in_namespace, lacks_namespace, placed_in, release_namespace
 from kubesim.interop.importing.objects import resource_of
 
 HOOK = "helm.sh/hook"
@@ -33,6 +34,7 @@ class Selection(NamedTuple):
     custom: list[Object]  # The custom resources. They are left out, and are all taken to have a namespace.
     assumptions: list[str]
     policies: list[Object]  # The NetworkPolicies. They are left out too.
+    namespace: str  # Of the objects that name none; "" if a Helm release does not reveal it.
 
 
 def select_objects(objects: Sequence[Object]) -> Selection:
@@ -50,7 +52,6 @@ def select_objects(objects: Sequence[Object]) -> Selection:
         else:
             kept.append(obj)
     assumptions = [reason.format(_counted(kinds)) for reason, kinds in left_out.items()]
-    namespace = "default"
     if is_helm:
         outdated = [f"{obj['kind']} {obj['apiVersion']}" for obj in kept if _with_served_version(obj) is not obj]
         if outdated:
@@ -59,21 +60,18 @@ def select_objects(objects: Sequence[Object]) -> Selection:
                 f"ones: {listing(outdated)}. If the chart does not choose the version by `.Capabilities`, update it."
             )
         kept = list(map(_with_served_version, kept))
-        namespace = _release_namespace([*kept, *custom])
-    if namespace != "default" and any(map(_lacks_namespace, kept)):
+    named = release_namespace([*kept, *custom]) if is_helm else "default"
+    namespace = named or "default"
+    if namespace != "default" and any(map(lacks_namespace, kept)):
         assumptions.append(f"Objects without a namespace belong to the Helm release's namespace, {namespace}.")
-    placed = [_in_namespace(obj, namespace) if _lacks_namespace(obj) else obj for obj in kept]
-    installed, about_webhooks = _with_served_webhooks(placed)
+    installed, about_webhooks = _with_served_webhooks(placed_in(kept, namespace))
     return Selection(
         installed,
-        [_in_namespace(obj, namespace) for obj in custom],
+        [in_namespace(obj, namespace) for obj in custom],
         [*assumptions, *about_webhooks],
-        [_in_namespace(obj, namespace) for obj in policies],
+        [in_namespace(obj, namespace) for obj in policies],
+        named,
     )
-
-
-def _in_namespace(obj: Object, default: str) -> Object:
-    return with_fields(obj, {"namespace": obj["metadata"].get("namespace") or default}, "metadata")
 
 
 def _with_served_webhooks(objects: Sequence[Object]) -> tuple[list[Object], list[str]]:
@@ -139,14 +137,3 @@ def _with_served_version(obj: Object) -> Object:
     if current is None or "beta" not in obj["apiVersion"] or resource_of(obj["kind"], obj["apiVersion"]) is not None:
         return obj
     return {**obj, "apiVersion": current.api_version}
-
-
-def _release_namespace(objects: Sequence[Object]) -> str:
-    """The namespace that most objects name. `helm template --namespace` reaches only the templates that use it."""
-    named = Counter(obj["metadata"].get("namespace") for obj in objects)
-    return next((name for name, _ in named.most_common() if name and name != "kube-system"), "default")
-
-
-def _lacks_namespace(obj: Object) -> bool:
-    resource = resource_of(obj["kind"])
-    return resource is not None and resource.namespaced and not obj["metadata"].get("namespace")

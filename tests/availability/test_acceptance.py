@@ -11,6 +11,7 @@ from click.testing import CliRunner
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kubesim.availability.acceptance import is_known, known_mistakes
 from kubesim.availability.findings import Accepted, Finding, FindingKind, Fix, Replay, Report, Untested
 from kubesim.availability.junit import as_junit
 from kubesim.cli.main import kubesim
@@ -54,6 +55,17 @@ def test_a_baseline_accepts_a_finding_until_it_is_worse_or_gone() -> None:
     repaired = check(WEB, *BASELINE)
     assert repaired.return_value == 0
     assert "! The baseline's entry single-replica of Deployment default/web no longer applies" in repaired.stdout
+
+
+def test_a_single_replica_that_happens_to_be_evicted_twice_is_not_worse() -> None:
+    def outage(total: float, longest: float) -> Finding:
+        texts = {"subject": "Deployment default/web", "summary": "", "cause": (), "fix": Fix("", "", "")}
+        times = {"seconds": total, "longest_seconds": longest}
+        return Finding(kind=FindingKind.SINGLE_REPLICA, sequence=(), replay=Replay((), 0), **texts, **times)
+
+    known = known_mistakes([outage(21, 21)])
+    assert is_known(outage(40, 21), known)
+    assert not is_known(outage(40, 40), known)
 
 
 def test_an_annotation_accepts_a_finding_and_is_reported_when_it_is_obsolete() -> None:

@@ -46,6 +46,12 @@ def deployment(*containers: Object, name: str = "web", replicas: int = 1, **spec
     return manifest("apps/v1", "Deployment", name, spec=fields)
 
 
+def starting_in(duration: str, container: Object) -> Object:
+    obj = deployment(container)
+    obj["spec"]["template"]["metadata"]["annotations"] = {"kubesim.dev/behavior": f'{{"readyAfter": "{duration}"}}'}
+    return obj
+
+
 def service(*targets: int | str, names: str = "http grpc", **spec: object) -> Object:
     ports = [
         {"name": names.split()[index], "port": 80 + index, "targetPort": each} for index, each in enumerate(targets)
@@ -228,6 +234,11 @@ CASES: dict[str, tuple[list[Object], str]] = {
         "not-started resources",
     ),
     "a liveness probe before the start": ([deployment(WEB | SLOW)], "early-liveness-probe startupProbe"),
+    "a liveness probe before a stated start": (
+        [starting_in("60s", WEB | {"livenessProbe": PROBE})],
+        "not-started startupProbe",
+    ),
+    "a liveness probe after a stated start": ([starting_in("20s", WEB | {"livenessProbe": PROBE})], ""),
     "an HPA without its target": ([deployment(), autoscaler("webb")], "missing-target scaleTargetRef"),
     "an HPA without requests": ([deployment(), autoscaler("web")], "autoscaling requests, autoscaling replicas"),
     "two HPAs for a selector that matches workers": (
@@ -248,6 +259,26 @@ async def test_a_started_application_has_exactly_these_findings_and_warnings(cas
         findings = await trial.inspect(objects, {}, has_operators=False)
     found = [f"{each.kind} {each.fix.field.rpartition('.')[2]}" for each in (*findings, *trial.application.warnings)]
     assert ", ".join(found) == expected
+
+
+NOT_ROOT = {"name": "wait", "image": "busybox", "securityContext": {"runAsNonRoot": True}}
+
+
+@pytest.mark.parametrize(
+    ("workload", "field", "advice"),
+    [
+        (starting_in("60s", WEB | {"startupProbe": PROBE}), "spec.containers[].startupProbe", "probe"),
+        (deployment(WEB | {"startupProbe": {"httpGet": {"port": "x"}}}), "spec.containers[].startupProbe", "port"),
+        (deployment(initContainers=[NOT_ROOT]), "spec.initContainers[].securityContext", "runAsUser"),
+        (starting_in("soon", WEB), "metadata.annotations", "kubesim.dev/behavior"),
+    ],
+    ids=["short startup probe", "unknown probe port", "init container as root", "invalid annotation"],
+)
+def test_the_fix_for_a_failed_start_names_the_field_at_fault(workload, field, advice, tmp_path) -> None:
+    environment = Environment([workload], ClusterShape(nodes=1), tmp_path)
+    [finding] = Search(environment, [workload], SearchOptions(), lambda _: None).run().findings
+    assert finding.fix.field == f"spec.template.{field}"
+    assert advice in finding.fix.advice
 
 
 @pytest.mark.parametrize(

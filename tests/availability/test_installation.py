@@ -187,6 +187,22 @@ def test_what_the_cluster_already_has_is_not_supplied():
     assert [obj["metadata"]["name"] for obj in second.objects] == ["generated", "db", "db", "db", "migrate-1"]
 
 
+@pytest.mark.parametrize(
+    ("other", "namespace"),
+    [
+        ("apiVersion: v1, kind: Service, metadata: {name: a, namespace: prod}", "prod"),
+        ("apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: prod}", "prod"),
+        ("apiVersion: v1, kind: ConfigMap, metadata: {name: dashboard, namespace: monitoring}", "default"),
+        ("apiVersion: monitoring.coreos.com/v1, kind: PodMonitor, metadata: {name: a, namespace: b}", "default"),
+    ],
+)
+def test_only_the_applications_own_objects_reveal_the_namespace_of_a_release(other, namespace):
+    spec = "{containers: [{name: a, image: a, envFrom: [{configMapRef: {name: settings}}]}]}"
+    pod = f"apiVersion: v1, kind: Pod, metadata: {{name: web, labels: {{helm.sh/chart: a}}}}, spec: {spec}"
+    installation = plan_installation(objects_of(f"---\n{{{pod}}}\n---\n{{{other}}}"))
+    assert [obj["metadata"]["namespace"] for obj in installation.objects if obj["kind"] == "Pod"] == [namespace]
+
+
 def test_directories_and_standard_input_are_read_in_order(tmp_path, monkeypatch):
     for name, text in {
         "a.yaml": CONFIG_MAP % "a",

@@ -234,3 +234,9 @@ def test_the_advice_for_a_rejected_volume_claim_template_depends_on_its_size(siz
     plan = plan_upgrade(release("1Gi"), release(size), [])
     _, fix = for_rejection("StatefulSet db", plan, ApiError("updates are forbidden"))
     assert advice in fix.advice
+
+
+def test_a_chart_that_begins_to_name_its_namespace_is_upgraded_in_place(tmp_path: Path) -> None:
+    old = (WEB + JOB).replace("{name: web}", "{name: web, labels: {helm.sh/chart: shop}}")
+    report = compare(tmp_path, old, old.replace("{name: shop}", "{name: shop, namespace: prod}"), "--nodes=1")
+    assert changes(report) == [("upgrade-rejected", "Job prod/migrate", "spec.template")]
