@@ -11,7 +11,8 @@ from collections.abc import Callable, Mapping
 
 import msgspec
 
-from kubesim.api.attempts import Attempt, failed_connection, failed_lookup, is_failure
+from kubesim.api.attempts import Attempt, Failure, failed_connection, failed_lookup, is_failure
+from kubesim.api.conditions import is_ready
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import ATTEMPT_FAILED, Addresses, Connection, HttpCall, Name, Reply
@@ -47,7 +48,8 @@ class AttemptLog:
         path = f"{call.headers.get('host', '')}{call.path}" if isinstance(call, HttpCall) else ""
         key = (connection.source, connection.destination, connection.port, path)
         if not has_failed:
-            self._note_success(key)
+            if key in self._failing and not self._has_bypassed(self._failing[key].failure, reply):
+                self._note_success(key)
         elif self._has_room(key, f"{reply.outcome} {reply.code}"):
             self._note_failure(key, failed_connection(node, connection, reply, self._pod_at(connection.source)))
 
@@ -72,6 +74,14 @@ class AttemptLog:
             self._failed = search
             pod = self._pod_at(question.source, question.namespace)
             self._note_failure(key, failed_lookup(node, question, found, pod))
+
+    def _has_bypassed(self, failure: Failure, reply: Reply) -> bool:
+        """Whether a success only went to another Pod of the same Service, while the Pod that failed is still ready."""
+        is_same_target = reply.port == failure.port and (reply.route is None or reply.route.service == failure.service)
+        if not failure.service or not is_same_target or failure.pod == f"{reply.namespace}/{reply.pod}":
+            return False
+        pod = self.pods().get(failure.pod)
+        return pod is not None and is_ready(pod.object) and not pod.metadata.deletion_timestamp
 
     def _has_room(self, key: Key, status: str) -> bool:
         window = self._sim.clock.now() // WINDOW_SECONDS

@@ -95,6 +95,40 @@ async def test_a_symptom_fails_if_only_one_endpoint_does(cluster):
     assert "of 24 attempts failed" in answer["notes"][0]
 
 
+async def request_until(cluster, outcome):
+    for _ in range(30):
+        if await succeeds(cluster, "curl -sS http://web/") == outcome:
+            return
+    pytest.fail("the Service never chose that endpoint")
+
+
+@pytest.mark.parametrize("fix", ["label pod mute app-", "delete pod mute --wait=false"])
+async def test_a_success_at_another_endpoint_does_not_end_a_failure(cluster, fix):
+    await prepare(cluster, "run mute --image=busybox --labels=app=web --command -- sleep 3600")
+    await request_until(cluster, False)
+    await request_until(cluster, True)
+    (problem,) = (await explain_object(cluster, {}))["problems"]
+    for text in (problem["cause"], headline(cluster, "service/web")):
+        assert "In Pod mute, no process listens on port 80" in text
+        assert "succeeded" not in text
+
+    await cluster.kubectl.run(fix)
+    await cluster.run_for(5)
+    await request_until(cluster, True)
+    assert (await explain_object(cluster, {}))["problems"] == []
+
+
+async def test_a_success_at_the_pod_that_failed_shows_that_it_was_still_starting(cluster):
+    server = "sh -c 'sleep 60; exec nginx -g \"daemon off;\"'"
+    await prepare(cluster, f"run slow --image=nginx --labels=app=web --command -- {server}")
+    await request_until(cluster, False)
+    await cluster.run_for(30)
+    for _ in range(12):
+        assert await succeeds(cluster, "curl -sS http://web/")
+    assert "no readiness probe" in headline(cluster, "service/web")
+    assert (await explain_object(cluster, {}))["problems"] == []
+
+
 async def test_the_host_of_an_ingress_is_requested_from_outside_by_default(cluster):
     await prepare(cluster, "create ingress shop --rule=shop.test/*=cart:80", addons=("ingress",))
     answer = await explain_object(cluster, {"object": "http://shop.test/", "from": ""})

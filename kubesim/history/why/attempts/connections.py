@@ -144,8 +144,14 @@ def _at_pod(past: History, case: Case, then: Stored, service: Stored | None) -> 
         text = f"{_forwarding(service, failure.port)} {text}".lstrip()
     elif case.attempt.address == "127.0.0.1":
         text = f"In a Pod, localhost is that Pod itself. {text}"
-    is_unchanged = service is None or _targets(service, failure.port) is not None
-    return Cause(text, _remedy(failure.reason, case), persists=pod is not None and is_unchanged)
+    persists = pod is not None and (service is None or _still_forwards(past, service, pod, failure.port))
+    return Cause(text, _remedy(failure.reason, case), persists=persists)
+
+
+def _still_forwards(past: History, service: Stored, pod: Stored, port: int) -> bool:
+    """Whether a Service still leads to this port of a Pod."""
+    is_selected = any(each.uid == pod.uid for each in selected_pods(past, service))
+    return (is_selected or not field(service.object, "spec.selector")) and _targets(service, port) is not None
 
 
 def _response(case: Case, name: str) -> str:
