@@ -10,8 +10,8 @@ spec:
   question: |
     ## Scale the ReplicaSet
 
-    An object's `spec` is its desired state. The Deployment `web` owns a ReplicaSet, which owns three Pods. The figure
-    shows the controller of that ReplicaSet.
+    An object's `spec` is its desired state. The Deployment `web` owns a ReplicaSet, which owns three Pods. In a browser,
+    the figure shows the controller of that ReplicaSet.
 
     Pause the cluster, so that no controller can write, and scale the ReplicaSet to 1:
 
@@ -37,9 +37,8 @@ spec:
     kubesim why web --verbose
     ```
 
-    **Watch:** Three, but two of them are new. The ReplicaSet controller deletes two Pods. The Deployment controller,
-    which is not drawn, sets the ReplicaSet back to 3, so they are replaced. In the terminal, `kubesim why` lists who
-    did what, and why.
+    **Watch:** Three, but two of them are new. The ReplicaSet controller deletes two Pods. The Deployment controller
+    sets the ReplicaSet back to 3, so they are replaced. `kubesim why web --verbose` lists who did what, and why.
 
     ## Make a change that lasts
 

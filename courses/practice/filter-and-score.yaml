@@ -25,8 +25,8 @@ spec:
     kubectl apply -f report.yaml
     ```
 
-    **Watch:** To node-3. node-1 fails a filter, because it has only 0.5 CPU left. The blue bars are the scores of the
-    other nodes. node-3 wins because it has more free resources.
+    **Watch:** To node-3. node-1 fails a filter, because it has only 0.5 CPU left. The other nodes are scored, and
+    node-3 wins because it has more free resources. In a browser, the figure shows the scores as blue bars.
 
     ## Add affinity rules
 
@@ -46,8 +46,8 @@ spec:
     kubesim why cache
     ```
 
-    **Watch:** Two. For the third Pod, every node fails a filter, so there is nothing to score. Read the reason beside
-    each node.
+    **Watch:** Two. For the third Pod, every node fails a filter, so there is nothing to score. `kubesim why cache`
+    lists the reasons. In a browser, the figure shows one beside each node.
 
     ## Make room for the third replica
 

@@ -31,7 +31,8 @@ spec:
     kubectl get nodes
     ```
 
-    **Watch:** It still shows as Ready. The ring of node-2 shows what is left of its grace period of 50 seconds.
+    **Watch:** It still shows as Ready. Its grace period of 50 seconds has not ended. In a browser, the ring of node-2
+    shows the time that is left.
 
     ## Wait for the grace period
 
@@ -46,8 +47,8 @@ spec:
     kubesim why node/node-2
     ```
 
-    **Watch:** No. The node is marked `Ready=Unknown` and gets a taint. A new ring runs down: the Pod tolerates the taint for
-    300 seconds, and is then evicted. The container is still running, but the control plane cannot know that.
+    **Watch:** No. The node is marked `Ready=Unknown` and gets a taint. A second timer starts: the Pod tolerates the taint
+    for 300 seconds, and is then evicted. The container is still running, but the control plane cannot know that.
 
     ## Prevent the eviction
 

@@ -28,8 +28,8 @@ spec:
     ```
 
     **Watch:** The Deployment controller. It only scales the ReplicaSet, so the third Pod is requested but does not
-    exist yet. Select **Details** to read the card of this reconcile: the **trigger** is the watch event, and the
-    **values** lead to the **decision**. The **work queues** are below it. Then select **Back to the figure**.
+    exist yet. In a browser, **Details** shows this reconcile above the **work queues**: the **trigger** is the watch
+    event, and the **values** lead to the **decision**. **Back to the figure** closes the details there.
 
     ## Roll out a missing image
 
@@ -47,13 +47,14 @@ spec:
     kubesim why web --verbose
     ```
 
-    **Watch:** One, for revision 2. The Pods have reached both lines: `maxSurge` allows at most 4 Pods, and
-    `maxUnavailable` requires at least 3 available ones. So the controller can neither add nor remove a Pod. `kubesim
-    why` follows the chain of reconciles.
+    **Watch:** One, for revision 2. The Pods have reached both limits: `maxSurge` allows at most 4 Pods, and
+    `maxUnavailable` requires at least 3 available ones. So the controller can neither add nor remove a Pod.
+    `kubesim why web --verbose` follows the chain of reconciles.
 
     ## Change maxSurge
 
-    **Your turn:** Change an input of that decision. Set `maxSurge` to 2, and watch the upper line move. Then roll back.
+    **Your turn:** Change an input of that decision. Set `maxSurge` to 2, which raises the upper limit to 5 Pods. Then
+    roll back.
   steps:
     - figure: rolling-update
       open: controller-manager

@@ -20,6 +20,7 @@ spec:
 
     ```sh
     kubectl expose deployment web --port=80
+    sleep 2
     kubectl get endpointslices -l kubernetes.io/service-name=web
     ```
 
@@ -42,8 +43,8 @@ spec:
 
     ## Add an endpoint
 
-    **Your turn:** The Pod `canary` receives no traffic. Make it the third endpoint without changing the Service, and
-    watch it appear in the rules of node-1.
+    **Your turn:** The Pod `canary` receives no traffic. Make it the third endpoint without changing the Service.
+    It then appears in the rules of node-1.
   steps:
     - figure: service
       open: node/node-1

@@ -11,8 +11,8 @@ spec:
     ## List the Pods
 
     Every write gives an object a new `resourceVersion`. Each component has *informers*, which list objects into a local
-    cache and then watch for newer versions. The figure shows such a cache. Do the same with kubectl. First, list the
-    Pods and keep the list's version:
+    cache and then watch for newer versions. In a browser, the figure shows such a cache. Do the same with kubectl.
+    First, list the Pods and keep the list's version:
 
     ```sh
     PODS=/api/v1/namespaces/default/pods
@@ -22,14 +22,14 @@ spec:
 
     ## Change a Pod
 
-    The figure now shows what kubectl received. Change the Pod `shop`:
+    In a browser, the figure now shows what kubectl received. Change the Pod `shop`:
 
     ```sh
     kubectl label pod shop seen=yes
     ```
 
     **Watch:** The API server stores a new version of `shop`, and adds it to its recent changes. Your list still has the
-    old version, so that Pod is marked ≠.
+    old version. In a browser, the figure marks that Pod with ≠.
 
     ## Start a watch
 

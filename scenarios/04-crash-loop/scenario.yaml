@@ -59,7 +59,7 @@ spec:
           where: {back_off: 1m20s}
           title: The delay doubles
           say: Each crash doubles the delay. After {restarts:#restart}, it is {timer:duration}.
-          note: The ring counts down the seconds that are left.
+          note: In a browser, the ring counts down the seconds that are left.
         - see: pod_waits pod
           all: true
           title: The longest delay

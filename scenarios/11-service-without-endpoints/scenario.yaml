@@ -28,14 +28,14 @@ spec:
           say: >-
             Pods {marked} run a web shop. Their **Deployment**, which keeps them running, reports that both are ready
             for requests.
-          note: The cards are objects that the cluster's API server stores. The nodes below them run the Pods.
+          note: The cluster's API server stores these objects. The nodes, its machines, run the Pods.
         - show: [deployment/shop, pod/customer]
           mark: pod/customer
           title: A client
           say: >-
             Pod {marked} is a client of the shop. It will connect through a **Service**: one stable address for a group
             of Pods.
-          note: Its card lists its only container, `shell`.
+          note: It has only one container, `shell`.
     - at: 20s
       say: The Pods are running. The client tries to connect.
       packet: {from: customer, to: shop, times: 5, answered: 0}

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import file_of
+from kubesim.lessons.exercise.course import file_of, files
 from kubesim.lessons.exercise.parts import parse_parts, printed_text
 from kubesim.lessons.scenario import ScenarioError
 
@@ -78,3 +79,15 @@ def test_a_question_without_in_parts_stays_as_it_is_written(tmp_path: Path) -> N
     exercise = load_exercise(file)
     assert not exercise.parts
     assert exercise.spec.question.startswith("## Scale the ReplicaSet\n")
+
+
+def test_the_text_of_a_practice_is_true_in_a_terminal() -> None:
+    """Without an object, `kubesim why` lists only problems. kube-proxy needs time to write the rules of a Service."""
+    texts = {step: load_exercise(path).spec.question for step, path in files().items() if step.startswith("practice/")}
+    for step, text in texts.items():
+        words = " ".join(text.split())
+        assert "`kubesim why`" not in words, step
+        for sentence in words.split(". "):
+            if re.search(r"\b(?:[Tt]he figure (?:now )?\w+s|ring|bars|card|upper line|drawn)\b", sentence):
+                assert "In a browser" in sentence or "closes the details" in sentence, (step, sentence)
+    assert "--port=80\nsleep 2\n" in texts["practice/service-rules"]
