@@ -13,6 +13,7 @@ from typing import NamedTuple
 from kubesim.grading.attempts import Grade, GradingAttempt, grade, not_graded, stop
 from kubesim.grading.submissions.grading import Submission, grade_submission
 from kubesim.lessons.exercise import Exercise, Task
+from kubesim.serve.courses.hints import PROFILE
 from kubesim.serve.profiles.profile import Profile
 
 STOP_INTERVAL_SECONDS = 0.2
@@ -46,9 +47,12 @@ def student_jobs(submissions: Iterable[Submission], limit: float | None) -> list
 
 
 def run_jobs(jobs: Sequence[Job], parallel: int, on_graded: Callable[[Grade, int], None]) -> list[Grade]:
-    """Runs the jobs on temporary profiles. `on_graded` receives each grade in order, and the count so far."""
+    """Runs the jobs on temporary profiles. `on_graded` receives each grade in order, and the count so far.
+
+    Each profile has the name that students use, in a separate data directory, so `-p exercise` in a script selects it.
+    """
     with TemporaryDirectory(prefix="kubesim-grade-") as home:
-        profiles = [Profile(Path(home), f"grade-{number}") for number in range(1, min(parallel, len(jobs)) + 1)]
+        profiles = [Profile(Path(home, str(number)), PROFILE) for number in range(min(parallel, len(jobs)))]
         free = SimpleQueue[Profile]()
         for profile in profiles:
             free.put(profile)

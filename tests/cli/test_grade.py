@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 from pathlib import Path
+from threading import Barrier
 
 import pytest
 
+from kubesim.cli.exercise import exercise_named
 from kubesim.cli.grade_report import print_csv, print_grades
-from kubesim.grading.attempts import Grade
+from kubesim.grading.attempts import Grade, GradingAttempt
+from kubesim.grading.jobs import Job, run_jobs
 from kubesim.lessons.exercise.progress import Result, points_of
+from kubesim.serve.profiles.home import home_of_environment
+from kubesim.serve.profiles.profile import Profile
 from tests.cli.conftest import Call
 
 
@@ -86,3 +91,18 @@ def test_an_internal_error_affects_only_one_grade(call: Call, tmp_path: Path, mo
     outcome = call("grade", "impatient-probe", "--students", str(tmp_path))
     assert [line.split()[0] for line in outcome.out.splitlines()] == ["STUDENT", "ana", "bo"]
     assert "ana, impatient-probe: internal error, grade it by hand: ZeroDivisionError" in outcome.err
+
+
+def test_each_graded_cluster_is_the_profile_exercise_of_a_separate_data_directory() -> None:
+    """The commands that `kubesim exercise solution` prints have `-p exercise`."""
+    profiles: list[Profile] = []
+    both = Barrier(2)
+
+    def note(profile: Profile) -> Grade:
+        profiles.append(profile)
+        both.wait(60)
+        return grade("ana", "dns", 3)
+
+    run_jobs([Job(GradingAttempt("ana", exercise_named("impatient-probe")), note)] * 2, 2, lambda *_: None)
+    assert [each.name for each in profiles] == ["exercise", "exercise"]
+    assert len({home_of_environment(), *(each.home for each in profiles)}) == 3
