@@ -162,7 +162,7 @@ NO_SLACK = Rule(
     Effect.REFUSES,
     brief="needs {required} of {expected:#Pod}, so it allows no eviction",
     text="PodDisruptionBudget {name} allows no disruptions, because `{setting}` requires {required:#healthy Pod} "
-    "out of an expected total of {expected}. It blocks a drain even when all of them are healthy.",
+    "out of an expected total of {expected}. With that total, it blocks a drain even when all of them are healthy.",
     remedy="Lower `minAvailable` or raise `maxUnavailable`. If `minAvailable` is a number, more replicas also help.",
     controlled_by="spec.minAvailable, spec.maxUnavailable",
 )

@@ -27,6 +27,7 @@ from kubesim.history.stops.news import (
     is_by_user,
     is_command_output,
     is_refusal,
+    is_wait,
     news_of_decision,
     news_of_line,
     news_of_write,
@@ -136,7 +137,7 @@ class AutomaticStops:
         self._has_decisions, self._refusal = True, None
         waits = self._waits.setdefault(record.subject, {})
         replaced = waits.pop((record.rule.topic, record.decision.part), None)
-        if record.rule.effect is Effect.WAITS:
+        if is_wait(record.rule):
             waits[record.rule.topic, record.decision.part] = record.rule
         elif not waits:
             del self._waits[record.subject]

@@ -61,6 +61,8 @@ OUTCOME_RULES = (
     "kubelet.pressure.cleared", "taint-eviction.taint-removed", "admission.mutation.policy",
     "admission.mutation.webhook", "admission.mutation.limit-range",
 )  # fmt: skip
+# Refusals that depend on a count of Pods, which is too low while they are being created. They are treated as waits.
+COUNTING_RULES = ("pdb.requires-all-pods",)
 # Repetitions that explain something: the value that distinguishes them, and how many a step shows.
 REPEATED_RULES = {
     "kubelet.container.crash-loop": ("delay", 6), "kubelet.container.image-pull-back-off": ("delay", 4),
@@ -121,7 +123,7 @@ class News(msgspec.Struct, eq=False):
     @property
     def is_wait(self) -> bool:
         """Whether a component has decided to wait. That is news only if it lasts."""
-        return self.effect is Effect.WAITS
+        return any(isinstance(each, DecisionRecord) and is_wait(each.rule) for each in self.sources[:1])
 
     @property
     def has_happened(self) -> bool:
@@ -145,6 +147,11 @@ class News(msgspec.Struct, eq=False):
             each.text if isinstance(each, Line) else getattr(each, "uid", "") or objects_of(each)[0]
             for each in self.sources
         ]
+
+
+def is_wait(rule: Rule) -> bool:
+    """Whether a rule describes a state that is part of normal operation if it ends soon."""
+    return rule.effect is Effect.WAITS or rule.id in COUNTING_RULES
 
 
 def objects_of(source: Source) -> list[str]:

@@ -307,9 +307,8 @@ def _of_facts(news: News) -> tuple[str, str]:
         actor = "the kubelets report" if news.actor == "kubelet" and is_many else f"{actor or 'the kubelet'} reports"
         return title, escape_markdown(_capitalized(f"{actor} that {who} {'are' if is_many else 'is'} ready."))
     if what in USER_VERBS:
-        nodes = _listed(sorted({each.get("node") or "" for each in facts}))
         actor = actor or ("the scheduler" if what is What.POD_BOUND else _unknown_writer(fact))
-        done = USER_VERBS[what].format_map(dict(fact.values) | {"who": who, "nodes": nodes})
+        done = USER_VERBS[what].format_map(dict(fact.values) | {"who": who, "nodes": _nodes_of(facts)})
         return title, escape_markdown(_capitalized(f"{actor} {done}."))
     if what is What.REPORTED:
         text = f"{actor or 'the control plane'} reports {fact.get('reason')} for {who}: {fact.get('message')}"
@@ -326,6 +325,13 @@ def _of_facts(news: News) -> tuple[str, str]:
     text = f"{actor} reports that {short_name(fact.object)} {text_of(fact)}{why}."
     others = [key for key in news.objects if key != fact.object]
     return title, escape_markdown(_capitalized(text + (f" This also affects {_named(others)}." if others else "")))
+
+
+def _nodes_of(facts: Sequence[Fact]) -> str:
+    """The nodes in the order of their Pods, or `2 nodes (a and b)` if the two lists do not correspond."""
+    by_pod = {each.object: each.get("node") or "" for each in facts}
+    nodes = list(dict.fromkeys(by_pod.values()))
+    return _listed(nodes) if len(nodes) in (1, len(by_pod)) else f"{len(nodes)} nodes ({_listed(sorted(nodes))})"
 
 
 def _unknown_writer(fact: Fact) -> str:

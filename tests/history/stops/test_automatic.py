@@ -143,7 +143,26 @@ def test_the_tables_name_only_rules_that_exist():
     identifiers = [rule.id for rule in all_rules()]
     prefixes = (
         *news.ESSENTIAL_RULES, *news.BASIC_RULES, *news.ROUTINE_RULES, *news.OUTCOME_RULES, *news.REPEATED_RULES,
-        *news.REPORTED_RULES,
+        *news.REPORTED_RULES, *news.COUNTING_RULES,
         *news_text.SENTENCES, *(each for each in news_text.TITLES if "." in each),
     )  # fmt: skip
     assert [each for each in prefixes if not any(rule.startswith(each) for rule in identifiers)] == []
+
+
+@pytest.mark.parametrize(("lasts", "is_shown"), [(0, False), (4, False), (6, True)])
+def test_a_pdb_that_requires_all_pods_is_shown_only_if_that_lasts(lasts, is_shown):
+    pdb = {"text": "The controller refuses.", "subject": "PodDisruptionBudget default/web"}
+    refuses = decision(1, 1, "pdb.requires-all-pods", "refuses", **pdb)
+    rows = [step(0), *refuses, *decision(1 + lasts, 2, "pdb.allows", "settled", **pdb), end(60)]
+    assert ((1, "The controller refuses.") in said(rows)[0]) == is_shown
+
+
+@pytest.mark.parametrize(
+    ("nodes", "words"), [("zxy", "z, x and y"), ("zzz", "z"), ("zxz", "2 nodes (x and z)")], ids=["each", "one", "some"]
+)
+def test_the_nodes_of_bound_pods_are_listed_in_the_order_of_the_pods(nodes, words):
+    rows = [step(0), *(write(1, n, name=name) for n, name in enumerate("abc", 1))]
+    for n, (name, node) in enumerate(zip("abc", nodes, strict=True), 4):
+        rows.append(write(3, n, name=name, verb="MODIFIED"))
+        rows[-1]["object"]["spec"]["nodeName"] = node
+    assert said([*rows, end(9)])[0][-1][1].endswith(f" to {words}.")
