@@ -7,7 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.exercise import exercises
+from kubesim.lessons.exercise import exercises, find_exercise
+from kubesim.lessons.exercise.course import files
+from kubesim.lessons.scenario import find_scenario
 from kubesim.serve.profiles.profile import Profile, Settings
 from tests.cli.conftest import Call
 
@@ -49,3 +51,29 @@ def test_bad_input_is_one_sentence(call: Call) -> None:
     )
     assert 'named "xyz"; `kubesim exercise list` lists the exercises\n' in call("exercise", "start", "xyz").err
     assert call("exercise", "test", "pending-for-lack-of-memory").out.startswith("✔")
+
+
+@pytest.mark.parametrize("step", ["lesson/rolling-update", "exercise/killed-at-work", "practice/failure"])
+def test_a_step_is_found_by_the_name_that_a_course_prints(
+    step: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    find = find_scenario if step.startswith("lesson/") else find_exercise
+    monkeypatch.chdir(tmp_path)
+    assert find(step) == files()[step]
+    Path(step).parent.mkdir()
+    Path(step).touch()
+    assert find(step) == Path(step)
+
+
+def test_a_step_of_another_kind_is_refused_with_the_right_command(call: Call) -> None:
+    assert "use `kubesim exercise start practice/failure`" in call("run", "practice/failure").err
+    assert "use `kubesim run lesson/drain`" in call("exercise", "start", "lesson/drain").err
+
+
+@pytest.mark.parametrize("value", ["8080", "[port, 8080]"])
+def test_a_number_in_place_of_the_text_of_a_file_needs_quotes(call: Call, tmp_path: Path, value: str) -> None:
+    path = tmp_path / "exercise.yaml"
+    path.write_text(f"{exercises()['killed-at-work'].read_text()}  files: {{answer.txt: {value}}}\n")
+    assert (
+        "answer.txt: expected text, found the number 8080; put it in quotes" in call("exercise", "test", str(path)).err
+    )

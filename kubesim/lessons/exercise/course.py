@@ -16,7 +16,7 @@ import msgspec
 
 from kubesim.api import go_yaml
 from kubesim.kubectl.command import unknown
-from kubesim.lessons.exercise.library import exercises
+from kubesim.lessons.exercise.library import exercises, practices
 from kubesim.lessons.glossary import read_glossary
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.library import files_in, library, library_folder
@@ -128,8 +128,7 @@ def topics() -> list[Topic]:
 
 def files() -> dict[str, Path]:
     """Step → its file, for the whole library."""
-    practices = {path.stem: path for path in sorted((library_folder("courses") / "practice").glob("*.yaml"))}
-    kinds = {"practice": practices, "lesson": library(), "exercise": exercises()}
+    kinds = {"practice": practices(), "lesson": library(), "exercise": exercises()}
     return {f"{kind}/{name}": path for kind, known in kinds.items() for name, path in known.items()}
 
 

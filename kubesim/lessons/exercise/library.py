@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from kubesim.lessons.exercise.formats import READERS
-from kubesim.lessons.scenario.library import files_in, find_file, library_folder
+from kubesim.lessons.scenario.library import files_in, find_file, library_folder, split_step
 
 FILE = "exercise.yaml"
 
@@ -15,8 +15,16 @@ def exercises() -> dict[str, Path]:
     return files_in(library_folder("exercises"), FILE)
 
 
+def practices() -> dict[str, Path]:
+    """Name → file of every practice of the courses."""
+    return {path.stem: path for path in sorted((library_folder("courses") / "practice").glob("*.yaml"))}
+
+
 def find_exercise(file_or_name: str) -> Path:
     """Resolves a name, a file or a directory to an exercise file. Raises ScenarioError if there is none."""
+    kind, file_or_name = split_step(file_or_name, "exercise", "practice")
+    if kind == "practice":
+        return find_file(file_or_name, practices(), FILE, kind)
     folder = Path(file_or_name)
     if file_or_name not in exercises() and not (folder / FILE).is_file():
         for name in READERS:

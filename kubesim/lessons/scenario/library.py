@@ -7,6 +7,7 @@ directory without the number: `01-node-failure` is `node-failure`.
 from __future__ import annotations
 
 import difflib
+import os
 import re
 from pathlib import Path
 
@@ -16,6 +17,8 @@ from kubesim.lessons.scenario.schema import Scenario
 PACKAGE = Path(__file__).resolve().parents[2]
 NUMBER = re.compile(r"^\d+-")
 FILE = "scenario.yaml"
+# The command for each kind of step of a course. A step is named KIND/NAME.
+STEP_COMMANDS = {"lesson": "kubesim run", "exercise": "kubesim exercise start", "practice": "kubesim exercise start"}
 
 
 def library_folder(name: str = "scenarios") -> Path:
@@ -39,7 +42,21 @@ def files_in(folder: Path, file: str) -> dict[str, Path]:
 
 def find_scenario(file_or_name: str) -> Path:
     """Resolves a name, file or directory to a scenario file. Raises ScenarioError with suggestions."""
-    return find_file(file_or_name, library(), FILE, "scenario")
+    _, name = split_step(file_or_name, "lesson")
+    return find_file(name, library(), FILE, "scenario")
+
+
+def split_step(file_or_name: str, *accepted: str) -> tuple[str, str]:
+    """Splits a step such as `lesson/drain` into its kind and name. A path or a plain name has the kind "".
+
+    Raises ScenarioError if the kind is not `accepted`.
+    """
+    kind, _, name = file_or_name.partition("/")
+    if kind not in STEP_COMMANDS or not re.fullmatch(r"[\w-]+", name) or os.path.exists(file_or_name):
+        return "", file_or_name
+    if kind not in accepted:
+        raise ScenarioError(f"this command takes no {kind}; use `{STEP_COMMANDS[kind]} {file_or_name}`")
+    return kind, name
 
 
 def find_file(file_or_name: str, known: dict[str, Path], file: str, what: str, others: str = "") -> Path:
