@@ -148,7 +148,7 @@ def compare(a: str | None, b: str | None, more_a: tuple[str, ...], more_b: tuple
         return code
     if not side_a or not side_b:
         raise click.UsageError(f"specify two recordings, or a subcommand: {', '.join(compare.commands)}")
-    result = compared(side_a, side_b, comparison_rules(given))
+    result = compared(side_a, side_b, comparison_rules(given, side_a + side_b))
     return show(result, everything=given["everything"], report=given["report"], output=given["output"])
 
 
@@ -200,7 +200,7 @@ def scenario(name: str, output: str, **given: Any) -> int:
     from kubesim.cli.compare_lessons import compare_scenario
 
     shown = {"everything": given["everything"], "report": given["report"], "output": output}
-    return compare_scenario(real_runs(given), name, comparison_rules(given), **shown)
+    return compare_scenario(real_runs(given), name, comparison_rules(given, [name]), **shown)
 
 
 @compare.command(short_help="Compare several lessons, in one table.")

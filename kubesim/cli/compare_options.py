@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
+from kubesim.cli.output_files import check_report_path
 from kubesim.cli.report import write_page
 from kubesim.interop.comparison.request import PARALLEL, RUNS_MAX, RealRuns
 
@@ -119,11 +120,12 @@ def real_runs(given: dict[str, Any]) -> RealRuns:
     return request
 
 
-def comparison_rules(given: dict[str, Any]) -> Rules:
+def comparison_rules(given: dict[str, Any], inputs: Iterable[str] = ()) -> Rules:
     """The rules that the options describe. A report that cannot be written is an error now, before the work begins."""
     from kubesim.history.compare.pair import Rules
 
     if given["report"] is not None:
+        check_report_path(given["report"], map(Path, inputs))
         write_page(given["report"], "")
     is_default = click.get_current_context().get_parameter_source("tolerance") is ParameterSource.DEFAULT
     slack = {} if given["slack_seconds"] is None else {"slack_seconds": given["slack_seconds"]}

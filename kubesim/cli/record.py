@@ -14,6 +14,7 @@ from kubesim.api import json_codec
 from kubesim.cli import replay
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
+from kubesim.cli.output_files import check_trace_path
 from kubesim.cli.real_options import print_message, real_options, until_interrupted
 from kubesim.cli.run import write_trace
 from kubesim.cli.service_options import Duration
@@ -61,6 +62,7 @@ def record(
         raise click.UsageError("specify either --scenario FILE_OR_NAME or --attach")
     if not attaches and (namespace or seconds is not None or draft is not None):
         raise click.UsageError("-n, --for and --draft require --attach; a scenario runs in a temporary namespace")
+    check_trace_path(file)
     write_trace(file, b"")  # A path that cannot be written is reported before the recording begins.
     if attaches:
         return attach(access, options, namespace or access.namespace, seconds, file, draft)

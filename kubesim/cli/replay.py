@@ -12,6 +12,7 @@ import click
 
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
+from kubesim.cli.output_files import check_trace_path
 from kubesim.cli.real_options import print_message, real_options, show_plan, until_interrupted
 from kubesim.cli.run import write_trace
 from kubesim.cli.timeline import Timeline
@@ -59,6 +60,7 @@ def replay(
         raise click.UsageError("specify a scenario; `kubesim scenarios list` shows the built-in ones")
     loaded = load(scenario, force=force)
     if trace_file is not None:
+        check_trace_path(trace_file)
         write_trace(trace_file, b"")  # A path that cannot be written is reported before the run.
     return until_interrupted(lambda sim: play(sim, loaded, access, options, trace_file, dry_run=dry_run, quiet=quiet))
 

@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from kubesim.cli.output_files import YAML_SUFFIXES, check_report_path
 from kubesim.cli.recording_file import record_scenario, seconds_of
 
 FORMS = {".svg": "svg", ".md": "markdown", ".markdown": "markdown"}
@@ -46,8 +47,8 @@ def report(recording: Path, page: Path | None, seconds: float | None, output: st
       kubesim report run.jsonl.gz --output markdown
     """
     form = output or (FORMS.get(page.suffix.lower(), "html") if page else "html")
-    if page is not None and page.resolve() == recording.resolve():
-        raise click.UsageError(f"{page} is the input; specify another file")
+    if page is not None:
+        check_report_path(page, [recording], is_markdown=form == "markdown")
     if form == "html":
         if page is None:
             raise click.UsageError("specify a file (FILE.html, FILE.svg, FILE.md), or print it with --output markdown")
@@ -68,7 +69,7 @@ def rows_of(run: Path) -> list[dict[str, Any]]:
     """The rows of a recording, or of the run of a scenario."""
     from kubesim.history.compare.recorded_run import RecordingError, checked_lines
 
-    if run.is_dir() or not (run.suffix or run.exists()):
+    if run.is_dir() or run.suffix in YAML_SUFFIXES or not (run.suffix or run.exists()):
         return record_scenario(str(run))
     try:
         return list(checked_lines(run))

@@ -18,6 +18,7 @@ import click
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.many_nodes import advise_numpy
+from kubesim.cli.output_files import check_report_path, check_trace_path, refuse_inputs
 from kubesim.cli.timeline import Quiz, Timeline
 from kubesim.cli.trust import load_with_consent
 from kubesim.cluster import NotReachedError, SimCluster
@@ -158,7 +159,7 @@ def run(
         return run_journal(Path(scenario), shared, quiet=quiet)
     loaded = load(scenario, overrides, untrusted=untrusted)
     files = OutputFiles(trace_file, report_file)
-    files.check()
+    files.check(loaded.path)
     seed = loaded.scenario.spec.seed if seed is None else seed
     options = RunOptions(seed, speed, "everything" if everything else tell, log)
     telling = RunPrinter(loaded, options, quiet=quiet, asks=not no_ask)
@@ -172,8 +173,8 @@ def run(
     if result is not None:
         telling.sum_up(result, has_report=report_file is not None)
     if result is not None and result.ok and not error:
-        if scenario in library():
-            mark_step_done(home_of_environment(), f"lesson/{scenario}")
+        if (name := scenario.removeprefix("lesson/")) in library() and loaded.path == library()[name]:
+            mark_step_done(home_of_environment(), f"lesson/{name}")
         return 0
     sys.stdout.flush()
     click.echo(f"{error}To reproduce it: {command_line(scenario, seed, overrides)}", err=True)
@@ -291,9 +292,13 @@ class OutputFiles(NamedTuple):
     trace: Path | None
     report: Path | None
 
-    def check(self) -> None:
-        """Checks before the run that the files can be written."""
+    def check(self, scenario: Path) -> None:
+        """Checks before the run that the files can be written, and that they are not inputs."""
+        if self.report is not None:
+            check_report_path(self.report, [scenario])
         if self.trace is not None:
+            refuse_inputs(self.trace, [scenario])
+            check_trace_path(self.trace)
             write_trace(self.trace, b"")
         if self.report is not None:
             from kubesim.cli.report import write_page

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kubesim.cli.main import FAILED
+from kubesim.cli.output_files import check_report_path
 from kubesim.cli.visible import visible
 from kubesim.extras import install_advice
 
@@ -85,6 +86,8 @@ def sweep(
     from kubesim.testing.sweep_results import as_line
     from kubesim.testing.sweep_runs import plan
 
+    if plot is not None:
+        check_report_path(plot)
     path = results or Path(".kubesim", re.sub(r"[^\w.-]+", "-", target) + ".sweep.jsonl")
     planned = {each.key: each for each in plan(range(first, first + seeds), vary)}
     check_consent(target, [each for each in planned.values() if each.seed == first], untrusted=untrusted)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 
 def test_run_with_report_writes_an_html_report(call: Any, files: Any, tmp_path: Path) -> None:
     page = tmp_path / "run.html"
@@ -35,11 +37,12 @@ def test_an_unwritable_report_path_is_refused_before_the_run(call: Any, files: A
     assert done.out == ""
 
 
-def test_an_invalid_recording_gets_a_clear_error(call: Any, files: Any, tmp_path: Path) -> None:
+def test_an_invalid_recording_gets_a_clear_error(call: Any, tmp_path: Path) -> None:
     page = tmp_path / "run.html"
-    done = call("report", files.scenario, str(page))
+    (tmp_path / "run.jsonl").write_text("hello\n")
+    done = call("report", str(tmp_path / "run.jsonl"), str(page))
     assert done.code == 2
-    assert "scenario.yaml, line 1" in done.err
+    assert "run.jsonl, line 1" in done.err
     assert not page.exists()
 
 
@@ -53,3 +56,37 @@ def test_the_file_extension_selects_the_report_format(call: Any, tmp_path: Path)
     for wrong, told in (("9h", "the run ends after"), ("soon", "expected a duration")):
         done = call("report", "scale-up-and-down", "--at", wrong, str(file))
         assert (done.code, told in done.err) == (2, True)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run . --report scenario.yaml",
+        "run . --report pod.yaml",
+        "run . --report lesson.md",
+        "run . --report pod.json",
+        "run . --trace run.jsonl --report new.YML",
+        "run . --trace pod.yaml",
+        "run saved --report ./saved",
+        "report . scenario.yaml",
+        "report run.jsonl lesson.md --output html",
+        "compare run.jsonl saved --report saved",
+        "compare *.jsonl saved --report run.jsonl",
+        "compare scenario . --recorded --report scenario.yaml",
+        "sweep . --plot scenario.yaml",
+    ],
+)
+def test_a_report_never_overwrites_an_input(call: Any, files: Any, monkeypatch: Any, command: str) -> None:
+    monkeypatch.chdir(files.folder)
+    for name in ("lesson.md", "pod.json", "run.jsonl", "saved"):
+        Path(name).write_text(Path("scenario.yaml").read_text())
+    before = {path: path.read_text() for path in files.folder.iterdir()}
+    done = call(*command.split())
+    assert (done.code, done.out, "specify another file" in done.err) == (2, "", True)
+    assert {path: path.read_text() for path in files.folder.iterdir()} == before
+
+
+def test_report_and_narrate_accept_a_scenario_file(call: Any, files: Any, tmp_path: Path) -> None:
+    assert call("report", files.scenario, str(tmp_path / "run.md")).code == 0
+    assert (tmp_path / "run.md").read_text().startswith("# Mine")
+    assert "crash node-1" in call("narrate", files.scenario).out
