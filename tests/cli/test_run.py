@@ -104,3 +104,12 @@ def test_speed_paces_the_run_once_the_cluster_has_booted(
     monkeypatch.setattr(run_module, "run_scenario", watched)
     call("run", files.scenario, "--speed", "20", "--quiet", "--set", "until=8s", "--set", "steps=[{say: x}]")
     assert modes == [(Mode.VIRTUAL, 0.0), (Mode.PACED, 20.0)]
+
+
+@pytest.mark.parametrize("kind", ["always", "never", "eventually", "stays"])
+def test_an_expectation_that_begins_after_the_end_fails_with_the_reason(call: Any, files: Any, kind: str) -> None:
+    files.change("scenario.yaml", "eventually:", f"{kind}:")
+    files.change("scenario.yaml", "by: 8s", "from: 20m")
+    done = call("run", files.scenario, "--quiet")
+    assert (done.code, done.out.count("✘ the Pod runs")) == (1, 2)
+    assert "the run ended before `from`" in done.out

@@ -59,6 +59,8 @@ class TrackedExpectation(msgspec.Struct):
         """Describes the expectation's time window."""
         if self.is_of_the_end:
             return f"at {self.by_seconds:g} s"
+        if self.from_seconds > self.by_seconds:
+            return f"from {self.from_seconds:g} s"
         return f"between {self.from_seconds:g} s and {self.by_seconds:g} s"
 
     def judge(self, now: float, world: World) -> None:
@@ -72,6 +74,12 @@ class TrackedExpectation(msgspec.Struct):
             self.verdict = verdict
             self.at_seconds = now
             self.seen = self.check.seen(world) if verdict is Verdict.FAILED else ""
+
+    def fail_unchecked(self, end: float) -> None:
+        """Fails an expectation whose time window begins after the end of the run."""
+        self.verdict = Verdict.FAILED
+        self.at_seconds = end
+        self.seen = "the run ended before `from`, so nothing was checked; lower `from` or raise `until`"
 
     def _after_met(self, holds: bool, now: float) -> Verdict:
         if holds or self.kind not in LASTING:

@@ -407,7 +407,10 @@ class StagedRun:
     def _report_final_verdicts(self) -> None:
         """Reports the verdicts that the end decides, and warns of expectations whose object never existed."""
         for entry in self.judged:
-            if entry.is_of_the_end:
+            is_unchecked = self.now < entry.from_seconds and entry.by_seconds < entry.from_seconds
+            if is_unchecked:
+                entry.fail_unchecked(self.now)
+            if entry.is_of_the_end or is_unchecked:
                 self._report_verdict(entry)
             check = self.scenario.spec.expect[entry.index].check
             is_named = bool(entry.check.name or check.selector)
