@@ -7,7 +7,7 @@ spec:
   tags: [OOMKilled, limits, memory, CrashLoopBackOff]
   question: |
     "The thumbnail service restarts a few seconds after every start, and the developers are sure that it does not crash.
-    They say that it needs 150 MiB of memory, and that they reduced its resources in the last rollout. Please fix it. It
+    They say that it needs 150 MiB of memory, and that they recently reduced its resources. Please fix it. It
     must keep a memory limit below 300 MiB. Keep its image and command."
   cluster:
     nodes: 1

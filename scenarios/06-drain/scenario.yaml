@@ -149,7 +149,7 @@ spec:
         count: 6
       from: 1m
       by: 1m50s
-      say: six ready replicas run on the other two nodes
+      say: all six replicas are ready after the drain
     - always:
         get: pods
         selector: app=agent
