@@ -29,8 +29,11 @@ one, `kubesim run FOLDER` runs it, and `kubesim scenarios show node-failure` sho
 - `--set FIELD=VALUE` changes a field below `spec` for one run: `--set cluster.nodes=5`, `--set steps.1.at=30s`.
   The value is YAML, as in the file, except that `09` and `1e3` stay text. To keep `1.10`, `010` or `no` as text, quote
   it twice: `--set "parameters.TAG='1.10'"`.
-- Unknown fields are errors, and so are checks that can never hold: a condition's status is a string, so write `"False"`
-  with quotes. All errors in a file are reported at once, each with its line.
+- Unknown fields are errors, and so is comparing a built-in field with a value of the wrong type: a condition's status
+  is a string, so write `"False"` with quotes. All errors in a file are reported at once, each with its line.
+- The spelling of a string value is not validated. `status.phase: running` matches no Pod, because the phase is
+  `Running`, so a `never` with that check always passes. So does an exercise's `access` goal with `allowed: false` and a
+  misspelled verb or resource. Make such a check fail once before you rely on it.
 
 This page is generated: `make reference`.
 
