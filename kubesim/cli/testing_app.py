@@ -15,6 +15,7 @@ import click
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.output import FORM, print_json
+from kubesim.cli.output_files import check_report_path
 from kubesim.cli.service_options import Duration
 from kubesim.cli.visible import visible
 
@@ -178,6 +179,8 @@ def check_usage(files: Sequence[Path], on: str | None, options: dict[str, Any]) 
         raise click.UsageError("standard input can be read only once; save one release in a file")
     if options["update_baseline"] and options["baseline"] is None:
         raise click.UsageError("--update-baseline needs the file to write: add --baseline FILE")
+    if options["junit"] is not None:
+        check_report_path(options["junit"], [*files, *options["previous"]])
 
 
 def choose_cluster(on: str | None, options: dict[str, Any]) -> ClusterShape | Loaded:

@@ -28,7 +28,7 @@ spec:
           say: >-
             Pods {marked} run a web shop. Their **Deployment**, which keeps them running, reports that both are ready
             for requests.
-          note: The cluster's API server stores these objects. The nodes, its machines, run the Pods.
+          note: The cluster's API server stores these objects. The nodes are the machines that run the Pods.
         - show: [deployment/shop, pod/customer]
           mark: pod/customer
           title: A client

@@ -74,6 +74,7 @@ def test_the_file_extension_selects_the_report_format(call: Any, tmp_path: Path)
         "compare *.jsonl saved --report run.jsonl",
         "compare scenario . --recorded --report scenario.yaml",
         "sweep . --plot scenario.yaml",
+        "test app pod.yaml --junit pod.yaml",
     ],
 )
 def test_a_report_never_overwrites_an_input(call: Any, files: Any, monkeypatch: Any, command: str) -> None:
