@@ -29,8 +29,8 @@ spec:
           mark: queue
           title: Small Pods
           say: >-
-            Six Pods will each **request** {request}, drawn as their width. The **scheduler** chooses a node for each,
-            where it must fit to the left of the line.
+            Six Pods will each **request** {request}, which a browser draws as their width. The **scheduler** chooses a
+            node for each, which must have that much CPU left.
           ask:
             question: How does the default scheduler place the six Pods?
             after: 0s

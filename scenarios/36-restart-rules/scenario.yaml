@@ -29,7 +29,7 @@ spec:
           mark: pod/*
           title: Three workers
           say: >-
-            The three Pods on the cards have the **restart policy** Never: a container that exits is not restarted. The
+            Three Pods have the **restart policy** Never: a container that exits is not restarted. The
             fourth Pod, a web server, is not involved.
         - mark: pod/patient
           title: A restart rule

@@ -58,7 +58,7 @@ spec:
           mark: replicas
           title: Scaling up in steps
           say: >-
-            Within half a minute, the replicas have caught up with the dashed line. {replicas} workers have {usage}
+            Within half a minute, the replicas have caught up with the load. {replicas} workers have {usage}
             messages each.
     - at: 5m
       say: The queue drops back to 60 messages.

@@ -28,8 +28,8 @@ spec:
           mark: nodes
           title: Requests
           say: >-
-            Each Pod **requests** an amount of CPU, which is drawn as its width. The line marks what a node
-            offers to Pods: its **allocatable** CPU.
+            Each Pod **requests** an amount of CPU, which a browser draws as its width. What a node offers to Pods
+            is its **allocatable** CPU.
     - at: 20s
       say: The Pods of web request 1 CPU. They require a node with the label disk=ssd, and must not share a node.
       kubectl: apply -f manifests/web.yaml
