@@ -111,8 +111,8 @@ SCALING_UNRESOLVED = Rule(
     text="The controller of Deployment {name} treats each sync as a scaling event and takes no rollout step, because "
     "the desired-replicas annotation of a ReplicaSet differs from spec.replicas ({replicas}). It finds no ReplicaSet "
     "to resize, so the annotation is not updated.",
-    remedy="Set spec.replicas back to the value of the annotation deployment.kubernetes.io/desired-replicas, or scale "
-    "the Deployment to 0 and up again.",
+    remedy="Set spec.replicas back to the value of the annotation deployment.kubernetes.io/desired-replicas, and "
+    "change it again when the rollout is complete.",
     controlled_by="spec.replicas",
 )
 REPLICA_SET_SCALED = Rule(

@@ -14,7 +14,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, ru
 
 from kubesim.addons import Addons
 from kubesim.api.errors import ApiError, TransportError
-from kubesim.api.resources import NODES, PODS
+from kubesim.api.resources import NODES, PODS, REPLICA_SETS
 from kubesim.history.why import ClusterHistory
 from kubesim.kubectl import KubectlError
 from kubesim.testing.workloads import made, selected
@@ -192,11 +192,22 @@ class ClusterMachine(RuleBasedStateMachine):
         if decisions and decisions[-1].rule.id == "statefulset.stale-pvc":
             self.kubectl(f"annotate statefulset db --overwrite sync={self.cluster.sim.clock.now()}")
 
+    def undo_unresolved_scaling(self):
+        """As upstream, a Recreate Deployment with two active ReplicaSets cannot be scaled, which stops its rollout."""
+        decisions = ClusterHistory(self.cluster).decisions("Deployment default/web")
+        rules = [each.rule.id for each in decisions if each.rule.topic == "deployment"]
+        sets = [each.object for each in self.cluster.all(REPLICA_SETS) if each.name.startswith("web-")]
+        active = [each for each in sets if each["spec"]["replicas"]]
+        if rules[-1:] == ["deployment.scaling-unresolved"] and active:
+            replicas = active[0]["metadata"]["annotations"]["deployment.kubernetes.io/desired-replicas"]
+            self.kubectl(f"scale deployment web --replicas={replicas}")
+
     def assert_convergence(self):
         deadline = self.cluster.sim.clock.now() + RECOVERY_SECONDS_MAX
         self.wait(20)
         while violations(self.cluster) and self.cluster.sim.clock.now() < deadline:
             self.sync_stalled_stateful_set()
+            self.undo_unresolved_scaling()
             self.wait(50)
         found = violations(self.cluster)
         assert not found, "\n".join([*found, self.world.story()])
@@ -231,4 +242,16 @@ def test_a_stateful_set_that_waited_for_a_stale_pvc_converges_after_its_next_syn
         machine.scale(0, replicas=0, pause=0)
         machine.scale(0, replicas=1, pause=60)
         assert "StatefulSet db has 0 Pods instead of 1" in violations(machine.cluster)
+        machine.assert_convergence()
+
+
+def test_a_deployment_that_switches_to_recreate_while_it_is_scaled_converges_after_the_remedy():
+    machine = ClusterMachine()
+    machine.start_with(0, [made("apps/v1", "Deployment", "web", selected("web", replicas=4, minReadySeconds=10))])
+    with closing(machine.world):
+        machine.wait(20)
+        machine.kubectl("rollout restart deployment/web", pause=1)
+        spec = '{"replicas": 1, "strategy": {"type": "Recreate", "rollingUpdate": null}}'
+        machine.kubectl(f"""patch deployment web -p '{{"spec": {spec}}}'""", pause=60)
+        assert "Deployment web has replicas 5 instead of 1" in violations(machine.cluster)
         machine.assert_convergence()
