@@ -47,16 +47,16 @@ class Value(Model):
     field: str = Field(description="`spec.nodeName`")
 
 
-def as_parts(value: Any) -> Any:
-    """Wraps a single part in a list. Raises ValueError for a number or a boolean, whose spelling YAML does not keep."""
+def check_quoted(value: Any) -> Any:
+    """Raises ValueError for a number or a boolean, whose spelling YAML does not keep."""
     for part in value if isinstance(value, list) else [value]:
         if isinstance(part, int | float):
             found = "a boolean" if isinstance(part, bool) else f"the number {part}"
             raise ValueError(f"expected text, found {found}; put it in quotes")
-    return as_list(value)
+    return value
 
 
-Parts = Annotated[list[str | Value], BeforeValidator(as_parts)]
+Parts = Annotated[list[str | Value], BeforeValidator(as_list), BeforeValidator(check_quoted)]
 
 
 class File(Model):
