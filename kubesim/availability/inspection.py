@@ -274,7 +274,9 @@ class Inspector:
         )
 
     def _duration(self, outages: Sequence[Outage]) -> str:
-        duration = format_seconds(_total_seconds(outages)) + " in total" * (len(outages) > 1)
+        duration = format_seconds(_total_seconds(outages))
+        if len(outages) > 1:
+            duration += " in total"
         if not outages[-1].is_over:
             return f"at least {duration}"
         if any(each.start_ns < self._early_repair_ns < each.end_ns for each in outages):

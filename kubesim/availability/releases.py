@@ -48,7 +48,8 @@ class Release:
         directory: Path,
         seed: int | None,
     ) -> None:
-        objects, previous = _in_same_namespace(objects, previous), _in_same_namespace(previous, objects)
+        if previous:
+            objects, previous = _in_same_namespace(objects, previous)
         self._objects = objects
         self._previous_objects = previous
         self._cluster = cluster
@@ -129,11 +130,15 @@ class Release:
             yield Risk(WarningKind.NEW_NODES, "The cluster", summary, Fix("the workloads", "spec.template", advice))
 
 
-def _in_same_namespace(release: Sequence[Object], other: Sequence[Object]) -> Sequence[Object]:
+def _in_same_namespace(new: Sequence[Object], old: Sequence[Object]) -> tuple[Sequence[Object], Sequence[Object]]:
     """A Helm release that does not reveal its namespace is in that of the other release."""
-    if not release or not other or select_objects(release).namespace:
-        return release
-    return placed_in(release, select_objects(other).namespace or "default")
+    new_namespace = select_objects(new).namespace
+    old_namespace = select_objects(old).namespace
+    if new_namespace and not old_namespace:
+        return new, placed_in(old, new_namespace)
+    if old_namespace and not new_namespace:
+        return placed_in(new, old_namespace), old
+    return new, old
 
 
 def _is_explained(finding: Finding, others: Sequence[Finding]) -> bool:

@@ -1,6 +1,7 @@
 """Finds the warnings about workloads: settings that cause incidents, but whose effect the search cannot show.
 
 The effect depends on what is not simulated, such as the load, the delay of proxies, or the other Pods of a cluster.
+A liveness probe that allows less time than a stated start is certain to fail, so that is a finding instead.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ SHUTDOWN_DELAY = re.compile(r"(shutdown|termination|drain)[-_.]?(delay|wait|grac
 
 
 class WorkloadRisks:
-    """The warnings about one workload that has Pods. `services` are the keys of the Services that it answers for."""
+    """The risks of one workload that has Pods. `services` are the keys of the Services that it answers for."""
 
     def __init__(self, cluster: SimCluster, workload: Workload, services: Sequence[str]) -> None:
         self._cluster = cluster
