@@ -77,11 +77,15 @@ class Broker:
 class Watcher:
     """A second process that listens."""
 
-    def __init__(self, broker: Broker, folder: Path, topic: str = "room/#", *credentials: str) -> None:
+    def __init__(
+        self, broker: Broker, folder: Path, topic: str = "room/#", *credentials: str, session: str = ""
+    ) -> None:
+        """With the `session` of an earlier watcher, it first receives what the broker has queued for that one."""
         self._file = folder / f"heard-{time.monotonic_ns()}"
+        self.session = session or self._file.name
         told = [*credentials, "", "", ""][:3]
         with self._file.open("wb") as out:
-            command = [sys.executable, str(WATCH), str(broker.port), topic, *told]
+            command = [sys.executable, str(WATCH), str(broker.port), self.session, topic, *told]
             self._process = subprocess.Popen(command, stdout=out, stderr=subprocess.DEVNULL)
         until(lambda: bool(self._lines()), "the listener")
 
@@ -90,6 +94,11 @@ class Watcher:
 
     def heard(self, topic: str = "") -> list[Heard]:
         return [message for message in self._lines()[1:] if topic in message.topic]
+
+    def latest(self, topic: str) -> Heard:
+        """The newest message of a topic. Waits for the first one."""
+        until(lambda: bool(self.heard(topic)), f"a message on {topic}")
+        return self.heard(topic)[-1]
 
     def trace(self) -> dict[str, list[dict[str, Any]]]:
         """The lines of the trace by topic."""

@@ -216,8 +216,8 @@ def watch(tmp_path: Path) -> Iterator[Callable[..., Watcher]]:
     """Begins to listen to a broker."""
     started: list[Watcher] = []
 
-    def begin(broker: Broker, *arguments: str) -> Watcher:
-        started.append(Watcher(broker, tmp_path, *arguments))
+    def begin(broker: Broker, *arguments: str, session: str = "") -> Watcher:
+        started.append(Watcher(broker, tmp_path, *arguments, session=session))
         return started[-1]
 
     yield begin

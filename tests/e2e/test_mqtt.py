@@ -22,7 +22,9 @@ pytestmark = pytest.mark.e2e
 
 @pytest.fixture
 def broker(tmp_path: Path) -> Iterator[Broker]:
-    running = Broker(tmp_path, "allow_anonymous true", "max_queued_messages 0")
+    """It keeps its clients' sessions over a restart, so a watcher that reconnects after the cluster misses nothing."""
+    persistent = ("persistence true", "user root", f"persistence_location {tmp_path}/")
+    running = Broker(tmp_path, "allow_anonymous true", "max_queued_messages 0", *persistent)
     yield running
     running.stop()
 
@@ -78,21 +80,21 @@ def test_a_stopped_or_frozen_broker_does_not_block_the_cluster_or_lose_messages(
     broker.signal(signal.SIGCONT)
     until(lambda: any("asleep" in message.topic for message in first.heard("/pods/")), "the Pod")
     before = cluster.clock()
-    until(lambda: cluster.clock() > before + 20, "the rest of its story")  # What a broker took, it must hand on.
+    until(lambda: cluster.clock() > before + 20, "the Pod to start")
     broker.stop()
     before = cluster.clock()
     cluster.kubectl("create", "deployment", "away", "--image", "nginx")
     until(lambda: cluster.clock() > before + 20, "the cluster's time to pass")
     broker.start()
-    second = watch(broker)
+    second = watch(broker, session=first.session)
     until(lambda: any("away" in message.topic for message in second.heard("/pods/")), "the other Pod")
-    until(lambda: bool(second.heard("/bridge")), "the bridge")
     cluster.kubesim("stop")
-    until(lambda: second.heard("/bridge")[-1].fields["state"] == "offline", "goodbye")
+    until(lambda: second.latest("/bridge").fields["state"] == "offline", "goodbye")
     numbers = {*first.numbers(), *second.numbers()}
     assert numbers == set(range(1, max(numbers) + 1)), "no line is missing"
-    assert second.heard("/bridge")[-1].fields["dropped"] == 0
-    assert any("asleep" in message.topic for message in second.heard("/pods/")), "states are said again"
+    assert second.latest("/bridge").fields["dropped"] == 0
+    published = [message.topic for message in second.heard("/pods/") if not message.retained]
+    assert any("asleep" in topic for topic in published), "the cluster publishes its states again"
 
 
 def test_a_fault_sent_over_mqtt_is_injected_and_acknowledged(
@@ -106,12 +108,12 @@ def test_a_fault_sent_over_mqtt_is_injected_and_acknowledged(
     assert answer(watcher, "1")["error"] == "the command's token is wrong"
     command(broker, "fault", {"id": "2", "crash": "node-1", "token": "sesame"})
     assert answer(watcher, "2") == {"schema": 1, "id": "2", "command": "fault", "ok": True}
-    until(lambda: "crashed" in watcher.heard("/components/kubelet.node-1/")[-1].payload, "the kubelet's end")
+    until(lambda: "crashed" in watcher.latest("/components/kubelet.node-1/").payload, "the kubelet's end")
     command(broker, "clock", {"id": "3", "do": "pause", "token": "sesame"})
     assert answer(watcher, "3")["mode"] == "paused"
     command(broker, "clock", {"id": "4", "do": "step", "seconds": 60, "token": "sesame"})
     assert answer(watcher, "4")["ok"] is True
-    until(lambda: watcher.heard("/nodes/node-1/status")[-1].fields["ready"] == "Unknown", "the node to be Unknown")
+    until(lambda: watcher.latest("/nodes/node-1/status").fields["ready"] == "Unknown", "the node to be Unknown")
     command(broker, "fault", {"id": "5", "crash": "node-7", "token": "sesame"})
     assert answer(watcher, "5")["error"].startswith('unknown fault target "node-7"; valid targets: ')
     rows = json.loads(cluster.kubesim("classroom", broker.url(), "-o", "json"))
@@ -126,7 +128,7 @@ def test_commands_are_refused_unless_they_were_allowed(
     until(lambda: bool(watcher.heard("/bridge")), "the bridge")
     command(broker, "fault", {"id": "1", "crash": "node-1"})
     assert answer(watcher, "1")["error"] == "commands are disabled; `kubesim start --mqtt-commands` enables them"
-    assert "running" in watcher.heard("/components/kubelet.node-1/")[-1].payload
+    assert "running" in watcher.latest("/components/kubelet.node-1/").payload
 
 
 def test_a_broker_with_password_and_tls_is_supported(

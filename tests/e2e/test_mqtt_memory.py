@@ -48,7 +48,7 @@ def test_a_message_above_the_broker_s_limit_does_not_hold_up_the_others(
     unstarted.kubectl("create", "configmap", "large", f"--from-file={tmp_path / 'large'}")
     unstarted.kubectl("create", "deployment", "after", "--image", "nginx")
     until(lambda: any("after" in message.topic for message in watcher.heard("/pods/")), "the Pod")
-    until(lambda: watcher.heard("/bridge")[-1].fields["dropped"] == 1, "the count")
+    until(lambda: watcher.latest("/bridge").fields["dropped"] == 1, "the count")
     assert "bus_message_too_large" in unstarted.kubesim("logs")
     numbers = set(watcher.numbers())
     assert len(set(range(1, max(numbers) + 1)) - numbers) == 1, "only that line is missing"
@@ -62,15 +62,14 @@ def test_a_retained_command_is_executed_only_once(
     unstarted.kubesim("start", "--nodes", "1", "--mqtt", broker.url(), "--mqtt-commands")
     until(lambda: bool(watcher.heard("/bridge")), "the bridge")
     retain(broker, {"cmd/fault": json.dumps({"crash": "node-1"})})
-    until(lambda: "crashed" in watcher.heard("/components/kubelet.node-1/")[-1].payload, "the kubelet's end")
+    until(lambda: "crashed" in watcher.latest("/components/kubelet.node-1/").payload, "the kubelet's end")
     command(broker, "fault", {"restart": "node-1"})
-    until(lambda: "running" in watcher.heard("/components/kubelet.node-1/")[-1].payload, "the kubelet's return")
+    until(lambda: "running" in watcher.latest("/components/kubelet.node-1/").payload, "the kubelet's return")
     broker.stop()
     broker.start()
     until(lambda: "bus_command_ignored" in unstarted.kubesim("logs"), "the old command")
     late = watch(broker)
-    until(lambda: bool(late.heard("/components/kubelet.node-1/")), "the kubelet's state")
-    assert "running" in late.heard("/components/kubelet.node-1/")[-1].payload
+    assert "running" in late.latest("/components/kubelet.node-1/").payload
 
 
 def test_retained_messages_of_a_dead_cluster_do_not_block_a_new_one(

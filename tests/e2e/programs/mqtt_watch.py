@@ -9,10 +9,11 @@ import sys
 import aiomqtt
 
 
-async def main(port: int, topic: str, username: str, password: str, cafile: str) -> None:
+async def main(port: int, session: str, topic: str, username: str, password: str, cafile: str) -> None:
     credentials = {"username": username or None, "password": password or None}
     tls = aiomqtt.TLSParameters(ca_certs=cafile) if cafile else None
-    async with aiomqtt.Client("localhost", port, tls_params=tls, **credentials) as client:
+    client = aiomqtt.Client("localhost", port, identifier=session, clean_session=False, tls_params=tls, **credentials)
+    async with client:
         await client.subscribe(topic, qos=1)
         print(json.dumps(["ready", False, ""]), flush=True)
         async for message in client.messages:
@@ -21,5 +22,5 @@ async def main(port: int, topic: str, username: str, password: str, cafile: str)
 
 
 if __name__ == "__main__":
-    port, topic, username, password, cafile = sys.argv[1:]
-    asyncio.run(main(int(port), topic, username, password, cafile))
+    port, session, topic, username, password, cafile = sys.argv[1:]
+    asyncio.run(main(int(port), session, topic, username, password, cafile))
