@@ -202,7 +202,7 @@ class Fuzz:
         )
         method, path, body, headers = kind()
         if chance.random() < 0.3:
-            path += self._query("&" if "?" in path else "?")
+            path += self._query(path)
         if chance.random() < 0.1:
             headers["Accept"] = chance.choice(ACCEPTS)
         return method, path, body, headers
@@ -287,9 +287,13 @@ class Fuzz:
         body = chance.choice(BODIES)
         return method, "".join(pieces), body, {"Content-Type": chance.choice(TYPES)}
 
-    def _query(self, separator: str) -> str:
+    def _query(self, path: str) -> str:
+        """Random parameters to append to `path`. A log is never followed, because that response does not end."""
         names = self.chance.sample(QUERIES, self.chance.randrange(1, 4))
-        return separator + "&".join(f"{name}={quote(self.chance.choice(VALUES))}" for name in names)
+        values = {name: self.chance.choice(VALUES) for name in names}
+        if "follow" in values and path.partition("?")[0].endswith("/log"):
+            values["follow"] = "false"
+        return ("&" if "?" in path else "?") + "&".join(f"{name}={quote(value)}" for name, value in values.items())
 
     # -- bodies ---------------------------------------------------------------------------------------
 
