@@ -106,6 +106,13 @@ async def view(url: str) -> None:
 def test_the_memory_of_an_open_dashboard_does_not_grow(browser: Any) -> None:
     changing = threading.Event()
 
+    def wait_for(variable: str) -> None:
+        """Waits longer than `Browser.until`: thousands of changes take minutes on a busy machine."""
+        deadline = time.monotonic() + MINUTES * 60 + 240
+        while not browser.run(f"Boolean(window.{variable})"):
+            assert time.monotonic() < deadline, f"the page never sets {variable}: {browser.complaints}"
+            time.sleep(0.2)
+
     def look(url: str) -> list[float]:
         browser.open(f"{url}#details")
         browser.until("document.querySelectorAll('.node').length === 3")
@@ -113,13 +120,10 @@ def test_the_memory_of_an_open_dashboard_does_not_grow(browser: Any) -> None:
         found = []
         for _ in range(RESETS):
             changing.set()
-            deadline = time.monotonic() + MINUTES * 60 + 240
-            while not browser.run("Boolean(window.releaseReset)"):
-                assert time.monotonic() < deadline, "the page never drops its old changes"
-                time.sleep(0.2)
+            wait_for("releaseReset")
             changing.clear()
             browser.run("window.hasReset = false; releaseReset(); window.releaseReset = null")
-            browser.until("window.hasReset")
+            wait_for("hasReset")
             found.append(browser.megabytes())
         return found
 
