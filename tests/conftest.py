@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import gzip
 import os
+import signal
 import socket
 from contextlib import ExitStack, suppress
 from pathlib import Path
@@ -21,6 +22,9 @@ pytest_plugins = ["tests.durations", "tests.recorded_rules", "tests.seeding", "t
 GOLDEN = Path(__file__).parent / "golden" / "api_objects.jsonl.gz"  # One object of each shape.
 
 os.environ.pop("COLUMNS", None)  # What is printed is wrapped as it is off a terminal, wherever the tests run.
+
+# A script's background job ignores SIGINT, and its subprocesses inherit that. Some tests send SIGINT to a subprocess.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -7,7 +7,6 @@ import importlib.util
 import json
 import os
 import shutil
-import signal
 import subprocess
 import sys
 import warnings
@@ -21,9 +20,6 @@ import pytest
 
 from tests.e2e.brokers import Broker, Watcher
 from tests.e2e.browser import Browser
-
-# Whoever starts this in the background of a script ignores Ctrl-C, and every program inherits that. Tests press it.
-signal.signal(signal.SIGINT, signal.default_int_handler)
 
 TOOLS = Path(__file__).parents[2] / "tools"
 SECONDS_MAX = 60
