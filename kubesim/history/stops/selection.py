@@ -119,7 +119,7 @@ class WrittenStops:
     """
 
     def __init__(self, specs: Sequence[StopSpec]) -> None:
-        self._specs = specs
+        self._specs = _with_commands_run(specs)
         self._selectors = {place: Selector(spec.see, spec.where) for place, spec in enumerate(specs) if spec.see}
         self._types = {selector.type for selector in self._selectors.values()}
         self._selects_writes = not self._types.isdisjoint(What)
@@ -215,6 +215,13 @@ class WrittenStops:
         return any(
             index < cue.index and not any(match in each.selected for each in earlier) for index, match in last_matches
         )
+
+
+def _with_commands_run(specs: Sequence[StopSpec]) -> list[StopSpec]:
+    """The start of a step is before its commands, so a stop there that shows their output finishes the instant."""
+    at_start = list(takewhile(lambda spec: not spec.see and spec.after is None, specs))
+    finished = [msgspec.structs.replace(spec, after=0.0) if spec.output else spec for spec in at_start]
+    return [*finished, *specs[len(at_start) :]]
 
 
 def _after(matches: list[Match], index: int) -> list[Match]:

@@ -44,6 +44,13 @@ def test_a_stop_shows_only_the_output_that_its_command_has_printed_by_then():
     assert (only.command, only.output) == ("kubectl drain", ["cordoned"])
 
 
+def test_a_stop_at_the_start_of_a_step_shows_the_output_of_that_step():
+    first = [step(0, stops=[]), line(0, "kubectl create", "step")]
+    second = [step(5, 1, stops=[stop(output=True)]), line(5, "kubectl get", "step"), line(5, "web-1", "output")]
+    ((only,), _) = stops_of([*first, *second, end(20)])
+    assert (only.seconds, only.command, only.output) == (5, "kubectl get", ["web-1"])
+
+
 def test_a_recording_with_narration_has_at_least_one_stop():
     assert said([step(0, stops=[]), line(0, "Hello."), end(90)]) == ([(90, "The run ends after 1 min 30 s.")], [])
     assert said([{"t": 0, "meta": {}}]) == ([], [])
