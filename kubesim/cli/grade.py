@@ -283,6 +283,7 @@ def run(jobs: Sequence[Job], parallel: int, output: str) -> list[Grade]:
         if output == "json":
             click.echo(json_codec.dumps(grade._asdict()))
 
+    show_progress(f"0 of {len(jobs)} graded")
     try:
         return run_jobs(jobs, parallel, show)
     finally:

@@ -182,7 +182,11 @@ def work(profile: Profile, place: ScriptEnvironment, each: GradingAttempt, files
     with speed_up_clock(profile):
         if script:
             check_scripts_can_run()
-            ended = place.run(files / script, files, each.seconds_max)
+            try:
+                ended = place.run(files / script, files, each.seconds_max)
+            finally:  # Deleting the profile also deletes the script's output.
+                if not profile.pid():
+                    raise ServiceError(f"{script} stopped or deleted the cluster before its goals were checked")
             missing = COMMAND_NOT_FOUND.search(ended.output)  # The exit code is only that of the last command.
             problems = [ended.problem(script) or (f"{script}: {missing[0]}" if missing else "")]
         else:

@@ -124,6 +124,27 @@ def test_a_class_and_an_agent_are_graded_on_separate_clusters(student: Student, 
     assert (graded.code, "3/3 ✔" in graded.output) == (0, True), graded.output
 
 
+def test_a_grade_explains_what_a_submission_cannot_show(student: Student, tmp_path: Path) -> None:
+    files = {
+        "disk-that-must-be-changed/machine.txt": "node-9",
+        "manifest-for-review/backup.yaml": "{apiVersion: batch/v1beta1, kind: CronJob}",
+        "over-the-quota/solve.sh": "kubesim delete -p exercise",
+        "overlay-for-production/kustomization.yaml": "resources: []",
+        "overlay-for-production/empty.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: empty}}",
+    }
+    for name, text in files.items():
+        (tmp_path / "ana" / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / "ana" / name).write_text(text)
+    names = dict.fromkeys(name.partition("/")[0] for name in files)
+    command = (sys.executable, "-m", "kubesim.cli.main", "grade", *names, "--allow-scripts", "-o", "json")
+    graded = student.try_(*command, "--submission", str(tmp_path / "ana"), seconds=300)
+    answer, manifest, script, overlay = map(json.loads, graded.output.splitlines())
+    assert answer["notes"][0].startswith("machine.txt was compared with a new cluster")
+    assert manifest["goals"][0]["found"].startswith("apiVersion: batch/v1beta1, ")
+    assert script["problem"] == "solve.sh stopped or deleted the cluster before its goals were checked"
+    assert overlay["notes"][0].startswith("a kustomization is not applied without a script")
+
+
 def test_an_export_beside_its_backup_is_a_solution_and_a_missing_command_is_reported(
     student: Student, tmp_path: Path
 ) -> None:

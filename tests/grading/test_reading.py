@@ -156,6 +156,19 @@ def test_a_file_that_a_goal_reads_is_found_under_another_spelling(name: str, tmp
     assert ((found.directory / "answer.txt").read_text(), found.solutions, found.ignored) == ("4", [Solution()], [])
 
 
+def test_a_second_copy_of_an_answer_is_reported_with_the_copy_that_was_read(tmp_path: Path) -> None:
+    goal = Goal(say="Answer", file=File(path="answer.txt", contains=["4"]))
+    exercise = WRONG_PORT._replace(spec=WRONG_PORT.spec.model_copy(update={"expect": [goal]}))
+    (found,) = read(tmp_path, {"ana/answer.txt": b"3", "ana/answer (1).txt": b"4"}, exercise)
+    assert found.ignored == [("answer (1).txt", "answer.txt was read instead")]
+
+
+def test_a_file_counts_for_the_exercise_of_its_name_if_that_has_no_other(tmp_path: Path) -> None:
+    files = {"ana/quota/wrong-port.yaml": MANIFEST, "bo/quota/wrong-port.yaml": MANIFEST, "bo/wrong-port/a.sh": SCRIPT}
+    found = read(tmp_path, files, WRONG_PORT, QUOTA)
+    assert [work_of(each) for each in found] == [[MANIFEST], [MANIFEST], [SCRIPT], [MANIFEST]]
+
+
 @pytest.mark.parametrize(
     ("files", "solutions", "ignored"),
     [

@@ -47,6 +47,9 @@ def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames) 
             assigned.ignored.append(Ignored(str(file.path), f"outside of the directory {default}"))
         else:
             assigned.files[default].append(file)
+    for name, files in assigned.files.items():
+        if not files:  # A directory such as `manifests` can have the name of another exercise by accident.
+            files.extend(file for file in reader.files if names.equal_to(stem_of(file.path.name)) == name)
     assigned.ignored.extend(reader.ignored)
     return assigned
 

@@ -16,7 +16,7 @@ from kubesim.grading.submissions.downloads import is_download, replay_download
 from kubesim.grading.submissions.entries import DiskEntry, Entry, Ignored, SubmittedFile, UnreadableError
 from kubesim.grading.submissions.exercises import assign_files
 from kubesim.grading.submissions.names import ExerciseNames
-from kubesim.grading.submissions.solutions import plan_solutions
+from kubesim.grading.submissions.solutions import SCRIPT, plan_solutions
 from kubesim.grading.submissions.students import Roster, read_student
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.library import exercises as library_exercises
@@ -139,7 +139,27 @@ def grade_solutions(submission: Submission, seconds_max: float | None, profile: 
         yield name, grade_download(attempt, name, download, seconds_max or REPLAY_SECONDS)
     for solution in submission.solutions:
         limited = attempt._replace(solution=solution, seconds_max=seconds_max or SCRIPT_SECONDS)
-        yield solution.name, grade(profile, limited)
+        result = grade(profile, limited)
+        notes = [] if any(solution.scripts) else notes_without_script(submission, result)
+        yield solution.name, result._replace(notes=notes)
+
+
+def notes_without_script(submission: Submission, result: Grade) -> list[str]:
+    """Explains the goals that files alone can miss although the student has solved the exercise."""
+    exercise = submission.exercise
+    if result.solved or not isinstance(exercise, Exercise):
+        return []
+    missed = (goal for goal, each in zip(exercise.spec.expect, result.goals, strict=True) if not each["holds"])
+    answers = dict.fromkeys(goal.file.path for goal in missed if goal.file and goal.file.values)
+    notes = [
+        f"{path} was compared with a new cluster, whose generated names, addresses and Pod placement differ from the "
+        f"student's; if the answer depends on them, ask for a {SCRIPT} or a browser download"
+        for path in answers
+        if (submission.directory / path).exists()
+    ]
+    if any(submission.directory.rglob("kustomization.y*ml")):
+        notes.append(f"a kustomization is not applied without a script; ask for a {SCRIPT} or a browser download")
+    return notes
 
 
 def grade_download(attempt: GradingAttempt, name: str, download: Path, seconds_max: float) -> Grade:

@@ -72,7 +72,8 @@ def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]
     for backups in islice(overriding_files({path: own[path] for path in manifests if path in own}), ALTERNATIVES_MAX):
         remaining = tuple(inside[path] for path in manifests if path not in backups)
         solutions.append(Solution(manifests=remaining))
-    ignored = [Ignored(path, why_unused(path, contents[path], scripts, rivals)) for path in files if path not in used]
+    unused = (path for path in files if path not in used)
+    ignored = [Ignored(path, why_unused(path, contents[path], scripts, rivals, read)) for path in unused]
     return Plan(working, solutions, ignored, [files[path].origin for path in scripts if path])
 
 
@@ -209,8 +210,13 @@ def used_by_scripts(inside: Mapping[str, str], script_text: str, contents: Mappi
     ]
 
 
-def why_unused(path: str, content: bytes, scripts: Sequence[str], rivals: Sequence[str]) -> str:
-    """Why a file was not used, for the teacher's report."""
+def why_unused(
+    path: str, content: bytes, scripts: Sequence[str], rivals: Sequence[str], read: Mapping[str, str]
+) -> str:
+    """Why a file was not used, for the teacher's report. `read` has the path of each file that a goal reads."""
+    for name, chosen in read.items():
+        if find_file(name, [path]):
+            return f"{posixpath.basename(chosen)} was read instead"
     if scripts[0]:
         return f"not used by {posixpath.basename(scripts[0])}"
     if path in rivals:

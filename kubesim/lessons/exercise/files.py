@@ -129,6 +129,14 @@ def judge_objects(fields: Mapping[str, Any], name: str, text: str, world: World)
     return any(where.holds(each, world) for each in objects), ""
 
 
+def objects_in(text: str) -> list[Any]:
+    """The objects in a manifest; none if it is not valid YAML."""
+    try:
+        return [each for each in go_yaml.load_all(text) if isinstance(each, dict)]
+    except (yaml.YAMLError, ValueError):
+        return []
+
+
 def write_given_files(files: Mapping[str, str], folder: Path) -> list[str]:
     """Writes the files that an exercise provides. Existing files are kept; returns those whose content differs."""
     kept = []

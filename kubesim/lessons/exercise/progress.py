@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
@@ -21,7 +21,7 @@ from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.history.where import ANY_OF, Where, show
 from kubesim.kubectl.command import resource_named
-from kubesim.lessons.exercise.files import Workspace, check_of, judge, judge_objects, quoted
+from kubesim.lessons.exercise.files import Workspace, check_of, judge, judge_objects, objects_in, quoted, read
 from kubesim.lessons.exercise.initial_state import InitialState
 from kubesim.lessons.exercise.isolation import first_breach
 from kubesim.lessons.exercise.load import Exercise
@@ -190,7 +190,9 @@ class Progress:
             violation = self._violation(goal.permissions)
             return watched.found(not violation, violation)
         if goal.file is not None:
-            return watched.found(*self._judge(goal.file))
+            holds, seen = self._judge(goal.file)
+            is_explained = holds or seen or goal.otherwise
+            return watched.found(holds, seen)._replace(found="" if is_explained else self._missed_fields(goal.file))
         if goal.command is not None:
             holds, printed = await self._run(goal.command)
             is_explained = holds or goal.command.where or goal.otherwise
@@ -203,6 +205,14 @@ class Progress:
         given = self._gives.get(goal.path, "")
         verdicts = [judge(goal, place, self._cluster.observer.latest, given) for place in places]
         return next((each for each in verdicts if each[0] != goal.unchanged), verdicts[-1])
+
+    def _missed_fields(self, goal: File) -> str:
+        """Describes what the closest object in a manifest lacks."""
+        text = self.other_files(goal.path) or read(self._files, goal.path) or ""
+        where = Where(goal.where)
+        world = self._cluster.observer.latest
+        closest = min(objects_in(text), key=lambda each: len(where.missed(each, world)), default=None)
+        return "" if closest is None else missed_fields(where, closest, world)
 
     async def _run(self, command: Command) -> tuple[bool, str]:
         """Runs a command. Returns whether it gave the expected result, and its output."""
@@ -282,9 +292,12 @@ def fields_found(check: ParsedCheck, world: World) -> str:
         if not selected:
             return f"there are no such {check.resource.plural}"
         return f"{check.resource.plural} with the tested values: {len(check.matching(world))} of {len(selected)}"
-    values = {
-        path: value_at(stored.object, path) for path in check.where.missed(stored.object, world) if path != ANY_OF
-    }
+    return missed_fields(check.where, stored.object, world)
+
+
+def missed_fields(where: Where, found: Any, world: World) -> str:
+    """Describes the scalar fields of an object that fail their tests."""
+    values = {path: value_at(found, path) for path in where.missed(found, world) if path != ANY_OF}
     plain = (
         f"{'.'.join(path.split('.')[-2:])}: {show(value)}"
         for path, value in values.items()

@@ -49,9 +49,10 @@ def speed_up_clock(profile: Profile) -> Iterator[None]:
     try:
         yield
     finally:
-        ask(profile, "POST", "speed", {"speed": before["speed"]})
-        if before["mode"] == "paused":
-            ask(profile, "POST", "pause")
+        if profile.pid():  # A script can stop the cluster.
+            ask(profile, "POST", "speed", {"speed": before["speed"]})
+            if before["mode"] == "paused":
+                ask(profile, "POST", "pause")
 
 
 def real_kubectl() -> str:
