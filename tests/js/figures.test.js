@@ -6,6 +6,7 @@ import { test } from "node:test";
 
 import { drawCluster } from "../../kubesim/history/web/page/figure_cluster.js";
 import { cutAt } from "../../kubesim/history/web/page/figure_cluster_panels.js";
+import { drawRequest } from "../../kubesim/history/web/page/figure_request.js";
 import { allShapes, arrow, flatten, pointAlong, text } from "../../kubesim/history/web/page/figure_shapes.js";
 import { messages, pod, timer } from "../../kubesim/history/web/page/figure_symbols.js";
 import { phasesOf, sceneAt } from "../../kubesim/history/web/page/figure_timing.js";
@@ -42,6 +43,15 @@ test("the end of a stop has the last state, and the last message on each route",
     end.messages.map(({ label }) => label),
     ["other", "second"],
   );
+});
+
+test("a request does not show the response to the previous one", () => {
+  const reply = { route: "reply", kind: /** @type {const} */ ("response"), label: "200 OK", progress: 1 };
+  const scene = { now: 0, isNarrow: false, messages: [reply] };
+  const shown = [{}, { outcome: /** @type {const} */ ("stored") }].map((state) =>
+    wordsOf(drawRequest({ gates: [], number: 2, ...state }, scene).shapes).includes("200 OK"),
+  );
+  assert.deepEqual(shown, [false, true]);
 });
 
 test("a stop without changes is over at once", () => {

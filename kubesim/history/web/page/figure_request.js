@@ -54,7 +54,9 @@ const LINES_MAX = 5;
 /** @param {State} state @param {Scene} scene */
 export function drawRequest(state, scene) {
   const draw = scene.isNarrow ? drawNarrow : drawWide;
-  return draw(state, state.reply ? { ...scene, messages: [{ ...state.reply, progress: 1 }] } : scene);
+  if (state.reply) return draw(state, { ...scene, messages: [{ ...state.reply, progress: 1 }] });
+  // Before a request has an outcome, a response that has arrived belongs to the previous one.
+  return draw(state, { ...scene, messages: scene.messages.filter(({ progress }) => state.outcome || progress < 1) });
 }
 
 /** The request travels from left to right. @param {State} state @param {Scene} scene */
