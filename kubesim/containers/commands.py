@@ -23,6 +23,7 @@ NETWORK_TOOLS = (
 )  # fmt: skip
 ASKED_ONLY = ("-v", "-V", "-t", "-T", "-s", "-h", "--version", "--help", "-version", "version")  # No server is started.
 NETWORK_WORD = re.compile(rf"(?:^|[\s;&|(`!])(?:{'|'.join(NETWORK_TOOLS)})\s")
+ENDLESS = re.compile(r"inf(inity)?|\d+e\+?\d+", re.IGNORECASE)  # Arguments of `sleep` that keep a container running.
 UNITS = {"": 1.0, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 STRESS_NAMES = ("stress", "stress-ng")
 STRESS_UNITS = {"": 1, "b": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
@@ -53,7 +54,7 @@ def simple_outcome(words: tuple[str, ...]) -> CommandOutcome | None:
     """The outcome of a command that is not a script; None if it has to be interpreted."""
     name = words[0].rsplit("/", 1)[-1]
     rest = words[1:]
-    if name == "sleep":
+    if name == "sleep" and rest and all(parse_interval(word) is not None or ENDLESS.fullmatch(word) for word in rest):
         return CommandOutcome(sleep_seconds(rest))
     if name == "false":
         return CommandOutcome(0.0, 1)
