@@ -23,7 +23,7 @@ from kubesim.availability import webhooks
 from kubesim.availability.adaptations import adapt_workloads
 from kubesim.availability.demands import MALFORMED
 from kubesim.availability.findings import Mistake, Untested
-from kubesim.availability.hook_order import early_hooks
+from kubesim.availability.hook_order import deleted_hooks, early_hooks, only_hooks
 from kubesim.availability.limits import WAIT_SECONDS_MAX, check_limits
 from kubesim.availability.monitor import backends_of
 from kubesim.availability.policy_ports import blocked_ports
@@ -72,6 +72,7 @@ class Installation(msgspec.Struct, frozen=True):
     supplied: tuple[Object, ...] = ()  # Those of `objects` that stand for the cluster, not for the application.
     mistakes: tuple[Mistake, ...] = ()  # Those that the installed objects cannot show.
     notes: tuple[str, ...] = ()
+    hooks: frozenset[str] = frozenset()  # The subjects of the objects that exist only as Helm hooks.
 
 
 async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installation:
@@ -149,6 +150,7 @@ def plan_installation(
         supplied=tuple(obj for key, obj in added.items() if key not in own),
         mistakes=tuple(_unsimulated_mistakes(well_formed, selection.policies)),
         notes=tuple(_typo_notes(well_formed, existing, selection.custom)),
+        hooks=only_hooks(well_formed),
     )
 
 
@@ -164,6 +166,7 @@ def _typo_notes(objects: Sequence[Object], existing: Sequence[Object], custom: S
 def _unsimulated_mistakes(objects: Sequence[Object], policies: Sequence[Object]) -> Iterator[Mistake]:
     with suppress(*MALFORMED):
         yield from early_hooks(objects)
+        yield from deleted_hooks(objects)
     with suppress(*MALFORMED):
         yield from blocked_ports(objects, policies)
 

@@ -50,6 +50,7 @@ class Exposure(NamedTuple):
     placement: Placement
     budgets: Sequence[Stored]
     autoscalers: Sequence[Stored] = ()
+    neighbours: Sequence[tuple[Workload, Object]] = ()  # The other workloads of the namespace, with their objects.
 
     @property
     def pods(self) -> int:
@@ -212,13 +213,20 @@ def _for_spreading(exposure: Exposure, key: str) -> Fix:
 
 def _weakness_of_constraint(exposure: Exposure, constraint: Object) -> tuple[str, str]:
     """The field of a topology spread constraint that allowed the Pods to be placed together, and the advice."""
-    if not label_selector(constraint.get("labelSelector")).matches(labels_of(exposure.template)):
+    selector = label_selector(constraint.get("labelSelector"))
+    if not selector.matches(labels_of(exposure.template)):
         return "labelSelector", "It does not select these Pods. Use the labels of the Pod template."
     if constraint["whenUnsatisfiable"] != "DoNotSchedule":
         advice = "ScheduleAnyway is only a preference, and Pods never move back. Use DoNotSchedule."
         return "whenUnsatisfiable", advice + _revision_advice(exposure)
     if constraint["maxSkew"] > 1:
         return "maxSkew", "Lower it to 1."
+    others = [each.subject for each, obj in exposure.neighbours if selector.matches(labels_of(pod_template(obj)))]
+    if others and not constraint.get("matchLabelKeys"):
+        return (
+            "labelSelector",
+            f"It also counts the Pods of {format_list(others)}. Add a label that only these Pods have.",
+        )
     had_rollout = any(each.kind is DisruptionKind.ROLLOUT for each in exposure.sequence)
     if had_rollout and exposure.workload.kind == "Deployment" and not constraint.get("matchLabelKeys"):
         return "matchLabelKeys", "Set it to [pod-template-hash]. Otherwise old Pods count while new ones are placed."

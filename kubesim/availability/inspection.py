@@ -243,6 +243,11 @@ class Inspector:
             self._placement,
             self._budgets,
             self._cluster.all(HORIZONTAL_POD_AUTOSCALERS),
+            [
+                (each, obj)
+                for each, obj in self._objects.items()
+                if each.namespace == workload.namespace and each not in workloads
+            ],
         )
         fix = downtime_fixes.for_downtime(exposure)
         cause = [downtime_fixes.describe_exposure(exposure, fix)]

@@ -15,9 +15,11 @@ from kubesim.availability.workloads import SYSTEM_NAMESPACES, Workload, pods_by_
 from kubesim.cluster import SimCluster
 
 JOB_CONTROLLER = "kubernetes.io/job-controller"
+HELM_DELETE_POLICY = "helm.sh/hook-delete-policy"
+HOOK_SUCCEEDED = "hook-succeeded"
 # Annotation → the policy with which Helm or Argo CD deletes a hook after it has succeeded.
 DELETE_POLICIES = {
-    "helm.sh/hook-delete-policy": "hook-succeeded",
+    HELM_DELETE_POLICY: HOOK_SUCCEEDED,
     "argocd.argoproj.io/hook-delete-policy": "HookSucceeded",
 }
 

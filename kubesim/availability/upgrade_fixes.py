@@ -37,6 +37,10 @@ RESIZE = (
     "Resize the existing PVCs, which needs a StorageClass with allowVolumeExpansion. Then delete the StatefulSet with "
     "`kubectl delete --cascade=orphan`, so that its Pods keep running and the upgrade creates it again."
 )
+EXPANSION = (
+    "Its StorageClass needs allowVolumeExpansion, which kubesim does not assume. If yours has it, add the StorageClass "
+    "to both releases."
+)
 SHRINK = "A volume cannot shrink. Keep the old size, or copy the data to the volumes of a new StatefulSet."
 STATEFUL_SET_FIELDS = ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates")
 CONFLICTS = (
@@ -62,6 +66,8 @@ def for_rejection(subject: str, plan: UpgradePlan, error: ApiError) -> tuple[str
     advice = next((text for (kind, start), text in rows if kind in ("", obj["kind"]) and path.startswith(start)), "")
     if path == "spec.volumeClaimTemplates":
         advice = _for_sizes(plan.old[subject], obj) or advice
+    if obj["kind"] == "PersistentVolumeClaim" and "must support resize" in reason:
+        advice = EXPANSION
     if not advice and any(each in reason for each in CONFLICTS):
         advice = "A new installation works, but the existing object keeps a field that conflicts. Set that to null."
     return f"The API server answers: {reason.rstrip('.')}.", Fix(subject, path, advice or RECREATE)

@@ -11,7 +11,7 @@ from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.availability.assumptions import Installation
 from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
-from kubesim.availability.hook_order import dependencies, early_hooks
+from kubesim.availability.hook_order import annotation_of, dependencies, early_hooks, early_key_uses
 from kubesim.availability.secret_names import is_typo, names_outside_pods, required_secrets
 from kubesim.availability.selection import HOOK
 from kubesim.availability.untested import may_cause_pods
@@ -43,6 +43,7 @@ class UpgradePlan(msgspec.Struct, frozen=True):
     supplied: frozenset[str]  # Those that stand for the cluster.
     new_secrets: tuple[str, ...]  # The supplied Secrets that only the new release uses, and that nothing in it creates.
     operated: tuple[str, ...]  # The names of the new release's custom resources that may cause Pods.
+    new_hooks: tuple[str, ...]  # Those that have become Helm hooks, so that Helm deletes them after the hooks have run.
 
     @property
     def updated(self) -> list[str]:
@@ -68,8 +69,17 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
     secrets = (obj for obj in release.supplied if obj["kind"] == "Secret" and obj["metadata"]["name"] not in created)
     new_secrets = tuple(name for name in map(subject_of, secrets) if name not in old)
     operated = tuple(str(obj["metadata"].get("name")) for obj in custom if may_cause_pods(obj))
+    new_hooks = (name for name in own if name in release.hooks and "post-upgrade" not in annotation_of(new[name], HOOK))
     return UpgradePlan(
-        old, new, tuple(applied), tuple(recreated), tuple(reversed(deleted)), frozenset(supplied), new_secrets, operated
+        old=old,
+        new=new,
+        applied=tuple(applied),
+        recreated=tuple(recreated),
+        deleted=tuple(reversed(deleted)),
+        supplied=frozenset(supplied),
+        new_secrets=new_secrets,
+        operated=operated,
+        new_hooks=tuple(new_hooks),
     )
 
 
@@ -77,9 +87,18 @@ def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
     """The Pods that cannot start, because the upgrade deletes an object that they need, or creates it too late."""
     absent = [obj for name, obj in plan.new.items() if name not in (*plan.old, *plan.supplied) or obj["kind"] == "Job"]
     yield from early_hooks(absent, is_upgrade=True)
+    yield from early_key_uses(plan.old, plan.new)
     for subject, obj in plan.new.items():
-        needed = (f"{kind} {obj['metadata']['namespace']}/{name}" for kind, name in dependencies(obj))
-        if lost := [each for each in needed if each in plan.deleted]:
+        needed = dependencies(obj)
+        if not annotation_of(obj, HOOK) and (lost := [each for each in needed if each in plan.new_hooks]):
+            yield Mistake(
+                FindingKind.NOT_STARTED,
+                subject,
+                f"New Pods of {subject} cannot start after the upgrade",
+                f"They need {lost[0]}. It has become a hook, so Helm deletes it as an object of the previous release.",
+                Fix(lost[0], "metadata.annotations", "Keep it a regular object, and give the hook copy another name."),
+            )
+        elif lost := [each for each in needed if each in plan.deleted]:
             advice = f"Keep {lost[0]} in the release, or refer to its replacement."
             yield Mistake(
                 FindingKind.NOT_STARTED,

@@ -50,6 +50,15 @@ def check_quantity(_ctx: click.Context, _: click.Parameter, value: str | None) -
     raise click.BadParameter(f'"{value}" is not a positive quantity, such as 4 or 16Gi')
 
 
+def check_memory(ctx: click.Context, parameter: click.Parameter, value: str | None) -> str | None:
+    """Validates --memory. A quantity without a unit is a number of bytes."""
+    from kubesim.api.quantity import milli
+
+    if (quantity := check_quantity(ctx, parameter, value)) is not None and milli(quantity) < milli("1Mi"):
+        raise click.BadParameter(f'"{value}" is less than 1Mi; add a unit, as in 16Gi')
+    return value
+
+
 @click.command("app", short_help="Test whether an application stays available.")
 @click.argument("files", metavar="FILE…", nargs=-1, type=click.Path(allow_dash=True, path_type=Path))
 @click.option(
@@ -79,7 +88,7 @@ def check_quantity(_ctx: click.Context, _: click.Parameter, value: str | None) -
 @click.option(
     "--memory",
     metavar="QUANTITY",
-    callback=check_quantity,
+    callback=check_memory,
     help="The memory of each node [default: 16Gi, or as needed].",
 )
 @click.option(

@@ -79,3 +79,13 @@ def test_the_fix_names_what_put_the_replicas_on_one_node(spec: Object, before: D
     deployment = {"kind": "Deployment", "spec": {"replicas": 2, "template": template}}
     sequence = (Disruption(before, ("a2",)), Disruption(DisruptionKind.CRASH, ("a1",)))
     assert for_downtime(Exposure(WEB, deployment, (WEB,), 1, sequence, placement([2, 0]), ())).field.endswith(field)
+
+
+def test_the_fix_names_another_workload_that_a_spread_constraint_counts() -> None:
+    template = {"metadata": {"labels": {"app": "web"}}, "spec": spread()}
+    deployment = {"kind": "Deployment", "spec": {"replicas": 2, "template": template}}
+    sequence = (Disruption(DisruptionKind.CRASH, ("a1",)),)
+    neighbours = [(Workload("Deployment", "default", "worker"), deployment)]
+    fix = for_downtime(Exposure(WEB, deployment, (WEB,), 1, sequence, placement([2, 0]), (), (), neighbours))
+    assert fix.field.endswith("[].labelSelector")
+    assert fix.advice.startswith("It also counts the Pods of Deployment default/worker.")

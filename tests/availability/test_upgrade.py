@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from kubesim.api import json_codec
+from kubesim.api import go_yaml, json_codec
 from kubesim.api.errors import ApiError
-from kubesim.availability.assumptions import Installation
+from kubesim.availability.assumptions import Installation, plan_installation
 from kubesim.availability.upgrade_fixes import for_rejection
-from kubesim.availability.upgrade_plan import plan_upgrade
+from kubesim.availability.upgrade_plan import missing_prerequisites, plan_upgrade
 from kubesim.cli.main import kubesim
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
@@ -49,7 +49,7 @@ HOOK = JOB.replace("{name: migrate}", "{name: migrate, annotations: {helm.sh/hoo
 SINGLE = WEB.replace("replicas: 2", "replicas: 1")
 RECREATE = "strategy: {type: Recreate}\n  replicas"
 WITH_SECRET = WEB.replace("image: web:1", "image: web:1\n        envFrom: [{secretRef: {name: db}}]")
-SECRET = "---\n{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {password: x}}"
+SECRET = "---\n{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {password: x}}\n"
 EXTERNAL_SECRET = "---\n{apiVersion: external-secrets.io/v1, kind: ExternalSecret, metadata: {name: db}}"
 SERVICE = "Service default/shop"
 DEPLOYMENT = "Deployment default/web"
@@ -157,6 +157,45 @@ def test_a_hook_cannot_use_an_object_that_the_upgrade_creates_after_it(tmp_path)
     hook = HOOK.replace("restartPolicy", "serviceAccountName: a, restartPolicy")
     (finding,) = compare(tmp_path, WEB + HOOK, f"{WEB}{hook}{account}")["findings"]
     assert finding["summary"] == "Job default/migrate blocks the upgrade"
+
+
+def hook_secret(phases: str = "pre-install,pre-upgrade", more: str = "") -> str:
+    return SECRET.replace("{name: db}", f"{{name: db, annotations: {{helm.sh/hook: '{phases}', {more}}}}}")
+
+
+TEMPORARY_SECRET = hook_secret(more="helm.sh/hook-delete-policy: hook-succeeded")
+USER_SECRET = SECRET.replace("password: x", "password: x, user: x")
+USER_HOOK = HOOK.replace('"web:1"', '"web:1", env: [{name: U, valueFrom: {secretKeyRef: {name: db, key: user}}}]')
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "causes"),
+    [
+        (SECRET, hook_secret(), ["It has become a hook"]),
+        (SECRET, SECRET + hook_secret(), []),
+        (hook_secret(), hook_secret(), []),
+        (hook_secret(), TEMPORARY_SECRET, ["a hook that Helm deletes"]),
+        (SECRET, SECRET + TEMPORARY_SECRET, []),
+        (SECRET, USER_SECRET + USER_HOOK, ["the key user of Secret default/db"]),
+        (USER_SECRET, USER_SECRET + USER_HOOK, []),
+    ],
+    ids=["becomes-hook", "hook-copy", "stays-hook", "deleted-hook", "deleted-copy", "new-key", "old-key"],
+)
+def test_a_secret_must_exist_at_the_time_when_helm_starts_its_pods(old, new, causes) -> None:
+    previous, release = (plan_installation(list(go_yaml.load_all(WITH_SECRET + each))) for each in (old, new))
+    mistakes = [*missing_prerequisites(plan_upgrade(previous, release, ())), *release.mistakes]
+    found = [each.cause for each in mistakes if "first installation" not in each.summary]
+    assert len(found) == len(causes)
+    assert all(part in cause for part, cause in zip(causes, found, strict=True))
+
+
+def test_a_larger_pvc_needs_a_storage_class_that_allows_expansion(tmp_path) -> None:
+    spec = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 5Gi}}}"
+    claim = f"---\n{{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {{name: data}}, spec: {spec}}}"
+    volumes = "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]\n      containers:"
+    old = SINGLE.replace("containers:", volumes) + claim
+    (finding,) = compare(tmp_path, old, old.replace("5Gi", "10Gi"), "--nodes=1")["findings"]
+    assert finding["fix"]["advice"].startswith("Its StorageClass needs allowVolumeExpansion")
 
 
 def test_other_nodes_are_a_warning_and_a_request_in_the_wrong_unit_is_a_finding(tmp_path) -> None:

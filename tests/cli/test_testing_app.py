@@ -137,6 +137,7 @@ def test_on_an_imported_cluster_only_the_given_manifests_are_judged() -> None:
         ("- --on drain --nodes 2", SINGLE, "omit --nodes"),
         ("- --on no-such-scenario", SINGLE, "no-such-scenario"),
         ("- --cpu many", SINGLE, "not a positive quantity"),
+        ("- --memory 16", SINGLE, "add a unit"),
         ("- --quorum web=0", SINGLE, "at least 1"),
         ("- --quorum db", SINGLE, 'no workload "db"; it has web'),
         ("- --quorum deployment/web=2", SINGLE, "needs 2 Pods, but has 1"),
