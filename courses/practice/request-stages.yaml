@@ -56,7 +56,7 @@ spec:
     - access: {as: jane, verb: create, resource: pods}
       say: jane may create Pods
     - now: {get: resourcequota/limits, where: {status.hard.pods: "2"}}
-      say: The quota allows two Pods
+      say: The quota allows exactly two Pods
     - now: {get: pod/hello, where: {status.phase: Running}}
       say: The Pod hello runs
   hints:

@@ -39,6 +39,12 @@ spec:
           anyOf:
             - spec.selector: {partOf: {get: deployment/recipes-canary, field: spec.template.metadata.labels}}
       say: The Service sends requests to both
+    - now:
+        get: endpointslices
+        selector: kubernetes.io/service-name=recipes
+        where:
+          endpoints[5]: {exists: false}
+      say: The Service has at most five endpoints
     - always:
         get: deployment/recipes
         where:
@@ -88,6 +94,11 @@ spec:
     - say: Six Pods in total, so the canary gets one request in six
       run: kubectl apply -f solution.yaml
       misses: Four Pods
+    - say: Another Pod with the label of the Service
+      run:
+        - kubectl run extra --image=nginx:1.28 --labels=app=recipes
+        - kubectl apply -f solution.yaml && kubectl scale deployment/recipes --replicas=4
+      misses: The Service has at most
     - say: The Service selects only the canary for a while
       run:
         - kubectl apply -f solution.yaml && kubectl set selector service recipes track=canary

@@ -43,8 +43,8 @@ spec:
         - mark: mutating
           title: Mutating admission
           say: >-
-            **Mutating admission** can change the object. Its plugins add fields that you did not write, such as the
-            green ones here.
+            **Mutating admission** can change the object. Its plugins add fields that you did not write, such as
+            tolerations and a ServiceAccount.
         - mark: validation
           title: Validation
           say: "**Validation** checks that every field is well formed, and that no required field is missing."
