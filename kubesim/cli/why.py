@@ -53,10 +53,10 @@ def why(
     """Explain a failed request or the state of an object: its cause, the evidence, and what would change it.
 
     KIND is as in kubectl (pod, deploy, svc, node, job …). NAME alone is a Pod, the newest Pod with that prefix, or
-    else a workload, Service, Ingress, PVC or node. `refusal` is the last request that was denied for lack of
-    permissions. A URL, or a DNS name with --from, is tried without side effects. Without an argument, it lists what is
-    wrong in the namespace. It reads the profile's running cluster, a recording, a scenario or a real cluster.
-    `kubesim manual why` explains the output.
+    else a workload, Service, Ingress, PVC or node. If that newest Pod is ready but its workload lacks Pods, it is the
+    workload. `refusal` is the last request that was denied for lack of permissions. A URL, or a DNS name with --from,
+    is tried without side effects. Without an argument, it lists what is wrong in the namespace. It reads the profile's
+    running cluster, a recording, a scenario or a real cluster. `kubesim manual why` explains the output.
 
     \b
     Example:

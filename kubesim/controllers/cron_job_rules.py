@@ -10,8 +10,8 @@ NEXT_RUN = Rule(
     brief="next run in {wait}",
     text="The next run of CronJob {name} is due in {wait}, at {next_run}. Its schedule `{schedule}` is interpreted in "
     "{time_zone}.{overlaps:? With concurrencyPolicy Allow, a run starts even if earlier Jobs are still active.|}",
-    remedy="Wait, or start a run now with `kubectl create job NAME --from=cronjob/{name}`. spec.timeZone sets the "
-    "time zone.",
+    remedy="Wait, or start a run now with `kubectl create job NAME --from=cronjob/{name} -n {namespace}`. "
+    "spec.timeZone sets the time zone.",
     controlled_by="spec.schedule, spec.timeZone",
 )
 CREATE_JOB = Rule(

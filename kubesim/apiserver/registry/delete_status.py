@@ -45,8 +45,8 @@ KUBELET = Rule(
     brief="Terminating until the kubelet on {node} confirms",
     text="Pod {name} is Terminating, with a grace period of {grace:duration}. The API server keeps it until the "
     "kubelet on {node} confirms that its containers have stopped, even if the grace period has passed.",
-    remedy="If that kubelet is down, start it, delete the Node, or run `kubectl delete pod {name} --force`, which "
-    "does not wait for the containers to stop.",
+    remedy="If that kubelet is down, start it, delete the Node, or run `kubectl delete pod {name} -n {namespace} "
+    "--force`, which does not wait for the containers to stop.",
     controlled_by="spec.terminationGracePeriodSeconds, --grace-period",
 )
 KUBELET_AND_FINALIZERS = Rule(

@@ -203,8 +203,8 @@ BLOCKED = Rule(
     brief="PodDisruptionBudget {budget} allows no disruption",
     text="Pod {name} cannot be evicted, so `kubectl drain` keeps retrying: PodDisruptionBudget {budget} ({setting}) "
     "requires {desired:#healthy Pod}, has {healthy}, and allows no disruption.",
-    remedy="Add a ready replica, lower minAvailable or raise maxUnavailable. `kubectl delete pod` ignores the "
-    "PodDisruptionBudget.",
+    remedy="Make the other Pods ready, lower minAvailable or raise maxUnavailable. If minAvailable is a number, "
+    "another replica also helps. `kubectl delete pod` ignores the PodDisruptionBudget.",
     controlled_by="PodDisruptionBudget spec.minAvailable, spec.maxUnavailable",
 )
 BLOCKED_UNHEALTHY = Rule(

@@ -46,7 +46,7 @@ ROLLING_UPDATE_WAITS = Rule(
     "most {total_max} (maxSurge {max_surge}), and {available} {available:?is|are} available of at least "
     "{available_min} (maxUnavailable {max_unavailable}).",
     remedy="The rollout continues when a new Pod becomes available. If none can, fix the Pod template or run `kubectl "
-    "rollout undo deployment/{name}`.",
+    "rollout undo deployment/{name} -n {namespace}`.",
     controlled_by=LIMITS,
 )
 OLD_STATUS_STALE = Rule(
@@ -133,7 +133,7 @@ PAUSED = Rule(
     brief="paused, so the Pod template is not rolled out",
     text="Deployment {name} is paused, so its controller does not roll out the current Pod template. Scaling still "
     "works.",
-    remedy="Run `kubectl rollout resume deployment/{name}`.",
+    remedy="Run `kubectl rollout resume deployment/{name} -n {namespace}`.",
     controlled_by="spec.paused",
 )
 UNAVAILABLE = Rule(
@@ -162,7 +162,8 @@ COMPLETE = Rule(
     "{replica_set} (revision {revision}). Only a change to spec.template starts a rollout; a changed ConfigMap or "
     "Secret, or a new image under the same tag, does not.{paused:? The Deployment is paused, so such a change would "
     "wait.|}",
-    remedy="To replace the Pods, change spec.template or run `kubectl rollout restart deployment/{name}`.",
+    remedy="To replace the Pods, change spec.template or run `kubectl rollout restart deployment/{name} -n "
+    "{namespace}`.",
     controlled_by="spec.template",
 )
 CREATE_FAILED = Rule(
@@ -232,7 +233,7 @@ DEADLINE_EXCEEDED = Rule(
     text="The rollout of Deployment {name} is marked ProgressDeadlineExceeded, because it made no progress within "
     "progressDeadlineSeconds ({deadline_seconds}). This is only a report: Kubernetes does not roll back, and the "
     "controller keeps reconciling.",
-    remedy="Fix what blocks the new Pods, or run `kubectl rollout undo deployment/{name}`.",
+    remedy="Fix what blocks the new Pods, or run `kubectl rollout undo deployment/{name} -n {namespace}`.",
     controlled_by="spec.progressDeadlineSeconds",
 )
 DEADLINE_INACTIVE = Rule(

@@ -64,7 +64,7 @@ BROKEN_POD_BLOCKS_UPDATE = Rule(
     text="StatefulSet {name} does not replace Pod {pod}, although that Pod is not at revision {revision}. With "
     "OrderedReady, the controller takes no update step while a Pod is not ready, so even a fixed or rolled-back "
     "template does not reach the broken Pod.",
-    remedy="Run `kubectl delete pod {pod}`. The controller then creates the Pod again.",
+    remedy="Run `kubectl delete pod {pod} -n {namespace}`. The controller then creates the Pod again.",
     controlled_by="spec.podManagementPolicy",
 )
 MIN_READY_SECONDS = Rule(

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli
 from kubesim.api.selectors import equality_selector
@@ -36,9 +37,17 @@ def obstacles(past: History, stored: Stored, standing: Standing) -> Iterator[Sta
     if kind == "Pod":
         yield from _pod_obstacles(past, stored, standing)
     elif kind == "Node":
-        yield from filter(None, [node_outage(past, stored.name)])
+        yield from _node_obstacles(past, stored)
     elif kind in RECONCILED_KINDS and (found := outage(past, CONTROLLER_MANAGER)):
         yield Statement(f"{found.text} Meanwhile, no controller reconciles anything.", found.remedy, depth=ROOT_CAUSE)
+
+
+def _node_obstacles(past: History, node: Stored) -> Iterator[Statement]:
+    if (down := node_outage(past, node.name)) is None:
+        return
+    yield down
+    if is_ready(node.object) and (found := outage(past, CONTROLLER_MANAGER)):
+        yield Statement(f"{found.text} Meanwhile, no controller marks the node as Ready=Unknown.", found.remedy)
 
 
 def _pod_obstacles(past: History, pod: Stored, standing: Standing) -> Iterator[Statement]:

@@ -11,6 +11,7 @@ from kubesim.history.decision_text import short_name
 from kubesim.history.narration.events import What
 from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS, grace_period_end_ns
 from kubesim.history.narration.words import format_line
+from kubesim.history.why.outages import CONTROLLER_MANAGER, outage
 from kubesim.history.why.past import History
 from kubesim.history.why.standing import standing_of
 from kubesim.history.why.statement import Statement, describe_component
@@ -53,7 +54,7 @@ def _decision_deadlines(past: History, statements: Iterable[Statement]) -> Itera
 
 def _heartbeat_deadline(past: History, node: Stored | None) -> Iterator[Deadline]:
     """The narrator's prediction of when a node without heartbeats is marked Ready=Unknown."""
-    if node is None or not is_ready(node.object):
+    if node is None or not is_ready(node.object) or outage(past, CONTROLLER_MANAGER) or outage(past, "apiserver"):
         return
     renewed_ns = past.last_heartbeat_ns(node.name, past.now_ns)
     if renewed_ns is None or (past.now_ns - renewed_ns) / 1e9 < HEARTBEAT_OVERDUE_SECONDS:

@@ -14,8 +14,10 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.errors import BadRequestError, NotFoundError
 from kubesim.api.resources import PODS, Resource, find_resource
+from kubesim.api.stored import Stored
 from kubesim.cluster import SimCluster
 from kubesim.history.imported import Source
 from kubesim.history.last_heartbeats import heartbeats
@@ -24,6 +26,7 @@ from kubesim.history.why import ClusterHistory, History, why
 from kubesim.history.why.answer import as_data, awaited_as_data
 from kubesim.history.why.overview import overview
 from kubesim.history.why.refusal import why_refused
+from kubesim.history.why.reports import lacks_pods
 from kubesim.history.why.upcoming import deadlines
 from kubesim.serve.control.symptom import explain_symptom
 from kubesim.sim import Clock
@@ -125,25 +128,26 @@ def answer_as_data(past: History, wanted: str, namespace: str) -> Fields:
 def resolve_bare_name(past: History, namespace: str, name: str) -> tuple[Resource, str, list[str]]:
     """The object that a name without a kind refers to, and the other objects with that name, as `service/web`.
 
-    A Pod with that name or prefix takes precedence.
+    A Pod with that name or prefix takes precedence, unless the Pod is ready and its workload lacks other Pods.
     """
-    resources = [
-        resource
+    named = [
+        (resource, stored)
         for resource in filter(None, map(find_resource, BARE_NAME_KINDS))
-        if past.get(resource.kind, f"{namespace}/{name}" if resource.namespaced else name) is not None
+        if (stored := past.get(resource.kind, f"{namespace}/{name}" if resource.namespaced else name)) is not None
     ]
-    namesakes = [f"{resource.kind.lower()}/{name}" for resource in resources]
+    namesakes = [f"{resource.kind.lower()}/{name}" for resource, _ in named]
     if past.last_state(PODS.kind, f"{namespace}/{name}") is not None:
         return PODS, name, namesakes
-    if pod := youngest_of(past, f"{namespace}/{name}-"):
-        return PODS, pod, namesakes
-    return next(iter(resources), PODS), name, namesakes[1:]
+    pod = youngest_of(past, f"{namespace}/{name}-")
+    if pod is not None and not (is_ready(pod.object) and named and lacks_pods(named[0][1].object)):
+        return PODS, pod.name, namesakes
+    return named[0][0] if named else PODS, name, namesakes[1:]
 
 
-def youngest_of(past: History, prefix: str) -> str:
-    """The name of the newest Pod whose key has this prefix."""
+def youngest_of(past: History, prefix: str) -> Stored | None:
+    """The newest Pod whose key has this prefix."""
     found = [pod for pod in past.living(PODS.kind, naming=prefix.partition("/")[2]) if pod.key.startswith(prefix)]
-    return max(found, key=lambda pod: (pod.object["metadata"]["creationTimestamp"], pod.name)).name if found else ""
+    return max(found, key=lambda pod: (pod.object["metadata"]["creationTimestamp"], pod.name), default=None)
 
 
 def resource_and_name(past: History, wanted: str) -> tuple[Resource, str]:

@@ -64,6 +64,25 @@ async def test_a_bare_name_prefers_a_pod_and_lists_the_other_objects_with_that_n
     assert (await ask(cluster, "node-2"))["object"] == "Node node-2"
 
 
+async def test_a_bare_name_is_the_workload_if_it_lacks_pods_and_its_newest_pod_is_ready(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create quota few --hard=pods=3")
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=5")
+    await cluster.run_for(30)
+    answer = await ask(cluster, "web")
+    assert answer["object"] == "Deployment default/web"
+    assert "few" in answer["summary"]["headline"]
+
+
+async def test_a_node_is_not_predicted_to_become_unknown_without_the_controller_manager(cluster: SimCluster) -> None:
+    await cluster.faults.stop("controller-manager")
+    await cluster.faults.stop("node-2")
+    await cluster.run_for(20)
+    answer = await ask(cluster, "node/node-2")
+    assert answer["awaited"] == []
+    assert any("no controller marks the node as Ready=Unknown" in each for each in answer["reasons"])
+    cluster.faults.restart("controller-manager")
+
+
 async def test_the_answer_says_if_a_pause_holds_the_writes_of_components(cluster: SimCluster) -> None:
     cluster.gate.close()
     await cluster.kubectl.run("run web --image=nginx")
