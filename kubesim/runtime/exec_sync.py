@@ -45,6 +45,7 @@ from kubesim.runtime.cri import Deferred, ExecProbeResult, ExecResult, Sandbox
 from kubesim.runtime.http_handler import page_for
 
 STEPS_MAX = 10_000
+SLEEPS_MAX = 500  # A probe that sleeps more often is in an endless loop, or is running out of memory.
 OUTPUT_MAX = 10 << 10
 NEVER_SECONDS = 1e9
 
@@ -131,13 +132,15 @@ def _played(
     printed = ""
     seconds = 0.0
     slices = 0
+    sleeps = 0
     deferred = None
     try:
         for _ in range(STEPS_MAX):
             effect = program.send(None)
             slices += effect is PREEMPT
-            if slices > SLICES_AT_ONCE_MAX:
-                return ExecProbeResult(1, printed, NEVER_SECONDS)  # It computes for too long, so it times out.
+            sleeps += isinstance(effect, Sleep)
+            if slices > SLICES_AT_ONCE_MAX or sleeps > SLEEPS_MAX:
+                return ExecProbeResult(1, printed, NEVER_SECONDS)  # It runs for too long, so it times out.
             if isinstance(effect, Write):
                 printed = (printed + effect.data.decode(errors="replace"))[:OUTPUT_MAX]
             elif isinstance(effect, Sleep):

@@ -52,6 +52,14 @@ async def test_an_exec_probe_that_times_out_fails(sim: Simulation, new_world: Ne
     assert said[0] == 'Readiness probe failed: command timed out: "sh -c sleep 3" timed out after 1s'
 
 
+async def test_an_exec_probe_that_waits_in_an_endless_loop_times_out(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(containers=container("sleep 600", "readinessProbe", ["sh", "-c", "until false; do sleep 1; done"]))
+    await world.run_until(8)
+    assert world.container()["ready"] is False
+    assert any("timed out after 1s" in message for *_, message in world.events("web"))
+
+
 async def test_a_probe_whose_program_is_missing_errors_and_leaves_the_container_unready(
     sim: Simulation, new_world: NewWorld
 ) -> None:

@@ -184,6 +184,7 @@ async def run_pod(script: str, patch: pytest.MonkeyPatch, *, is_probe: bool) -> 
 @settings(max_examples=40, suppress_health_check=list(HealthCheck), phases=(Phase.explicit, Phase.generate))
 @example(script=f"echo {SENTENCE} | grep -E '^([a-z]+ ?)*$'", is_probe=False)
 @example(script="echo a | sed ':x;s/a/aa/;bx'", is_probe=True)
+@example(script="eval \"eval 'while :; do a=\\$a\\$a; done'\"", is_probe=True)
 @example(script="f(){ f | f & }; f; sleep 1000", is_probe=False)
 @example(script="while :; do yes & done", is_probe=False)
 @given(script=SCRIPTS, is_probe=st.sampled_from([False, False, False, True]))
@@ -192,4 +193,7 @@ def test_no_script_blocks_the_event_loop(script: str, is_probe: bool) -> None:
         # Time passes sooner, which makes the test cheap. The length of a turn does not depend on these.
         patch.setattr(work, "FREE_STEPS", 20_000)
         patch.setattr(work, "DOUBLING_STEPS", 5_000)
-        run(lambda: run_pod(script, patch, is_probe=is_probe))
+        try:
+            run(lambda: run_pod(script, patch, is_probe=is_probe))
+        except TurnTooLongError as error:  # Hypothesis reports the example only for an `Exception`.
+            raise AssertionError(f"a turn is too long: {script}") from error
