@@ -36,12 +36,12 @@ _warn: ContextVar[Callable[[str], None] | None] = ContextVar("warn", default=Non
 
 
 def decode(stream: str | bytes) -> str:
-    """The text without its byte-order mark. Bytes are UTF-8, or UTF-16 if the mark says so."""
+    """The text without its leading byte-order marks. Bytes are UTF-8, or UTF-16 if the mark says so."""
     if isinstance(stream, str):
-        return stream.removeprefix("\ufeff")
+        return stream.lstrip("\ufeff")
     is_utf16 = stream.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     try:
-        return stream.decode("utf-16" if is_utf16 else "utf-8-sig")
+        return stream.decode("utf-16" if is_utf16 else "utf-8-sig").lstrip("\ufeff")
     except UnicodeDecodeError as error:
         raise yaml.reader.ReaderError("text", error.start, stream[error.start], error.encoding, error.reason) from None
 

@@ -10,7 +10,7 @@ from unittest.mock import patch
 
 import pytest
 import yaml
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from kubesim.api import go_yaml, yaml_nodes, yaml_writer
@@ -53,6 +53,7 @@ def test_a_manifest_gives_the_value_or_the_error_that_kubectl_gives(case):
 
 
 @settings(max_examples=500, deadline=None)
+@example("k: v", [(0, "\ufeff"), (0, "\ufeff")])
 @given(st.sampled_from(DOCUMENTS), st.lists(st.tuples(st.integers(0, 50), st.sampled_from(PIECES)), max_size=3))
 def test_a_damaged_document_has_the_same_outcome_with_and_without_libyaml(text, insertions):
     for position, piece in insertions:
