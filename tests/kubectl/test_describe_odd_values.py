@@ -13,6 +13,13 @@ async def test_a_node_with_a_fraction_of_a_byte_counts_as_having_one_byte(cluste
     assert "100M (10000000000%)" in await describe(cluster, "node tiny")
 
 
+async def test_a_pod_on_a_node_without_memory_has_the_percentage_that_kubectl_prints(cluster):
+    await cluster.client.create(NODES, {"metadata": {"name": "empty"}})
+    await cluster.apply(pod({"resources": {"requests": {"memory": "100M"}}}, nodeName="empty"))
+    of_pod, total = (line for line in (await describe(cluster, "node empty")).splitlines() if "100M" in line)
+    assert ("100M (-9223372036854775808%)" in of_pod, "100M (0%)" in total) == (True, True)
+
+
 async def test_the_host_of_a_probe_is_escaped(cluster):
     await cluster.apply(pod({"livenessProbe": {"httpGet": {"host": "a: b", "port": 80}}}))
     assert "http-get http://[a:%20b]:80/ " in await describe(cluster, "pod web")

@@ -28,6 +28,7 @@ from kubesim.kubectl.describe.pod import taint
 ROLE = "node-role.kubernetes.io/"
 COMPUTE = ("cpu", "memory", "ephemeral-storage")
 POOLS_SHOWN = 10
+DIVIDED_BY_ZERO = -(2**63)  # The percentage that kubectl on x86-64 prints for a Pod if its node lacks the resource.
 SYSTEM = {
     "machineID": "Machine ID", "systemUUID": "System UUID", "bootID": "Boot ID", "kernelVersion": "Kernel Version",
     "osImage": "OS Image", "operatingSystem": "Operating System", "architecture": "Architecture",
@@ -93,7 +94,7 @@ def _pods(pods: list[Fields], room: Fields, context: Context) -> Lines:
     for pod in pods:
         asked = (pod_requests(pod.plain), pod_limits(pod.plain))
         metadata = pod.metadata
-        shares = "\t".join(_share(each, resource, room) for resource in ("cpu", "memory") for each in asked)
+        shares = "\t".join(_share(each, name, room, DIVIDED_BY_ZERO) for name in ("cpu", "memory") for each in asked)
         yield f"{metadata.namespace}\t{metadata.name}\t\t{shares}\t{context.age(metadata.creationTimestamp)}"
 
 
@@ -108,9 +109,9 @@ def _allocated(pods: list[Fields], room: Fields) -> Lines:
         yield "\t".join((resource, *(format_amount(total.get(resource, ZERO)) for total in totals)))
 
 
-def _share(asked: Amounts, resource: str, room: Fields) -> str:
-    """`250m (12%)`"""
+def _share(asked: Amounts, resource: str, room: Fields, of_nothing: int = 0) -> str:
+    """`250m (12%)`. `of_nothing` is the percentage if the node has none of the resource."""
     text = format_amount(asked.get(resource, ZERO))
     amount_of = milli if resource == "cpu" else value  # Bytes are rounded up to whole numbers.
     whole = amount_of(room.get(resource, 0))
-    return f"{text} ({int(amount_of(text) / whole * 100) if whole else 0}%)"
+    return f"{text} ({int(amount_of(text) / whole * 100) if whole else of_nothing}%)"
