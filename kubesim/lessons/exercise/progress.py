@@ -191,8 +191,8 @@ class Progress:
             return watched.found(not violation, violation)
         if goal.file is not None:
             holds, seen = self._judge(goal.file)
-            is_explained = holds or seen or goal.otherwise
-            return watched.found(holds, seen)._replace(found="" if is_explained else self._missed_fields(goal.file))
+            found = "" if holds or seen or goal.otherwise else self._missed_fields(goal.file)
+            return watched.found(holds, seen)._replace(found=found)
         if goal.command is not None:
             holds, printed = await self._run(goal.command)
             is_explained = holds or goal.command.where or goal.otherwise
