@@ -27,11 +27,13 @@ ADMIN = User("kubernetes-admin", (MASTERS,))
 RESETS = 8
 
 # The page's memory rises by half between two resets, so it is only comparable right after one. This script holds each
-# request for the full state until the test has stopped the changes.
+# request for the full state until the test has stopped the changes. It does not hold the retry of a failed reset.
 HOLD_RESETS = """{
   const send = fetch;
   window.fetch = async (url, ...rest) => {
-    if (`${url}`.endsWith("cluster")) await new Promise((release) => { window.releaseReset = release; });
+    if (`${url}`.endsWith("cluster") && window.hasReset !== false) {
+      await new Promise((release) => { window.releaseReset = release; });
+    }
     return send(url, ...rest);
   };
   window.EventSource = class extends EventSource {
@@ -110,7 +112,7 @@ def test_the_memory_of_an_open_dashboard_does_not_grow(browser: Any) -> None:
         """Waits longer than `Browser.until`: thousands of changes take minutes on a busy machine."""
         deadline = time.monotonic() + MINUTES * 60 + 240
         while not browser.run(f"Boolean(window.{variable})"):
-            assert time.monotonic() < deadline, f"the page never sets {variable}: {browser.complaints}"
+            assert time.monotonic() < deadline, f"the page never sets {variable}: {browser.complaints} {browser.text()}"
             time.sleep(0.2)
 
     def look(url: str) -> list[float]:
