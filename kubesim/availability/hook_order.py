@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from kubesim.api.meta import field
 from kubesim.api.stored import Object
+from kubesim.api.volume_match import annotations_of
 from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
 from kubesim.availability.jobs import HELM_DELETE_POLICY, HOOK_SUCCEEDED
 from kubesim.availability.selection import HOOK
@@ -95,7 +95,7 @@ def only_hooks(objects: Sequence[Object]) -> frozenset[str]:
 
 def annotation_of(obj: Object, name: str) -> str:
     """The value of an annotation; "" if the object does not have it."""
-    return str((field(obj, "metadata.annotations") or {}).get(name) or "")
+    return str(annotations_of(obj).get(name) or "")
 
 
 def _advice(hook: Object, phases: Phases) -> str:

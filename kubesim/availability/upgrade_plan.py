@@ -87,7 +87,8 @@ def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
     """The Pods that cannot start, because the upgrade deletes an object that they need, or creates it too late."""
     absent = [obj for name, obj in plan.new.items() if name not in (*plan.old, *plan.supplied) or obj["kind"] == "Job"]
     yield from early_hooks(absent, is_upgrade=True)
-    yield from early_key_uses(plan.old, plan.new)
+    own = {name: obj for name, obj in plan.new.items() if name not in plan.supplied}  # The others' keys are assumed.
+    yield from early_key_uses(plan.old, own)
     for subject, obj in plan.new.items():
         needed = dependencies(obj)
         if not annotation_of(obj, HOOK) and (lost := [each for each in needed if each in plan.new_hooks]):

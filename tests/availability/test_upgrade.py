@@ -178,8 +178,9 @@ USER_HOOK = HOOK.replace('"web:1"', '"web:1", env: [{name: U, valueFrom: {secret
         (SECRET, SECRET + TEMPORARY_SECRET, []),
         (SECRET, USER_SECRET + USER_HOOK, ["the key user of Secret default/db"]),
         (USER_SECRET, USER_SECRET + USER_HOOK, []),
+        ("", USER_HOOK, []),
     ],
-    ids=["becomes-hook", "hook-copy", "stays-hook", "deleted-hook", "deleted-copy", "new-key", "old-key"],
+    ids=["becomes-hook", "hook-copy", "stays-hook", "deleted-hook", "deleted-copy", "new-key", "old-key", "external"],
 )
 def test_a_secret_must_exist_at_the_time_when_helm_starts_its_pods(old, new, causes) -> None:
     previous, release = (plan_installation(list(go_yaml.load_all(WITH_SECRET + each))) for each in (old, new))
