@@ -23,7 +23,8 @@ NETWORK_TOOLS = (
 )  # fmt: skip
 ASKED_ONLY = ("-v", "-V", "-t", "-T", "-s", "-h", "--version", "--help", "-version", "version")  # No server is started.
 NETWORK_WORD = re.compile(rf"(?:^|[\s;&|(`!])(?:{'|'.join(NETWORK_TOOLS)})\s")
-ENDLESS = re.compile(r"inf(inity)?|\d+e\+?\d+", re.IGNORECASE)  # Arguments of `sleep` that keep a container running.
+ENDLESS = re.compile(r"inf(inity)?", re.IGNORECASE)  # Arguments of `sleep` that keep a container running.
+ENDLESS_SECONDS = 1e9  # About 32 years.
 UNITS = {"": 1.0, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 STRESS_NAMES = ("stress", "stress-ng")
 STRESS_UNITS = {"": 1, "b": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
@@ -87,14 +88,14 @@ def simple_words(text: str) -> tuple[str, ...]:
 
 
 def sleep_seconds(rest: tuple[str, ...]) -> float | None:
-    """Parses the argument of `sleep`: `5`, `1m`, `0.5`; None for `infinity`."""
+    """Parses the argument of `sleep`: `5`, `1m`, `0.5`; None for `infinity` or decades."""
     total = 0.0
     for word in rest:
         seconds = parse_interval(word)
         if seconds is None:
             return None
         total += seconds
-    return total
+    return total if total < ENDLESS_SECONDS else None
 
 
 def with_stress(image: str, words: tuple[str, ...], behaviour: Behaviour) -> Behaviour:
@@ -105,7 +106,7 @@ def with_stress(image: str, words: tuple[str, ...], behaviour: Behaviour) -> Beh
     cores = float(options.get("cpu", options.get("c", options.get("cpus", "0"))) or 0)
     workers = int(options.get("vm", options.get("m", "0")) or 0)
     total = size_of(options.get("mem-total", "0")) + workers * size_of(options.get("vm-bytes", "256M"))
-    timeout = parse_interval(options.get("timeout", options.get("t", "")))
+    timeout = sleep_seconds((options.get("timeout", options.get("t", "")),))
     cpu_milli = round(1000 * cores) + workers * (STRESS_HANGING_MILLI if "vm-hang" in options else 1000)
     return msgspec.structs.replace(
         behaviour,
@@ -153,6 +154,6 @@ def size_of(text: str) -> int:
 
 
 def parse_interval(text: str) -> float | None:
-    """Parses a time as `sleep`, `timeout` and `stress` do: `5`, `1m` or `0.5s`. Returns None if it is invalid."""
-    match = re.fullmatch(r"(\d+(?:\.\d*)?|\.\d+)([smhd]?)", text)
+    """Parses a time as `sleep`, `timeout` and `stress` do: `5`, `1m`, `0.5s` or `1e3`. None if it is invalid."""
+    match = re.fullmatch(r"((?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?)([smhd]?)", text)
     return float(match[1]) * UNITS[match[2]] if match else None
