@@ -242,3 +242,17 @@ def test_the_dashboard_opens_with_a_figure_whose_components_open_by_keyboard(uns
     browser.push("Show heartbeats")
     browser.reads("#figure", "grace period")
     assert browser.complaints == []
+
+
+def test_an_error_in_the_page_is_not_reported_as_a_stopped_cluster(served: Any, browser: Any) -> None:
+    browser.before_every_page(
+        """{
+          const send = fetch;
+          window.fetch = () => { window.fetch = send; return Promise.resolve(Response.json({})); };
+        }"""
+    )
+    open_details(browser, served)
+    browser.until("document.querySelector('.node')")
+    assert "The dashboard had an internal error" in browser.text()
+    [complaint] = browser.complaints
+    assert "TypeError" in complaint

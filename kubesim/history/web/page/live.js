@@ -62,8 +62,8 @@ const say = (text) => { $("trouble").textContent = text; };
 
 // -- news --------------------------------------------------------------------------------------------------------
 
-async function begin() {
-  data = await ask("cluster");
+function begin(state) {
+  data = state;
   read(data.clock);
   beginDay(data.unixSeconds);
   const heading = (text) => ({ seconds: data.began, text, style: "say" });
@@ -89,17 +89,25 @@ function subscribe() {
 // Begins, or begins anew. While no cluster answers the page says so, and goes on when one does.
 async function keepTrying() {
   for (;;) {
+    const state = await ask("cluster").catch(explainFailedRequest);
     try {
-      await begin();
-      notice();
-      return;
-    } catch (error) {
-      if (!(error instanceof TypeError)) notice("This page has expired.", `${error.message}`); // The cluster is another one.
-      else if (document.querySelector(".next:disabled, #path[open]")) notice("Preparing the next step.", "It starts with a new cluster.");
-      else notice("The cluster is not running.", "In a course, reload this page. Otherwise run `kubesim start` with the cluster's profile; this page then reconnects.");
-      await new Promise((then) => { setTimeout(then, RESET_SECONDS * 1000); });
+      if (state) {
+        begin(state);
+        notice();
+        return;
+      }
+    } catch (error) { // The cluster has responded, so this is a bug in the page.
+      reportError(error);
+      say(`The dashboard had an internal error, and loads the cluster again: ${error.message}`);
     }
+    await new Promise((then) => { setTimeout(then, RESET_SECONDS * 1000); });
   }
+}
+
+function explainFailedRequest(error) {
+  if (!(error instanceof TypeError)) notice("This page has expired.", `${error.message}`); // The cluster is another one.
+  else if (document.querySelector(".next:disabled, #path[open]")) notice("Preparing the next step.", "It starts with a new cluster.");
+  else notice("The cluster is not running.", "In a course, reload this page. Otherwise run `kubesim start` with the cluster's profile; this page then reconnects.");
 }
 
 // What stands in large instead of the news. The cluster's time stands still as long.
