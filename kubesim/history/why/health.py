@@ -13,6 +13,7 @@ from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Object, Stored
 from kubesim.history.imported import Source
 from kubesim.history.narration.meaning import STARTING
+from kubesim.history.why.checks import eviction_check
 from kubesim.history.why.outages import node_outage
 from kubesim.history.why.past import History
 from kubesim.history.why.reports import container_statuses, lacks_pods
@@ -49,6 +50,11 @@ class Health:
         self._found: dict[str, Suspect] = {}  # By the UID of the evidence.
         self._suspect_of: dict[str, Suspect] = {}  # By the UID of each affected object.
         self._broken_nodes = self._find_broken_nodes()
+        self._cordoned_nodes = {
+            each.name: each
+            for each in past.living("Node", naming="unschedulable")
+            if field(each.object, "spec.unschedulable")
+        }
 
     def suspects(self) -> Iterator[Suspect]:
         """Yields the objects in trouble, beginning with the nodes."""
@@ -111,6 +117,18 @@ class Health:
             self.progressing.append(workload)
         elif is_short:
             self._add(workload, workload)
+        else:
+            self._check_drain(workload, pods)
+
+    def _check_drain(self, workload: Stored, pods: list[Stored]) -> None:
+        """Lists the cordoned nodes from which the Pods of a healthy workload cannot be evicted."""
+        if workload.object["kind"] == "DaemonSet":  # `kubectl drain` does not evict its Pods.
+            return
+        for pod in pods:
+            node = self._cordoned_nodes.get(field(pod.object, "spec.nodeName"))
+            if node is not None and any(each.is_blocking for each in eviction_check(self._past, pod)):
+                self._add(node, node)
+                self._add(workload, node)
 
     def _is_job_over(self, job: Stored) -> bool:
         """Whether a Job is complete, or a later Job of its CronJob has taken its place."""

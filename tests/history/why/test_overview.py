@@ -51,6 +51,18 @@ async def test_a_failed_node_is_one_problem(cluster: SimCluster) -> None:
     assert ask(cluster, "", "kube-public")["problems"] == []
 
 
+async def test_a_drain_that_a_pdb_blocks_is_listed(cluster: SimCluster) -> None:
+    await run_all(cluster, "create deployment web --image=nginx --replicas=3")
+    await run_all(cluster, "create pdb web --selector=app=web --min-available=3")
+    assert affected(cluster) == []
+    await run_all(cluster, "cordon node-2", seconds=1)
+    [problem] = ask(cluster, "")["problems"]
+    assert problem["objects"] == ["node/node-2", "deployment/web"]
+    assert "PodDisruptionBudget web allows no disruptions" in problem["cause"]
+    await run_all(cluster, "scale deployment web --replicas=4", seconds=10)
+    assert affected(cluster) == []
+
+
 async def test_equal_causes_are_grouped_but_different_programs_that_crash_are_not(cluster: SimCluster) -> None:
     for name in "ab":
         await run_all(cluster, f"create deployment {name} --image=nginx", f"patch deployment {name} -p '{HUGE}'")
