@@ -24,7 +24,18 @@ from kubesim.history.narration.line_grouping import Group, LineGrouping
 from kubesim.history.narration.obvious_causes import ObviousCauses
 from kubesim.history.narration.words import format_line, headline, subject
 from kubesim.history.recording import Change
-from kubesim.history.recording.moments import FAULT, PROGRAM, STEP, Heartbeat, Moment, Row, Write, recorded
+from kubesim.history.recording.moments import (
+    BREAKS,
+    FAULT,
+    PROGRAM,
+    RECOVERIES,
+    STEP,
+    Heartbeat,
+    Moment,
+    Row,
+    Write,
+    recorded,
+)
 from kubesim.plurals import pluralize
 from kubesim.sim import NANOSECONDS_PER_SECOND, Origin, Record, Simulation, Trace
 
@@ -33,6 +44,7 @@ HEARTBEAT_OVERDUE_SECONDS = 12  # A kubelet renews its lease every 10 s.
 
 GRACE_NS = 50 * NANOSECONDS_PER_SECOND
 MONITOR_PERIOD_NS = 5 * NANOSECONDS_PER_SECOND
+NEEDED_FOR_DEADLINES = ("controller-manager", "apiserver", "control-plane")  # Otherwise, no controller can act on them.
 # Levels of detail: "components" includes bookkeeping, and "everything" also gives each change a separate line.
 DETAIL_LEVELS = ("story", "components", "everything")
 # Events in the trace; `kubesim.etcd.cluster` writes them.
@@ -70,6 +82,7 @@ class Narrator:
         self._silent: set[str] = set()  # Nodes whose missing heartbeats have been reported.
         # Whether etcd has a leader and free space, and was not just restored. If not, heartbeats are not expected.
         self._writable: dict[str, bool] = {}
+        self._stopped: set[str] = set()  # The components and nodes that a fault has stopped.
 
     def go_live(self, sim: Simulation) -> None:
         """Switches to the clock of a running simulation, whose loop wakes the narrator when something is due."""
@@ -115,7 +128,7 @@ class Narrator:
         elif isinstance(moment, Heartbeat):
             self._heartbeat(moment)
         elif moment.event == FAULT:
-            self._emit_now(fault_line(moment))
+            self._fault(fault_line(moment))
         elif moment.event == STEP:
             self._step(moment.fields)
         elif moment.event == PROGRAM:
@@ -161,6 +174,13 @@ class Narrator:
                 self._gathering.add(self._memory.event(fact, interpretation))
                 if is_first:
                     self._wake_at(self._gathering.due_ns())
+
+    def _fault(self, line: Line) -> None:
+        self._emit_now(line)
+        if line.verb in BREAKS:
+            self._stopped.add(line.target)
+        elif line.verb in RECOVERIES:
+            self._stopped.discard(line.target)
 
     def _step(self, step: Row) -> None:
         """Narrates a recorded step. A running scenario narrates its steps itself, with kubectl's output."""
@@ -263,7 +283,9 @@ class Narrator:
             self._announce(What.EVICTION_DUE, taints.began_ns, due_ns, nodes, pods=names, is_many=len(pods) > 1)
 
     def _announce(self, what: What, time_ns: int, due_ns: int, nodes: tuple[str, ...], **given: Any) -> None:
-        """Announces a deadline below the line that caused it."""
+        """Announces a deadline below the line that caused it, unless no controller can act on it."""
+        if not self._stopped.isdisjoint(NEEDED_FOR_DEADLINES):
+            return
         text = format_line(what, seconds=(due_ns - time_ns) / 1e9, **given)
         due = self._seconds(due_ns)
         self._tell(Line(self._seconds(time_ns), "", text, style="output", due=due, type=what, nodes=nodes))

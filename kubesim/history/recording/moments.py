@@ -30,6 +30,8 @@ FAULT = "fault"
 STEP = "step"
 PROGRAM = "program"  # What a user's program printed or did: its `name`, the `text` and the `style` of the line.
 FAULT_DETAILS = ("one_way", "oneWay", "seconds", "latency", "probability")
+BREAKS = ("stop", "crash", "pause")  # The verbs of the faults after which a process does not run.
+RECOVERIES = ("restart", "resume")
 
 Row = Mapping[str, Any]
 

@@ -9,6 +9,7 @@ from kubesim.client.leader_election import LEASE_SECONDS
 from kubesim.history.decision_text import format_seconds
 from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS
 from kubesim.history.narration.words import describe_fault
+from kubesim.history.recording.moments import BREAKS, RECOVERIES
 from kubesim.history.why.past import History
 from kubesim.history.why.statement import Statement, age
 from kubesim.sim import DecisionRecord, Record
@@ -17,8 +18,6 @@ CONTROL_PLANE = "control-plane"
 CONTROLLER_MANAGER = "controller-manager"
 SCHEDULER = "scheduler"
 ELECTED = (SCHEDULER, CONTROLLER_MANAGER)  # They work only while they hold a leader election Lease.
-BREAKS = ("stop", "crash", "pause")
-RECOVERIES = ("restart", "resume")
 
 
 def process_of(record: DecisionRecord) -> str:

@@ -16,8 +16,8 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED
 from kubesim.history.decision_text import describe_briefly, short_name
 from kubesim.history.imported import Source
-from kubesim.history.recording.moments import Write
-from kubesim.history.why.outages import BREAKS, last_fault, process_of
+from kubesim.history.recording.moments import BREAKS, Write
+from kubesim.history.why.outages import last_fault, process_of
 from kubesim.history.why.past import History
 from kubesim.history.why.statement import BLOCKING, WORK_QUEUE, Statement, age, describe_component, statement_of
 from kubesim.sim import DecisionRecord, Effect

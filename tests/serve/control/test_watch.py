@@ -40,6 +40,26 @@ async def test_each_line_is_returned_once_and_upcoming_deadlines_are_narrated(cl
     assert any(re.fullmatch("in 300 s Pod web-.* is evicted if the taint remains", text) for text in told)
 
 
+@pytest.mark.parametrize("component", ["controller-manager", "apiserver"])
+async def test_no_deadline_is_narrated_while_no_controller_can_act_on_it(cluster: SimCluster, component: str) -> None:
+    control = Control(cluster)
+    await ask(control)
+
+    async def texts_after_crash(node: str) -> str:
+        after = (await ask(control, after=0))["next"]
+        cluster.faults.crash(node)
+        await cluster.run_for(20)
+        return "\n".join(line["text"] for line in (await ask(control, after=after))["lines"])
+
+    await cluster.faults.stop(component)
+    texts = await texts_after_crash("node-2")
+    assert "has stopped sending heartbeats" in texts
+    assert "Ready=Unknown if" not in texts
+    cluster.faults.restart(component)
+    await cluster.run_for(90)
+    assert "node-3 is marked Ready=Unknown if" in await texts_after_crash("node-3")
+
+
 async def test_higher_levels_of_detail_return_more_lines(cluster: SimCluster) -> None:
     control = Control(cluster)
     for how_much in ("story", "components", "everything"):
