@@ -23,7 +23,8 @@ from kubesim.availability import webhooks
 from kubesim.availability.adaptations import adapt_workloads
 from kubesim.availability.demands import MALFORMED
 from kubesim.availability.findings import Mistake, Untested
-from kubesim.availability.hook_order import deleted_hooks, early_hooks, only_hooks
+from kubesim.availability.helm_hooks import without_hook_copies
+from kubesim.availability.hook_order import installation_mistakes
 from kubesim.availability.limits import WAIT_SECONDS_MAX, check_limits
 from kubesim.availability.monitor import backends_of
 from kubesim.availability.policy_ports import blocked_ports
@@ -72,7 +73,7 @@ class Installation(msgspec.Struct, frozen=True):
     supplied: tuple[Object, ...] = ()  # Those of `objects` that stand for the cluster, not for the application.
     mistakes: tuple[Mistake, ...] = ()  # Those that the installed objects cannot show.
     notes: tuple[str, ...] = ()
-    hooks: frozenset[str] = frozenset()  # The subjects of the objects that exist only as Helm hooks.
+    manifests: tuple[Object, ...] = ()  # What Helm creates, with each copy of an object and the hooks of an upgrade.
 
 
 async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installation:
@@ -129,7 +130,7 @@ def plan_installation(
     Raises ManifestError if the application exceeds a limit.
     """
     selection = select_objects(objects)
-    selected, adaptations = adapt_workloads(selection.installed, selection.custom, schedulers)
+    selected, adaptations = adapt_workloads(without_hook_copies(selection.installed), selection.custom, schedulers)
     check_limits(selected)
     # A malformed object needs nothing: the API server will reject it with an exact message.
     well_formed = [obj for obj in selected if _is_well_formed(obj)]
@@ -142,15 +143,17 @@ def plan_installation(
     if foreign := foreign_storage_classes(well_formed, existing):
         assumptions.append(f"A simulated driver serves these StorageClasses: {listing(foreign)}. {DISKS}.")
     needs_disks = foreign or any(obj.get("provisioner") == DRIVER for obj in ordered)
+    manifests = [obj for obj in (*selection.installed, *selection.upgrade_hooks) if _is_well_formed(obj)]
+    manifests += [obj for obj in selection.custom if obj["kind"] == "ExternalSecret"]
     return Installation(
         objects=tuple(ordered),
         assumptions=tuple(assumptions),
         addons=("network-disk",) if needs_disks else (),
         untested=untested_workloads(selection.custom),
         supplied=tuple(obj for key, obj in added.items() if key not in own),
-        mistakes=tuple(_unsimulated_mistakes(well_formed, selection.policies)),
+        mistakes=tuple(_unsimulated_mistakes(manifests, well_formed, selection.policies)),
         notes=tuple(_typo_notes(well_formed, existing, selection.custom)),
-        hooks=only_hooks(well_formed),
+        manifests=tuple(manifests),
     )
 
 
@@ -163,10 +166,11 @@ def _typo_notes(objects: Sequence[Object], existing: Sequence[Object], custom: S
             )
 
 
-def _unsimulated_mistakes(objects: Sequence[Object], policies: Sequence[Object]) -> Iterator[Mistake]:
+def _unsimulated_mistakes(
+    manifests: Sequence[Object], objects: Sequence[Object], policies: Sequence[Object]
+) -> Iterator[Mistake]:
     with suppress(*MALFORMED):
-        yield from early_hooks(objects)
-        yield from deleted_hooks(objects)
+        yield from installation_mistakes(manifests)
     with suppress(*MALFORMED):
         yield from blocked_ports(objects, policies)
 

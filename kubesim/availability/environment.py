@@ -102,7 +102,7 @@ class Environment:
         """Writes a finding as a scenario."""
         fix = finding.fix
         scope = SHOWN if finding.replay.shows_finding else " ".join((NOT_SHOWN, *finding.cause))
-        if finding.kind is FindingKind.UPGRADE_REJECTED:
+        if finding.kind is FindingKind.UPGRADE_REJECTED and finding.replay.shows_finding:
             scope = REJECTED
         paragraphs = (
             f"Found by `kubesim test app`. The sequence is: {describe_sequence(finding.sequence)}. {scope}",

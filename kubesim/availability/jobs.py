@@ -11,15 +11,14 @@ from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import CRON_JOBS, JOBS
 from kubesim.api.stored import Stored
+from kubesim.availability.helm_hooks import DELETE_POLICY, HOOK_SUCCEEDED
 from kubesim.availability.workloads import SYSTEM_NAMESPACES, Workload, pods_by_workload
 from kubesim.cluster import SimCluster
 
 JOB_CONTROLLER = "kubernetes.io/job-controller"
-HELM_DELETE_POLICY = "helm.sh/hook-delete-policy"
-HOOK_SUCCEEDED = "hook-succeeded"
 # Annotation → the policy with which Helm or Argo CD deletes a hook after it has succeeded.
 DELETE_POLICIES = {
-    HELM_DELETE_POLICY: HOOK_SUCCEEDED,
+    DELETE_POLICY: HOOK_SUCCEEDED,
     "argocd.argoproj.io/hook-delete-policy": "HookSucceeded",
 }
 

@@ -143,7 +143,8 @@ def _in_same_namespace(new: Sequence[Object], old: Sequence[Object]) -> tuple[Se
 
 def _is_explained(finding: Finding, others: Sequence[Finding]) -> bool:
     """Whether the new release has a finding of its upgrade in any rollout, or already after its installation."""
-    if finding.is_stuck_upgrade:
+    is_blocking_hook = finding.kind is FindingKind.NOT_STARTED and finding.subject.startswith(("Job ", "Pod "))
+    if finding.is_stuck_upgrade or is_blocking_hook:  # A hook can block the installation for another reason.
         return False
     kinds = (FindingKind.NOT_STARTED, FindingKind.PARTIAL_OUTAGE)
     is_broken = any(each.kind in kinds and each.subject == finding.subject for each in others)

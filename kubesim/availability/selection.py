@@ -10,11 +10,10 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import RESOURCES
 from kubesim.api.stored import Object
 from kubesim.availability import webhooks
+from kubesim.availability.helm_hooks import INSTALL_PHASES, UPGRADE_PHASES, is_helm_hook, runs_in
 from kubesim.availability.release_namespace import in_namespace, lacks_namespace, placed_in, release_namespace
 from kubesim.interop.importing.objects import resource_of
 
-HOOK = "helm.sh/hook"
-INSTALL_HOOKS = {"pre-install", "post-install"}
 BUILT_IN_GROUPS = {row.api_version.rpartition("/")[0] for row in RESOURCES} | {"extensions"}
 # They affect only what programs may do and how traffic reaches a Service.
 ACCESS_KINDS = ("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding", "NetworkPolicy", "IngressClass")
@@ -35,6 +34,7 @@ class Selection(NamedTuple):
     assumptions: list[str]
     policies: list[Object]  # The NetworkPolicies. They are left out too.
     namespace: str  # Of the objects that name none; "" if a Helm release does not reveal it.
+    upgrade_hooks: list[Object]  # The Helm hooks that run only during an upgrade. They are left out too.
 
 
 def select_objects(objects: Sequence[Object]) -> Selection:
@@ -44,11 +44,13 @@ def select_objects(objects: Sequence[Object]) -> Selection:
     kept = []
     custom = []
     policies = []
+    upgrade_hooks = []
     for obj in map(_with_name, objects):
         if reason := _reason_to_leave_out(obj, is_helm=is_helm):
             left_out.setdefault(reason, []).append(obj["kind"])
             custom += [obj] if reason == CUSTOM else []
             policies += [obj] if (reason, obj["kind"]) == (ACCESS, "NetworkPolicy") else []
+            upgrade_hooks += [obj] if reason == NOT_AT_INSTALL and runs_in(obj, UPGRADE_PHASES) else []
         else:
             kept.append(obj)
     assumptions = [reason.format(_counted(kinds)) for reason, kinds in left_out.items()]
@@ -71,6 +73,7 @@ def select_objects(objects: Sequence[Object]) -> Selection:
         [*assumptions, *about_webhooks],
         [in_namespace(obj, namespace) for obj in policies],
         named,
+        [in_namespace(obj, namespace) if is_custom(obj) else obj for obj in placed_in(upgrade_hooks, namespace)],
     )
 
 
@@ -107,8 +110,7 @@ def is_custom(obj: Object) -> bool:
 def _reason_to_leave_out(obj: Object, *, is_helm: bool) -> str:
     """The assumption under which an object is left out; "" if it is installed."""
     kind = obj["kind"]
-    hooks = (obj["metadata"].get("annotations") or {}).get(HOOK)
-    if hooks and not INSTALL_HOOKS.intersection(each.strip() for each in str(hooks).split(",")):
+    if is_helm_hook(obj) and not runs_in(obj, INSTALL_PHASES):
         return NOT_AT_INSTALL
     if is_custom(obj):
         return CUSTOM

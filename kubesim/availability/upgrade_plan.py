@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 
 import msgspec
 
@@ -10,10 +11,11 @@ from kubesim.api import json_codec
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.availability.assumptions import Installation
+from kubesim.availability.demands import MALFORMED
 from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
-from kubesim.availability.hook_order import annotation_of, dependencies, early_hooks, early_key_uses
+from kubesim.availability.helm_hooks import HOOK, UPGRADE_PHASES, is_helm_hook, runs_in
+from kubesim.availability.hook_order import dependencies, upgrade_mistakes
 from kubesim.availability.secret_names import is_typo, names_outside_pods, required_secrets
-from kubesim.availability.selection import HOOK
 from kubesim.availability.untested import may_cause_pods
 
 # Annotation → a part of the value with which Helm, Argo CD or Flux delete an object before they create it again.
@@ -43,7 +45,7 @@ class UpgradePlan(msgspec.Struct, frozen=True):
     supplied: frozenset[str]  # Those that stand for the cluster.
     new_secrets: tuple[str, ...]  # The supplied Secrets that only the new release uses, and that nothing in it creates.
     operated: tuple[str, ...]  # The names of the new release's custom resources that may cause Pods.
-    new_hooks: tuple[str, ...]  # Those that have become Helm hooks, so that Helm deletes them after the hooks have run.
+    hook_mistakes: tuple[Mistake, ...]  # Those that follow from the order in which Helm creates and deletes objects.
 
     @property
     def updated(self) -> list[str]:
@@ -60,16 +62,22 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
     old = {subject_of(obj): obj for obj in previous.objects}
     new = {subject_of(obj): obj for obj in release.objects}
     supplied = {subject_of(obj) for obj in (*previous.supplied, *release.supplied)}
-    applied = [name for name in new if name not in old or (new[name] != old[name] and name not in supplied)]
+    updatable = [name for name, obj in new.items() if not is_helm_hook(obj) or runs_in(obj, UPGRADE_PHASES)]
+    changed = {name for name in updatable if new[name] != old.get(name) and name not in supplied}
+    applied = [name for name in new if name not in old or name in changed]
     recreated = [name for name in applied if name in old and _is_recreated(old[name], new[name])]
     own = [name for name in old if old[name] not in previous.supplied and not _is_kept(old[name])]
-    lost = [name for name in own if new.get(name) in release.supplied and not _is_named_by(old[name], custom)]
+    defined = set(map(subject_of, release.manifests))  # Also as a hook that is left out.
+    external = [name for name in own if name not in defined and new.get(name) in release.supplied]
+    lost = [name for name in external if not _is_named_by(old[name], custom)]
     deleted = [name for name in own if name not in new or name in lost]
     created = names_outside_pods([obj for obj in release.objects if obj["kind"] == "Ingress"], custom)
     secrets = (obj for obj in release.supplied if obj["kind"] == "Secret" and obj["metadata"]["name"] not in created)
     new_secrets = tuple(name for name in map(subject_of, secrets) if name not in old)
     operated = tuple(str(obj["metadata"].get("name")) for obj in custom if may_cause_pods(obj))
-    new_hooks = (name for name in own if name in release.hooks and "post-upgrade" not in annotation_of(new[name], HOOK))
+    hook_mistakes = []
+    with suppress(*MALFORMED):
+        hook_mistakes = upgrade_mistakes(previous.manifests, release.manifests)
     return UpgradePlan(
         old=old,
         new=new,
@@ -79,27 +87,15 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
         supplied=frozenset(supplied),
         new_secrets=new_secrets,
         operated=operated,
-        new_hooks=tuple(new_hooks),
+        hook_mistakes=tuple(hook_mistakes),
     )
 
 
 def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
     """The Pods that cannot start, because the upgrade deletes an object that they need, or creates it too late."""
-    absent = [obj for name, obj in plan.new.items() if name not in (*plan.old, *plan.supplied) or obj["kind"] == "Job"]
-    yield from early_hooks(absent, is_upgrade=True)
-    own = {name: obj for name, obj in plan.new.items() if name not in plan.supplied}  # The others' keys are assumed.
-    yield from early_key_uses(plan.old, own)
+    yield from plan.hook_mistakes
     for subject, obj in plan.new.items():
-        needed = dependencies(obj)
-        if not annotation_of(obj, HOOK) and (lost := [each for each in needed if each in plan.new_hooks]):
-            yield Mistake(
-                FindingKind.NOT_STARTED,
-                subject,
-                f"New Pods of {subject} cannot start after the upgrade",
-                f"They need {lost[0]}. It has become a hook, so Helm deletes it as an object of the previous release.",
-                Fix(lost[0], "metadata.annotations", "Keep it a regular object, and give the hook copy another name."),
-            )
-        elif lost := [each for each in needed if each in plan.deleted]:
+        if lost := [each for each in dependencies(obj) if each in plan.deleted]:
             advice = f"Keep {lost[0]} in the release, or refer to its replacement."
             yield Mistake(
                 FindingKind.NOT_STARTED,

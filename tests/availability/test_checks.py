@@ -310,6 +310,7 @@ def projecting(config_map: Object) -> Object:
     result["spec"]["template"]["spec"]["volumes"] = [
         {"name": "all", "projected": {"sources": [{"configMap": config_map}]}}
     ]
+    result["spec"]["template"]["spec"]["containers"] = [WORKER | {"volumeMounts": [{"name": "all", "mountPath": "/a"}]}]
     return result
 
 

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from kubesim.api import go_yaml, json_codec
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
-from kubesim.availability.assumptions import Installation, plan_installation
+from kubesim.availability.assumptions import Installation
 from kubesim.availability.upgrade_fixes import for_rejection
-from kubesim.availability.upgrade_plan import missing_prerequisites, plan_upgrade
+from kubesim.availability.upgrade_plan import plan_upgrade
 from kubesim.cli.main import kubesim
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
@@ -159,35 +159,15 @@ def test_a_hook_cannot_use_an_object_that_the_upgrade_creates_after_it(tmp_path)
     assert finding["summary"] == "Job default/migrate blocks the upgrade"
 
 
-def hook_secret(phases: str = "pre-install,pre-upgrade", more: str = "") -> str:
-    return SECRET.replace("{name: db}", f"{{name: db, annotations: {{helm.sh/hook: '{phases}', {more}}}}}")
+def test_a_hook_that_blocks_the_upgrade_is_reported_although_it_has_always_blocked_an_installation(tmp_path) -> None:
+    hook = HOOK.replace('"web:1"', '"web:1", envFrom: [{secretRef: {name: db}}]')
+    report = compare(tmp_path, WEB + hook + SECRET, WEB + (hook + SECRET).replace("db", "database"), "--nodes=1")
+    assert [each["summary"] for each in report["findings"]] == ["Job default/migrate blocks the upgrade"]
 
 
-TEMPORARY_SECRET = hook_secret(more="helm.sh/hook-delete-policy: hook-succeeded")
-USER_SECRET = SECRET.replace("password: x", "password: x, user: x")
-USER_HOOK = HOOK.replace('"web:1"', '"web:1", env: [{name: U, valueFrom: {secretKeyRef: {name: db, key: user}}}]')
-
-
-@pytest.mark.parametrize(
-    ("old", "new", "causes"),
-    [
-        (SECRET, hook_secret(), ["It has become a hook"]),
-        (SECRET, SECRET + hook_secret(), []),
-        (hook_secret(), hook_secret(), []),
-        (hook_secret(), TEMPORARY_SECRET, ["a hook that Helm deletes"]),
-        (SECRET, SECRET + TEMPORARY_SECRET, []),
-        (SECRET, USER_SECRET + USER_HOOK, ["the key user of Secret default/db"]),
-        (USER_SECRET, USER_SECRET + USER_HOOK, []),
-        ("", USER_HOOK, []),
-    ],
-    ids=["becomes-hook", "hook-copy", "stays-hook", "deleted-hook", "deleted-copy", "new-key", "old-key", "external"],
-)
-def test_a_secret_must_exist_at_the_time_when_helm_starts_its_pods(old, new, causes) -> None:
-    previous, release = (plan_installation(list(go_yaml.load_all(WITH_SECRET + each))) for each in (old, new))
-    mistakes = [*missing_prerequisites(plan_upgrade(previous, release, ())), *release.mistakes]
-    found = [each.cause for each in mistakes if "first installation" not in each.summary]
-    assert len(found) == len(causes)
-    assert all(part in cause for part, cause in zip(causes, found, strict=True))
+def test_a_hook_that_runs_only_at_the_installation_is_not_upgraded(tmp_path) -> None:
+    hook = WEB.replace("{name: web}", "{name: web, annotations: {helm.sh/hook: pre-install}}")
+    assert changes(compare(tmp_path, hook, hook)) == []
 
 
 def test_a_larger_pvc_needs_a_storage_class_that_allows_expansion(tmp_path) -> None:
