@@ -291,7 +291,8 @@ def fields_found(check: ParsedCheck, world: World) -> str:
         selected = replace(check, where=Where({})).matching(world)
         if not selected:
             return f"there are no such {check.resource.plural}"
-        return f"{check.resource.plural} with the tested values: {len(check.matching(world))} of {len(selected)}"
+        which = "that miss this goal" if check.most == 0 else "with the tested values"
+        return f"{check.resource.plural} {which}: {len(check.matching(world))} of {len(selected)}"
     return missed_fields(check.where, stored.object, world)
 
 

@@ -90,6 +90,13 @@ async def test_intermediate_states_count_when_the_observer_publishes_late(
     await cluster.stop()
 
 
+async def test_a_goal_that_allows_no_object_counts_those_that_miss_it(write: Write) -> None:
+    goal = "    - {say: No Pod runs, now: {get: pods, where: {status.phase: Running}, count: 0}}\n  hints:"
+    cluster, progress = await begun(write(("  hints:", goal)))
+    assert (await progress.results())[-1].found == "pods that miss this goal: 2 of 2"
+    await cluster.stop()
+
+
 async def test_intermediate_states_count_and_cannot_be_undone(write: Write) -> None:
     cluster, progress = await begun(write())
     results = await progress.results()
