@@ -39,7 +39,8 @@ def obstacles(past: History, stored: Stored, standing: Standing) -> Iterator[Sta
     elif kind == "Node":
         yield from _node_obstacles(past, stored)
     elif kind in RECONCILED_KINDS and (found := outage(past, CONTROLLER_MANAGER)):
-        yield Statement(f"{found.text} Meanwhile, no controller reconciles anything.", found.remedy, depth=ROOT_CAUSE)
+        text = f"{found.text} Meanwhile, no controller reconciles anything, so the status can be out of date."
+        yield Statement(text, found.remedy, depth=ROOT_CAUSE)
 
 
 def _node_obstacles(past: History, node: Stored) -> Iterator[Statement]:

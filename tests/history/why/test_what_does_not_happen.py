@@ -202,6 +202,7 @@ async def test_a_stopped_controller_manager_explains_an_unreconciled_deployment(
     await cluster.run_for(1)
     answer = ask(cluster, "deploy/web")
     assert answer["reasons"][0].startswith("The controller-manager was stopped 1 s ago.")
+    assert answer["reasons"][0].endswith("so the status can be out of date.")
     assert "kubesim component start controller-manager" in answer["remedies"][0]
 
 
