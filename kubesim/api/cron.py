@@ -12,6 +12,7 @@ Upstream: github.com/robfig/cron/v3 (ParseStandard, SpecSchedule.Next), Go's tim
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta, tzinfo
 from functools import lru_cache
 from importlib import resources
@@ -229,11 +230,10 @@ def time_zone(name: str) -> tzinfo:
     parts = name.split("/")
     if all(is_plain(part) for part in parts):
         file = resources.files(PACKAGE).joinpath(FOLDER, *parts)
-        if file.is_file():
-            with file.open("rb") as opened:
-                if opened.read(len(COMPILED_ZONE)) == COMPILED_ZONE:
-                    opened.seek(0)
-                    return ZoneInfo.from_file(opened, key=name)
+        with suppress(OSError), file.open("rb") as opened:  # It is missing, a directory, or its name is too long.
+            if opened.read(len(COMPILED_ZONE)) == COMPILED_ZONE:
+                opened.seek(0)
+                return ZoneInfo.from_file(opened, key=name)
     raise ValueError(f"unknown time zone {name}")
 
 

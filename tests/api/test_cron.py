@@ -8,6 +8,8 @@ import pytest
 
 from kubesim.api.cron import CronError, parse_schedule
 
+LONG = "a" * 300  # Longer than a file name can be.
+
 
 def following(schedule: str, after: str, zone: str = "", count: int = 1) -> list[str]:
     moment: datetime | None = datetime.fromisoformat(after).replace(tzinfo=UTC)
@@ -59,6 +61,8 @@ def test_daylight_saving_time_skips_or_repeats_an_hour() -> None:
         ("* * 0 * *", "beginning of range (0) below minimum (1): 0"),
         ("x * * * *", 'failed to parse int from x: strconv.Atoi: parsing "x": invalid syntax'),
         ("TZ=Mars/Base * * * * *", "provided bad location Mars/Base: unknown time zone Mars/Base"),
+        ("TZ=Europe * * * * *", "provided bad location Europe: unknown time zone Europe"),
+        pytest.param(f"TZ={LONG} * * * * *", f"provided bad location {LONG}: unknown time zone {LONG}", id="long-zone"),
     ],
 )
 def test_an_invalid_schedule_is_rejected_with_the_upstream_message(schedule: str, words: str) -> None:
