@@ -1,6 +1,6 @@
 """`describe` with unusual values. The expected lines are those of the real kubectl 1.36."""
 
-from kubesim.api.resources import NODES
+from kubesim.api.resources import NODES, PODS
 from kubesim.testing.workloads import made, selected
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
@@ -18,6 +18,14 @@ async def test_a_pod_on_a_node_without_memory_has_the_percentage_that_kubectl_pr
     await cluster.apply(pod({"resources": {"requests": {"memory": "100M"}}}, nodeName="empty"))
     of_pod, total = (line for line in (await describe(cluster, "node empty")).splitlines() if "100M" in line)
     assert ("100M (-9223372036854775808%)" in of_pod, "100M (0%)" in total) == (True, True)
+
+
+async def test_a_container_that_is_both_waiting_and_terminated_counts_as_waiting(cluster):
+    await cluster.apply(pod({}, schedulerName="none"))
+    status = {"name": "web", "lastState": {"waiting": {"reason": "Odd"}, "terminated": {"exitCode": 0}}}
+    patch = {"status": {"containerStatuses": [status]}}
+    await cluster.client.patch(PODS, "web", patch, "default", subresource="status")
+    assert "Last State: Waiting Reason: Odd" in " ".join((await describe(cluster, "pod web")).split())
 
 
 async def test_the_host_of_a_probe_is_escaped(cluster):

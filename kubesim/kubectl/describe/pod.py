@@ -185,7 +185,7 @@ def _state(title: str, state: Fields, context: Context) -> Lines:
     if "running" in state:
         yield f"{title}:\tRunning"
         yield f"  Started:\t{context.date(state.running.startedAt)}"
-    elif "terminated" in state:
+    elif "terminated" in state and "waiting" not in state:
         ended = state.terminated
         yield f"{title}:\tTerminated"
         yield from indented(given(ended, reason="Reason", message="Message", exitCode="Exit Code", signal="Signal"))
