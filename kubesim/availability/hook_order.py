@@ -77,6 +77,7 @@ class _Operation:
         self.regular = {_defined_subject(obj): obj for obj in objects if not phases_of(obj)}
         self._objects = objects
         self._phases = phases
+        self._occasion = "the upgrade" if phases is UPGRADE_PHASES else "the first installation"
         self._previous = previous or {}
         self._definitions: dict[str, list[Object]] = {}
         for obj in objects:
@@ -95,7 +96,7 @@ class _Operation:
         yield from self._run_hooks(after)
         for obj in self.regular.values():
             if lacks := self._lacks(obj):
-                yield self._for_workload(subject_of(obj), lacks[0])
+                yield self._for_workload(subject_of(obj), lacks)
 
     def ownership_conflicts(self) -> Iterator[Mistake]:
         """The regular objects that already exist, because the previous release created them as hooks."""
@@ -147,7 +148,7 @@ class _Operation:
         subject = subject_of(hook)
         sources = {each: self._sources(each) for each in lacks}
         weight = WEIGHT if is_helm_hook(hook) else ARGO_WAVE
-        where = ANNOTATIONS
+        target, where = subject, ANNOTATIONS
         if found := [each for each in lacks if not sources[each]]:
             reason = "which the release does not define"
             where, advice = "spec", "Correct the name of the key, or add the key."
@@ -161,33 +162,42 @@ class _Operation:
         else:
             found = list(lacks)
             reason = f"which only hooks of other phases create, and which will not exist during {phase}"
-            advice = f"Add {phase} to the {HOOK} of the hooks that it needs, and give this one a higher {weight}."
-        occasion = "upgrade" if self._phases is UPGRADE_PHASES else "first installation"
+            target, advice = found[0].subject, f"Add {phase} to {HOOK}"
+            advice += f", also in {format_list([each.subject for each in found[1:]])}." if found[1:] else "."
+            if any(hook_order(obj) > hook_order(hook) for each in found for obj in sources[each]):
+                advice += f" Use a lower {weight} than that of {subject}."
         cause = f"Its Pod needs {format_list(list(map(str, found)))}, {reason}."
-        summary = f"{subject} blocks the {occasion}"
-        return Mistake(FindingKind.NOT_STARTED, subject, summary, cause, Fix(subject, where, advice))
+        summary = f"{subject} blocks {self._occasion}"
+        return Mistake(FindingKind.NOT_STARTED, subject, summary, cause, Fix(target, where, advice))
 
-    def _for_workload(self, subject: str, lack: Lack) -> Mistake:
-        """Describes why a hook does not provide what a workload needs after the operation."""
-        before, _ = self._phases
-        hooks = [obj for obj in self._definitions[lack.subject] if runs_in(obj, self._phases)]
-        if lack.subject in self._previous and lack.subject not in self.regular and not lack.key:
-            reason = ". It has become a hook, so Helm deletes it as an object of the previous release."
-            advice = "Keep it a regular object, and give the hook copy another name."
-        elif lack.subject in self.regular and lack.key:
-            reason = ". A hook and a regular object have that name, and the one that remains lacks the key."
-            advice = "Add the key to both, or give the hook copy another name."
-        elif any(map(_is_temporary, hooks)):
-            reason = ", a hook that Helm deletes as soon as the hooks have succeeded."
-            advice = f"Remove {HOOK_SUCCEEDED} from {DELETE_POLICY}."
-        else:
-            reason = f". That object is a hook, and `helm {before.removeprefix('pre-')}` does not run it."
-            advice = f"Add {before} to {HOOK}."
+    def _for_workload(self, subject: str, lacks: Sequence[Lack]) -> Mistake:
+        """Describes the first reason for which a workload lacks something after the operation."""
+        first, *others = lacks
+        reason, advice = self._explain(first)
+        cause = f"They need {first}{reason}"
+        if similar := [str(each) for each in others if self._explain(each) == (reason, advice)]:
+            cause += f" The same applies to {format_list(similar)}."
         summary = f"Pods of {subject} cannot start"
         if self._phases is UPGRADE_PHASES:
             summary = f"New {summary} after the upgrade"
-        fix = Fix(lack.subject, ANNOTATIONS, advice)
-        return Mistake(FindingKind.NOT_STARTED, subject, summary, f"They need {lack}{reason}", fix)
+        return Mistake(FindingKind.NOT_STARTED, subject, summary, cause, Fix(first.subject, ANNOTATIONS, advice))
+
+    def _explain(self, lack: Lack) -> tuple[str, str]:
+        """Why a hook does not provide what a workload needs, as the end of a sentence, and the advice."""
+        before, _ = self._phases
+        definitions = self._definitions[lack.subject]
+        if lack.subject in self._previous and lack.subject not in self.regular and not lack.key:
+            reason = ". It has become a hook, so Helm deletes it as an object of the previous release."
+            return reason, "Keep it a regular object, and give the hook copy another name."
+        if lack.subject in self.regular and lack.key:
+            reason = ". A hook and a regular object have that name, and the one that remains lacks the key."
+            return reason, "Add the key to both, or give the hook copy another name."
+        if any(_is_temporary(obj) for obj in definitions if runs_in(obj, self._phases)):
+            reason = ", a hook that Helm deletes as soon as the hooks have succeeded."
+            return reason, f"Remove {HOOK_SUCCEEDED} from {DELETE_POLICY}."
+        phases = annotation_of(self._sources(lack)[0], HOOK)
+        reason = f", which does not exist yet. It comes from a {phases} hook, which does not run in {self._occasion}."
+        return reason, f"Add {before} to {HOOK}."
 
 
 def _advice_for_regular_objects(hook: Object, phase: str, weight: str) -> str:

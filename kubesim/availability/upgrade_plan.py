@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 
@@ -17,6 +18,7 @@ from kubesim.availability.helm_hooks import HOOK, UPGRADE_PHASES, is_helm_hook, 
 from kubesim.availability.hook_order import dependencies, upgrade_mistakes
 from kubesim.availability.secret_names import is_typo, names_outside_pods, required_secrets
 from kubesim.availability.untested import may_cause_pods
+from kubesim.interop.importing.world import pod_specs
 
 # Annotation → a part of the value with which Helm, Argo CD or Flux delete an object before they create it again.
 RECREATED = {
@@ -65,7 +67,7 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
     updatable = [name for name, obj in new.items() if not is_helm_hook(obj) or runs_in(obj, UPGRADE_PHASES)]
     changed = {name for name in updatable if new[name] != old.get(name) and name not in supplied}
     applied = [name for name in new if name not in old or name in changed]
-    recreated = [name for name in applied if name in old and _is_recreated(old[name], new[name])]
+    recreated = [name for name in applied if name in old and _is_recreated(old[name], new[name], previous.objects)]
     own = [name for name in old if old[name] not in previous.supplied and not _is_kept(old[name])]
     defined = set(map(subject_of, release.manifests))  # Also as a hook that is left out.
     external = [name for name in own if name not in defined and new.get(name) in release.supplied]
@@ -127,9 +129,20 @@ def uses_of_new_secrets(plan: UpgradePlan) -> Iterator[tuple[str, str, str]]:
             yield subject, prefix + name, next(own, "")
 
 
-def _is_recreated(old: Object, new: Object) -> bool:
-    has_expired = old["kind"] == "Job" and field(old, "spec.ttlSecondsAfterFinished") is not None
-    return has_expired or _has_annotation(new, RECREATED)
+def _is_recreated(old: Object, new: Object, previous: Sequence[Object]) -> bool:
+    if old["kind"] == "Job":
+        has_expired = field(old, "spec.ttlSecondsAfterFinished") is not None
+        if has_expired or any(_deletes(obj, old["metadata"]["name"]) for obj in previous if is_helm_hook(obj)):
+            return True
+    return _has_annotation(new, RECREATED)
+
+
+def _deletes(hook: Object, name: str) -> bool:
+    """Whether a hook's command seems to delete the object with this name."""
+    containers = [each for spec in pod_specs(hook) for each in spec.get("containers") or ()]
+    commands = (" ".join(map(str, [*(each.get("command") or ()), *(each.get("args") or ())])) for each in containers)
+    lines = (line for each in commands for line in each.replace("\\\n", " ").splitlines())
+    return any(name in re.split(r"[^\w.-]+", line.partition("delete")[2]) for line in lines)
 
 
 def _is_named_by(obj: Object, custom: Sequence[Object]) -> bool:

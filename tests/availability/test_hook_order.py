@@ -71,6 +71,7 @@ INSTALLATIONS = {
     "one wave of Argo CD": ([job("", ARGO, "alter"), secret("", ARGO)], ""),
     "a regular Secret in Argo CD": ([job("", ARGO), secret()], "replace PreSync with Sync or PostSync"),
     "deleted in an earlier phase": ([job("post-install"), secret(INSTALL, TEMPORARY)], "Add post-install to"),
+    "deleted, and with a higher weight": ([job("post-install"), secret(INSTALL, TEMPORARY | LATE)], "Use a lower"),
     "kept from an earlier phase": ([job("post-install"), secret(INSTALL)], ""),
     "a hook of the upgrade": ([job(), secret(UPGRADE)], "Add pre-install to"),
     "an ExternalSecret": ([job(), external_secret()], "blocks the first installation"),
@@ -127,3 +128,22 @@ def test_a_regular_object_is_installed_with_the_keys_of_its_hook_copy(step) -> N
     [installed] = plan_installation([secret(keys="a"), secret(BOTH, TEMPORARY, keys="b")][::step]).objects
     assert installed["metadata"]["annotations"] == {}
     assert sorted(installed["stringData"]) == ["a", "b"]
+
+
+@pytest.mark.parametrize(
+    ("command", "is_deleted"),
+    [
+        ("control-plane delete-completed-job -namespace=default migrate", True),
+        ("kubectl delete job/migrate", True),
+        ("kubectl delete job \\\n migrate", True),
+        ("kubectl delete job migrate-old", False),
+        ("kubectl delete job old\nkubectl logs job/migrate", False),
+        ("kubectl wait --for=condition=Complete job/migrate", False),
+    ],
+)
+def test_a_job_that_a_hook_deletes_is_created_again(command, is_deleted) -> None:
+    container = {"name": "app", "image": "app", "args": command.split(" ")}
+    cleanup = job("post-install,post-upgrade", name="cleanup")
+    cleanup["spec"]["template"]["spec"]["containers"] = [container]
+    old, new = (plan_installation([job("", key=key), cleanup]) for key in "ab")
+    assert plan_upgrade(old, new, ()).recreated == ("Job default/migrate",) * is_deleted
