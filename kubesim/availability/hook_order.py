@@ -148,27 +148,27 @@ class _Operation:
         subject = subject_of(hook)
         sources = {each: self._sources(each) for each in lacks}
         weight = WEIGHT if is_helm_hook(hook) else ARGO_WAVE
-        target, where = subject, ANNOTATIONS
         if found := [each for each in lacks if not sources[each]]:
             reason = "which the release does not define"
-            where, advice = "spec", "Correct the name of the key, or add the key."
+            fix = Fix(subject, "spec", "Correct the name of the key, or add the key.")
         elif found := [each for each in lacks if any(phase in phases_of(obj) for obj in sources[each])]:
             reason = "which will be created only after this hook has finished"
             advice = f"Give it a higher {weight} than the hooks that it needs."
             advice += " Helm runs hooks of equal weight in the order of their names." * is_helm_hook(hook)
+            fix = Fix(subject, ANNOTATIONS, advice)
         elif found := [each for each in lacks if phase in PRE_PHASES and not all(map(phases_of, sources[each]))]:
             reason = f"which will be {'added' if found[0].key else 'created'} only after this hook has finished"
-            advice = _advice_for_regular_objects(hook, phase, weight)
+            fix = Fix(subject, ANNOTATIONS, _advice_for_regular_objects(hook, phase, weight))
         else:
             found = list(lacks)
             reason = f"which only hooks of other phases create, and which will not exist during {phase}"
-            target, advice = found[0].subject, f"Add {phase} to {HOOK}"
-            advice += f", also in {format_list([each.subject for each in found[1:]])}." if found[1:] else "."
+            first, *others = dict.fromkeys(each.subject for each in found)
+            advice = f"Add {phase} to {HOOK}, also in {format_list(others)}." if others else f"Add {phase} to {HOOK}."
             if any(hook_order(obj) > hook_order(hook) for each in found for obj in sources[each]):
                 advice += f" Use a lower {weight} than that of {subject}."
+            fix = Fix(first, ANNOTATIONS, advice)
         cause = f"Its Pod needs {format_list(list(map(str, found)))}, {reason}."
-        summary = f"{subject} blocks {self._occasion}"
-        return Mistake(FindingKind.NOT_STARTED, subject, summary, cause, Fix(target, where, advice))
+        return Mistake(FindingKind.NOT_STARTED, subject, f"{subject} blocks {self._occasion}", cause, fix)
 
     def _for_workload(self, subject: str, lacks: Sequence[Lack]) -> Mistake:
         """Describes the first reason for which a workload lacks something after the operation."""
