@@ -250,3 +250,17 @@ def test_a_missing_textual_or_terminal_gets_a_clear_error(call: Any, monkeypatch
 def test_importing_the_top_command_does_not_import_textual() -> None:
     code = "import sys, kubesim.cli.top; print('textual' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout == "False\n"
+
+
+def test_a_response_that_arrives_while_the_screen_closes_is_ignored(service: Service) -> None:
+    apps = []
+
+    async def look(screen: Screen) -> None:
+        apps.append(screen.app)
+
+    seen(service, look)
+    handled = []
+    apps[0].on_answered(top_app.Answered(handled.append, {}))
+    apps[0].on_refused(top_app.Refused("pause", "the service does not answer"))
+    apps[0].draw()
+    assert handled == []

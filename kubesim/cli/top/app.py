@@ -140,10 +140,13 @@ class Top(App[None]):
 
     def on_answered(self, message: Answered) -> None:
         """Passes the response to its handler."""
-        message.then(message.answer)
+        if self.is_running:  # Textual removes the widgets before it handles the last messages.
+            message.then(message.answer)
 
     def on_refused(self, message: Refused) -> None:
         """Shows the error. After a failed poll, the next one requests the full state."""
+        if not self.is_running:
+            return
         if message.path == NEWS:
             self._is_asking = False
             self._story.place = ""
@@ -269,6 +272,8 @@ class Top(App[None]):
 
     def draw(self) -> None:
         """Draws the current state, or the selected moment in the history."""
+        if not self.is_running:
+            return
         story = self._story
         past = self._past
         until = len(story.lines) - 1 if past is None else story.end_of(past)
