@@ -48,7 +48,7 @@ class IdleConnections:
         self._idle_since = {connection: self._idle_since.get(connection, now) for connection in idle}
         for connection, since in self._idle_since.items():
             if now - since >= IDLE_SECONDS_MAX:
-                connection.close()
+                connection.force_close()  # `close` would stop handling requests, but leave the socket open.
 
     def _check_and_reschedule(self) -> None:
         self.check(wall_time())

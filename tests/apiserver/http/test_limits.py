@@ -14,6 +14,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from aiohttp import web
 
 from kubesim.apiserver.http.idle_connections import IDLE_SECONDS_MAX, IdleConnections
 from kubesim.apiserver.http.listener import STUCK_CHECKS_MAX, SlowReaders, unsent_bytes
@@ -263,7 +264,7 @@ def test_an_idle_connection_is_closed() -> None:
     class Connection:
         closed = False
 
-        def close(self) -> None:
+        def force_close(self) -> None:
             self.closed = True
 
     async def main() -> None:
@@ -282,6 +283,30 @@ def test_an_idle_connection_is_closed() -> None:
         await watch
 
     run(main)
+
+
+def test_the_client_of_an_idle_connection_sees_that_it_is_closed() -> None:
+    """Otherwise, the client reuses the connection, and its request is never answered."""
+
+    async def answer(_: web.BaseRequest) -> web.Response:
+        return web.Response(text="done")
+
+    async def main() -> None:
+        loop = asyncio.get_running_loop()
+        connections = web.Server(answer)
+        idle = IdleConnections(WallTimers(loop), lambda: connections.connections)
+        async with await loop.create_server(connections, "127.0.0.1", 0) as server:
+            reader, writer = await asyncio.open_connection(*server.sockets[0].getsockname())
+            writer.write(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
+            await reader.readuntil(b"done")
+            idle.check(0.0)
+            idle.check(IDLE_SECONDS_MAX)
+            async with asyncio.timeout(30):
+                assert await reader.read() == b""
+            writer.close()
+            await writer.wait_closed()
+
+    asyncio.run(main())
 
 
 def test_connection_tasks_belong_to_the_running_loop(served: Any) -> None:
