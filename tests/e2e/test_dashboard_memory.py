@@ -27,13 +27,11 @@ ADMIN = User("kubernetes-admin", (MASTERS,))
 RESETS = 8
 
 # The page's memory rises by half between two resets, so it is only comparable right after one. This script holds each
-# request for the full state until the test has stopped the changes. It does not hold the retry of a failed reset.
+# request for the full state until the test has stopped the changes.
 HOLD_RESETS = """{
   const send = fetch;
   window.fetch = async (url, ...rest) => {
-    if (`${url}`.endsWith("cluster") && window.hasReset !== false) {
-      await new Promise((release) => { window.releaseReset = release; });
-    }
+    if (`${url}`.endsWith("cluster")) await new Promise((release) => { window.releaseReset = release; });
     return send(url, ...rest);
   };
   window.EventSource = class extends EventSource {
