@@ -29,6 +29,10 @@ from kubesim.testing.steps import name_in
 POLL_SECONDS_MIN = 0.0001  # Real seconds between two checks of a busy program.
 POLL_SECONDS_MAX = 0.002
 BUSY_SECONDS_MAX = 10  # Of CPU time, without becoming idle.
+# Go's poller waits in real time, so it wakes repeatedly for a timer that is nearly due. If it does so during every
+# check, the CPU time always changes. Such a program is idle once this many checks have seen all threads waiting.
+SHORT_TIMER_SECONDS = 0.02
+SHORT_TIMER_CHECKS = 10
 LATENESS_SECONDS_MAX = 10.0
 # The programs of one cluster take turns. Otherwise real time would decide which replica gets the Lease.
 TURNS: WeakValueDictionary[SimLoop, asyncio.Lock] = WeakValueDictionary()
@@ -78,6 +82,7 @@ class Lockstep:
         child = self._child
         began_ns = child.cpu_ns() + self._descendants.cpu_ns
         poll_seconds = POLL_SECONDS_MIN
+        short_timer_checks = 0
         while child.process.poll() is None:
             before_ns = child.cpu_ns()
             await self._end_of_instant()  # The loop reads all sockets first.
@@ -86,6 +91,10 @@ class Lockstep:
                 poll_seconds = min(1.5 * poll_seconds, POLL_SECONDS_MAX)
             elif child.cpu_ns() == before_ns:  # Otherwise it may have sent something that the loop has not read.
                 return True
+            elif child.timer_seconds <= SHORT_TIMER_SECONDS:
+                short_timer_checks += 1
+                if short_timer_checks == SHORT_TIMER_CHECKS:
+                    return True
             if before_ns + self._descendants.cpu_ns - began_ns > BUSY_SECONDS_MAX * NANOSECONDS_PER_SECOND:
                 raise BrokenInvariantError(
                     f"{self._name} is in a busy loop: it has used {BUSY_SECONDS_MAX} s of CPU time without waiting"

@@ -6,6 +6,7 @@ import json
 import os
 import socket
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -137,6 +138,22 @@ def test_a_busy_loop_is_a_finding(binaries: Path, monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(lockstep, "BUSY_SECONDS_MAX", 0.3)
     result = invoke("test", "operator", *OPTIONS, "--", binaries / "program", "busy")
     assert (result.exit_code, "program is in a busy loop" in result.stdout) == (1, True)
+
+
+def test_a_program_that_waits_for_a_short_timer_is_not_in_a_busy_loop(binaries, monkeypatch):
+    """Its poller wakes every millisecond of real time. On a busy machine, that is during every idleness check."""
+    is_idle = child_clock.ChildClock.is_idle
+
+    def is_idle_after_a_delay(clock):
+        time.sleep(0.01)
+        return is_idle(clock)
+
+    async def wait(cluster):
+        await cluster.run_for(1)
+
+    monkeypatch.setattr(child_clock.ChildClock, "is_idle", is_idle_after_a_delay)
+    monkeypatch.setattr(lockstep, "BUSY_SECONDS_MAX", 1)
+    simulate(operator=f"{binaries / 'program'} short-sleep", runs=1)(wait)()
 
 
 def test_a_go_binary_runs_in_paced_time_where_ptrace_is_refused(

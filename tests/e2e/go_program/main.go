@@ -21,6 +21,8 @@ func main() {
 	case "busy":
 		for {
 		}
+	case "short-sleep":
+		time.Sleep(500 * time.Microsecond)
 	case "panic":
 		descend(30)
 	case "flaky": // It fails at its first four starts, which it counts in a file.
