@@ -63,9 +63,14 @@ class ReplayableCommand(click.Command):
     type=Number(0, min_open=True),
     metavar="N",
     default=60,
-    help="Stop after this much CPU time (default 60).",
+    help="Stop exploring after this much CPU time (default 60). A run is never cut short.",
 )
-@click.option("--runs", type=click.IntRange(min=1), metavar="N", help="Stop after this many runs instead.")
+@click.option(
+    "--runs",
+    type=click.IntRange(min=1),
+    metavar="N",
+    help="Stop exploring after this many runs instead, but not before a fault has hit a write.",
+)
 @click.option(
     "--workers",
     type=click.IntRange(1, 256),
@@ -216,13 +221,14 @@ class ProgressLine:
 
 def print_result(test: str, search: Search, *, has_failed: bool) -> None:
     """Prints the findings or the coverage, and a verdict."""
+    from kubesim.sim import SimulationError
     from kubesim.testing.report import report_findings
 
     if not has_failed:
         show(str(search.coverage("passed")))
         return
     reason = search.findings[0].reason
-    if isinstance(reason, Exception) and not isinstance(reason, AssertionError):  # From a Python operator.
+    if isinstance(reason, Exception) and not isinstance(reason, AssertionError | SimulationError):  # The operator's.
         show("".join(traceback.format_exception(reason, limit=-TRACEBACK_FRAMES)))
     show(report_findings(test, search.findings))
     if search.skipped:

@@ -51,6 +51,7 @@ class ThrottledTransport:
         self._transport = transport
         self._detector = detector
         self._bucket = None if limit is None else TokenBucket(sim.clock, limit.qps, limit.burst)
+        self._is_operator = is_operator
         self._repeats_max = OPERATOR_REPEATS_PER_SECOND_MAX if is_operator else REPEATS_PER_SECOND_MAX
         self._window_end_ns = 0
         self._repeats: dict[tuple[str, ...], int] = {}  # The requests of the current second.
@@ -87,7 +88,9 @@ class ThrottledTransport:
         if count <= self._repeats_max:
             return
         del self._repeats[key]  # The program may clean up with the same request.
-        error = PollingError(now_ns, request.user_agent, describe(request), self._repeats_max)
+        error = PollingError(
+            now_ns, request.user_agent, describe(request), self._repeats_max, is_operator=self._is_operator
+        )
         if LIFE.get() is not None:  # An operator may catch every error and retry, so end the run as well.
             self._loop.call_exception_handler({"message": str(error), "exception": error})
         raise error

@@ -38,12 +38,14 @@ class LivelockError(SimulationError):
 class PollingError(LivelockError):
     """A client repeats one request while time stands still."""
 
-    def __init__(self, now_ns: int, client: str, request: str, count: int) -> None:
+    def __init__(self, now_ns: int, client: str, request: str, count: int, *, is_operator: bool = False) -> None:
         super().__init__(now_ns, (client,))
+        advice = "add `await asyncio.sleep(1)` or another sleep to the loop, or wait with `cluster.run_until(...)`"
+        if is_operator:  # It may be written in any language, and has no access to the SimCluster.
+            advice = "add a sleep to the loop, or use a watch"
         self.args = (
             f'polling without sleeping: the client "{client}" sent "{request}" {count} times by virtual second '
-            f"{now_ns / 1e9:.3f}. Virtual time passes only while a program waits: add `await asyncio.sleep(1)` or "
-            "another sleep to the loop, or wait with `cluster.run_until(...)`",
+            f"{now_ns / 1e9:.3f}. Virtual time passes only while a program waits: {advice}",
         )
 
 

@@ -60,7 +60,7 @@ class Coverage(msgspec.Struct, frozen=True, rename="camel"):
         elif left:
             untried = ", ".join(name for name, share in shares.items() if not share.tried)
             lines.append(
-                f"{left} single faults not tried; increase `seconds`" + (f"; skipped: {untried}" if untried else "")
+                f"{left} single faults not tried; increase `seconds`" + (f"; not reached: {untried}" if untried else "")
             )
         else:
             lines.append(f"tried every single fault and {self.pairs} pairs")

@@ -355,9 +355,9 @@ class Search:
         return Runner(self._subject, faults, arguments, baseline).run()
 
     def _count_run(self, faults: Faults) -> None:
-        self.runs += 1
         if self._on_progress is not None:
-            self._on_progress(Progress(self.runs, faults, len(self.findings), min(self._share_used(), 1.0)))
+            self._on_progress(Progress(self.runs + 1, faults, len(self.findings), min(self._share_used(), 1.0)))
+        self.runs += 1
 
     def _expected_seconds(self) -> float:
         """The CPU time that the search will need at least, as far as that is known before the first run."""

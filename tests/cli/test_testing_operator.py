@@ -144,6 +144,17 @@ def test_a_pass_reports_its_coverage_as_json() -> None:
     assert "late_events" not in data["coverage"]["families"]
 
 
+def test_the_progress_counts_finished_runs_and_the_summary_names_families_not_reached():
+    result = search("--runs=4", "--", "python", "mine.py", "repaired")
+    assert [line.partition(",")[0] for line in result.stderr.splitlines()] == [
+        "  0%  run 1",
+        " 25%  run 2",
+        " 50%  run 3",
+        " 75%  run 4",
+    ]
+    assert "increase --seconds or --runs; not reached: " in result.stdout
+
+
 def test_leftover_objects_are_reported_until_an_option_decides_about_them() -> None:
     Path("page.yaml").write_text("{apiVersion: v1, kind: Secret, metadata: {name: page}}")
     command = ["--apply=page.yaml", "--runs=1", "python", "mine.py", "repaired"]

@@ -140,6 +140,14 @@ def test_a_busy_loop_is_a_finding(binaries: Path, monkeypatch: pytest.MonkeyPatc
     assert (result.exit_code, "program is in a busy loop" in result.stdout) == (1, True)
 
 
+def test_polling_without_sleeping_is_reported_without_a_traceback_or_advice_for_python(binaries, monkeypatch):
+    monkeypatch.setattr("kubesim.client.throttle.OPERATOR_REPEATS_PER_SECOND_MAX", 20)
+    result = invoke("test", "operator", *OPTIONS, "--", binaries / "program", "polling")
+    assert result.exit_code == 1
+    assert result.stdout.startswith('PollingError: polling without sleeping: the client "program" sent "list pods"')
+    assert "waits: add a sleep to the loop, or use a watch\n" in result.stdout
+
+
 def test_a_program_that_waits_for_a_short_timer_is_not_in_a_busy_loop(binaries, monkeypatch):
     """Its poller wakes every millisecond of real time. On a busy machine, that is during every idleness check."""
     is_idle = child_clock.ChildClock.is_idle

@@ -11,7 +11,8 @@ import (
 
 func main() {
 	config, _ := os.ReadFile(os.Getenv("KUBECONFIG"))
-	http.Get(regexp.MustCompile(`http://[\d.:]+`).FindString(string(config)) + "/version")
+	server := regexp.MustCompile(`http://[\d.:]+`).FindString(string(config))
+	http.Get(server + "/version")
 	switch os.Args[1] {
 	case "clock":
 		for range 3 {
@@ -20,6 +21,12 @@ func main() {
 		}
 	case "busy":
 		for {
+		}
+	case "polling":
+		for {
+			if response, err := http.Get(server + "/api/v1/pods"); err == nil {
+				response.Body.Close()
+			}
 		}
 	case "short-sleep":
 		time.Sleep(500 * time.Microsecond)
