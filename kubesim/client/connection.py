@@ -6,7 +6,7 @@ after 15 s without a reply it closes the connection, which fails all its watches
 host is up, the connection is reset immediately.
 
 Upstream: the read idle and ping timeouts in k8s.io/apimachinery/pkg/util/net/http.go. Here the timeout starts when the
-fault begins, not at the last frame before it.
+fault begins, not at the last frame before it, and a link with a fault carries no periodic bookmarks.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 
 from kubesim.api.errors import ApiError, TransportError
-from kubesim.api.wire import Receive, WatchEvent, WatchStream, as_pushing
+from kubesim.api.wire import BOOKMARK, Receive, WatchEvent, WatchStream, as_pushing
 from kubesim.sim import Network, SimLoop
 
 SILENCE_SECONDS_MAX = 30.0 + 15.0  # Read idle timeout, then ping timeout.
@@ -110,17 +110,15 @@ class CarriedStream:
 
     async def next(self) -> Sequence[WatchEvent]:
         """Returns the next events after they have crossed the network; empty if the server ended the watch."""
-        try:
-            events = () if self._lost else await self._stream.next()
-        except ApiError:
-            self._connection.drop(self)
-            raise
-        if self._lost:
-            raise TransportError(self._lost, definite=True)
-        if not self._connection.network.is_free:
+        connection = self._connection
+        events = await self._next_from_server()
+        # Skipped idle time can move a bookmark, so it must not draw random numbers or delay other events (ADR 37).
+        while are_periodic_bookmarks(events) and not connection.network.is_open(connection.target, connection.source):
+            events = await self._next_from_server()
+        if not connection.network.is_free:
             await self._transmit()
         if not events:
-            self._connection.drop(self)
+            connection.drop(self)
         return events
 
     def close(self) -> None:
@@ -134,6 +132,16 @@ class CarriedStream:
         self.close()
         if self._timeout is not None:
             self._timeout.reschedule(0)
+
+    async def _next_from_server(self) -> Sequence[WatchEvent]:
+        try:
+            events = () if self._lost else await self._stream.next()
+        except ApiError:
+            self._connection.drop(self)
+            raise
+        if self._lost:
+            raise TransportError(self._lost, definite=True)
+        return events
 
     async def _transmit(self) -> None:
         """Waits until the events have crossed the network, retransmitting as often as needed."""
@@ -151,3 +159,10 @@ class CarriedStream:
             raise TransportError(self._lost, definite=True) from None
         finally:
             self._timeout = None
+
+
+def are_periodic_bookmarks(events: Sequence[WatchEvent]) -> bool:
+    """Whether these are only bookmarks that a client can do without. The one after the initial events is annotated."""
+    return bool(events) and all(
+        event.type == BOOKMARK and not event.stored.object["metadata"].get("annotations") for event in events
+    )

@@ -10,7 +10,8 @@ import pytest
 
 from kubesim.api.errors import NotFoundError, TransportError
 from kubesim.api.resources import PODS
-from kubesim.api.wire import Options, WatchStream
+from kubesim.api.stored import Stored
+from kubesim.api.wire import BOOKMARK, Options, WatchEvent, WatchStream
 from kubesim.client import Client, InProcessTransport
 from kubesim.sim import Simulation
 
@@ -152,6 +153,27 @@ async def test_a_short_partition_only_delays_a_watch(sim: Simulation, connect: A
     await asyncio.sleep(60)
     server.put(PODS, pod("b"))
     assert await first(stream) == ["b"]  # The connection lives.
+
+
+@pytest.mark.parametrize(("verb", "arguments"), [("drop", [0.5]), ("slow", [3]), ("partition", [])])
+async def test_a_link_with_a_fault_carries_no_periodic_bookmarks(sim, connect, server, pod, verb, arguments):
+    stream = await connect(sim).watch(PODS, options=WATCH)
+    server.bookmark()
+    assert [event.type for event in await stream.next()] == [BOOKMARK]
+    getattr(sim.faults, verb)("node-1", "control-plane", *arguments)
+    server.bookmark()
+    sim.loop.call_later(10, sim.faults.repair, "node-1", "control-plane")
+    sim.loop.call_later(11, server.put, PODS, pod("a"))
+    assert (await first(stream), sim.clock.now()) == (["a"], 11)
+
+
+async def test_a_slow_link_carries_the_bookmark_that_ends_the_initial_events(sim, connect, server):
+    stream = await connect(sim).watch(PODS, options=WATCH)
+    sim.faults.slow("node-1", "control-plane", 3)
+    metadata = {"name": "", "annotations": {"k8s.io/initial-events-end": "true"}}
+    end = WatchEvent(BOOKMARK, Stored(1, {"metadata": metadata}))
+    next(iter(server.streams)).send(end)
+    assert (await stream.next(), sim.clock.now()) == ([end], 3)
 
 
 async def test_a_long_partition_breaks_all_watches_after_45_seconds(

@@ -177,6 +177,7 @@ async def inject(cluster, verb, target, seconds):
 @example(0, 3, ["a script that breaks its probe", "probes"], [], ("crash", "node-1"), 700, 450)
 @example(1, 3, ["probes", "autoscaler"], ["metrics-server"], ("crash", "node-1"), 790, 480)
 @example(78, 4, [], [], ("skew", "node-1"), 727, 100)  # The skipped report must not count as the last heartbeat.
+@example(363, 2, [], [], ("drop", "node-1"), 589.3309353722716, 164)  # The skipped report moves a bookmark.
 def test_a_fault_during_idle_time_has_the_same_effects(
     seed, nodes, workloads, addons, fault, idle_seconds, fault_seconds
 ):
