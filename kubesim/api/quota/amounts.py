@@ -98,7 +98,34 @@ def pod_limits(pod: Object) -> Amounts:
     spec = pod.get("spec") or {}
     total = _total(spec, "limits")
     overhead = amounts(spec.get("overhead"))
-    return plus(total, {name: amount for name, amount in overhead.items() if name in total})
+    return plus(total, {name: amount for name, amount in overhead.items() if total.get(name, ZERO).nano})
+
+
+def with_status_resources(pod: Object) -> Object:
+    """The Pod with the resources that its containers hold during a resize: the larger of the spec and the status.
+
+    If the resize is infeasible, only the status counts.
+    """
+    spec = pod.get("spec") or {}
+    status = pod.get("status") or {}
+    statuses = {
+        each.get("name"): each
+        for each in (*(status.get("containerStatuses") or ()), *(status.get("initContainerStatuses") or ()))
+    }
+    pending: Object = next((c for c in status.get("conditions") or () if c.get("type") == "PodResizePending"), {})
+
+    def effective(container: Object) -> Object:
+        reported = statuses.get(container["name"], {})
+        if reported.get("resources") is None:
+            return container
+        desired = {} if pending.get("reason") == "Infeasible" else container
+        requests, limits = (largest(_of(desired, kind), _of(reported, kind)) for kind in ("requests", "limits"))
+        requests = largest(requests, amounts(reported.get("allocatedResources")))
+        return {**container, "resources": {"requests": texts(requests), "limits": texts(limits)}}
+
+    containers = [effective(each) for each in spec.get("containers") or ()]
+    initial = [effective(c) if c.get("restartPolicy") == "Always" else c for c in spec.get("initContainers") or ()]
+    return {**pod, "spec": {**spec, "containers": containers, "initContainers": initial}}
 
 
 def is_best_effort(spec: Object) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import reduce
 
 from kubesim.api.quantity import format_amount, milli, value
-from kubesim.api.quota.amounts import ZERO, Amounts, plus, pod_limits, pod_requests
+from kubesim.api.quota.amounts import ZERO, Amounts, plus, pod_limits, pod_requests, with_status_resources
 from kubesim.kubectl.describe.lines import (
     NONE,
     UNSET,
@@ -92,7 +92,8 @@ def _device_pools(slices: list[Fields]) -> Lines:
 def _pods(pods: list[Fields], room: Fields, context: Context) -> Lines:
     yield from heading("Namespace", "Name", "", "CPU Requests", "CPU Limits", "Memory Requests", "Memory Limits", "Age")
     for pod in pods:
-        asked = (pod_requests(pod.plain), pod_limits(pod.plain))
+        effective = with_status_resources(pod.plain)  # As in kubectl, the totals count only the spec.
+        asked = (pod_requests(effective), pod_limits(effective))
         metadata = pod.metadata
         shares = "\t".join(_share(each, name, room, DIVIDED_BY_ZERO) for name in ("cpu", "memory") for each in asked)
         yield f"{metadata.namespace}\t{metadata.name}\t\t{shares}\t{context.age(metadata.creationTimestamp)}"
