@@ -275,7 +275,7 @@ class Aggregation:
             return
         since = self._server.sim.clock.timestamp()
         if old.get("status") == availability.status:
-            since = old["lastTransitionTime"]
+            since = old.get("lastTransitionTime") or since
         condition = {"type": AVAILABLE, "lastTransitionTime": since, **availability._asdict()}
         changed = with_fields(api_service, {"status": {**status, "conditions": [*others, condition]}})
         name = api_service["metadata"]["name"]

@@ -82,6 +82,6 @@ def with_conditions(namespace: Object, failures: Mapping[str, tuple[str, str]], 
             continue
         old = conditions[index]
         if old["status"] == new["status"]:
-            new["lastTransitionTime"] = old["lastTransitionTime"]
+            new["lastTransitionTime"] = old.get("lastTransitionTime") or timestamp
         conditions[index] = new
     return namespace if conditions == list(existing) else with_fields(namespace, {"conditions": conditions}, "status")

@@ -107,12 +107,12 @@ def extended_resources(config: NodeConfig, amounts: Mapping[str, str] | None) ->
 
 def condition(name: str, value: ConditionValue, old: Mapping[str, Any] | None, now: str) -> Object:
     """One condition, with its heartbeat at `now`."""
-    unchanged = old is not None and old["status"] == value.status
+    since = old.get("lastTransitionTime") if old is not None and old["status"] == value.status else None
     return {
         "type": name,
         "status": value.status,
         "lastHeartbeatTime": now,
-        "lastTransitionTime": old["lastTransitionTime"] if old is not None and unchanged else now,
+        "lastTransitionTime": since or now,
         "reason": value.reason,
         "message": value.message,
     }

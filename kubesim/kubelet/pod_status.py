@@ -183,11 +183,11 @@ def conditions(
 
 
 def _condition(name: str, value: ConditionValue, old: Status | None, generation: int, now: str) -> Status:
-    since = old["lastTransitionTime"] if old is not None and old["status"] == value.status else now
+    since = old.get("lastTransitionTime") if old is not None and old["status"] == value.status else None
     condition: Status = {"type": name, "observedGeneration": generation} if generation else {"type": name}
     condition["status"] = value.status
     condition["lastProbeTime"] = None
-    condition["lastTransitionTime"] = since
+    condition["lastTransitionTime"] = since or now
     if value.reason:
         condition["reason"] = value.reason
     if value.message:

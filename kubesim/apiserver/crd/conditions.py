@@ -29,8 +29,8 @@ MISSING = "MissingAnnotation"
 def with_condition(definition: Object, kind: str, status: str, reason: str, message: str, now: str) -> Object:
     """Returns the CRD with a condition set. `lastTransitionTime` changes only with the status."""
     old = condition_of(definition, kind)
-    since = old["lastTransitionTime"] if old is not None and old.get("status") == status else now
-    result = {"type": kind, "status": status, "lastTransitionTime": since, "reason": reason, "message": message}
+    since = old.get("lastTransitionTime") if old is not None and old.get("status") == status else None
+    result = {"type": kind, "status": status, "lastTransitionTime": since or now, "reason": reason, "message": message}
     result = {name: value for name, value in result.items() if value}
     if result == old:
         return definition

@@ -56,7 +56,8 @@ def set_condition(conditions: Sequence[Object], condition: Object) -> list[Objec
     if current is not None and current["status"] == condition["status"]:
         if current.get("reason") == condition["reason"]:
             return list(conditions)
-        condition = {**condition, "lastTransitionTime": current["lastTransitionTime"]}
+        if since := current.get("lastTransitionTime"):
+            condition = {**condition, "lastTransitionTime": since}
     return [*remove_condition(conditions, condition["type"]), condition]
 
 

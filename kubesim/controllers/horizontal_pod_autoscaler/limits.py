@@ -233,7 +233,7 @@ def set_condition_in_list(conditions: Sequence[Object], type_: str, value: Condi
     for number, existing in enumerate(changed):
         if existing["type"] == type_:
             if existing["status"] == value.status:
-                condition["lastTransitionTime"] = existing["lastTransitionTime"]
+                condition["lastTransitionTime"] = existing.get("lastTransitionTime") or now
             changed[number] = condition
             return changed
     return [*changed, condition]

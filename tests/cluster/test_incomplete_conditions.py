@@ -1,0 +1,36 @@
+"""A client may write a condition without `lastTransitionTime`. The component that owns the condition must accept it."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, DEPLOYMENTS, HORIZONTAL_POD_AUTOSCALERS, NODES, PODS
+from kubesim.api.wire import MERGE_PATCH
+from tests.testing.operators import DEFINITION
+
+
+@pytest.mark.parametrize(
+    "resource",
+    [CUSTOM_RESOURCE_DEFINITIONS, DEPLOYMENTS, HORIZONTAL_POD_AUTOSCALERS, NODES, PODS],
+    ids=lambda resource: resource.plural,
+)
+async def test_the_owner_of_a_condition_restores_a_missing_transition_time(cluster, resource):
+    await cluster.apply(DEFINITION)
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    await cluster.kubectl.run("autoscale deployment web --max=3")
+    await cluster.run_for(20)
+    namespace = "default" if resource.namespaced else ""
+    stored = (await cluster.client.list(resource, namespace)).items[0]
+    conditions = [
+        {"type": each["type"], "status": each["status"], "reason": "Edited"}
+        for each in stored.object["status"]["conditions"]
+    ]
+    patch = {"status": {"conditions": conditions}}
+    await cluster.client.patch(resource, stored.name, patch, namespace, subresource="status", patch_type=MERGE_PATCH)
+    for node in cluster.nodes:  # A kubelet reads the conditions of its Pods when it starts.
+        cluster.faults.crash(f"kubelet/{node.name}")
+        cluster.faults.restart(f"kubelet/{node.name}")
+    await cluster.run_for(500)
+    assert any(
+        each.get("lastTransitionTime") for each in cluster.get(resource, stored.key).object["status"]["conditions"]
+    )
