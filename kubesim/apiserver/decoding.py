@@ -95,9 +95,17 @@ class Decoder:
         return obj
 
     def _complete_status(self, obj: Object, context: RequestContext) -> None:
-        """Adds the zero values to a status from an external client. Built-in components write complete ones."""
-        if context.request.options.over_http and self.node is not None and obj.get("status") is not None:
-            obj["status"] = with_zero_values(self.node.fields["status"], obj["status"])
+        """Adds the zero values to a status that came over HTTP, or that has a condition without a type or a status.
+
+        Built-in components write complete ones, and read those two fields of every condition.
+        """
+        status = obj.get("status")
+        if self.node is None or status is None:
+            return
+        if context.request.options.over_http or any(
+            "type" not in condition or "status" not in condition for condition in status.get("conditions") or ()
+        ):
+            obj["status"] = with_zero_values(self.node.fields["status"], status)
 
     def _set_defaults(self, obj: Object, old: Object | None = None) -> Object:
         """Sets defaults and Go's zero values. Defaults come first, because they leave few zero values to add."""

@@ -1,4 +1,4 @@
-"""A client may write a condition without `lastTransitionTime`. The component that owns the condition must accept it."""
+"""A client may write an incomplete condition. The component that owns the condition must accept it."""
 
 from __future__ import annotations
 
@@ -14,17 +14,15 @@ from tests.testing.operators import DEFINITION
     [CUSTOM_RESOURCE_DEFINITIONS, DEPLOYMENTS, HORIZONTAL_POD_AUTOSCALERS, NODES, PODS],
     ids=lambda resource: resource.plural,
 )
-async def test_the_owner_of_a_condition_restores_a_missing_transition_time(cluster, resource):
+@pytest.mark.parametrize("fields", [("type", "status"), ("type",), ("status",)], ids="-".join)
+async def test_the_owner_of_a_condition_writes_a_complete_one_again(cluster, resource, fields):
     await cluster.apply(DEFINITION)
     await cluster.kubectl.run("create deployment web --image=nginx")
     await cluster.kubectl.run("autoscale deployment web --max=3")
     await cluster.run_for(20)
     namespace = "default" if resource.namespaced else ""
     stored = (await cluster.client.list(resource, namespace)).items[0]
-    conditions = [
-        {"type": each["type"], "status": each["status"], "reason": "Edited"}
-        for each in stored.object["status"]["conditions"]
-    ]
+    conditions = [{name: each[name] for name in fields} for each in stored.object["status"]["conditions"]]
     patch = {"status": {"conditions": conditions}}
     await cluster.client.patch(resource, stored.name, patch, namespace, subresource="status", patch_type=MERGE_PATCH)
     for node in cluster.nodes:  # A kubelet reads the conditions of its Pods when it starts.
