@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import subprocess
+import time
 from base64 import b64decode
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -179,10 +180,16 @@ class Browser:
         return found
 
     def megabytes(self) -> float:
-        """What the page's objects occupy, without those that nobody needs any more."""
-        self._call("HeapProfiler.collectGarbage")
-        used: float = self._call("Runtime.getHeapUsage")["usedSize"] / 2**20
-        return used
+        """The size of the page's live objects.
+
+        The page keeps drawing, so one reading can include temporary objects. This is the lowest of three.
+        """
+        readings: list[float] = []
+        for _ in range(3):
+            time.sleep(0.3)
+            self._call("HeapProfiler.collectGarbage")
+            readings.append(self._call("Runtime.getHeapUsage")["usedSize"] / 2**20)
+        return min(readings)
 
     def picture(self) -> bytes:
         """What can be seen, as PNG."""
