@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
+from kubesim.api.conditions import condition
 from kubesim.api.quantity import DECIMAL_SI, Amount, WireQuantity, format_amount, milli, parse
 from kubesim.api.stored import Object
 
@@ -112,13 +113,13 @@ def with_status_resources(pod: Object) -> Object:
         each.get("name"): each
         for each in (*(status.get("containerStatuses") or ()), *(status.get("initContainerStatuses") or ()))
     }
-    pending: Object = next((c for c in status.get("conditions") or () if c.get("type") == "PodResizePending"), {})
+    is_infeasible = condition(pod, "PodResizePending").get("reason") == "Infeasible"
 
     def effective(container: Object) -> Object:
         reported = statuses.get(container["name"], {})
         if reported.get("resources") is None:
             return container
-        desired = {} if pending.get("reason") == "Infeasible" else container
+        desired = {} if is_infeasible else container
         requests, limits = (largest(_of(desired, kind), _of(reported, kind)) for kind in ("requests", "limits"))
         requests = largest(requests, amounts(reported.get("allocatedResources")))
         return {**container, "resources": {"requests": texts(requests), "limits": texts(limits)}}
