@@ -4,7 +4,8 @@
 them while it runs:
 
 * *virtual*: when nothing is ready, time jumps to the next timer. Minutes pass in milliseconds.
-* *paced*: N virtual seconds pass per real second, and sockets are served in between.
+* *paced*: N virtual seconds pass per real second, and sockets are served in between. On a machine that is too slow for
+  this, the clock falls behind and catches up later.
 * *paused*: time stops, or advances up to a limit set by `step`. Work that takes no time still runs.
 
 In virtual mode and during a step, idle time is skipped: see idle.py.
@@ -76,6 +77,7 @@ class SimLoop(EventLoop):
         self.now_ns = 0
         self.mode = Mode.VIRTUAL
         self.speed = 1.0  # Virtual seconds per real second, in paced mode.
+        self.may_fall_behind = True  # Paced. False if the clock has to match that of another process.
         self.idle = IdleTime(lambda: self.now_ns)
         self.skips_idle_time = order is None  # An order draws for every instant, so skipping one would change it.
         self._released_ns = 0  # The last instant whose timers were released.
@@ -86,6 +88,7 @@ class SimLoop(EventLoop):
         self._callbacks_this_instant = 0
         self._rounds_until_poll = VIRTUAL_ROUNDS_BETWEEN_POLLS
         self._pace_origin = (0, 0)  # (virtual ns, wall ns) of the last change of pace.
+        self._advanced_wall_ns = 0  # Paced: the wall time of the last advance.
         self._work_takes_time = True  # Paced: also while callbacks run, not only while nothing is ready.
         self._order = order
         self._threads = 0  # How many threads work for this loop now.
@@ -236,7 +239,8 @@ class SimLoop(EventLoop):
         self._limit_ns = None
         self.speed = speed
         self._work_takes_time = work_takes_time
-        self._pace_origin = (self.now_ns, wall.monotonic_ns())
+        self._advanced_wall_ns = wall.monotonic_ns()
+        self._pace_origin = (self.now_ns, self._advanced_wall_ns)
 
     def pause(self) -> None:
         """Stops time. Requests that take no virtual time are still served."""
@@ -320,15 +324,17 @@ class SimLoop(EventLoop):
     def _wait_paced(self) -> None:
         """Paced mode: sleep in the selector until the next timer is due or a socket has something."""
         began = (self.now_ns, wall.monotonic_ns())
-        self._advance_paced()
+        self._advance_paced(is_idle=True)
         when_ns = self._next_timer_ns()
         if when_ns is None:
             self._poll(None)
         elif when_ns > self.now_ns:
             wait_seconds = (when_ns - self.now_ns) / self.speed / NANOSECONDS_PER_SECOND
             self._poll(min(wait_seconds, WAIT_SECONDS_MAX))
+        elif self._work_takes_time:  # While the clock catches up, a timer is always due.
+            self._poll(0)
         if self._work_takes_time:
-            self._advance_paced()
+            self._advance_paced(is_idle=True)
         else:  # Only the waiting counts, and no timer is late.
             waited_ns = began[0] + int((wall.monotonic_ns() - began[1]) * self.speed)
             self._set_time(waited_ns if when_ns is None else min(waited_ns, when_ns))
@@ -384,12 +390,23 @@ class SimLoop(EventLoop):
         events = self._selector.select(timeout_seconds)  # type: ignore[attr-defined]
         self._process_events(events)  # type: ignore[attr-defined]
 
-    def _advance_paced(self) -> None:
+    def _advance_paced(self, *, is_idle: bool = False) -> None:
+        """Follows the wall clock. Only idle time is accelerated, so no timer is later than it would be at speed 1.
+
+        Otherwise, at speed 600, a delay of 0.1 real seconds would let every Lease expire.
+        """
         if self.mode is not Mode.PACED or not self._work_takes_time:
             return
         # Counted from the last change of pace and not from the last turn, so that rounding does not add up.
-        virtual_ns, wall_ns = self._pace_origin
-        self._set_time(virtual_ns + int((wall.monotonic_ns() - wall_ns) * self.speed))
+        origin_ns, origin_wall_ns = self._pace_origin
+        wall_ns = wall.monotonic_ns()
+        target_ns = origin_ns + int((wall_ns - origin_wall_ns) * self.speed)
+        limit_ns = self.now_ns + wall_ns - self._advanced_wall_ns
+        if is_idle:
+            timer_ns = self._next_timer_ns()
+            limit_ns = target_ns if timer_ns is None else max(limit_ns, timer_ns)
+        self._advanced_wall_ns = wall_ns
+        self._set_time(min(target_ns, limit_ns) if self.may_fall_behind else target_ns)
 
     def _next_timer_ns(self) -> int | None:
         timers = self._timers

@@ -6,9 +6,11 @@ import asyncio
 import socket
 import threading
 import time as wall
+from types import SimpleNamespace
 
 import pytest
 
+from kubesim.api.resources import EVENTS
 from kubesim.sim import Mode, SimLoop, Simulation
 from kubesim.sim import loop as loop_module
 
@@ -91,14 +93,72 @@ async def test_timers_are_released_in_order_also_when_late(sim: Simulation) -> N
     order: list[int] = []
     sim.loop.pace(1000)
     for number in (3, 1, 2):
-        sim.loop.call_later(number, order.append, number)
+        sim.loop.call_later(number / 1000, order.append, number)
     began = wall.perf_counter()
     while wall.perf_counter() - began < 0.01:
-        pass  # Busy for ten virtual seconds.
+        pass  # Busy until all three are due.
     await asyncio.sleep(0)
     await asyncio.sleep(0.1)
     assert order == [1, 2, 3]
     sim.loop.virtual()
+
+
+@pytest.fixture
+def wall_clock(monkeypatch):
+    """Replaces the loop's wall clock with one that only the test advances."""
+    clock = SimpleNamespace(now_ns=0, monotonic_ns=lambda: clock.now_ns)
+    monkeypatch.setattr(loop_module, "wall", clock)
+    return clock
+
+
+@pytest.mark.parametrize(("speed", "seconds"), [(0.5, 1), (1, 2), (600, 2)])
+async def test_work_takes_at_most_its_real_time(sim, wall_clock, speed, seconds):
+    sim.loop.pace(speed)
+    wall_clock.now_ns += 2 * SECOND
+    await asyncio.sleep(0)
+    sim.loop.virtual()
+    assert sim.clock.now() == seconds
+
+
+async def test_a_clock_that_may_not_fall_behind_keeps_its_speed_during_work(sim, wall_clock):
+    sim.loop.may_fall_behind = False
+    sim.loop.pace(600)
+    wall_clock.now_ns += 2 * SECOND
+    await asyncio.sleep(0)
+    sim.loop.virtual()
+    assert sim.clock.now() == 1200
+
+
+async def test_a_clock_that_is_behind_catches_up_timer_by_timer_and_serves_sockets(sim, wall_clock):
+    fired = []
+    for seconds in (10, 20, 30):
+        sim.loop.call_later(seconds, lambda: fired.append(sim.clock.now()))
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        sim.loop.add_reader(ours, lambda: fired.append(ours.recv(10)))
+        sim.loop.call_later(15, theirs.send, b"request")
+        sim.loop.pace(600)
+        wall_clock.now_ns += SECOND
+        await asyncio.sleep(600)
+        sim.loop.remove_reader(ours)
+    sim.loop.virtual()
+    assert fired == [10, b"request", 20, 30]
+    assert sim.clock.now() == 600
+
+
+async def test_a_slow_machine_makes_no_node_or_leader_fail_at_a_high_speed(cluster, wall_clock):
+    def delay():
+        wall_clock.now_ns += SECOND // 5
+
+    loop = cluster.sim.loop
+    before = await cluster.client.list(EVENTS)
+    for seconds in range(0, 300, 30):
+        loop.call_later(seconds, delay)
+    loop.pace(600)
+    await asyncio.sleep(300)
+    loop.virtual()
+    await asyncio.sleep(10)
+    assert (await cluster.client.list(EVENTS)).items == before.items
 
 
 # -- paused -----------------------------------------------------------------------------------------------

@@ -34,6 +34,7 @@ async def adopt_cluster_time(sim: Simulation, transport: HttpTransport) -> float
         return 1.0  # The server for this context is not a kubesim cluster.
     if clock.get("mode") == "paused":
         raise RealClusterError("the cluster's clock is paused; `kubesim resume` resumes it")
+    sim.loop.may_fall_behind = False
     sim.loop.pace(speed)
     sim.clock.set_skew(0)
     theirs = (date - UNIX_EPOCH).total_seconds() + clock["seconds"] % 1
