@@ -23,7 +23,7 @@ WITHOUT = {
     "kube-proxy": "The Service rules on the node are no longer updated.",
     "container-runtime": "No container can be started on the node.",
 }
-WITHOUT_MEMBER = "etcd keeps working as long as a quorum of its members is running."
+WITHOUT_MEMBER = "etcd works only while a quorum (more than half) of its members is running."
 PORT_SECONDS_MAX = 5.0
 POLL_SECONDS = 0.02
 Command = Callable[..., Any]
