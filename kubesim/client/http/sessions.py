@@ -19,6 +19,7 @@ from kubesim.api.http_answers import error_of
 from kubesim.api.http_requests import HttpRequest, path_of, session_query
 from kubesim.api.session import CLOSE, ERROR, STDOUT, Session, session_pair
 from kubesim.api.wire import Request
+from kubesim.client.http.streams import close_stream
 from kubesim.sim import Tasks
 
 PROTOCOLS = ("v5.channel.k8s.io", "v4.channel.k8s.io")
@@ -89,7 +90,7 @@ async def copy_log(response: aiohttp.ClientResponse, session: Session) -> None:
         return  # A broken connection ends the log.
     finally:
         session.finish()
-        response.close()
+        close_stream(response)
 
 
 async def receive_output(socket: aiohttp.ClientWebSocketResponse, session: Session) -> None:

@@ -13,6 +13,7 @@ from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.http_answers import event_of
 from kubesim.api.resources import Resource
 from kubesim.api.wire import WatchEvent
+from kubesim.client.http.streams import close_stream
 
 
 class HttpWatch:
@@ -44,7 +45,7 @@ class HttpWatch:
         """Stops watching."""
         if not self._closed:
             self._closed = True
-            self._response.close()
+            close_stream(self._response)
             self._ended(self)
 
     def _events(self, lines: Sequence[bytes]) -> list[WatchEvent]:

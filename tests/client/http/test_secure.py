@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Coroutine
 from pathlib import Path
 from typing import Any
@@ -11,6 +12,7 @@ import pytest
 
 from kubesim.api.errors import TransportError, UnauthorizedError
 from kubesim.api.resources import NODES
+from kubesim.api.wire import Request
 from kubesim.apiserver import ApiServer
 from kubesim.apiserver.http import HttpServer
 from kubesim.client.client import Client
@@ -91,5 +93,19 @@ def test_plain_http_to_a_tls_port_raises_a_transport_error(secured: Callable[[Te
     async def test(access: Access) -> None:
         with pytest.raises(TransportError, match=r"the connection to .* was lost|is no apiserver"):
             await ask(access, server=access.server.replace("https", "http"))
+
+    secured(test)
+
+
+def test_closing_a_watch_closes_its_socket_without_waiting_for_the_server(secured):
+    async def test(access):
+        transport = HttpTransport(access)
+        watch = await transport.watch(Request("watch", NODES))
+        connection = watch._response.connection.transport.get_extra_info("socket")
+        watch.close()
+        await asyncio.sleep(0)  # The server, which is on the same loop, has not responded yet.
+        descriptor = connection.fileno()
+        await transport.close()
+        assert descriptor == -1
 
     secured(test)
