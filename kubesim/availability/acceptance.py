@@ -166,8 +166,8 @@ class Review:
         return None
 
     def _marked(self, finding: Finding) -> Finding:
-        """Says why a known mistake is reported nevertheless."""
-        previous = {} if self._previous is None else self._previous.mistakes
+        """Says why a known mistake is reported nevertheless. The previous release was not tested as an upgrade."""
+        previous = {} if self._previous is None or finding.is_upgrade else self._previous.mistakes
         for source, known in (("the baseline", self._baseline), ("the previous release", previous)):
             if (entry := known.get((finding.kind.value, finding.subject))) and not is_known(finding, known):
                 return msgspec.structs.replace(finding, worse_than=f"{source}, {_describe(entry, finding)}")

@@ -17,6 +17,7 @@ HOOK = "helm.sh/hook"
 WEIGHT = "helm.sh/hook-weight"
 DELETE_POLICY = "helm.sh/hook-delete-policy"
 HOOK_SUCCEEDED = "hook-succeeded"
+BEFORE_HOOK_CREATION = "before-hook-creation"
 ARGO_HOOK = "argocd.argoproj.io/hook"
 ARGO_WAVE = "argocd.argoproj.io/sync-wave"
 INSTALL_PHASES = ("pre-install", "post-install")
@@ -45,6 +46,13 @@ def phases_of(obj: Object) -> tuple[str, ...]:
 def runs_in(obj: Object, phases: tuple[str, ...]) -> bool:
     """Whether an object is a hook in any of these phases."""
     return any(each in phases for each in phases_of(obj))
+
+
+def is_replaced_by_upgrades(obj: Object) -> bool:
+    """Whether a Helm hook stays in the cluster until the next upgrade deletes it and creates it again."""
+    policy = annotation_of(obj, DELETE_POLICY) or BEFORE_HOOK_CREATION
+    stays_until_next_run = BEFORE_HOOK_CREATION in policy and HOOK_SUCCEEDED not in policy
+    return is_helm_hook(obj) and runs_in(obj, UPGRADE_PHASES) and stays_until_next_run
 
 
 def runs_to_completion(obj: Object) -> bool:

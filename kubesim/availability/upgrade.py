@@ -35,7 +35,7 @@ APPLY = "apply"
 SERVER_SIDE_APPLY = "apply --server-side --force-conflicts"
 METHOD = (
     "The upgrade applies the new and changed objects, and then deletes those that the release no longer has, as "
-    "`helm upgrade` does. Hooks are deleted and created again."
+    "`helm upgrade` does. Changed hooks, and workloads that are Helm hooks, are deleted and created again."
 )
 
 
@@ -140,6 +140,9 @@ class Upgrade:
 
     def _explained(self, finding: Finding, outages: Sequence[Outage]) -> Finding:
         """Blames an outage on the change between the releases that caused it, if there is one."""
+        if finding.kind is FindingKind.LOST_QUORUM and finding.subject in self._plan.recreated:
+            cause, fix = upgrade_fixes.for_recreation(finding.subject, self._plan.new[finding.subject])
+            return msgspec.structs.replace(finding, cause=(cause,), fix=fix)
         for reset in replica_resets(self._plan):
             if (finding.kind, finding.subject) == (FindingKind.LOST_QUORUM, reset.subject):
                 return msgspec.structs.replace(finding, cause=(f"{reset.summary}.",), fix=reset.fix)

@@ -9,6 +9,7 @@ from kubesim.api.meta import field
 from kubesim.api.quantity import milli
 from kubesim.api.stored import Object
 from kubesim.availability.findings import Fix
+from kubesim.availability.helm_hooks import is_helm_hook
 from kubesim.availability.upgrade_plan import UpgradePlan
 from kubesim.availability.workloads import Workload
 
@@ -101,12 +102,22 @@ def for_outage(service: str, plan: UpgradePlan, workloads: Sequence[Workload]) -
         return "The running Pods do not have the new targetPort.", Fix(service, "spec.ports[].targetPort", advice)
     for subject in (each.subject for each in workloads):
         if subject in plan.recreated:
-            cause = f"{subject} is a hook or is forced to be replaced, so each upgrade deletes it first."
-            return cause, Fix(subject, "metadata.annotations", "Remove helm.sh/hook, or the annotation that forces it.")
+            return for_recreation(subject, plan.new[subject])
         if subject in plan.deleted:
             advice = "Keep the old workload in this release, and remove it in the next."
             return f"{subject} is deleted before its replacement is Ready.", Fix(subject, "metadata.name", advice)
     return None
+
+
+def for_recreation(subject: str, obj: Object) -> tuple[str, Fix]:
+    """Why the upgrade deletes a workload instead of rolling it out."""
+    if is_helm_hook(obj):
+        cause = f"{subject} is a Helm hook, so each upgrade deletes it first."
+        advice = "Remove helm.sh/hook. If the hook is already deployed, run `helm upgrade --take-ownership` once."
+    else:
+        cause = f"An annotation makes Argo CD or Flux delete {subject} before it is applied."
+        advice = "Remove the annotation that makes it a hook or forces its replacement."
+    return cause, Fix(subject, "metadata.annotations", advice)
 
 
 def _changed(plan: UpgradePlan, subject: str, names: Sequence[str]) -> list[str]:

@@ -14,10 +14,18 @@ from kubesim.api.stored import Object
 from kubesim.availability.assumptions import Installation
 from kubesim.availability.demands import MALFORMED
 from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
-from kubesim.availability.helm_hooks import HOOK, UPGRADE_PHASES, is_helm_hook, runs_in
+from kubesim.availability.helm_hooks import (
+    HOOK,
+    UPGRADE_PHASES,
+    is_helm_hook,
+    is_replaced_by_upgrades,
+    runs_in,
+    runs_to_completion,
+)
 from kubesim.availability.hook_order import dependencies, upgrade_mistakes
 from kubesim.availability.secret_names import is_typo, names_outside_pods, required_secrets
 from kubesim.availability.untested import may_cause_pods
+from kubesim.availability.workloads import RESOURCES
 from kubesim.interop.importing.world import pod_specs
 
 # Annotation → a part of the value with which Helm, Argo CD or Flux delete an object before they create it again.
@@ -41,7 +49,7 @@ class UpgradePlan(msgspec.Struct, frozen=True):
 
     old: Mapping[str, Object]
     new: Mapping[str, Object]
-    applied: tuple[str, ...]  # New or changed, in the order of installation.
+    applied: tuple[str, ...]  # New, changed or recreated, in the order of installation.
     recreated: tuple[str, ...]  # Those of `applied` that are deleted first.
     deleted: tuple[str, ...]
     supplied: frozenset[str]  # Those that stand for the cluster.
@@ -66,7 +74,7 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
     supplied = {subject_of(obj) for obj in (*previous.supplied, *release.supplied)}
     updatable = [name for name, obj in new.items() if not is_helm_hook(obj) or runs_in(obj, UPGRADE_PHASES)]
     changed = {name for name in updatable if new[name] != old.get(name) and name not in supplied}
-    applied = [name for name in new if name not in old or name in changed]
+    applied = [name for name in new if name not in old or name in changed or _loses_its_pods(new[name])]
     recreated = [name for name in applied if name in old and _is_recreated(old[name], new[name], previous.objects)]
     own = [name for name in old if old[name] not in previous.supplied and not _is_kept(old[name])]
     defined = set(map(subject_of, release.manifests))  # Also as a hook that is left out.
@@ -127,6 +135,11 @@ def uses_of_new_secrets(plan: UpgradePlan) -> Iterator[tuple[str, str, str]]:
             similar = (prefix + each for each in replaced if is_typo(name, each))
             own = (each for each in similar if each in plan.new and each not in plan.supplied)
             yield subject, prefix + name, next(own, "")
+
+
+def _loses_its_pods(obj: Object) -> bool:
+    """Whether an upgrade deletes a running workload, even if it has not changed."""
+    return obj["kind"] in RESOURCES and not runs_to_completion(obj) and is_replaced_by_upgrades(obj)
 
 
 def _is_recreated(old: Object, new: Object, previous: Sequence[Object]) -> bool:

@@ -46,6 +46,7 @@ metadata: {name: migrate}
 spec: {template: {spec: {restartPolicy: Never, containers: [{name: migrate, image: "web:1"}]}}}
 """
 HOOK = JOB.replace("{name: migrate}", "{name: migrate, annotations: {helm.sh/hook: 'pre-install,pre-upgrade'}}")
+WEB_HOOK = WEB.replace("{name: web}", "{name: web, annotations: {helm.sh/hook: 'post-install,post-upgrade'}}")
 SINGLE = WEB.replace("replicas: 2", "replicas: 1")
 RECREATE = "strategy: {type: Recreate}\n  replicas"
 WITH_SECRET = WEB.replace("image: web:1", "image: web:1\n        envFrom: [{secretRef: {name: db}}]")
@@ -168,6 +169,38 @@ def test_a_hook_that_blocks_the_upgrade_is_reported_although_it_has_always_block
 def test_a_hook_that_runs_only_at_the_installation_is_not_upgraded(tmp_path) -> None:
     hook = WEB.replace("{name: web}", "{name: web, annotations: {helm.sh/hook: pre-install}}")
     assert changes(compare(tmp_path, hook, hook)) == []
+
+
+def test_an_unchanged_deployment_that_is_a_hook_has_an_outage_in_each_upgrade(tmp_path) -> None:
+    """On two nodes, the previous release has another outage, which says nothing about its upgrades."""
+    hook = WEB_HOOK.replace("web:1", "unchanged")
+    (finding,) = compare(tmp_path, hook, hook + SECRET, "--nodes=2", "--depth=2")["findings"]
+    assert (finding["kind"], finding["subject"], finding["worse_than"]) == ("outage", SERVICE, "")
+    assert finding["cause"] == [f"{DEPLOYMENT} is a Helm hook, so each upgrade deletes it first."]
+    assert "--take-ownership" in finding["fix"]["advice"]
+
+
+def test_a_recreated_hook_is_the_cause_of_a_lost_quorum(tmp_path) -> None:
+    worker = WEB_HOOK.partition("---")[0]
+    report = compare(tmp_path, worker, worker, "--quorum=web=1")
+    assert changes(report) == [("lost-quorum", DEPLOYMENT, "metadata.annotations")]
+
+
+@pytest.mark.parametrize(
+    ("kind", "phases", "policy", "is_recreated"),
+    [
+        ("Deployment", "post-install,post-upgrade", "", True),
+        ("StatefulSet", "pre-install, pre-upgrade", "hook-failed, before-hook-creation", True),
+        ("DaemonSet", "pre-install,post-upgrade", "before-hook-creation", True),
+        ("Deployment", "post-install", "", False),
+        ("Deployment", "pre-install,pre-upgrade", "hook-failed", False),
+        ("DaemonSet", "pre-install,pre-upgrade", "before-hook-creation,hook-succeeded", False),
+    ],
+)
+def test_the_phases_and_the_policy_decide_whether_an_unchanged_hook_is_recreated(kind, phases, policy, is_recreated):
+    annotations = {"helm.sh/hook": phases} | ({"helm.sh/hook-delete-policy": policy} if policy else {})
+    release = Installation(({"kind": kind, "metadata": {"name": "a", "annotations": annotations}},), ())
+    assert bool(plan_upgrade(release, release, []).recreated) == is_recreated
 
 
 def test_a_larger_pvc_needs_a_storage_class_that_allows_expansion(tmp_path) -> None:
