@@ -3,25 +3,12 @@
 from __future__ import annotations
 
 import subprocess
-from io import BytesIO
 from pathlib import Path
-from typing import Any
 
-from kubesim.history.recording import decode_lines
-from kubesim.lessons.scenario import find_scenario, load_scenario, run_scenario
-from kubesim.sim import run
 from tests.e2e.browser import Browser
 
 JS_TOOLS = Path(__file__).parents[2] / "tools" / "js"
 AXE = JS_TOOLS / "node_modules" / "axe-core" / "axe.min.js"
-
-
-def record_lesson(name: str) -> list[dict[str, Any]]:
-    """Runs a lesson in this process, and returns the rows of its recording."""
-    loaded = load_scenario(find_scenario(name))
-    recording = BytesIO()
-    run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording))
-    return list(decode_lines(recording.getvalue().splitlines()))
 
 
 def open_picture(browser: Browser, page: Path, fragment: str = "") -> None:

@@ -21,7 +21,7 @@ MATCH = "✔ kubesim and the cluster agree."
     ("scenario", "speeds", "slack"),
     [
         ("scale-up-and-down", (10, 4, 2), 3),
-        ("rolling-update", (10, 4, 2), 5),
+        ("rolling-update", (4, 2, 1), 5),  # It expects states that last only until a new Pod is ready.
         ("drain", (10, 4, 2), 3),
         ("node-failure", (4, 3), 10),
     ],

@@ -9,7 +9,8 @@ import pytest
 from kubesim.history.recording import read_recording
 from kubesim.history.web import report_of
 from tests.e2e.browser import Browser
-from tests.e2e.picture_pages import open_picture, record_lesson, serious_violations
+from tests.e2e.picture_pages import open_picture, serious_violations
+from tests.history.stops.lessons import lesson_rows
 
 pytestmark = pytest.mark.e2e
 
@@ -22,7 +23,7 @@ STEPS_MAX = 60
 @pytest.fixture(scope="module")
 def rollout(tmp_path_factory: pytest.TempPathFactory) -> Path:
     page = tmp_path_factory.mktemp("rollout") / "run.html"
-    page.write_text(report_of(record_lesson("rolling-update")), encoding="utf-8")
+    page.write_text(report_of(lesson_rows("rolling-update")), encoding="utf-8")
     return page
 
 
@@ -122,7 +123,7 @@ def test_axe_finds_no_serious_violation(browser: Browser, rollout: Path, theme: 
 
 def test_the_timers_of_a_node_failure_count_down(browser: Browser, tmp_path: Path) -> None:
     page = tmp_path / "run.html"
-    page.write_text(report_of(record_lesson("node-failure")), encoding="utf-8")
+    page.write_text(report_of(lesson_rows("node-failure")), encoding="utf-8")
     open_picture(browser, page, "t=95&open=controller-manager")
     assert "Node node-2 heartbeat overdue: Ready=Unknown in 10 s" in text_of(browser, ".cm-timer")
     open_picture(browser, page, "t=200&open=controller-manager")
