@@ -21,9 +21,9 @@ class Session(NamedTuple):
     process: subprocess.Popen[bytes]
     terminal: int
 
-    def read_until(self, text: str) -> str:
+    def read_until(self, *texts: str) -> str:
         printed = b""
-        while text.encode() not in printed:
+        while not all(text.encode() in printed for text in texts):
             printed += os.read(self.terminal, 1)
         return printed.decode()
 
@@ -63,7 +63,7 @@ def test_a_breakpoint_opens_the_debugger_while_virtual_time_stands_still(
         session.enter("p ('passed', time.time() - before)")
         assert "('passed', 0.0)" in session.read_until("(Pdb)")
         session.enter("c")
-        assert "PASS" in session.read_until("(Pdb)")
+        session.read_until("PASS", "(Pdb)")  # Two processes print these, in either order.
         session.enter("q")
         assert session.process.wait() == 130
 
