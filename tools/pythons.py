@@ -27,7 +27,6 @@ ROOT = Path(__file__).parent.parent
 RUN, LOWEST = ROOT / "requirements/run.txt", ROOT / "requirements/lowest.txt"
 OLDEST, NEWEST = (3, 11), (3, 15)
 SECONDS_MAX = 900
-TRIALS_PER_CORE = 3  # Otherwise a core is idle during downloads, and while the last trial runs.
 PIP = (sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet")
 VERSION = "import sys; print(sys.implementation.name, *sys.version_info[:3])"
 RUN_LESSONS = """
@@ -67,8 +66,7 @@ def main(arguments: list[str]) -> int:
     trials.append(Trial(f"{trials[0].name}, lowest versions", trials[0].python, LOWEST))
     reference: tuple[str, dict[str, str]] | None = None  # The first trial that ran, and its traces.
     failed = 0
-    workers = TRIALS_PER_CORE * (os.cpu_count() or 1)
-    with tempfile.TemporaryDirectory(prefix="kubesim-pythons-") as folder, ThreadPoolExecutor(workers) as pool:
+    with tempfile.TemporaryDirectory(prefix="kubesim-pythons-") as folder, ThreadPoolExecutor(os.cpu_count()) as pool:
         wheel = build(Path(folder))
         results = [
             pool.submit(attempt, each, wheel, Path(folder, str(seed)), seed) for seed, each in enumerate(trials, 1)
