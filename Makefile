@@ -168,7 +168,7 @@ bench: $(VENV)/.dev  ## Run the benchmarks
 	$(BIN)/python -m benchmarks
 
 reference: $(VENV)/.dev  ## Regenerate the generated pages in docs/
-	$(BIN)/python -m tools.cli_reference > docs/reference/cli.md
+	$(BIN)/python -m kubesim.cli.reference > docs/reference/cli.md
 	$(BIN)/python -m kubesim_fidelity.kubectl.reference > docs/reference/kubectl.md
 	$(BIN)/python -m kubesim.lessons.scenario.reference > docs/reference/scenarios.md
 	$(BIN)/python -m kubesim.lessons.exercise.reference > docs/reference/exercises.md

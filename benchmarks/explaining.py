@@ -11,12 +11,12 @@ import msgspec
 from benchmarks.measure import Figure, median_figure
 from benchmarks.user import DEPLOYMENTS, ROOT, User, deployment, new_user
 from kubesim.cluster import SimCluster
-from kubesim.history.why import ClusterHistory
 from kubesim.serve.control.watch import NarrationStream
 from kubesim.serve.control.why import answer_as_data
 from kubesim.serve.daemon.history_limit import enforce_history_limit
 from kubesim.serve.dashboard.feed import Feed
 from kubesim.sim import Tasks, run
+from kubesim.why import ClusterHistory
 
 SAMPLES = 5  # A single answer is too short: one garbage collection can double its time.
 

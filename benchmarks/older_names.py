@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from importlib import import_module
 from types import ModuleType
 
-# Benchmark module → current name → its names in 0.2 and 0.1, all below `kubesim.`.
+# Benchmark module → current name → its names in earlier releases, all below `kubesim.`.
 OLDER_NAMES: dict[str, dict[str, tuple[str, ...]]] = {
     "browser": {"serve.browser.site.files:SiteHandler": ("browser.site.files:SiteHandler",)},
     "explaining": {
-        "history.why:ClusterHistory": ("history.why:PastOfCluster",),
+        "why:ClusterHistory": ("history.why:ClusterHistory", "history.why:PastOfCluster"),
         "serve.control.watch:NarrationStream": (
             "serve.service.control.watch:NarrationStream",
             "service.control.watch:Telling",

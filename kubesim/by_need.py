@@ -6,7 +6,7 @@ loads the whole package: a web server would load every shell program just to fin
     if TYPE_CHECKING:
         from kubesim.containers.shell.programs import Interpreter, find_program
     else:
-        __getattr__ = by_need(__name__, programs="Interpreter find_program")
+        __getattr__ = by_need(__name__, {"programs": "Interpreter find_program"})
 
 Elsewhere, a rarely used module is imported in the function that uses it. tests/cli/test_imports.py lists the modules
 that a command must not import; `python -X importtime` shows where they are imported.
@@ -22,8 +22,8 @@ from typing import AnyStr, TypeVar, cast
 Value = TypeVar("Value")
 
 
-def by_need(package: str, **names_by_module: str) -> Callable[[str], object]:
-    """The `__getattr__` of a package. Each keyword is a submodule, and its value lists the names to re-export."""
+def by_need(package: str, names_by_module: Mapping[str, str]) -> Callable[[str], object]:
+    """The `__getattr__` of a package. Each key is a submodule, and its value lists the names to re-export."""
     modules = {name: module for module, names in names_by_module.items() for name in names.split()}
 
     def find(name: str) -> object:

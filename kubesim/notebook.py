@@ -26,12 +26,10 @@ from kubesim.addons.catalogue import Addons
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.extras import install_instruction
-from kubesim.history.answer_text import lines_of, sections_of
 from kubesim.history.narration.events import Line
 from kubesim.history.narration.formats import clock
 from kubesim.history.recording import Change, RecordingWriter
 from kubesim.history.recording.writer import decode_lines
-from kubesim.history.web import report_of
 from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.kubectl import Output, Text
 from kubesim.kubectl.shell import StudentShell
@@ -42,6 +40,8 @@ from kubesim.serve.control.why import explain_object
 from kubesim.sim import SimLoop
 from kubesim.sim.simulation import resume, virtual_loop
 from kubesim.testing.story import Story
+from kubesim.web import report_of
+from kubesim.why.answer_text import lines_of, sections_of
 
 __all__ = ["Cluster"]
 

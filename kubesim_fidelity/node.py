@@ -21,8 +21,8 @@ from kubesim.api import go_yaml
 from kubesim.api.errors import ApiError, NotFoundError
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
+from kubesim.client.observer import Change
 from kubesim.cluster import SimCluster
-from kubesim.history.recording.observer import Change
 from kubesim.kubelet import NodeConfig
 from kubesim.sim import run
 

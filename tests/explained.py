@@ -1,7 +1,7 @@
 """Assertions about the answers of `kubesim why`. Tests check a rule's identifier and values, never its sentences."""
 
-from kubesim.history.why import ClusterHistory
 from kubesim.serve.control.why import answer_as_data
+from kubesim.why import ClusterHistory
 
 
 def ask(cluster, wanted, namespace="default"):

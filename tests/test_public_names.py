@@ -26,6 +26,7 @@ PUBLIC = {
     "kubesim.api.stored": "Object Stored",
     "kubesim.apiserver.cel": "",
     "kubesim.checks": "Watching check_settled",
+    "kubesim.cli.reference": "reference",
     "kubesim.client.client": "Client",
     "kubesim.client.informer": "Informers",
     "kubesim.client.kubectl": "Kubectl",

@@ -130,6 +130,7 @@ def test_every_module_is_used() -> None:
         "kubesim.cli.site_compiling",
         "kubesim.cli.main",
         "kubesim.cli.pre_commit",
+        "kubesim.cli.reference",
         "kubesim.grading.labs.worker",
         "kubesim.labs.cri",
         "kubesim.notebook",

@@ -13,8 +13,8 @@ from kubesim.availability.workloads import Workload, labels_of, pod_template
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
 from kubesim.containers.start_errors import INIT_KILLED
 from kubesim.history.decision_text import describe_decision
-from kubesim.history.why.statement import Statement
 from kubesim.sim import DecisionRecord, subject_name
+from kubesim.why.statement import Statement
 
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"

@@ -34,8 +34,8 @@ from kubesim.availability.workloads import (
 from kubesim.cluster import SimCluster
 from kubesim.cluster.waiting import nanoseconds
 from kubesim.history.decision_text import format_list, format_seconds
-from kubesim.history.why import ClusterHistory, why
-from kubesim.history.why.statement import Statement
+from kubesim.why import ClusterHistory, why
+from kubesim.why.statement import Statement
 
 CAUSES_MAX = 3
 CRASH_NOTICED_SECONDS = 60  # By then, the control plane has marked a crashed node as unreachable.

@@ -17,8 +17,8 @@ from kubesim.apiserver.admission.webhooks import FAILED
 from kubesim.availability.demands import MALFORMED
 from kubesim.availability.findings import Fix
 from kubesim.cluster import SimCluster
-from kubesim.history.why.statement import Statement
 from kubesim.sim import subject_name
+from kubesim.why.statement import Statement
 
 KINDS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
 CALLED_FOR = (("", "pods"), ("apps", "replicasets"))

@@ -70,7 +70,7 @@ def show_results(results: Sequence[LessonResult], *, report: Path | None, output
     clusters = dict.fromkeys(result.report.a[0].description for result in results if result.report is not None)
     cluster = ", and ".join(clusters) or "a real cluster"
     if report is not None:
-        from kubesim.history.web.compared_lessons import lessons_page
+        from kubesim.web.compared_lessons import lessons_page
 
         write_page(report, lessons_page(results, cluster))
     if output == "json":

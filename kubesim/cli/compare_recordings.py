@@ -16,7 +16,7 @@ from kubesim.history.compare.runs import Report, as_object
 def show(result: Report, *, everything: bool, report: Path | None, output: str) -> int:
     """Outputs the result in all requested formats. Returns 1 if anything differs."""
     if report is not None:
-        from kubesim.history.web.compared import compared_page
+        from kubesim.web.compared import compared_page
 
         write_page(report, compared_page(result))
     if output == "json":

@@ -28,7 +28,8 @@ from kubesim.labs.submission import CONFIG_FILE, Submission
 from kubesim.labs.workloads import DEFAULT_SEED
 
 WATCH_SECONDS = 0.1
-SLOW_IMPORTS = ("kubernetes", "kubesim.testing.socket_pair_server")  # The next worker loads them between two checks.
+# The next worker loads them between two checks.
+SLOW_IMPORTS = ("kubernetes", "kubesim.testing.hosting.socket_pair_server")
 RECORDING_MEGABYTES_MAX = 200
 
 

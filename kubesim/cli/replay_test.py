@@ -26,7 +26,7 @@ def replay_test(file: Path, until: float | None, pdb: bool) -> None:
     Example:
       kubesim test replay .kubesim/test_website.py-test_website.json --until 30
     """
-    from kubesim.testing.failure_file import COMMAND, REPLAY, UNTIL, read_failure
+    from kubesim.testing.fault_search.failure_file import COMMAND, REPLAY, UNTIL, read_failure
 
     try:
         failure = read_failure(file)

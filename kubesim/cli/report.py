@@ -79,8 +79,8 @@ def rows_of(run: Path) -> list[dict[str, Any]]:
 
 def figure_of(rows: list[dict[str, Any]], form: str, seconds: float | None, theme: str) -> tuple[str, str]:
     """The description of the export, and the contents of its file."""
-    from kubesim.history.web import data_of
-    from kubesim.history.web.figures import ANIMATION_SECONDS, animation_frames, frame_at, markdown_of, minutes, svg_of
+    from kubesim.web import data_of
+    from kubesim.web.static_export import ANIMATION_SECONDS, animation_frames, frame_at, markdown_of, minutes, svg_of
 
     data = data_of(rows)
     title = data["title"] or data["name"] or "A recorded run"
@@ -95,7 +95,7 @@ def figure_of(rows: list[dict[str, Any]], form: str, seconds: float | None, them
 
 def write_report(path: Path, rows: Iterable[dict[str, Any]]) -> None:
     """Writes the HTML page for a recording and prints its path."""
-    from kubesim.history.web import ReportError, report_of
+    from kubesim.web import ReportError, report_of
 
     try:
         text = report_of(rows)

@@ -13,12 +13,12 @@ from kubesim.api.stored import Object
 from kubesim.cli.timeline import Timeline
 from kubesim.cli.visible import visible
 from kubesim.history.narration.events import Line, What
-from kubesim.history.stops.news import is_command_output
-from kubesim.history.stops.selection import Omission
-from kubesim.history.stops.sentences import escape_markdown
-from kubesim.history.stops.storyboard import Stop
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.live_stops import LiveStops, describe_omission
+from kubesim.presentation.stops.news import is_command_output
+from kubesim.presentation.stops.selection import Omission
+from kubesim.presentation.stops.sentences import escape_markdown
+from kubesim.presentation.stops.storyboard import Stop
 
 UPDATE_SECONDS = 0.25  # Of virtual time.
 

@@ -18,9 +18,9 @@ from kubesim.sim import Clock
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:  # `why` and `watch` print lines without a simulator.
-    from kubesim.history.stops.sentences import Words
     from kubesim.lessons.scenario import RunResult, Scenario, TrackedExpectation, TrafficExpectation
     from kubesim.lessons.scenario.questions import Question
+    from kubesim.presentation.stops.sentences import Words
 
 STYLES = {
     "say": "italic cyan", "step": "bold", "fault": "bold red", "warning": "yellow", "met": "green",

@@ -208,8 +208,8 @@ def of_context(context: str, body: Body) -> dict[str, Any]:
 def of_lines(lines: list[dict[str, Any]], body: Body, at: str | None) -> dict[str, Any]:
     """Computes the explanation from a recording."""
     from kubesim.api.errors import ApiError
-    from kubesim.history.why import RecordingHistory
     from kubesim.serve.control.why import answer_as_data
+    from kubesim.why import RecordingHistory
 
     try:
         return answer_as_data(RecordingHistory(lines, seconds_of(at)), body["object"], body["namespace"])

@@ -11,7 +11,7 @@ import click
 def show(answer: dict[str, Any], *, verbose: bool = False) -> None:
     """Prints the sections of the answer, and with `verbose` the chain of causes as a timeline."""
     from kubesim.cli.terminal import Terminal, prose_width, wrapped
-    from kubesim.history.answer_text import lines_of, sections_of
+    from kubesim.why.answer_text import lines_of, sections_of
 
     width = prose_width(Terminal(file=sys.stdout))
     if "snapshot" in answer:

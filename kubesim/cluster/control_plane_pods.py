@@ -26,11 +26,11 @@ from kubesim.api.resources import PODS
 from kubesim.api.session import STDERR
 from kubesim.api.stored import Object
 from kubesim.apiserver.boot import SECURE_PORT
+from kubesim.client.observer import Change
 from kubesim.cluster.sim_cluster import SimCluster
 from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.environment import ContainerEnvironment, File, Programs
 from kubesim.etcd.balancer import Balancer
-from kubesim.history.recording.observer import Change
 from kubesim.kubelet import Kubelet, NodeConfig
 from kubesim.kubelet.node_files import MANIFEST_ERRORS, PKI, parse_manifest, static_manifests, written_manifests
 from kubesim.runtime import ContainerRuntime

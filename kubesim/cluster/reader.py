@@ -11,7 +11,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Options
 from kubesim.apiserver import ApiServer
 from kubesim.client.client import Client, ListResult
-from kubesim.history.recording.observer import Observer, kind_name
+from kubesim.client.observer import Observer, kind_name
 
 READY_CONDITIONS = ("Ready", "Available", "Complete")
 

@@ -34,6 +34,7 @@ from kubesim.apiserver.rejection_log import RejectionLog
 from kubesim.client.client import Client
 from kubesim.client.gate import Gate
 from kubesim.client.informer import Informer, Informers, Selection
+from kubesim.client.observer import Observer, follow_custom_kinds
 from kubesim.client.throttle import CONTROLLER_RATE_LIMIT, SCHEDULER_RATE_LIMIT
 from kubesim.cluster.apiservers import APISERVER, ApiServers
 from kubesim.cluster.disabled import checked_names
@@ -42,7 +43,6 @@ from kubesim.cluster.reader import ClusterReader
 from kubesim.cluster.waiting import STALLED_SECONDS, Waiter
 from kubesim.controllers import ALL_CONTROLLERS, ALLOCATING_CONTROLLERS, ControllerManager
 from kubesim.etcd.balancer import Etcd, make_etcd
-from kubesim.history.recording.observer import Observer, follow_custom_kinds
 from kubesim.kubectl import Kubectl
 from kubesim.kubelet import Kubelet, NodeConfig, default_nodes
 from kubesim.proxy import PodNetwork, ProxyConfig

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from kubesim.api.resources import LEASES
-from kubesim.history.recording.observer import Change, Observer, is_heartbeat
+from kubesim.client.observer import Change, Observer, is_heartbeat
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation, StalledError
 
 STALLED_SECONDS = 30 * 60

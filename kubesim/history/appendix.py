@@ -13,9 +13,9 @@ from kubesim.api.stored import Object
 from kubesim.api.traffic import ATTEMPT_FAILED
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.apiserver.storage import etcd_prefix
+from kubesim.client.observer import RECORDED
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording.moments import Write
-from kubesim.history.recording.observer import RECORDED
 from kubesim.history.recording.writer import recorded_object
 from kubesim.history.stored_past import REGISTRY, StoredHistory
 

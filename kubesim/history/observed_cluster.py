@@ -8,8 +8,8 @@ if TYPE_CHECKING:
     from kubesim.api.resources import Resource
     from kubesim.api.stored import Stored
     from kubesim.client.client import Client
+    from kubesim.client.observer import Observer
     from kubesim.etcd.balancer import Etcd
-    from kubesim.history.recording.observer import Observer
     from kubesim.proxy import PodNetwork
     from kubesim.sim import Simulation
 

@@ -8,14 +8,14 @@ from io import BytesIO
 from msgspec.structs import replace
 
 from kubesim.cluster import SimCluster
-from kubesim.history.picture.actors import SCHEDULER
-from kubesim.history.picture.layout import announce_layout
 from kubesim.history.recording import RecordingWriter
 from kubesim.history.recording.moments import FAULT, PROGRAM
 from kubesim.labs.connection import REQUEST
 from kubesim.labs.results import Failure
 from kubesim.labs.run import LAB
 from kubesim.lessons.scenario.runner import recorded_events
+from kubesim.presentation.picture.actors import SCHEDULER
+from kubesim.presentation.picture.layout import announce_layout
 from kubesim.sim import Record
 
 

@@ -28,7 +28,7 @@ from kubesim.labs.results import Crash
 from kubesim.labs.run_log import RunLog
 from kubesim.labs.submission import Submission
 from kubesim.testing.errors import ExitError, MistakeError, PanicError
-from kubesim.testing.programs import Program, isolated_imports, program
+from kubesim.testing.hosting.programs import Program, isolated_imports, program
 
 if TYPE_CHECKING:
     from kubesim.labs.student_executable import StudentExecutable

@@ -25,9 +25,9 @@ from kubesim.sim.threads import BlockedError
 from kubesim.testing.conditions import PRESENT
 from kubesim.testing.errors import BrokenInvariantError, ThreadCrashError
 from kubesim.testing.fault import ORDER, Fault, InjectionPoints
-from kubesim.testing.operator_process import OperatorProcess
+from kubesim.testing.fault_search.operator_process import OperatorProcess
+from kubesim.testing.fault_search.play import order_of
 from kubesim.testing.others import RecoveringCluster
-from kubesim.testing.play import order_of
 from kubesim.testing.story import Story
 
 SEED = 1

@@ -23,7 +23,7 @@ from kubesim.labs.library import read_text
 from kubesim.system import IS_WINDOWS
 from kubesim.system.files import with_slashes
 from kubesim.testing.errors import MistakeError
-from kubesim.testing.executables import is_python, parse_command
+from kubesim.testing.hosting.executables import is_python, parse_command
 
 CONFIG_FILE = "kubesim-lab.yaml"
 BUILD_DIRECTORY = ".kubesim-lab-build"

@@ -16,8 +16,8 @@ from typing import NamedTuple
 
 from markdown_it.token import Token
 
-from kubesim.history.web.markdown import PARSER, SAFE_LINK
 from kubesim.lessons.scenario.library import NUMBER, library_folder
+from kubesim.web.markdown import PARSER, SAFE_LINK
 
 CONTENTS = "README"
 DECISIONS = "adr/"

@@ -27,19 +27,21 @@ if TYPE_CHECKING:
     from kubesim.testing.clusters import checked_cluster
     from kubesim.testing.conditions import always, eventually, leads_to, never, until
     from kubesim.testing.custom_kind import crd
-    from kubesim.testing.executables import executable
-    from kubesim.testing.programs import kopf_operator, program
-    from kubesim.testing.simulated import simulate
+    from kubesim.testing.fault_search.simulated import simulate
+    from kubesim.testing.hosting.executables import executable
+    from kubesim.testing.hosting.programs import kopf_operator, program
 
 _find = by_need(
     __name__,
-    availability="install_application service_answers stays_available survives",
-    clusters="checked_cluster",
-    conditions="always eventually leads_to never until",
-    custom_kind="crd",
-    executables="executable",
-    programs="kopf_operator program",
-    simulated="simulate",
+    {
+        "availability": "install_application service_answers stays_available survives",
+        "clusters": "checked_cluster",
+        "conditions": "always eventually leads_to never until",
+        "custom_kind": "crd",
+        "fault_search.simulated": "simulate",
+        "hosting.executables": "executable",
+        "hosting.programs": "kopf_operator program",
+    },
 )
 
 __all__ = [

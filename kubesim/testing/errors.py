@@ -53,7 +53,7 @@ def is_internal(error: BaseException) -> bool:
     modules = {frame.f_globals.get("__name__", "") for frame, _ in frames}
     packages = {name.partition(".")[0] for name in modules}
     # The errors of a Python program, such as a SyntaxError, pass through `programs`.
-    if packages - sys.stdlib_module_names != {"kubesim"} or "kubesim.testing.programs" in modules:
+    if packages - sys.stdlib_module_names != {"kubesim"} or "kubesim.testing.hosting.programs" in modules:
         return False
     if type(error) is AssertionError:
         return (traceback.extract_tb(error.__traceback__)[-1].line or "").startswith("assert ")

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from kubesim.api.resources import LEASES
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Request, Response
+from kubesim.client.observer import is_heartbeat
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
-from kubesim.history.recording.observer import is_heartbeat
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.testing.errors import BrokenInvariantError
 from kubesim.testing.final_state import difference

@@ -1,2 +1,2 @@
 # An old import path, for type checkers. See kubesim/_moved.py.
-from kubesim.testing.programs import *
+from kubesim.testing.hosting.programs import *

@@ -9,7 +9,7 @@ from kubesim.addons.metallb import pool
 from kubesim.api.resources import EVENTS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.history.packet import trace_packet
+from kubesim.why.packet import trace_packet
 
 
 def service(name: str, **spec: object) -> Object:

@@ -15,7 +15,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import BearerToken, ClientCertificate, Options, Request
 from kubesim.apiserver.request_progress import REQUEST, WATCHES, describe_changes
 from kubesim.apiserver.request_tracer import BURST
-from kubesim.history.picture.apiserver import ApiServerBuilder, step_of
+from kubesim.presentation.picture.apiserver import ApiServerBuilder, step_of
 from kubesim.sim import Simulation
 from tests.apiserver.admission.test_resource_quota import pod, quota
 from tests.apiserver.admission.test_webhooks import RULE, config, configure, hook, listen, patch, refusal

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import click
 
+from kubesim.cli.reference import help_of, reference
 from tests.cli.command_tree import commands
-from tools.cli_reference import help_of, reference
 
 PAGE = Path(__file__).parents[2] / "docs" / "reference" / "cli.md"
 

@@ -12,11 +12,11 @@ from kubesim.cli import run as run_module
 from kubesim.cli.markdown_text import _styled_by_parser, styled
 from kubesim.cli.stop_printer import StopPrinter
 from kubesim.cli.timeline import Timeline
-from kubesim.history.stops.storyboard import stops_of
 from kubesim.lessons.scenario import find_scenario, library, load_scenario, run_scenario
 from kubesim.lessons.scenario.live_stops import LiveStops
+from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
-from tests.history.stops.lessons import lesson_rows
+from tests.presentation.stops.lessons import lesson_rows
 
 HEAD = """\
 apiVersion: kubesim.dev/v1alpha1

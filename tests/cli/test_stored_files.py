@@ -11,9 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.history.picture import Picture, clock_of
 from kubesim.history.recording import read_recording
-from kubesim.history.web import data_of
+from kubesim.presentation.picture.entries import clock_of
+from kubesim.presentation.picture.overview import Picture
+from kubesim.web import data_of
 from tests.cli.conftest import Call
 
 STORED = Path(__file__).parent.parent / "golden" / "stored"

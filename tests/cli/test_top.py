@@ -22,7 +22,8 @@ from kubesim.cli.top.app import Top
 from kubesim.cli.top.rows import rows
 from kubesim.cluster import SimCluster
 from kubesim.extras import install_advice
-from kubesim.history.picture import Picture, node_of, pod_of
+from kubesim.presentation.picture.entries import node_of, pod_of
+from kubesim.presentation.picture.overview import Picture
 from kubesim.serve.daemon.control_api import PREFIX, Control
 from kubesim.serve.errors import ServiceError
 from kubesim.sim import SimLoop

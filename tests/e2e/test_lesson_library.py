@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.history.web.report import report_of
 from kubesim.lessons.exercise.course import read_course
 from kubesim.lessons.scenario.library import library
+from kubesim.web.report import report_of
 from tests.e2e.browser import Browser
 from tests.e2e.lesson_pages import CHECKS, STOP, count_stops
 from tests.e2e.picture_pages import serious_violations
-from tests.history.stops.lessons import lesson_rows
+from tests.presentation.stops.lessons import lesson_rows
 
 pytestmark = pytest.mark.e2e
 

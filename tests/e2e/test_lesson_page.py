@@ -11,15 +11,15 @@ from xml.etree import ElementTree
 import pytest
 from PIL import Image
 
-from kubesim.history.web.report import report_of
 from kubesim.lessons.scenario import find_scenario
+from kubesim.web.report import report_of
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
 from tests.e2e.lesson_pages import MOVING, STOP, open_lesson, problems_of_stop, visit_stops
 from tests.e2e.live_pages import run_all_parts, run_part
 from tests.e2e.picture_pages import serious_violations
 from tests.e2e.visitor import patiently
-from tests.history.stops.lessons import rows_of
+from tests.presentation.stops.lessons import rows_of
 
 pytestmark = pytest.mark.e2e
 

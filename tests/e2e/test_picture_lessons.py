@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.history.web import live_page
-from kubesim.history.web.report import bundle_modules, bundle_styles, file_of
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.browser.site.pages import first_page_data
+from kubesim.web import live_page
+from kubesim.web.report import bundle_modules, bundle_styles, file_of
 from tests.e2e.browser import Browser
 from tests.e2e.built_site import artifacts
 from tests.e2e.picture_pages import open_picture

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from kubesim.history.recording import read_recording
-from kubesim.history.web import report_of
+from kubesim.web import report_of
 from tests.e2e.test_report import kubesim
 
 pytestmark = pytest.mark.e2e

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from kubesim.history.recording import read_recording
-from kubesim.history.web import report_of
+from kubesim.web import report_of
 from tests.e2e.browser import Browser
 from tests.e2e.picture_pages import open_picture, serious_violations
-from tests.history.stops.lessons import lesson_rows
+from tests.presentation.stops.lessons import lesson_rows
 
 pytestmark = pytest.mark.e2e
 

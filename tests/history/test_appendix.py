@@ -11,11 +11,11 @@ import pytest
 
 from kubesim.api.errors import NotFoundError
 from kubesim.history.recording import decode_lines, read_recording
-from kubesim.history.why import RecordingHistory
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.serve.control.why import answer_as_data
 from kubesim.serve.control.why_in_run import why_in_run
 from kubesim.sim import run
+from kubesim.why import RecordingHistory
 
 REAL_RECORDING = Path(__file__).parents[1] / "golden" / "timelines" / "node-deleted.jsonl.gz"
 SECRET = "{apiVersion: v1, kind: Secret, metadata: {name: login}, stringData: {password: hunter2}}"

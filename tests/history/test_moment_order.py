@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from kubesim.history.moment_order import MomentOrder
 from kubesim.history.recording.moments import Write
-from tests.history.stops.rows import decision, line, record, step, write
+from tests.presentation.stops.rows import decision, line, record, step, write
 
 
 def moments_of(rows):

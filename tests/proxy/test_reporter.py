@@ -6,8 +6,8 @@ from collections import Counter
 import pytest
 
 from kubesim.api.traffic import PROXY_RULES, SERVICE_TRAFFIC
-from kubesim.history.packet import trace_packet
 from kubesim.proxy.reporter import PATHS_MAX, Path, bounded_paths
+from kubesim.why.packet import trace_packet
 from tests.proxy.test_stale_proxies import ask, serve
 
 

@@ -14,8 +14,8 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import SERVED
 from kubesim.cluster import SimCluster
 from kubesim.testing import simulate
-from kubesim.testing.container import HOST, PLAIN_PORT
 from kubesim.testing.errors import SimulatorError
+from kubesim.testing.hosting.container import HOST, PLAIN_PORT
 from tests.testing.operators import DEFINITION, site
 
 pytestmark = pytest.mark.timeout(600)  # On a busy machine, this many requests can exceed the default.

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from io import BytesIO
 
-from kubesim.testing.child_output import Output
-from kubesim.testing.external_program import refuse_other_hosts
+from kubesim.testing.hosting.child_output import Output
+from kubesim.testing.hosting.external_program import refuse_other_hosts
 
 
 def test_the_stack_trace_of_a_logged_error_is_left_out_but_not_that_of_a_panic() -> None:

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from kubesim.testing import crd, simulate
-from kubesim.testing.failure_file import DIFFERENCE, REPLAY, read_failure
+from kubesim.testing.fault_search.failure_file import DIFFERENCE, REPLAY, read_failure
 from tests.testing import mistakes
 from tests.testing.operators import DEFINITION
 

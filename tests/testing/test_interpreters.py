@@ -10,7 +10,7 @@ import pytest
 from kubesim.cluster import SimCluster
 from kubesim.testing import simulate
 from kubesim.testing.errors import MistakeError
-from kubesim.testing.interpreters import other_interpreter
+from kubesim.testing.hosting.interpreters import other_interpreter
 
 
 @pytest.fixture(autouse=True)

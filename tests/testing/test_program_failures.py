@@ -14,7 +14,7 @@ from kubesim.testing import program
 from kubesim.testing.conditions import PRESENT
 from kubesim.testing.errors import ThreadCrashError
 from kubesim.testing.fault import MISS, Fault
-from kubesim.testing.play import OperatorTest, Runner
+from kubesim.testing.fault_search.play import OperatorTest, Runner
 from kubesim.testing.story import Story, last_lines
 
 PROGRAMS = Path(__file__).with_name("programs")

@@ -17,10 +17,10 @@ from kubesim.api.errors import ApiError
 from kubesim.system.processes import is_running
 from kubesim.testing import crd, eventually, faults, kopf_operator, simulate
 from kubesim.testing.errors import MistakeError
-from kubesim.testing.play import OperatorTest
-from kubesim.testing.search import Search
-from kubesim.testing.search_workers import requested_workers
-from kubesim.testing.side_effects import fingerprint
+from kubesim.testing.fault_search.play import OperatorTest
+from kubesim.testing.fault_search.search import Search
+from kubesim.testing.fault_search.search_workers import requested_workers
+from kubesim.testing.fault_search.side_effects import fingerprint
 from kubesim.testing.worker_pool import WorkerPool
 from tests.testing.operators import DEFINITION, SiteController, site
 
@@ -41,10 +41,10 @@ def started(tmp_path, monkeypatch):
     monkeypatch.delenv("PYTEST_XDIST_WORKER", raising=False)
     monkeypatch.delenv("KUBESIM_WORKERS", raising=False)
     monkeypatch.setenv(PARENT, str(os.getpid()))
-    monkeypatch.setattr("kubesim.testing.search_workers.usable_cpus", lambda: 2)
-    monkeypatch.setattr("kubesim.testing.search_workers.is_traced", lambda: False)
-    monkeypatch.setattr("kubesim.testing.search_workers.SECONDS_PER_WORKER", 1e-6)
-    monkeypatch.setattr("kubesim.testing.search_workers.RUNS_AHEAD", 2)
+    monkeypatch.setattr("kubesim.testing.fault_search.search_workers.usable_cpus", lambda: 2)
+    monkeypatch.setattr("kubesim.testing.fault_search.search_workers.is_traced", lambda: False)
+    monkeypatch.setattr("kubesim.testing.fault_search.search_workers.SECONDS_PER_WORKER", 1e-6)
+    monkeypatch.setattr("kubesim.testing.fault_search.search_workers.RUNS_AHEAD", 2)
     workers = []
 
     class WaitingPool(WorkerPool):
@@ -55,7 +55,7 @@ def started(tmp_path, monkeypatch):
         def receive(self, *, wait=True):
             return super().receive()
 
-    monkeypatch.setattr("kubesim.testing.search_workers.WorkerPool", WaitingPool)
+    monkeypatch.setattr("kubesim.testing.fault_search.search_workers.WorkerPool", WaitingPool)
     yield workers
     REFUSALS.clear()
     assert not any(is_running(worker.pid) for worker in workers)
@@ -189,7 +189,7 @@ def test_closures_and_fixtures_stay_in_this_process(started, tmp_path, capsys):
 
 
 def test_a_short_search_starts_no_worker(started, monkeypatch):
-    monkeypatch.setattr("kubesim.testing.search_workers.SECONDS_PER_WORKER", 1000)
+    monkeypatch.setattr("kubesim.testing.fault_search.search_workers.SECONDS_PER_WORKER", 1000)
     searched(SiteController, None, runs=4)
     assert not started
 

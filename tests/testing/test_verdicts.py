@@ -15,10 +15,10 @@ from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, NODES, SERVICES
 from kubesim.testing import always, crd, eventually, faults, leads_to, never, simulate
 from kubesim.testing.errors import MistakeError
-from kubesim.testing.failure_file import DIFFERENCE, FailureFile
 from kubesim.testing.fault import CRASH
-from kubesim.testing.play import OperatorTest
-from kubesim.testing.search import Search
+from kubesim.testing.fault_search.failure_file import DIFFERENCE, FailureFile
+from kubesim.testing.fault_search.play import OperatorTest
+from kubesim.testing.fault_search.search import Search
 from tests.testing.operators import DEFINITION, SITES, SiteController, site
 
 OPTIONS = {"nodes": 1, "behavior": "hollow", "without": ["leader-election"]}
@@ -158,7 +158,7 @@ def test_the_first_run_does_not_count_against_the_time_limit(monkeypatch):
     def advance(progress):
         now[0] += 60 if progress.runs == 1 else 1
 
-    monkeypatch.setattr("kubesim.testing.search.computing_seconds", lambda: now[0])
+    monkeypatch.setattr("kubesim.testing.fault_search.search.computing_seconds", lambda: now[0])
     search = search_of(SiteController, faults.refused_writes(), seconds=2, on_progress=advance)
     assert search.find([{}]) is None
     assert search.runs == 4

@@ -12,6 +12,6 @@ from kubesim.by_need import by_need
 if TYPE_CHECKING:
     from kubesim.apiserver.http.server import HttpServer
 else:  # So that `local` can be imported without aiohttp.
-    __getattr__ = by_need(__name__, server="HttpServer")
+    __getattr__ = by_need(__name__, {"server": "HttpServer"})
 
 __all__ = ["HttpServer"]

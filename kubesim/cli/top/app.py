@@ -14,7 +14,7 @@ from kubesim.cli.top.pages import manifest_page, story_page, why_page
 from kubesim.cli.top.rows import PROCESSES, ObjectList, Text, rows
 from kubesim.cli.top.signs import DARK, LIGHT, joined, plain
 from kubesim.cli.top.story import Story
-from kubesim.history.picture import Headline, short
+from kubesim.presentation.picture.entries import Headline, short
 from kubesim.serve.errors import ServiceError
 from kubesim.sim.clock import wall_seconds
 

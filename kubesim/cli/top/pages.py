@@ -12,8 +12,8 @@ from kubesim.api.stored import Object
 from kubesim.cli.terminal import wrapped
 from kubesim.cli.top.signs import joined, plain
 from kubesim.cli.top.story import Line, Story
-from kubesim.history.answer_text import lines_of, sections_of
-from kubesim.history.picture import news_of
+from kubesim.presentation.picture.beats import news_of
+from kubesim.why.answer_text import lines_of, sections_of
 
 LINES_MAX = 200
 TIME_WIDTH = 10

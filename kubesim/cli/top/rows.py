@@ -13,8 +13,9 @@ from textual.widgets import OptionList, Static
 from textual.widgets.option_list import Option
 
 from kubesim.cli.top.signs import SIGNS, joined, plain, sign
-from kubesim.history.picture import SIGN_WORDS, Node, Picture, Pod, clock_of, short
 from kubesim.plurals import pluralize
+from kubesim.presentation.picture.entries import SIGN_WORDS, Node, Pod, clock_of, short
+from kubesim.presentation.picture.overview import Picture
 
 PROCESSES = ("controller-manager", "scheduler")
 NODES_OPEN_MAX = 6  # With more nodes or Pods than this, only the selected node lists its Pods.

@@ -7,7 +7,9 @@ from typing import Any
 
 from kubesim.api.meta import merged
 from kubesim.api.stored import Object
-from kubesim.history.picture import Headline, Picture, headline_of, is_news
+from kubesim.presentation.picture.beats import headline_of, is_news
+from kubesim.presentation.picture.entries import Headline
+from kubesim.presentation.picture.overview import Picture
 from kubesim.sim.clock import UNIX_EPOCH
 
 CHANGES_MAX = 4000  # Beyond this, the full state is requested again, which has a shorter history.

@@ -7,6 +7,6 @@ from kubesim.by_need import by_need
 if TYPE_CHECKING:
     from kubesim.containers.shell.programs import Interpreter, apps_of, find_program
 else:
-    __getattr__ = by_need(__name__, programs="Interpreter apps_of find_program")
+    __getattr__ = by_need(__name__, {"programs": "Interpreter apps_of find_program"})
 
 __all__ = ["Interpreter", "apps_of", "find_program"]

@@ -1,8 +1,8 @@
 """Recordings: observes the changes of a cluster, writes them to a file, and reduces them to an ordered outcome."""
 
 from kubesim.api.conditions import condition
+from kubesim.client.observer import RECORDED, Change, Observer
 from kubesim.history.recording.facts import counters, facts, pod_state
-from kubesim.history.recording.observer import RECORDED, Change, Observer
 from kubesim.history.recording.outcome import Entry, Moment, Names, Outcome, Placement, Settled, ordered_outcome
 from kubesim.history.recording.writer import (
     ATTEMPT,

@@ -19,8 +19,8 @@ import msgspec
 from kubesim.api.resources import BY_KIND, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED, DELETED, MODIFIED
+from kubesim.client.observer import Change, Observer
 from kubesim.history.recording.decisions import recorded_decisions
-from kubesim.history.recording.observer import Change, Observer
 from kubesim.history.recording.writer import ATTEMPT
 from kubesim.sim import Origin, Record, Trace
 from kubesim.sim.clock import parse_timestamp_ns

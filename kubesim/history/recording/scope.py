@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 
 from kubesim.api.resources import LEASES, RESOURCES
+from kubesim.client.observer import BUILT_IN_KINDS, RECORDED
 from kubesim.history.imported import IMPORTED, Source
 from kubesim.history.recording.moments import Row
-from kubesim.history.recording.observer import BUILT_IN_KINDS, RECORDED
 
 SCOPE = "scope"  # The key of a `Scope` in the `meta` row.
 APPENDIX = "appendix"  # The key of the row that adds all other kinds to the recording of a scenario.

@@ -19,8 +19,8 @@ from kubesim.api.files import read_lines
 from kubesim.api.resources import LEASES, SECRETS
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object
+from kubesim.client.observer import RECORDED, Change
 from kubesim.history.recording.decisions import decision_as_row, rule_as_row
-from kubesim.history.recording.observer import RECORDED, Change
 from kubesim.sim import DecisionRecord, Record, Trace
 
 LEASE_GAP_SECONDS = 12

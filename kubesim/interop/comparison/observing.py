@@ -13,10 +13,10 @@ from kubesim.api.meta import field
 from kubesim.api.resources import LEASES, SECRETS
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import DELETED
+from kubesim.client.observer import RECORDED
 from kubesim.history.compare.expectation_rows import Observation
 from kubesim.history.compare.recorded_run import LESSON
 from kubesim.history.compare.settled_state import State, settled_state
-from kubesim.history.recording.observer import RECORDED
 from kubesim.history.recording.scope import APPENDIX
 from kubesim.lessons.scenario.check import describe_count, parse_check
 from kubesim.lessons.scenario.expectations import TrackedExpectation, Verdict, allow_slack, track_expectations

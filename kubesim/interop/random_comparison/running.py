@@ -14,8 +14,8 @@ from msgspec.structs import replace
 from kubesim.api.errors import ApiError
 from kubesim.api.stored import Object
 from kubesim.client.client import Client
+from kubesim.client.observer import RECORDED, Change, Observer
 from kubesim.cluster import ADMIN
-from kubesim.history.recording.observer import RECORDED, Change, Observer
 from kubesim.interop.random_comparison.prediction import Prediction, StepResult, differences, predict
 from kubesim.interop.random_comparison.state import KINDS, NAMESPACE, objects_of, state_of
 from kubesim.interop.realcluster.renaming import RenamedTransport

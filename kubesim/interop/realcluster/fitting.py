@@ -15,10 +15,10 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.quantity import milli, value
 from kubesim.api.stored import Object
-from kubesim.history.picture import total_requests
 from kubesim.interop.realcluster.journal import node_before
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.schema import NodeSpec
+from kubesim.presentation.picture.entries import total_requests
 from kubesim.runtime import HOLLOW_VERSION
 
 RUNTIMES = ("containerd", "docker", "cri-o")

@@ -13,7 +13,6 @@ import msgspec
 
 from kubesim.api.quantity import milli
 from kubesim.api.resources import BY_KIND, NAMESPACES, Resource, find_resource
-from kubesim.history.picture import total_requests
 from kubesim.interop.realcluster.drivers import Driver, Operation, operations
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
 from kubesim.interop.realcluster.drivers.driver import COMPONENTS, CONTROL_PLANE
@@ -27,6 +26,7 @@ from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.load import node_names
 from kubesim.lessons.scenario.schema import Step
 from kubesim.plurals import pluralize
+from kubesim.presentation.picture.entries import total_requests
 
 LARGE_MILLI_CPU = 1000
 NODE_VERBS = ("cordon", "uncordon", "drain", "taint")

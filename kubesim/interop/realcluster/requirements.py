@@ -12,13 +12,13 @@ import msgspec
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.api.yaml_nodes import lenient_syntax
-from kubesim.history.picture import total_requests
 from kubesim.kubectl import KubectlError, ManifestError, parse_command
 from kubesim.kubectl.command import Command
 from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.load import node_names
+from kubesim.presentation.picture.entries import total_requests
 
 IMAGE_IN_PATCH = re.compile(r'"image"\s*:\s*"([^"]+)"')
 SURGE = 1.25  # The default maxSurge of a Deployment.

@@ -14,8 +14,8 @@ from kubesim.api.resources import ENDPOINT_SLICES, ENDPOINTS, EVENTS, NAMESPACES
 from kubesim.api.wire import ADDED, DELETED, MODIFIED, Transport
 from kubesim.client.client import Client
 from kubesim.client.informer import Informers
+from kubesim.client.observer import RECORDED, Change, Observer
 from kubesim.cluster import NotReachedError
-from kubesim.history.recording.observer import RECORDED, Change, Observer
 from kubesim.interop.realcluster.journal import Journal
 from kubesim.interop.realcluster.renaming import DEFAULT, NO_SUBSTITUTIONS, RenamedTransport, Substitutions
 from kubesim.sim import Simulation, Tasks

@@ -233,7 +233,7 @@ class Progress:
 
         The first value is None if the sender does not exist, because that does not prove that traffic is blocked.
         """
-        from kubesim.history.packet import TraceError, sender_of, trace_packet  # Most exercises send no request.
+        from kubesim.why.packet import TraceError, sender_of, trace_packet  # Most exercises send no request.
 
         try:
             sender_of(self._cluster, request.from_, request.namespace)

@@ -5,12 +5,12 @@ from __future__ import annotations
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.api.traffic import CLIENT_REQUEST
-from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
 from kubesim.history.recording import ATTEMPT
-from kubesim.history.stops.occurrences import RECORD_TYPES, record_events
-from kubesim.history.stops.selection import Omission, Selector
-from kubesim.history.stops.storyboard import Storyboard
 from kubesim.lessons.scenario.load import Loaded
+from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
+from kubesim.presentation.stops.occurrences import RECORD_TYPES, record_events
+from kubesim.presentation.stops.selection import Omission, Selector
+from kubesim.presentation.stops.storyboard import Storyboard
 
 
 class LiveStops:

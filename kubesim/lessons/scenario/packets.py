@@ -13,7 +13,7 @@ from kubesim.lessons.scenario.model import Model
 from kubesim.sim import Trace
 
 if TYPE_CHECKING:
-    from kubesim.history.packet import PacketTrace
+    from kubesim.why.packet import PacketTrace
 
 RECORDED_MAX = 10
 TIMED_OUT = "timed out"
@@ -43,7 +43,7 @@ async def send(cluster: SimCluster, step: PacketStep) -> str:
     Raises NotReachedError if the number of responses is not the expected one, and ValueError if the sender or the
     target does not exist.
     """
-    from kubesim.history.packet import trace_packet  # Most scenarios send none.
+    from kubesim.why.packet import trace_packet  # Most scenarios send none.
 
     traces = [await trace_packet(cluster, step.from_, step.to, step.namespace) for _ in range(step.times)]
     _record(cluster.sim.trace, step, traces)

@@ -29,8 +29,6 @@ from kubesim.history.appendix import appendix_of
 from kubesim.history.imported import IMPORTED, IMPORTED_ABOUT, Source
 from kubesim.history.narration.events import REFUSED, Line, What
 from kubesim.history.narration.narrator import Narrator
-from kubesim.history.picture.heartbeats import HEARTBEAT, HEARTBEAT_NODES_MAX, is_heartbeat
-from kubesim.history.picture.layout import announce_figure, announce_layout
 from kubesim.history.recording import ATTEMPT, Change, Lines, Observer, RecordingWriter
 from kubesim.history.recording.moments import FAULT, follow
 from kubesim.history.recording.scope import APPENDIX
@@ -46,6 +44,8 @@ from kubesim.lessons.scenario.registries import RegistryAction, act
 from kubesim.lessons.scenario.schema import Check, Fault, Step
 from kubesim.lessons.scenario.stops import kinds_named_by
 from kubesim.lessons.scenario.traffic import Load, traffic_expectations
+from kubesim.presentation.picture.heartbeats import HEARTBEAT, HEARTBEAT_NODES_MAX, is_heartbeat
+from kubesim.presentation.picture.layout import announce_figure, announce_layout
 from kubesim.sim import Record, Simulation, Tasks, because
 
 LAST_EVENTS = 5
@@ -559,7 +559,7 @@ class ScenarioRun(StagedRun):
 @cache
 def recorded_events() -> frozenset[str]:
     """The trace events that a recording needs. Faults are recorded with their steps."""
-    from kubesim.history.figures.catalog import FIGURE_EVENTS  # A run without a recording needs neither.
-    from kubesim.history.picture.view_model import EVENTS
+    from kubesim.presentation.figures.catalog import FIGURE_EVENTS  # A run without a recording needs neither.
+    from kubesim.presentation.picture.view_model import EVENTS
 
     return (EVENTS | FIGURE_EVENTS | {ATTEMPT}) - {FAULT}

@@ -1,4 +1,4 @@
-"""The stops that an author writes for a step. `kubesim.history.stops` resolves them from the recording."""
+"""The stops that an author writes for a step. `kubesim.presentation.stops` resolves them from the recording."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def kinds_named_by(stops: Sequence[Stop]) -> dict[str, Resource | None]:
     """Returns the kinds that stops select, show or mark, in lower case. Only a built-in kind has a resource."""
     if not stops:
         return {}
-    from kubesim.history.figures.targets import is_target, resource_named
+    from kubesim.presentation.figures.targets import is_target, resource_named
 
     selected = [stop.see.partition(" ")[2].strip() for stop in stops]
     shown = [each for stop in stops for each in (stop.mark, *(stop.show or ())) if is_target(each)]
@@ -83,7 +83,7 @@ def kinds_named_by(stops: Sequence[Stop]) -> dict[str, Resource | None]:
 
 def problem_with_figure(name: str) -> str:
     """Returns what is wrong with the name of a figure, or ""."""
-    from kubesim.history.figures.catalog import FIGURES  # Most scenarios name none.
+    from kubesim.presentation.figures.catalog import FIGURES  # Most scenarios name none.
 
     if name in FIGURES:
         return ""
@@ -93,9 +93,9 @@ def problem_with_figure(name: str) -> str:
 def problem_with_stop(stop: Stop, figure: str) -> str:
     """Returns what is wrong with a stop's selector, figure or mark, or "". `figure` is the figure that it shows."""
     # Imported here, because most scenarios have no stops.
-    from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
-    from kubesim.history.figures.targets import OBJECTS_MAX, PANELS, is_target
-    from kubesim.history.stops.selection import Selector
+    from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
+    from kubesim.presentation.figures.targets import OBJECTS_MAX, PANELS, is_target
+    from kubesim.presentation.stops.selection import Selector
 
     figure = figure or DEFAULT_FIGURE
     if stop.figure and (problem := problem_with_figure(stop.figure)):

@@ -13,10 +13,10 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from kubesim.api import json_codec
-from kubesim.history.web import live_page, part_of
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.classroom_listener import listen, remove_gone
 from kubesim.serve.bridge.roster import Roster
+from kubesim.web import live_page, part_of
 
 HOST = "127.0.0.1"
 NAMES = (HOST, "localhost")  # On any port, because a tunnel may use a different one.

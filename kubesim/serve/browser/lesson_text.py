@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
-from kubesim.history.web.markdown import Node, render
+from kubesim.web.markdown import Node, render
 
 RUN = "kubesim run "
 ANSWERS = "answers.md"

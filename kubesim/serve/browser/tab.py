@@ -20,7 +20,6 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, CONNECTED, Connection, Reply
 from kubesim.history.recording import Change
-from kubesim.history.web.markdown import render
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.journal import Journal, OpeningError, Segment, Snapshot, Start, StoredState
 from kubesim.serve.browser.lesson_text import lesson_text
@@ -32,6 +31,7 @@ from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.serve.dashboard.feed_buffer import FeedPosition
 from kubesim.serve.dashboard.live_figures import FigureReader
 from kubesim.sim.simulation import ALLOCATIONS_BETWEEN_COLLECTIONS
+from kubesim.web.markdown import render
 
 REPLAYED_REVISIONS_MAX = 10_000  # Two hours of a small cluster, which replay in a few seconds.
 WAIT_SECONDS_MAX = 1.0

@@ -9,8 +9,8 @@ import msgspec
 from kubesim.api.errors import BadRequestError, NotFoundError
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.history.packet import TraceError, trace_packet
 from kubesim.proxy import MODES
+from kubesim.why.packet import TraceError, trace_packet
 
 
 def proxy_rules(cluster: SimCluster, body: Object) -> Object:

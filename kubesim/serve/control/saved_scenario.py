@@ -19,9 +19,9 @@ from kubesim.api.conditions import condition
 from kubesim.api.manifest import without
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object, Stored
+from kubesim.client.observer import Change
 from kubesim.cluster import SimCluster
 from kubesim.history.recording.moments import FAULT, Write
-from kubesim.history.recording.observer import Change
 from kubesim.history.scenario_writer import (
     MADE_ANEW,
     READY,

@@ -14,12 +14,12 @@ from typing import Any
 
 from kubesim.api.errors import ConflictError
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.history.picture.layout import announce_figure
-from kubesim.history.web.markdown import render, render_line, render_question
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.presentation.picture.layout import announce_figure
 from kubesim.sim import SimulationError
+from kubesim.web.markdown import render, render_line, render_question
 
 LINES_MAX = 200
 OF_THE_AUTHOR = ("say", "step", "output", "met", "failed")  # The dashboard's narration shows the other styles.

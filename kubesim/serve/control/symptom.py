@@ -10,11 +10,11 @@ from typing import Any
 
 from kubesim.api.errors import BadRequestError
 from kubesim.cluster import SimCluster
-from kubesim.history.packet import TraceError
-from kubesim.history.why import ClusterHistory
-from kubesim.history.why.answer import as_data
-from kubesim.history.why.symptom import explain_trial, try_symptom
 from kubesim.sim.blocking_work import off_loop
+from kubesim.why import ClusterHistory
+from kubesim.why.answer import as_data
+from kubesim.why.packet import TraceError
+from kubesim.why.symptom import explain_trial, try_symptom
 
 
 async def explain_symptom(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:

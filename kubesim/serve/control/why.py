@@ -22,16 +22,16 @@ from kubesim.cluster import SimCluster
 from kubesim.history.imported import Source
 from kubesim.history.last_heartbeats import heartbeats
 from kubesim.history.narration.formats import date
-from kubesim.history.why import ClusterHistory, History, why
-from kubesim.history.why.answer import as_data, awaited_as_data
-from kubesim.history.why.overview import overview
-from kubesim.history.why.refusal import why_refused
-from kubesim.history.why.reports import lacks_pods
-from kubesim.history.why.upcoming import deadlines
 from kubesim.serve.control.symptom import explain_symptom
 from kubesim.sim import Clock
 from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.clock import UNIX_EPOCH, parse_timestamp_ns
+from kubesim.why import ClusterHistory, History, why
+from kubesim.why.answer import as_data, awaited_as_data
+from kubesim.why.overview import overview
+from kubesim.why.refusal import why_refused
+from kubesim.why.reports import lacks_pods
+from kubesim.why.upcoming import deadlines
 
 Body = Mapping[str, Any]
 Fields = dict[str, Any]

@@ -5,12 +5,12 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from kubesim.history.why import ClusterHistory
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.serve.control.symptom import explain_symptom
 from kubesim.serve.control.why import Body, Fields, answer_as_data
 from kubesim.sim import run
+from kubesim.why import ClusterHistory
 
 SAME_INSTANT_SECONDS = 1e-6  # Steps at the requested time run first.
 

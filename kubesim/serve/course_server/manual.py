@@ -7,9 +7,9 @@ from collections.abc import Collection
 
 from markdown_it.tree import SyntaxTreeNode
 
-from kubesim.history.web.markdown import PARSER, Node
 from kubesim.serve.manual import DECISIONS, Page, read_pages
 from kubesim.serve.pinned_packages import Files
+from kubesim.web.markdown import PARSER, Node
 
 
 def manual_files() -> Files:

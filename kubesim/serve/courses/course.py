@@ -14,7 +14,6 @@ import msgspec
 
 from kubesim.api.errors import BadRequestError, ConflictError
 from kubesim.api.stored import Object
-from kubesim.history.web.markdown import render_overview
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.course import CourseProgress, file_of, overview, step_in
 from kubesim.lessons.exercise.files import write_given_files
@@ -27,6 +26,7 @@ from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import mark_step_done, steps_done, words_in
 from kubesim.serve.profiles.profile import Profile, Settings, write_atomically
 from kubesim.system.processes import Signal, send_signal
+from kubesim.web.markdown import render_overview
 
 LESSON_SECONDS = 75  # The real time that a live lesson takes: the same as the playback of a report.
 

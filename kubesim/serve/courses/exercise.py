@@ -14,7 +14,6 @@ from typing import Any
 
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.history.web.markdown import render, render_inline, render_question
 from kubesim.kubectl.shell import StudentShell
 from kubesim.lessons.exercise import Exercise, Progress, Result, Task, load_exercise, read_task
 from kubesim.lessons.exercise.course import step_in
@@ -30,6 +29,7 @@ from kubesim.serve.courses.task_run import TaskProgress
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import mark_step_done
 from kubesim.serve.profiles.profile import Profile, write_atomically
+from kubesim.web.markdown import render, render_inline, render_question
 
 
 def read_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise | Task:

@@ -15,8 +15,8 @@ from kubesim.api.meta import field
 from kubesim.api.resources import DEPLOYMENTS
 from kubesim.api.stored import Stored
 from kubesim.apiserver.http.listener import NO_TIMEOUT_SECONDS
+from kubesim.client.observer import Change
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.history.recording.observer import Change
 from kubesim.serve.errors import ServiceError
 from kubesim.sim.wall_timers import WallTimers
 

@@ -12,10 +12,10 @@ from collections.abc import Callable, Sequence
 
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.history.picture.heartbeats import HEARTBEAT_NODES_MAX, is_heartbeat
-from kubesim.history.picture.view_model import EVENTS
 from kubesim.history.recording.moments import Moment, Write, follow
 from kubesim.history.stored_past import StoredHistory
+from kubesim.presentation.picture.heartbeats import HEARTBEAT_NODES_MAX, is_heartbeat
+from kubesim.presentation.picture.view_model import EVENTS
 from kubesim.scheduler import attempt_recorder
 from kubesim.serve.control.watch import FORGOTTEN_SECONDS
 from kubesim.serve.dashboard.feed_buffer import FeedPosition

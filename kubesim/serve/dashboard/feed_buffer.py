@@ -12,9 +12,9 @@ from itertools import islice
 from typing import NamedTuple
 
 from kubesim.api.stored import Object
-from kubesim.history.picture import show
-from kubesim.history.picture.view_model import apply_views
-from kubesim.history.web import Key
+from kubesim.presentation.picture.overview import show
+from kubesim.presentation.picture.view_model import apply_views
+from kubesim.web import Key
 
 CHANGES_MAX = 2000
 LINES_MAX = 300

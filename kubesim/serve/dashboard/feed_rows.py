@@ -13,15 +13,15 @@ from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.history.narration.events import Line, name_of
 from kubesim.history.narration.formats import date, time_of_day
 from kubesim.history.narration.narrator import ELECTION_EVENTS, HEARTBEAT_OVERDUE_SECONDS, Narrator, last_monitor_run_ns
-from kubesim.history.picture import POWER
-from kubesim.history.picture.view_model import EVENTS, Detail, ViewModel, in_order, position_of
 from kubesim.history.recording import RECORDED
 from kubesim.history.recording.moments import FAULT, Moment, Write
 from kubesim.history.stored_past import StoredHistory
-from kubesim.history.web import LEFT_OUT, Key, change_of
+from kubesim.presentation.picture.actors import POWER
+from kubesim.presentation.picture.view_model import EVENTS, Detail, ViewModel, in_order, position_of
 from kubesim.serve.control.watch import CAUSES_REMEMBERED
 from kubesim.serve.dashboard.feed_buffer import DETAILS_MAX, FeedBuffer
 from kubesim.sim import DecisionRecord, Record
+from kubesim.web import LEFT_OUT, Key, change_of
 
 SHOWN_KINDS = frozenset(row.kind for row in RECORDED) - {LEASES.kind, *LEFT_OUT}
 ADDONS_INSTALLED_SECONDS = 30

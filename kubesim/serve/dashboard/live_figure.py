@@ -7,12 +7,12 @@ from collections import deque
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.history.figures.catalog import FIGURES
-from kubesim.history.figures.cluster_state import ClusterState
-from kubesim.history.figures.figure import Focus, Frame
-from kubesim.history.figures.request import MARKS, RequestState
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
+from kubesim.presentation.figures.catalog import FIGURES
+from kubesim.presentation.figures.cluster_state import ClusterState
+from kubesim.presentation.figures.figure import Focus, Frame
+from kubesim.presentation.figures.request import MARKS, RequestState
 from kubesim.sim import Record
 
 FRAMES_KEPT = 40

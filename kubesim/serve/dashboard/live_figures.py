@@ -8,17 +8,17 @@ from operator import itemgetter
 from kubesim.api.stored import Object
 from kubesim.apiserver.kubectl_tracer import KUBECTL_READS
 from kubesim.cluster import SimCluster
-from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
-from kubesim.history.figures.cluster_state import ClusterState, kind_of
 from kubesim.history.moment_order import Moment, Source
 from kubesim.history.narration.narrator import fault_line
-from kubesim.history.picture.actors import CONTROLLER_MANAGER
-from kubesim.history.picture.entries import owner_of
-from kubesim.history.picture.heartbeats import HEARTBEAT, is_heartbeat
-from kubesim.history.picture.layout import FIGURE
-from kubesim.history.picture.view_model import position_of
 from kubesim.history.recording import Change, moments
 from kubesim.history.recording.moments import FAULT, Write, follow, with_origin
+from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
+from kubesim.presentation.figures.cluster_state import ClusterState, kind_of
+from kubesim.presentation.picture.actors import CONTROLLER_MANAGER
+from kubesim.presentation.picture.entries import owner_of
+from kubesim.presentation.picture.heartbeats import HEARTBEAT, is_heartbeat
+from kubesim.presentation.picture.layout import FIGURE
+from kubesim.presentation.picture.view_model import position_of
 from kubesim.scheduler import attempt_recorder
 from kubesim.serve.dashboard.live_figure import LiveFigure
 from kubesim.sim import Clock, DecisionRecord, Record

@@ -25,8 +25,6 @@ from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, NotFoundError
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.history.web import live_page, part_of
-from kubesim.history.web.rule_sources import all_rule_sources
 from kubesim.serve.control.loopback_server import LoopbackServer
 from kubesim.serve.control.request_body import body_of, send_in_chunks
 from kubesim.serve.dashboard.feed import FeedUpdates
@@ -36,6 +34,8 @@ from kubesim.serve.dashboard.live_figures import FigureReader
 from kubesim.serve.profiles.profile import write_atomically
 from kubesim.sim import SimLoop
 from kubesim.sim.blocking_work import off_loop
+from kubesim.web import live_page, part_of
+from kubesim.web.rule_sources import all_rule_sources
 
 ASKED = "course(/go)?|why|events|explain-schedule|trace-packet|lesson|logs|scale|yaml|terminal(/edited)?"
 ACTIONS = re.compile(rf"do/(pause|resume|step|skip|speed|fault|nodes/[^/]+/(stop|start)|exercise(/hint)?|{ASKED})")

@@ -15,10 +15,10 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, ru
 from kubesim.addons import Addons
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import NODES, PODS, REPLICA_SETS
-from kubesim.history.why import ClusterHistory
 from kubesim.kubectl import KubectlError
 from kubesim.testing.workloads import made, selected
 from kubesim.testing.world import World
+from kubesim.why import ClusterHistory
 from tests.cluster.state_machine.convergence import violations
 from tests.cluster.state_machine.workloads import CLAIM, NAMES, STORAGE_CLASS, choice, workloads
 from tests.seeding import SEED, run_state_machine

@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from kubesim.history.web.markdown import Node
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.course import courses, file_of, read_course
+from kubesim.web.markdown import Node
 from tests.serve.browser.page import Page
 
 Visit = Callable[..., Page]

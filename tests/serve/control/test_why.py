@@ -11,8 +11,8 @@ from kubesim.api.errors import ApiError, BadRequestError, NotFoundError
 from kubesim.api.resources import NODES, PODS
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
-from kubesim.history.answer_text import sections_of
 from kubesim.serve.daemon.control_api import PREFIX, Control
+from kubesim.why.answer_text import sections_of
 from tests.explained import rules_of, stated
 
 ADMIN = User("kubernetes-admin", (MASTERS,))

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from kubesim.cluster import SimCluster
-from kubesim.history.picture import Picture
+from kubesim.presentation.picture.overview import Picture
 from kubesim.serve.dashboard import feed as dashboard_feed
 from kubesim.serve.dashboard import feed_buffer
 from kubesim.serve.dashboard.feed import Feed

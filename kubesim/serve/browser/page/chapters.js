@@ -1,7 +1,7 @@
 // @ts-check
 // The header of a course's pages: its title, "Chapter 3 of 8", and a link to each chapter.
 
-import { $, make } from "../../../history/web/page/dom.js";
+import { $, make } from "../../../web/page/dom.js";
 import { addressOf, stepAddress } from "./link.js";
 
 /** @typedef {{id: string, kind: string, title: string, done: boolean}} Step */

@@ -3,8 +3,8 @@
 
 /** @import { Course } from "./chapters.js" */
 
-import { make, mark } from "../../../history/web/page/dom.js";
-import { proseElements } from "../../../history/web/page/prose.js";
+import { make, mark } from "../../../web/page/dom.js";
+import { proseElements } from "../../../web/page/prose.js";
 import { durationOf, isComplete, showChapters } from "./chapters.js";
 import { currentCourse, look } from "./library.js";
 import { addressOf, link, stepAddress } from "./link.js";

@@ -3,7 +3,7 @@
 
 /** @import { Chapter, Course } from "./chapters.js" */
 
-import { make, mark } from "../../../history/web/page/dom.js";
+import { make, mark } from "../../../web/page/dom.js";
 import { durationOf, isComplete } from "./chapters.js";
 import { chapterPicture, movingFigure } from "./home_figures.js";
 import { addressOf, fetched, fileOf, LOCAL, stepAddress } from "./link.js";

@@ -1,13 +1,13 @@
 // @ts-check
 // The home page's drawings: a recording of the control loop, and a small picture for each chapter.
 
-/** @import { Frame, Point, PodState, Scene, Shapes } from "../../../history/web/page/figure_types.js" */
+/** @import { Frame, Point, PodState, Scene, Shapes } from "../../../web/page/figure_types.js" */
 
-import { isStill, make } from "../../../history/web/page/dom.js";
-import { FigureCanvas } from "../../../history/web/page/figure_render.js";
-import { arrow, box, card, END, label, MIDDLE, path, title } from "../../../history/web/page/figure_shapes.js";
-import { messages, pod, timer, token } from "../../../history/web/page/figure_symbols.js";
-import { phasesOf, sceneAt } from "../../../history/web/page/figure_timing.js";
+import { isStill, make } from "../../../web/page/dom.js";
+import { FigureCanvas } from "../../../web/page/figure_render.js";
+import { arrow, box, card, END, label, MIDDLE, path, title } from "../../../web/page/figure_shapes.js";
+import { messages, pod, timer, token } from "../../../web/page/figure_symbols.js";
+import { phasesOf, sceneAt } from "../../../web/page/figure_timing.js";
 
 const CAPTION = "A controller replaces a deleted Pod.";
 const REST_MILLISECONDS = 2500; // At the end of the recording, before it repeats.

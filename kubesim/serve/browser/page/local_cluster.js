@@ -1,7 +1,7 @@
 // @ts-check
 // With `kubesim course open`, a cluster runs in a background process, and this page shows its dashboard in a frame.
 
-import { $, make } from "../../../history/web/page/dom.js";
+import { $, make } from "../../../web/page/dom.js";
 import { link } from "./link.js";
 import { frame, offer, tell } from "./panels.js";
 

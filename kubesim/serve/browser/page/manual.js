@@ -1,8 +1,8 @@
 // @ts-check
 // The manual. A site has it in manual/; `kubesim course open` renders each page (course_server/manual.py).
 
-import { make } from "../../../history/web/page/dom.js";
-import { proseElements } from "../../../history/web/page/prose.js";
+import { make } from "../../../web/page/dom.js";
+import { proseElements } from "../../../web/page/prose.js";
 import { addressOf, fetched, LOCAL, link } from "./link.js";
 import { showPage } from "./page.js";
 import { tell } from "./panels.js";

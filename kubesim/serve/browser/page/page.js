@@ -1,7 +1,7 @@
 // @ts-check
 // A page of text, which replaces the panels: the home page, the start and end of a course, and the manual.
 
-import { $, make } from "../../../history/web/page/dom.js";
+import { $, make } from "../../../web/page/dom.js";
 
 /** @param {string} title @param {string} kind The class that pages.css styles. @param {(Node | string)[]} parts */
 export function showPage(title, kind, ...parts) {

@@ -32,7 +32,6 @@ from pathlib import Path
 
 import msgspec
 
-from kubesim.history.web import live_page
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.browser.build import own_files
 from kubesim.serve.browser.site.bundle import bundle, empty_zip, write
@@ -59,6 +58,7 @@ from kubesim.serve.pinned_packages import (
     wheel,
 )
 from kubesim.sim.blocking_work import process_pool
+from kubesim.web import live_page
 
 CDN = f"https://cdn.jsdelivr.net/pyodide/v{PYODIDE}/full/"
 FOLDER = re.compile(r"kubesim-[0-9a-f]{12}")

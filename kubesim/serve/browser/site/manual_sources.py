@@ -14,10 +14,10 @@ from pathlib import Path
 from markdown_it.token import Token
 from markdown_it.tree import SyntaxTreeNode
 
-from kubesim.history.web.markdown import PARSER
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.manual import CONTENTS, FIGURE, UNSEARCHED_PAGES, Page, Target, plain_text
+from kubesim.web.markdown import PARSER
 
 NOT_SEARCHED = "---\nsearch:\n  exclude: true\n---"
 

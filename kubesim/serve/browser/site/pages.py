@@ -13,23 +13,23 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.history.recording import decode_lines
-from kubesim.history.web import data_of, live_page
-from kubesim.history.web.manifests import manifests_of
-from kubesim.history.web.markdown import render_overview
-from kubesim.history.web.report import PADDING, bundle_modules, bundle_styles, pack_data
-from kubesim.history.web.rule_sources import all_rule_sources
 from kubesim.lessons.exercise.course import CourseProgress, overview, title_in
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.lessons.scenario.library import PACKAGE, library
 from kubesim.serve.pinned_packages import Files
 from kubesim.sim import run
+from kubesim.web import data_of, live_page
+from kubesim.web.manifests import manifests_of
+from kubesim.web.markdown import render_overview
+from kubesim.web.report import PADDING, bundle_modules, bundle_styles, pack_data
+from kubesim.web.rule_sources import all_rule_sources
 
 HOME_LESSON = "desired-and-actual-state"
 STOP_FIELDS = ("name", "title", "stops", "failures")
 SITE_PAGE = PACKAGE / "serve" / "browser" / "page"
-LESSON_PAGE = PACKAGE / "history" / "web" / "page"
+LESSON_PAGE = PACKAGE / "web" / "page"
 # Type-checked scripts import by the path in the source tree. A site has those modules one directory above the script.
-LESSON_IMPORT = b'"../../../history/web/page/'
+LESSON_IMPORT = b'"../../../web/page/'
 
 
 def index_page(folder: str, progress: Object | None = None) -> bytes:

@@ -1,6 +1,0 @@
-"""HTML pages: a recorded run as a single file for any browser, the comparison of two runs, and the dashboard."""
-
-from kubesim.history.web.report import ReportError, live_page, part_of, report_of
-from kubesim.history.web.run_data import LEFT_OUT, Key, change_of, data_of
-
-__all__ = ["LEFT_OUT", "Key", "ReportError", "change_of", "data_of", "live_page", "part_of", "report_of"]

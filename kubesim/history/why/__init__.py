@@ -1,6 +1,0 @@
-"""Explains the state of an object from the decisions and the trace of a cluster or a recording."""
-
-from kubesim.history.why.answer import Answer, why
-from kubesim.history.why.past import ClusterHistory, History, RecordingHistory
-
-__all__ = ["Answer", "History", "ClusterHistory", "RecordingHistory", "why"]

@@ -1,0 +1,254 @@
+"""The cluster at one moment of a recording, as all figures see it: its objects, faults and the letters of its Pods."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator, Mapping
+from string import ascii_uppercase
+from typing import Literal
+
+import msgspec
+
+from kubesim.api.conditions import is_ready
+from kubesim.api.stored import Object
+from kubesim.api.wire import ADDED, DELETED
+from kubesim.history.moment_order import Moment
+from kubesim.history.narration.events import Line, name_of
+from kubesim.history.recording.moments import Write
+from kubesim.presentation.picture.actors import LINK, POWER
+from kubesim.presentation.picture.entries import TROUBLE, app_of, by_number, is_of_system, owner_of, reason_of, short
+from kubesim.presentation.picture.revisions import REVISION_KINDS, Revisions, revision_key, revision_number
+from kubesim.sim import DecisionRecord
+
+WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
+OTHER_WORKLOAD = 0  # The colour of Pods that a figure is not about.
+NAMED_COLOURS = {"green": 1, "blue": 3}  # A workload named `web-blue` must not be drawn in green.
+OWNERS_MAX = 4
+DELETED_MAX = 2000  # The letters and decisions of this many deleted objects are remembered.
+
+PodState = Literal["ready", "starting", "notReady", "terminating", "stopped", "completed"]
+
+
+class View(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
+    """The base class of what a figure sends to the page. Fields with their default value are left out."""
+
+
+class PodView(View, frozen=True):
+    """A Pod as every figure draws it: the letter is its identity, the colour its revision, and the shape its state."""
+
+    key: str  # `Pod default/web-f5cd4cc65-krrfl`.
+    letter: str
+    suffix: str  # The end of its name: `krrfl`.
+    state: PodState
+    caption: str  # `Ready`, `Pending`, `CrashLoopBackOff`.
+    colour: int
+
+
+class ClusterState:
+    """Follows the moments of a recording. Objects are keyed as `Pod default/web-1` and `Node node-1`."""
+
+    def __init__(self) -> None:
+        self.now = 0.0
+        self.revision = 0  # Of the latest write.
+        self.stopped: set[str] = set()  # Hosts and processes that a fault has stopped: `node-2`, `kubelet/node-1`.
+        self.partitions: set[frozenset[str]] = set()
+        self.latest_workload = ""  # The workload that was created or had its spec changed last.
+        self._objects: dict[str, dict[str, Object]] = {}  # By kind, in the order of their creation.
+        self._user_objects: dict[str, dict[str, Object]] = {}  # Those outside the system namespaces.
+        self._pod_views: dict[str, PodView] = {}  # Computed on demand, and kept until the Pod changes.
+        self._names: dict[str, tuple[str, str]] = {}  # The letter and suffix of each Pod, also after its deletion.
+        self._owners: dict[str, str] = {}  # The controller of each existing Pod outside the system namespaces.
+        self._letters_used = 0
+        self._colours: dict[str, int] = {}
+        self._templates: dict[str, str] = {}  # The ReplicaSet or ControllerRevision of each Pod.
+        self._revisions = Revisions()
+        self._decisions: dict[str, dict[str, DecisionRecord]] = {}  # By object and topic.
+        self._deleted: deque[str] = deque()
+
+    def observe(self, moment: Moment) -> None:
+        """Advances to a moment."""
+        self.now = moment.seconds
+        source = moment.source
+        if isinstance(source, Write):
+            self._store(source)
+        elif isinstance(source, DecisionRecord):
+            self._decisions.setdefault(source.subject, {})[source.rule.topic] = source
+        elif isinstance(source, Line) and source.verb in POWER:
+            (self.stopped.discard if POWER[source.verb] else self.stopped.add)(source.target)
+        elif isinstance(source, Line) and source.verb in LINK:
+            link = frozenset((source.target, source.peer))
+            (self.partitions.discard if LINK[source.verb] else self.partitions.add)(link)
+
+    def get(self, key: str) -> Object | None:
+        """Returns an object, or None if it does not exist now."""
+        return self._objects.get(kind_of(key), {}).get(key)
+
+    def keys(self) -> Iterator[str]:
+        """Yields the keys of all objects."""
+        for known in self._objects.values():
+            yield from known
+
+    def of_kind(self, kind: str) -> Mapping[str, Object]:
+        """Returns the objects of a kind in all namespaces, oldest first."""
+        return self._objects.get(kind, {})
+
+    def all(self, kind: str) -> dict[str, Object]:
+        """Returns the objects of a kind outside the system namespaces, oldest first."""
+        return self._user_objects.get(kind, {}).copy()
+
+    def node_keys(self) -> list[str]:
+        """Returns the keys of all Nodes, with node-2 before node-10."""
+        return sorted(self._objects.get("Node", ()), key=by_number)
+
+    def decision(self, key: str, topic: str) -> DecisionRecord | None:
+        """Returns the latest decision about an object among the rules of a topic, such as `taint-eviction`."""
+        return self._decisions.get(key, {}).get(topic)
+
+    def decisions(self, key: str) -> Iterable[DecisionRecord]:
+        """Returns the latest decision of each topic about an object."""
+        return self._decisions.get(key, {}).values()
+
+    def is_partitioned(self, one: str, other: str) -> bool:
+        """Whether a fault drops the messages between two hosts or components."""
+        return frozenset((one, other)) in self.partitions
+
+    def workload_of(self, key: str) -> str:
+        """Returns the topmost owner of an object, or the object itself if it has no owner."""
+        for _ in range(OWNERS_MAX):
+            owner = owner_of(found) if (found := self.get(key)) else ""
+            if kind_of(owner) not in WORKLOAD_KINDS:
+                break
+            key = owner
+        return key
+
+    def main_workload(self, objects: Iterable[str]) -> str:
+        """Returns the workload that one of the objects belongs to; otherwise the latest one, or ""."""
+        owners = (self.workload_of(key) for key in objects)
+        return next((key for key in owners if kind_of(key) in WORKLOAD_KINDS), self.latest_workload)
+
+    def pods_of(self, workload: str) -> list[str]:
+        """Returns the keys of a workload's Pods, oldest first."""
+        owners = dict.fromkeys(self._owners.values())
+        owned = {owner for owner in owners if owner and self.workload_of(owner) == workload}
+        return [key for key, owner in self._owners.items() if owner in owned or key == workload]
+
+    def letter_of(self, key: str) -> str:
+        """Returns the letter of a Pod; "" for a system Pod or any other key."""
+        return self._names.get(key, ("", ""))[0]
+
+    def suffix_of(self, key: str) -> str:
+        """Returns the end of a Pod's name, or all of it if no controller generated it."""
+        return self._names.get(key, ("", short(key)))[1]
+
+    def colour_of(self, key: str) -> int:
+        """Returns the colour of a Pod, a ReplicaSet or a ControllerRevision. A rollback does not change it."""
+        return self._colours.get(self._templates.get(key, "")) or self._colours.get(key, OTHER_WORKLOAD)
+
+    def pod_state(self, key: str) -> PodState:
+        """Returns the state of an existing Pod."""
+        return self.pod_view(key).state
+
+    def pod_view(self, key: str, pod: Object | None = None) -> PodView:
+        """Describes a Pod as it is now, or in the version `pod`, such as the one in a cache."""
+        if pod:
+            return PodView(key, self.letter_of(key), self.suffix_of(key), *state_of(pod), self.colour_of(key))
+        if key not in self._pod_views:
+            self._pod_views[key] = self.pod_view(key, self._objects["Pod"][key])
+        return self._pod_views[key]
+
+    def _store(self, write: Write) -> None:
+        change = write.change
+        self.revision = change.revision
+        if change.kind == "Event":
+            return
+        key = key_of(write)
+        known = self._objects.setdefault(change.kind, {})
+        current = None if change.verb == DELETED else change.object
+        self._pod_views.pop(key, None)
+        if current is None:
+            known.pop(key, None)
+            self._user_objects.get(change.kind, {}).pop(key, None)
+            self._owners.pop(key, None)
+            self._remember_deleted(key)
+        else:
+            known[key] = current
+        if is_of_system(key):
+            return
+        if current is not None:
+            self._user_objects.setdefault(change.kind, {})[key] = current
+        if change.kind == "Pod" and current is not None:
+            self._owners[key] = owner if kind_of(owner := owner_of(current)) in WORKLOAD_KINDS else ""
+        if change.kind in REVISION_KINDS and change.verb == ADDED:
+            app = short(owner_of(change.object) or key)
+            self._colours[key] = self._next_colour(app, revision_number(change.object))
+            self._pod_views.clear()  # Its Pods may have been observed first.
+        if change.kind == "Pod" and change.verb == ADDED:
+            self._add_pod(key, change.object)
+        elif change.kind in WORKLOAD_KINDS and current is not None and not owner_of(current):
+            is_new_spec = change.old is None or change.old.object.get("spec") != current.get("spec")
+            self.latest_workload = key if is_new_spec else self.latest_workload
+
+    def _remember_deleted(self, key: str) -> None:
+        self._deleted.append(key)
+        if len(self._deleted) > DELETED_MAX and self.get(oldest := self._deleted.popleft()) is None:
+            for known in (self._names, self._colours, self._templates, self._decisions):
+                known.pop(oldest, None)
+            if kind_of(oldest) in REVISION_KINDS:  # Pods that it has left behind lose its colour.
+                self._pod_views.clear()
+
+    def _add_pod(self, key: str, pod: Object) -> None:
+        app, suffix = app_of(pod)
+        is_generated = suffix and kind_of(owner_of(pod)) != "StatefulSet"
+        self._names[key] = letter_for(self._letters_used), suffix if is_generated else short(key)
+        self._letters_used += 1
+        # Pods without a controller have no revision, and share one colour.
+        self._colours[key] = self._next_colour(app if owner_of(pod) else "", 0)
+        self._templates[key] = revision_key(pod)
+
+    def _next_colour(self, app: str, revision: int) -> int:
+        colour = 1 + self._revisions.colour_of(app, revision)
+        return NAMED_COLOURS.get(app.rpartition("-")[2], colour) if revision <= 1 else colour
+
+
+def key_of(write: Write) -> str:
+    """Returns the key of the object that was written."""
+    return name_of(write.change.kind, write.change.new.name, write.change.new.namespace)
+
+
+def kind_of(key: str) -> str:
+    """`Pod` for `Pod default/web`."""
+    return key.partition(" ")[0]
+
+
+def node_of(pod: Object) -> str:
+    """Returns the key of a Pod's Node; "" if it is not scheduled."""
+    name = (pod.get("spec") or {}).get("nodeName")
+    return f"Node {name}" if name else ""
+
+
+def letter_for(number: int) -> str:
+    """`A` to `Z` for the first Pods, then `A2` to `Z2`, and so on."""
+    round_number, place = divmod(number, len(ascii_uppercase))
+    return f"{ascii_uppercase[place]}{round_number + 1 if round_number else ''}"
+
+
+def state_of(pod: Object) -> tuple[PodState, str]:
+    """Returns the state of a Pod according to the API, and a caption in kubectl's words."""
+    status = pod.get("status") or {}
+    waiting = reason_of(status)
+    if pod["metadata"].get("deletionTimestamp"):
+        return "terminating", "Terminating"
+    if status.get("phase") == "Succeeded":
+        return "completed", "Completed"
+    if status.get("phase") == "Failed":
+        return "stopped", str(status.get("reason") or reason_of(status, "terminated") or "Failed")
+    if is_ready(pod):
+        return "ready", "Ready"
+    if TROUBLE.search(waiting):
+        return "stopped", waiting
+    if status.get("phase") != "Running":
+        return "starting", "starting" if node_of(pod) else "Pending"
+    if failure := reason_of(status, "terminated"):
+        return "stopped", failure
+    is_overruled = all(each.get("ready") for each in status.get("containerStatuses") or ())
+    return "notReady" if is_overruled else "starting", "not ready"

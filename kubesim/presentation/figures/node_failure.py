@@ -1,0 +1,316 @@
+"""The figure of a node failure: what the API says about the nodes, above what is true on their machines."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from msgspec.structs import replace
+from typing_extensions import override
+
+from kubesim.api.stored import Object
+from kubesim.history.moment_order import Moment
+from kubesim.history.narration.events import Line
+from kubesim.history.narration.narrator import GRACE_NS
+from kubesim.history.recording.moments import Write
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
+from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
+from kubesim.presentation.figures.node_views import (
+    POWERED_OFF,
+    RUNNING,
+    NodeSelection,
+    PodPlaces,
+    describe_pods,
+    machine_state,
+    status_of,
+    taint_of,
+)
+from kubesim.presentation.figures.write_labels import label_of
+from kubesim.presentation.picture.entries import owner_of, short, slice_of
+from kubesim.presentation.picture.heartbeats import HEARTBEAT
+from kubesim.sim import DecisionRecord, Record
+
+NODES_MAX = 3
+PODS_MAX = 3  # On each node.
+ENDPOINTS_MAX = 8
+UNSCHEDULED_MAX = 2
+GRACE_SECONDS = GRACE_NS / 1e9
+API_SLICE = "EndpointSlice default/kubernetes"
+COUNTDOWN = "taint-eviction.countdown"
+# The writers whose requests are drawn, and the routes of those requests.
+ROUTES = {
+    "node-controller": "node",
+    "endpointslice-controller": "endpoints",
+    "taint-eviction-controller": "eviction",
+    "replicaset-controller": "replicaset",
+    "scheduler": "scheduler",
+}
+
+
+class Toleration(View, frozen=True):
+    """The countdown to the first eviction from a node."""
+
+    seconds: float
+    due: float
+
+
+class NodeColumn(View, frozen=True):
+    """A Node object with its Pods, and its machine with their containers."""
+
+    key: str
+    name: str
+    status: str
+    taint: str
+    machine: str
+    is_stale: bool  # The API does not match the machine.
+    renewed: float | None  # When its Lease was last renewed, if the recording says so.
+    toleration: Toleration | None
+    pods: list[PodView | None]
+    containers: list[PodView | None]
+    hidden_pods: int
+
+
+class Outage(View, frozen=True):
+    """The times at which the latest failure began and passed its stages."""
+
+    node: str
+    began: float
+    scale: float  # The length of the timeline, in seconds.
+    noticed: float | None = None
+    tainted: float | None = None
+    tolerated: float | None = None  # Until the latest eviction, or until the taint was removed.
+
+
+class NodeFailure(View, frozen=True):
+    """The state of the figure."""
+
+    nodes: list[NodeColumn]
+    other_nodes: list[str]
+    grace: float
+    endpoints: list[PodView | None]
+    endpoint_count: int | None  # None if there is no Service.
+    workload: str  # The kind of the workload whose replicas and endpoints are shown, and its name if there are others.
+    desired: int
+    actual: int
+    unscheduled: list[PodView | None]
+    controllers: list[str]  # Those that have acted since the failure.
+    outage: Outage | None
+
+
+class NodeFailureFigure(Figure):
+    """Follows heartbeats, faults and the reactions of five controllers."""
+
+    name = "node-failure"
+    events = (HEARTBEAT,)
+    marks = ("heartbeats", "machine", "node", "timer", "taint", "endpoints", "replicas", "timeline")
+
+    def __init__(self, cluster: ClusterState) -> None:
+        super().__init__(cluster)
+        self._selection = NodeSelection(cluster, NODES_MAX)
+        self._pods = PodPlaces(PODS_MAX)
+        self._endpoints = Places(ENDPOINTS_MAX)
+        self._unscheduled = PodPlaces(UNSCHEDULED_MAX)
+        self._renewed: dict[str, float] = {}
+        self._last_reported: dict[str, dict[str, PodView]] = {}  # The Pods of each node that has lost contact.
+        self._controllers: dict[str, None] = {}
+        self._outage: Outage | None = None
+
+    @override
+    def observe(self, moment: Moment) -> None:
+        source = moment.source
+        if isinstance(source, Record) and source.event == HEARTBEAT:
+            self._renewed[f"Node {source.fields['node']}"] = moment.seconds
+        elif isinstance(source, Line) and source.verb:
+            for end in (source.target, source.peer):
+                self._follow_machine(f"Node {end.rpartition('/')[2]}")
+        elif self._outage is not None:
+            self._outage = self._advance(self._outage, moment)
+
+    def _follow_machine(self, node: str) -> None:
+        if self.cluster.get(node) is None:
+            return
+        if machine_state(self.cluster, node) == RUNNING:
+            self._last_reported.pop(node, None)
+            if self._outage is not None and self._outage.node == node and self._outage.noticed is None:
+                self._outage = None  # The control plane has not noticed it.
+        elif node not in self._last_reported:
+            pods = {key: pod for key, pod in self.cluster.all("Pod").items() if node_of(pod) == node}
+            self._last_reported[node] = {key: self.cluster.pod_view(key) for key in pods}
+            tolerations = (each for pod in pods.values() for each in pod["spec"].get("tolerations") or ())
+            longest = max((each.get("tolerationSeconds") or 0 for each in tolerations), default=0)
+            self._outage = Outage(node, self.cluster.now, GRACE_SECONDS + longest + 10)
+            self._controllers = {}
+
+    def _advance(self, outage: Outage, moment: Moment) -> Outage:
+        source = moment.source
+        if isinstance(source, DecisionRecord) and source.rule.id == COUNTDOWN:
+            self._controllers["eviction"] = None
+        if not isinstance(source, Write):
+            return outage
+        if self._request_of(source):
+            self._controllers[ROUTES[source.origin.by]] = None
+        if outage.noticed is None and status_of(self.cluster, outage.node) != "Ready":
+            return replace(outage, noticed=moment.seconds)
+        if outage.tainted is None and taint_of(self.cluster, outage.node, "NoExecute"):
+            return replace(outage, tainted=moment.seconds)
+        is_eviction = ROUTES.get(source.origin.by) == "eviction" and node_of(source.change.object) == outage.node
+        is_untainted = outage.tainted is not None and not taint_of(self.cluster, outage.node, "NoExecute")
+        has_ended = is_eviction or (is_untainted and outage.tolerated is None)
+        return replace(outage, tolerated=moment.seconds) if has_ended else outage
+
+    def _request_of(self, write: Write) -> Message | None:
+        route = ROUTES.get(write.origin.by)
+        change = write.change
+        if route is None:
+            return None
+        if change.kind == "EndpointSlice" and change.old is not None:
+            before, after = (slice_of(each).pods for each in (change.old.object, change.object))
+            changes = [f"{self.cluster.letter_of(pod)} is not ready" for pod in before if pod not in after]
+            changes += [f"{self.cluster.letter_of(pod)} is ready" for pod in after if pod not in before]
+            label = changes[0] if len(changes) == 1 else f"{len(after)} ready"
+            return Message(route, "request", label, "endpoints") if changes else None
+        label = label_of(write, self.cluster) if change.kind in ("Node", "Pod") else ""
+        if not label or "NoSchedule" in label:  # The figure shows only the taint that evicts.
+            return None
+        target = key_of(write) if change.kind == "Node" else node_of(change.object)
+        return Message(route, "request", label, target or "replicas")
+
+    @override
+    def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
+        if self._outage is None or not isinstance(moment.source, Write):
+            return ()
+        request = self._request_of(moment.source)
+        return (request,) if request else ()
+
+    @override
+    def is_routine(self, moment: Moment) -> bool:
+        return isinstance(moment.source, Record) or (self._outage is None and isinstance(moment.source, Write))
+
+    @override
+    def state(self, focus: Focus) -> NodeFailure:
+        cluster = self.cluster
+        workload = cluster.main_workload(focus.objects)
+        pods = self._pods_of(workload)
+        by_node: dict[str, list[PodView]] = {}
+        for key, pod in (pods | cluster.all("Pod")).items():
+            by_node.setdefault(node_of(pod), []).append(cluster.pod_view(key))
+        shown, others = self._selection.choose([*focus.objects, self._failed_node()])
+        columns = [self._column(key, by_node.get(key, []), focus) for key in shown]
+        outage = self._outage
+        if outage is not None and any(each.toleration for each in columns if each.key == outage.node):
+            outage = replace(outage, tolerated=None)  # Other Pods tolerate the taint for longer.
+        kind = kind_of(workload).replace("Deployment", "ReplicaSet") or "Pods"
+        is_alone = len(pods) == len(cluster.all("Pod"))
+        served = self._served()
+        candidates = [key for key, pod in pods.items() if key in served or not pod["metadata"].get("deletionTimestamp")]
+        # A Pod has its place among the endpoints before it is ready, so that they appear in the order of their letters.
+        endpoints = [
+            replace(cluster.pod_view(key), state="ready", caption="Ready") if key and key in served else None
+            for key in self._endpoints.assign(candidates)
+        ]
+        return NodeFailure(
+            columns,
+            others,
+            GRACE_SECONDS,
+            endpoints,
+            len(served.intersection(pods)) if cluster.all("EndpointSlice").keys() - {API_SLICE} else None,
+            kind if is_alone else f"{kind} {short(workload)}",
+            self._desired(workload, len(pods)),
+            sum(not pod["metadata"].get("deletionTimestamp") for pod in pods.values()),
+            self._unscheduled.assign("", by_node.get("", []), focus.objects),
+            list(self._controllers),
+            outage,
+        )
+
+    def _desired(self, workload: str, default: int) -> int:
+        """A Deployment is drawn as its ReplicaSets, which have its replicas only once its controller has acted."""
+        sets = [each for each in self.cluster.all("ReplicaSet").values() if workload and owner_of(each) == workload]
+        specs = (each.get("spec") or {} for each in sets or [self.cluster.get(workload) or {}])
+        return sum(spec.get("replicas", default) for spec in specs)
+
+    def _pods_of(self, workload: str) -> dict[str, Object]:
+        pods = self.cluster.all("Pod")
+        return {key: pods[key] for key in self.cluster.pods_of(workload)} if workload else pods
+
+    def _served(self) -> set[str]:
+        return {key for each in self.cluster.all("EndpointSlice").values() for key in slice_of(each).pods}
+
+    def _column(self, key: str, pods: list[PodView], focus: Focus) -> NodeColumn:
+        machine = machine_state(self.cluster, key)
+        status = status_of(self.cluster, key)
+        places = self._pods.assign(key, pods, focus.objects)
+        containers = places
+        if key in self._last_reported:
+            containers = [pod and self._last_reported[key].get(pod.key) for pod in places]
+        if machine == POWERED_OFF:
+            containers = [pod and replace(pod, state="stopped", caption="stopped") for pod in containers]
+        is_ready = [[bool(pod and pod.state == "ready") for pod in each] for each in (places, containers)]
+        return NodeColumn(
+            key,
+            short(key),
+            status,
+            taint_of(self.cluster, key, "NoExecute"),
+            machine,
+            is_ready[0] != is_ready[1] or (machine == POWERED_OFF and status == "Ready"),
+            self._renewed.get(key),
+            self._toleration_of([pod for pod in pods if pod.key in focus.objects]) or self._toleration_of(pods),
+            places,
+            containers,
+            len(pods) - sum(map(bool, places)),
+        )
+
+    def _toleration_of(self, pods: Sequence[PodView]) -> Toleration | None:
+        decisions = (self.cluster.decision(pod.key, "taint-eviction") for pod in pods if pod.state != "terminating")
+        running = [
+            Toleration(each.values["seconds"], each.until_ns / 1e9)
+            for each in decisions
+            if each is not None and each.rule.id == COUNTDOWN and each.until_ns is not None
+        ]
+        return min(running, key=lambda each: each.due, default=None)
+
+    def _failed_node(self) -> str:
+        return self._outage.node if self._outage else ""
+
+    @override
+    def highlighted(self, focus: Focus) -> Sequence[str]:
+        if focus.mark in ("machine", "timer", "taint"):
+            return (f"{focus.mark} {self._failed_node()}",) if self._outage else (focus.mark,)
+        return (self._failed_node(),) if focus.mark == "node" else super().highlighted(focus)
+
+    @override
+    def values(self, focus: Focus) -> dict[str, Any]:
+        state = self.state(focus)
+        values = {
+            "nodes": len(self.cluster.node_keys()),
+            "grace": state.grace,
+            "replicas": state.desired,
+            "endpoints": state.endpoint_count,
+        }
+        outage = self._outage
+        if outage is None:
+            return values
+        lost = list(self._last_reported.get(outage.node, ()))
+        is_down = machine_state(self.cluster, outage.node) == POWERED_OFF
+        own = self._pods_of(self.cluster.main_workload(focus.objects))
+        return values | {
+            "failed_node": short(outage.node),
+            "failed_pods": lost,
+            "failed_endpoints": len(self._served().intersection(lost, own)) if is_down else 0,
+            "since_failure": self.cluster.now - outage.began,
+        }
+
+    @override
+    def describe(self, state: NodeFailure, focus: Focus) -> str:
+        sentences = []
+        for node in state.nodes:
+            taint = f", has the taint {node.taint}" if node.taint else ""
+            pods = describe_pods(node.pods, node.hidden_pods)
+            sentences.append(f"In the API, {node.name} is {node.status}{taint} and has {pods}.")
+            if node.machine != RUNNING:
+                sentences.append(f"Its machine: {node.machine}.")
+            if node.toleration is not None:
+                sentences.append(f"Its Pods are evicted in {node.toleration.due - self.cluster.now:.0f} s.")
+        sentences += [f"Not shown: {', '.join(state.other_nodes)}."] if state.other_nodes else []
+        sentences += [] if state.endpoint_count is None else [f"Ready endpoints: {state.endpoint_count}."]
+        sentences.append(f"{state.workload}: {state.desired} desired, {state.actual} actual.")
+        return " ".join(sentences)

@@ -1,0 +1,390 @@
+"""The few facts about an object that its card in the whole-cluster figure shows, by kind."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, Literal
+
+from kubesim.api.conditions import condition
+from kubesim.api.quantity import milli
+from kubesim.api.stored import Object
+from kubesim.by_need import compile_by_need
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, kind_of, node_of
+from kubesim.presentation.picture.entries import counts, short, slice_of
+
+PODS_MAX = 5  # In one fact. The number of further Pods takes the place of one.
+LABELS_MAX = 2
+MIRROR = "kubernetes.io/config.mirror"
+POD_SECURITY = "pod-security.kubernetes.io/"
+# The words of a container runtime's long pull error that give its cause.
+PULL_ERROR = compile_by_need(
+    "toomanyrequests|access denied|no basic auth|unauthorized|manifest unknown|not found", re.I
+)
+FAILING_PROBES = {
+    "kubelet.container.startup-failing": "startup",
+    "kubelet.probe.liveness-failed": "liveness",
+    "kubelet.probe.kill": "liveness",
+}
+
+Tone = Literal["text", "waiting", "failed", "running"]
+
+
+class Fact(View, frozen=True):
+    """A line of a card. It can have a bar that is filled to a `share`, or Pods beside its value."""
+
+    label: str
+    value: str
+    tone: Tone = "text"
+    share: float | None = None
+    pods: list[PodView] | None = None
+
+
+class Subject:
+    """An object with the cluster around it."""
+
+    def __init__(self, cluster: ClusterState, key: str, obj: Object) -> None:
+        self.cluster = cluster
+        self.key = key
+        self.obj = obj
+        self.kind = kind_of(key)
+        self.spec: Object = _mapping(obj.get("spec"))
+        self.status: Object = _mapping(obj.get("status"))
+
+    def neighbours(self, kind: str) -> dict[str, Object]:
+        """Returns the objects of a kind in the same namespace."""
+        namespace = self.obj["metadata"].get("namespace")
+        found = self.cluster.of_kind(kind).items()
+        return {key: each for key, each in found if each["metadata"].get("namespace") == namespace}
+
+    def pods_fact(self, label: str, keys: Iterable[str], tone_if_none: Tone = "text") -> Fact:
+        """Returns a fact that draws Pods. System Pods have no letter, so they are only counted."""
+        existing = [key for key in keys if self.cluster.get(key)]
+        if not existing:
+            return Fact(label, "none", tone_if_none)
+        room = PODS_MAX if len(existing) <= PODS_MAX else PODS_MAX - 1
+        drawn = [self.cluster.pod_view(key) for key in existing[:room] if self.cluster.letter_of(key)]
+        rest = len(existing) - len(drawn)
+        return Fact(label, f"+{rest}" if drawn and rest else str(rest or ""), pods=drawn or None)
+
+
+def facts_of(cluster: ClusterState, key: str, obj: Object) -> list[Fact]:
+    """Returns the facts about an object, the most important first."""
+    subject = Subject(cluster, key, obj)
+    facts = list(BY_KIND.get(subject.kind, _any_object)(subject))
+    if obj["metadata"].get("deletionTimestamp"):
+        facts.insert(0, Fact("status", "Terminating", "waiting"))
+    return facts
+
+
+def _mapping(value: Any) -> Object:
+    return value if isinstance(value, dict) else {}  # A custom resource can have any content.
+
+
+def _labels(labels: Mapping[str, str] | None) -> str:
+    return ", ".join(f"{name}={value}" for name, value in (labels or {}).items())
+
+
+def _selected(selector: Object | None, everything: str) -> str:
+    expressions = (f"{each['key']} {each['operator']}" for each in (selector or {}).get("matchExpressions") or ())
+    return ", ".join(filter(None, (_labels((selector or {}).get("matchLabels")), *expressions))) or everything
+
+
+def _meter(label: str, done: int, desired: int) -> Fact:
+    share = min(1, done / desired) if desired else 0
+    words = f"{done} of {desired}" if done <= desired else f"{desired} + {done - desired}"
+    return Fact(label, words, "waiting" if done < desired else "text", share)
+
+
+def _workload(subject: Subject) -> Iterator[Fact]:
+    cluster = subject.cluster
+    ready, desired = counts(subject.kind, subject.obj)
+    if pods := cluster.pods_of(subject.key):  # The status lags behind the Pods that are drawn beside it.
+        ready = sum(cluster.pod_state(key) == "ready" for key in pods)
+    yield _meter("ready", ready, desired)
+    template = subject.spec.get("template") or {}
+    for container in ((template.get("spec") or {}).get("containers") or ())[:1]:
+        yield Fact("image", container.get("image", "").rpartition("/")[2])
+    labels = (template.get("metadata") or {}).get("labels") or {}
+    for index, name in enumerate([name for name in labels if name != "pod-template-hash"][:LABELS_MAX]):
+        yield Fact("" if index else "Pod labels", f"{name}={labels[name]}")
+    if condition(subject.obj, "ReplicaFailure").get("status") == "True":
+        yield Fact("condition", "ReplicaFailure", "failed")
+    elif (progressing := condition(subject.obj, "Progressing")).get("status") == "False":
+        yield Fact("", progressing.get("reason", ""), "failed")
+
+
+def _job(subject: Subject) -> Iterator[Fact]:
+    yield _meter("completed", *counts("Job", subject.obj))
+    if failed := subject.status.get("failed", 0):
+        yield Fact("failed Pods", str(failed), "failed")
+        yield Fact("backoffLimit", str(subject.spec.get("backoffLimit", "")))
+    if (failure := condition(subject.obj, "Failed")).get("status") == "True":
+        yield Fact("Failed", failure.get("reason", ""), "failed")
+    elif condition(subject.obj, "Complete").get("status") == "True":
+        yield Fact("status", "Complete", "running")
+
+
+def _cron_job(subject: Subject) -> Iterator[Fact]:
+    yield Fact("schedule", subject.spec.get("schedule", ""))
+    yield Fact("last run", (subject.status.get("lastScheduleTime") or "")[11:16] or "none")
+    jobs = [key for key in subject.neighbours("Job") if subject.cluster.workload_of(key) == subject.key]
+    yield Fact("Jobs", f"{len(jobs)}, {len(subject.status.get('active') or ())} active")
+
+
+def _pod(subject: Subject) -> Iterator[Fact]:
+    statuses = (*(subject.status.get("initContainerStatuses") or ()), *(subject.status.get("containerStatuses") or ()))
+    yield Fact("phase", subject.status.get("phase", "Pending"))
+    if MIRROR in (subject.obj["metadata"].get("annotations") or {}):
+        yield Fact("owner", f"Node {short(node_of(subject.obj))}")
+        yield Fact("UID", subject.obj["metadata"].get("uid", "")[:8])
+        yield from (Fact("container ID", each.get("containerID", "").rpartition("/")[2][:8]) for each in statuses[:1])
+    init_containers = subject.spec.get("initContainers") or ()
+    sidecars = {each["name"] for each in init_containers if each.get("restartPolicy") == "Always"}
+    for status in statuses:
+        name = f"{status['name']} (sidecar)" if status["name"] in sidecars else status["name"]
+        state = status.get("state") or {}
+        if ended := state.get("terminated"):
+            code = ended.get("exitCode", 0)
+            yield Fact(name, f"{ended.get('reason', 'exited')}, exit {code}", "failed" if code else "text")
+        elif "running" in state:
+            is_ready = status.get("ready")
+            yield Fact(name, "running" if is_ready else "not ready", "running" if is_ready else "waiting")
+        else:
+            yield Fact(name, (state.get("waiting") or {}).get("reason", "waiting"), "waiting")
+    yield from _kubelet_progress(subject)
+    if restarts := sum(each.get("restartCount", 0) for each in statuses):
+        yield Fact("restarts", str(restarts))
+    for last in filter(None, ((each.get("lastState") or {}).get("terminated") for each in statuses)):
+        yield Fact("last state", f"{last.get('reason', '')}, exit {last.get('exitCode', 0)}")
+    for ended in filter(None, ((each.get("state") or {}).get("terminated") for each in statuses)):
+        if ended.get("reason") == "Error" and ended.get("message"):
+            yield Fact("message", " ".join(ended["message"][:60].split()))
+    yield from _pod_settings(subject)
+
+
+def _kubelet_progress(subject: Subject) -> Iterator[Fact]:
+    """Yields what a Pod's status lacks: why its kubelet waits, the failures of a probe, and the steps of a stop."""
+    restart = subject.cluster.decision(subject.key, "kubelet.restart")
+    grace = subject.obj["metadata"].get("deletionGracePeriodSeconds")
+    if grace:
+        yield Fact("grace period", f"{grace} s")
+    for record in subject.cluster.decisions(subject.key):
+        rule = record.rule.id
+        values = record.values
+        if rule in FAILING_PROBES and not (restart and restart.number > record.number):
+            failures = values.get("failures", values["threshold"])
+            label = f"{values.get('probe', FAILING_PROBES[rule])} failures"
+            yield Fact(label, f"{failures} of {values['threshold']}", "failed", failures / values["threshold"])
+        elif rule in ("kubelet.container.image-pull-back-off", "kubelet.container.pull-secret-missing"):
+            yield from (Fact("pull error", words, "failed") for words in PULL_ERROR.findall(values["error"])[:1])
+        elif rule in ("kubelet.container.missing-config", "kubelet.volume.missing-source"):
+            key = re.search(r"find key (\S+)", values["error"])
+            for source in record.decision.waits_for[:1]:
+                yield Fact("needs key", key[1], "failed") if key else Fact("needs", short(source), "failed")
+        elif grace and rule == "kubelet.container.pre-stop":
+            yield Fact("preStop hook", "running", "waiting")
+        elif grace and rule == "kubelet.container.stopping":
+            yield Fact("signal", "SIGTERM", "waiting")
+        elif grace and rule == "kubelet.stop.sigkill":
+            yield Fact("signal", "SIGKILL", "failed")
+
+
+def _pod_settings(subject: Subject) -> Iterator[Fact]:
+    yield from (Fact("pull Secret", each.get("name", "")) for each in subject.spec.get("imagePullSecrets") or ())
+    for container in subject.spec.get("containers") or ():
+        for rule in container.get("restartPolicyRules") or ():
+            codes = rule.get("exitCodes") or {}
+            label = "exit" if codes.get("operator") == "In" else "exit not"
+            yield Fact(f"{label} {', '.join(map(str, codes.get('values') or ()))}", f"→ {rule.get('action', '')}")
+        if hook := (container.get("lifecycle") or {}).get("preStop"):
+            action = f"sleep {hook['sleep'].get('seconds', 0)}" if hook.get("sleep") else "HTTP request"
+            command = " ".join((hook.get("exec") or {}).get("command") or ()).removeprefix("sh -c ")
+            yield Fact("preStop hook", command[:60] or action)
+
+
+def _node(subject: Subject) -> Iterator[Fact]:
+    ready = condition(subject.obj, "Ready")
+    status = ready.get("status", "Unknown")
+    yield Fact("Ready", status, "running" if status == "True" else "failed")
+    if status != "True":
+        yield Fact("", ready.get("message", ""), "failed")
+    for each in subject.status.get("conditions") or ():
+        if each["type"] != "Ready" and each["status"] == "True":
+            yield Fact(each["type"], "True", "failed")
+
+
+def _service(subject: Subject) -> Iterator[Fact]:
+    spec = subject.spec
+    slices = map(slice_of, subject.neighbours("EndpointSlice").values())
+    endpoints = (pod for each in slices if each.service == subject.key for pod in each.pods)
+    yield subject.pods_fact("endpoints", sorted(set(endpoints), key=subject.cluster.letter_of), "failed")
+    node_port = next((each["nodePort"] for each in spec.get("ports") or () if each.get("nodePort")), None)
+    if spec.get("type") != "LoadBalancer":  # Its three addresses leave no room.
+        yield Fact("selector", _labels(spec.get("selector")) or "none")
+    yield Fact("cluster IP", spec.get("clusterIP") or "none")
+    if node_port:
+        yield Fact("node port", str(node_port))
+    if spec.get("type") == "LoadBalancer":
+        yield _address("external IP", subject.status)
+
+
+def _address(label: str, status: Object) -> Fact:
+    ingress = (status.get("loadBalancer") or {}).get("ingress") or ()
+    address = next((each.get("ip") or each.get("hostname") for each in ingress), "")
+    return Fact(label, address or "pending", "text" if address else "waiting")
+
+
+def _ingress(subject: Subject) -> Iterator[Fact]:
+    services = set(map(short, subject.neighbours("Service")))
+    for rule in subject.spec.get("rules") or ():
+        for path in (rule.get("http") or {}).get("paths") or ():
+            name = (path["backend"].get("service") or {}).get("name", "")
+            route = f"{rule.get('host', '')}{path.get('path', '/')}"
+            yield Fact(route, f"→ {name}") if name in services else Fact(route, f"→ {name} (missing)", "failed")
+    yield _address("address", subject.status)
+
+
+def _network_policy(subject: Subject) -> Iterator[Fact]:
+    def peer(each: Object) -> str:
+        return (each.get("ipBlock") or {}).get("cidr") or _selected(each.get("podSelector"), "all Pods")
+
+    yield Fact("selects", _selected(subject.spec.get("podSelector"), "all Pods"))
+    for direction, field in (("Ingress", "from"), ("Egress", "to")):
+        if direction in (subject.spec.get("policyTypes") or ()):
+            rules = subject.spec.get(direction.lower()) or ()
+            peers = ", ".join(", ".join(map(peer, rule.get(field) or ())) or "anywhere" for rule in rules)
+            yield Fact(f"allows {field}", peers or "nothing", "text" if peers else "failed")
+
+
+def _config_map(subject: Subject) -> Iterator[Fact]:
+    for name, text in (subject.obj.get("data") or {}).items():
+        yield Fact(name, " ".join(text[:60].split()))
+
+
+def _secret(subject: Subject) -> Iterator[Fact]:
+    yield Fact("type", subject.obj.get("type", "Opaque").rpartition("/")[2])
+    yield from (Fact("key", name) for name in subject.obj.get("data") or ())
+
+
+def _phase(status: Object) -> Fact:
+    phase = status.get("phase", "Pending")
+    return Fact("status", phase, "text" if phase in ("Bound", "Available") else "waiting")
+
+
+def _claim(subject: Subject) -> Iterator[Fact]:
+    name = short(subject.key)
+    users = (
+        key
+        for key, pod in subject.neighbours("Pod").items()
+        if any(
+            (each.get("persistentVolumeClaim") or {}).get("claimName") == name
+            for each in pod["spec"].get("volumes") or ()
+        )
+    )
+    yield _phase(subject.status)
+    yield Fact("volume", _volume_name(subject.spec.get("volumeName", "")) or "none")
+    yield Fact("access", ", ".join(subject.spec.get("accessModes") or ()))
+    yield subject.pods_fact("used by", users)
+
+
+def _volume_name(name: str) -> str:
+    return f"{name[:12]}…" if name.startswith("pvc-") and len(name) > 12 else name
+
+
+def _volume(subject: Subject) -> Iterator[Fact]:
+    yield _phase(subject.status)
+    yield Fact("claim", (subject.spec.get("claimRef") or {}).get("name", "none"))
+    yield Fact("reclaim policy", subject.spec.get("persistentVolumeReclaimPolicy", ""))
+
+
+def _storage_class(subject: Subject) -> Iterator[Fact]:
+    yield Fact("reclaim policy", subject.obj.get("reclaimPolicy", ""))
+
+
+def _quota(subject: Subject) -> Iterator[Fact]:
+    used = subject.status.get("used") or {}
+    for name, hard in (subject.spec.get("hard") or {}).items():
+        share = min(1, milli(used.get(name, 0)) / milli(hard)) if milli(hard) else 1
+        yield Fact(name, f"{used.get(name, 0)} of {hard}", "failed" if share == 1 else "text", share)
+
+
+def _disruption_budget(subject: Subject) -> Iterator[Fact]:
+    allowed = subject.status.get("disruptionsAllowed", 0)
+    yield Fact("allowed disruptions", str(allowed), "running" if allowed else "failed")
+    yield from (
+        Fact(name, str(subject.spec[name])) for name in ("minAvailable", "maxUnavailable") if name in subject.spec
+    )
+    yield _meter("healthy", subject.status.get("currentHealthy", 0), subject.status.get("expectedPods", 0))
+
+
+def _autoscaler(subject: Subject) -> Iterator[Fact]:
+    def amount(metrics: list[Object] | None, field: str) -> str:
+        sources = (each for metric in metrics or () for each in metric.values() if isinstance(each, dict))
+        values = next((each.get(field) or {} for each in sources), {})
+        if "averageUtilization" in values:
+            return f"{values['averageUtilization']}%"
+        quantity = values.get("averageValue", values.get("value"))
+        return "unknown" if quantity is None else f"{milli(quantity) / 1000:g}"
+
+    yield Fact("current value", amount(subject.status.get("currentMetrics"), "current"))
+    yield Fact("target", amount(subject.spec.get("metrics"), "target"))
+    yield Fact("replicas", f"{subject.spec.get('minReplicas', 1)} to {subject.spec.get('maxReplicas')}")
+
+
+def _role(subject: Subject) -> Iterator[Fact]:
+    for rule in subject.obj.get("rules") or ():
+        yield Fact(", ".join(rule.get("resources") or rule.get("nonResourceURLs") or ()), ", ".join(rule["verbs"]))
+
+
+def _role_binding(subject: Subject) -> Iterator[Fact]:
+    yield Fact(subject.obj["roleRef"]["kind"], subject.obj["roleRef"]["name"])
+    yield from (Fact(each["kind"], each["name"]) for each in subject.obj.get("subjects") or ())
+
+
+def _namespace(subject: Subject) -> Iterator[Fact]:
+    for name, level in (subject.obj["metadata"].get("labels") or {}).items():
+        if name.startswith(POD_SECURITY):
+            yield Fact(name.removeprefix(POD_SECURITY), level)
+
+
+def _webhooks(subject: Subject) -> Iterator[Fact]:
+    for webhook in subject.obj.get("webhooks") or ():
+        yield Fact("calls", (webhook["clientConfig"].get("service") or {}).get("name", "a URL"))
+        yield Fact("failurePolicy", webhook.get("failurePolicy", ""))
+
+
+def _definition(subject: Subject) -> Iterator[Fact]:
+    yield Fact("kind", subject.spec["names"]["kind"])
+    yield Fact("group", subject.spec["group"])
+
+
+def _any_object(subject: Subject) -> Iterator[Fact]:
+    for name, value in subject.spec.items():
+        if isinstance(value, str | int | float):
+            yield Fact(name, str(value).lower() if isinstance(value, bool) else str(value)[:60])
+
+
+BY_KIND: dict[str, Callable[[Subject], Iterator[Fact]]] = {
+    **dict.fromkeys(("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController"), _workload),
+    **dict.fromkeys(("Role", "ClusterRole"), _role),
+    **dict.fromkeys(("RoleBinding", "ClusterRoleBinding"), _role_binding),
+    **dict.fromkeys(("ValidatingWebhookConfiguration", "MutatingWebhookConfiguration"), _webhooks),
+    "ConfigMap": _config_map,
+    "CronJob": _cron_job,
+    "CustomResourceDefinition": _definition,
+    "HorizontalPodAutoscaler": _autoscaler,
+    "Ingress": _ingress,
+    "Job": _job,
+    "Namespace": _namespace,
+    "NetworkPolicy": _network_policy,
+    "Node": _node,
+    "PersistentVolume": _volume,
+    "PersistentVolumeClaim": _claim,
+    "Pod": _pod,
+    "PodDisruptionBudget": _disruption_budget,
+    "ResourceQuota": _quota,
+    "Secret": _secret,
+    "Service": _service,
+    "StorageClass": _storage_class,
+}

@@ -1,0 +1,391 @@
+"""The figure of the scheduler: one Pod, the requests on each node, and each node's filter result or score."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from msgspec import Struct
+from msgspec.structs import replace
+from typing_extensions import override
+
+from kubesim.api.stored import Object
+from kubesim.api.wire import ADDED, DELETED
+from kubesim.history.moment_order import Moment
+from kubesim.history.recording import ATTEMPT
+from kubesim.history.recording.moments import Write
+from kubesim.plurals import pluralize
+from kubesim.presentation.figures.cluster_state import OTHER_WORKLOAD, ClusterState, PodView, View, key_of, node_of
+from kubesim.presentation.figures.figure import Figure, Focus, Message
+from kubesim.presentation.figures.node_views import describe_pods
+from kubesim.presentation.figures.scheduling_rules import (
+    CPU,
+    FIT,
+    MEMORY,
+    allocatable_of,
+    classify,
+    deciding_scores,
+    describe_needs,
+    format_amount,
+    format_range,
+    pod_terms,
+    required_labels,
+)
+from kubesim.presentation.picture.entries import AMOUNT_MAX, by_number, has_terminated, short, total_requests
+from kubesim.sim import Record
+
+ROWS_MAX = 5
+BEST_MAX = 2  # Feasible nodes, if there is no room for all nodes.
+LABEL_MAX = 20  # Characters.
+LETTER_SHARE_MIN = 0.115  # The part of the largest node that a Pod must request to be wide enough for its letter.
+UNTOLERATED_TAINTS = re.compile(r"it has the taints? (.*), which the Pod does not tolerate")
+KEY_PREFIX = re.compile(r"[\w.-]+/")
+FILTER_MARKS = ("resources", "node-affinity", "anti-affinity", "filter")
+STAGES = (*FILTER_MARKS, "free-resources", "score")  # Until the Pod is bound, a mark hides the stages after it.
+
+
+class Request(View, frozen=True):
+    """A Pod, and its width as a share of the largest node that is shown."""
+
+    pod: PodView
+    share: float
+
+
+class NodeRow(View, frozen=True):
+    """A node with the requests of its Pods, and what the latest attempt found."""
+
+    key: str
+    name: str
+    labels: str  # Those that the Pod tests.
+    limit: float  # Its allocatable amount, as a share.
+    pods: list[Request]
+    small: list[PodView]  # Pods that are too narrow for a letter.
+    small_share: float  # Theirs, and that of system Pods.
+    verdict: str = ""  # "feasible", or the mark of its rejection.
+    heading: str = ""
+    detail: str = ""
+    scores: Sequence[int] = ()
+
+
+class Scheduling(View, frozen=True):
+    """The state of the figure."""
+
+    stage: str  # Queue, Filter, Score or Bind; "" without a Pod.
+    subject: Request | None
+    is_bound: bool
+    lines: list[str]  # The Pod's request and rules.
+    resource: str
+    allocatable: str  # A range if the nodes differ.
+    nodes: list[NodeRow]
+    plugins: list[str]
+    best_score: int
+    footnote: str
+
+
+class Result(NamedTuple):
+    """What an attempt found for one node."""
+
+    verdict: str
+    heading: str = ""
+    words: str = ""
+    scores: Sequence[int] = ()
+
+
+class Attempt(Struct, frozen=True):
+    """The record of an attempt, and the number of its moment."""
+
+    fields: Object = {}
+    number: int = 0
+
+    @property
+    def insufficient(self) -> str:
+        """CPU or memory if a node was rejected for lack of it; otherwise ""."""
+        reasons = {each for entry in self.fields.get("table", {}).get("rejected", ()) for each in entry["reasons"]}
+        return next((each for each in (CPU, MEMORY) if f"Insufficient {each}" in reasons), "")
+
+    def results(self) -> tuple[list[str], dict[str, Result]]:
+        """Returns the plugins that decide, and the results by node: first the chosen one, then by falling score."""
+        table = self.fields.get("table", {})
+        plugins, scores = deciding_scores(table)
+        found = [Result("feasible", scores=each) for each in scores]
+        found += [Result(*classify(each), each["words"]) for each in table.get("rejected", ())]
+        results = {}
+        if chosen := self.fields.get("chosen"):  # An entry names only its first nodes.
+            results[f"Node {chosen}"] = found[0] if scores else Result("feasible")
+        for entry, result in zip([*table.get("feasible", ()), *table.get("rejected", ())], found, strict=True):
+            results |= {f"Node {name}": result for name in sorted(entry["nodes"], key=by_number)}
+        return plugins, results
+
+
+class SchedulerFigure(Figure):
+    """Follows the Pod that was created or tried last, from the queue to its kubelet."""
+
+    name = "scheduler"
+    events = (ATTEMPT,)
+    marks = ("nodes", "queue", *STAGES, "freed")
+
+    def __init__(self, cluster: ClusterState) -> None:
+        super().__init__(cluster)
+        self._moments = 0
+        self._current = ""
+        self._has_scheduled = False
+        self._attempts: dict[str, Attempt] = {}  # The latest one of each Pod.
+        self._active: dict[str, Object] = {}  # The Pods whose requests count, including system Pods.
+        self._freed: dict[str, int] = {}  # When a Pod last left each node, which makes earlier rejections obsolete.
+        self._message: Message | None = None
+        self._message_pod = ""
+
+    @override
+    def observe(self, moment: Moment) -> None:
+        self._moments += 1
+        self._message = None
+        source = moment.source
+        if isinstance(source, Record) and source.event == ATTEMPT:
+            key = f"Pod {source.fields['pod']}"
+            if key in self._active:
+                self._attempts[key] = Attempt(source.fields, self._moments)
+                self._current = key if self.cluster.letter_of(key) else self._current
+        elif isinstance(source, Write) and source.change.kind == "Pod":
+            self._message_pod = key_of(source)
+            self._message = self._follow_pod(self._message_pod, source)
+
+    def _follow_pod(self, key: str, write: Write) -> Message | None:
+        """Notes the write of a Pod, and returns the message that belongs to it."""
+        pod = write.change.object
+        old = self._active.get(key)
+        letter = self.cluster.letter_of(key)
+        node = node_of(pod)
+        if write.change.verb == DELETED or has_terminated(pod):
+            self._active.pop(key, None)
+            self._attempts.pop(key, None)
+            if old is not None and node:
+                self._freed[node] = self._moments
+            # The scheduler does not watch terminated Pods, so it sees their termination as a deletion.
+            return Message("watch", "watch", f"DELETED Pod {letter}") if old is not None else None
+        self._active[key] = pod
+        if pod["metadata"].get("deletionTimestamp"):
+            self._attempts.pop(key, None)
+            self._current = "" if key == self._current else self._current
+            return None
+        if write.change.verb == ADDED and letter and not node:
+            self._current = key
+            self._has_scheduled = True
+            return Message("watch", "watch", f"ADDED Pod {letter}")
+        if old is not None and node and not node_of(old):
+            self._current = key if letter and not self._attempts else self._current  # A real cluster has no attempts.
+            label = f"bind {letter} to {short(node)}"
+            return Message("request", "request", label if len(label) <= LABEL_MAX else f"bind {letter}")
+        if write.origin.by == "scheduler" and not node and "message" in self._attempt_of(key).fields:
+            return Message("request", "request", f"{letter}: Unschedulable")
+        is_first_status = old is not None and "startTime" not in old.get("status", {})
+        if is_first_status and "startTime" in pod.get("status", {}):
+            return Message("kubelet", "watch", f"ADDED Pod {letter}", node)
+        return None
+
+    @override
+    def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
+        key = self._message_pod
+        is_shown = key == self._subject(focus) or (key in focus.objects and key not in self._active)
+        return (self._message,) if self._message and is_shown and focus.mark != "nodes" else ()
+
+    @override
+    def is_routine(self, moment: Moment) -> bool:
+        return not self._has_scheduled
+
+    def _attempt_of(self, key: str) -> Attempt:
+        return self._attempts.get(key) or Attempt()
+
+    def _subject(self, focus: Focus) -> str:
+        """Returns the Pod that the scheduler is shown with: one that the stop names, or else the current one."""
+        active = (key for key in focus.objects if key in self._active)
+        named = [key for key in active if key in self._attempts or not node_of(self._active[key])]
+        if named and self._current not in named:
+            return named[-1]
+        return self._current if self._current in self._active else ""
+
+    def _pods_by_node(self, subject: str) -> dict[str, list[str]]:
+        """Like the scheduler's cache, it counts other Pods on their chosen node before the binding is stored."""
+        by_node: dict[str, list[str]] = {}
+        for key, pod in self._active.items():
+            chosen = self._attempt_of(key).fields.get("chosen") if key != subject else None
+            by_node.setdefault(node_of(pod) or (f"Node {chosen}" if chosen else ""), []).append(key)
+        return by_node
+
+    def _request(self, key: str, resource: str) -> int:
+        return min(total_requests(self._active[key]["spec"], resource), AMOUNT_MAX)
+
+    def _requested_resource(self, subject: str) -> str:
+        """Returns what the Pod requests, or else what the user's other Pods request. CPU takes precedence."""
+        for pods in ([subject] if subject else [], list(filter(self.cluster.letter_of, self._active))):
+            for resource in (CPU, MEMORY):
+                if any(self._request(key, resource) for key in pods):
+                    return resource
+        return CPU
+
+    def _free(self, node: str, pods: Sequence[str], resource: str) -> int:
+        requested = sum(self._request(key, resource) for key in pods)
+        return max(0, allocatable_of(self.cluster.get(node) or {}, resource) - requested)
+
+    def _choose_nodes(self, results: dict[str, Result], bound_to: str) -> list[str]:
+        """Returns all nodes if there is room; otherwise the best two, and one for each reason for a rejection."""
+        keys = self.cluster.node_keys()
+        if len(keys) <= ROWS_MAX:
+            return keys
+        best = [key for key, each in results.items() if each.verdict == "feasible"][:BEST_MAX]
+        examples = {each.heading: key for key, each in reversed(results.items()) if each.heading}
+        chosen = [key for key in dict.fromkeys([bound_to, *best, *examples.values()]) if self.cluster.get(key)]
+        return sorted(list(dict.fromkeys(chosen if results else chosen + keys))[:ROWS_MAX], key=by_number)
+
+    @override
+    def state(self, focus: Focus) -> Scheduling:
+        subject = self._subject(focus)
+        pod = self._active.get(subject, {})
+        attempt = Attempt() if focus.mark == "nodes" else self._attempt_of(subject)
+        resource = attempt.insufficient or self._requested_resource(subject)
+        plugins, results = attempt.results()
+        shown = self._choose_nodes(results, node_of(pod))
+        best_score = max((sum(each.scores) for each in results.values()), default=0)
+        is_staged = focus.mark in STAGES and not node_of(pod)
+        revealed = STAGES[: STAGES.index(focus.mark) + 1] if is_staged else STAGES
+        plugins = plugins if "score" in revealed else plugins[: "free-resources" in revealed and FIT in plugins]
+        if any(each.heading and each.verdict not in revealed for each in results.values()):
+            results = {key: each for key, each in results.items() if each.verdict in revealed}
+        if not node_of(pod):
+            results = {key: each for key, each in results.items() if self._freed.get(key, 0) < attempt.number}
+        sizes = [allocatable_of(self.cluster.get(key) or {}, resource) for key in shown] or [0]
+        largest = max(sizes)
+        by_node = self._pods_by_node(subject)
+        rows = []
+        for key in shown:
+            pods = by_node.get(key, [])
+            row = self._row(key, pods, subject, resource, largest or 1)
+            if result := results.get(key):
+                detail = self._explain(key, result, pods, subject, resource)
+                scores = result.scores[: len(plugins)]
+                row = replace(row, verdict=result.verdict, heading=result.heading, detail=detail, scores=scores)
+            rows.append(row)
+        request = self._request(subject, resource) if subject else 0
+        return Scheduling(
+            "Bind" if node_of(pod) else "Score" if plugins else "Filter" if attempt.number else "Queue" if pod else "",
+            Request(self.cluster.pod_view(subject), round(request / (largest or 1), 4)) if subject else None,
+            bool(node_of(pod)),
+            describe_needs(self.cluster.letter_of(subject), request, resource, pod["spec"]) if subject else [],
+            "CPU" if resource == CPU else "Memory",
+            format_range(min(sizes), largest, resource),
+            rows,
+            plugins,
+            best_score,
+            self._footnote(attempt, len(shown), has_scores=bool(plugins)),
+        )
+
+    def _row(self, key: str, pods: Sequence[str], subject: str, resource: str, largest: int) -> NodeRow:
+        cluster = self.cluster
+        node = cluster.get(key) or {}
+        workload = cluster.workload_of(subject) if subject else cluster.latest_workload
+        requests = []
+        for each in pods:
+            view = cluster.pod_view(each)
+            if cluster.workload_of(each) != workload:
+                view = replace(view, colour=OTHER_WORKLOAD)
+            requests.append(Request(view, round(self._request(each, resource) / largest, 4)))
+        wide = [each for each in requests if each.share >= LETTER_SHARE_MIN and each.pod.letter]
+        small = [each for each in requests if each not in wide]
+        labels = node["metadata"].get("labels") or {}
+        tested = required_labels(self._active[subject]["spec"])[0] if subject else ()
+        return NodeRow(
+            key,
+            short(key),
+            next((f"{each.rpartition('/')[2]}={labels[each]}" for each in tested if each in labels), ""),
+            round(allocatable_of(node, resource) / largest, 4),
+            wide,
+            [each.pod for each in small if each.pod.letter],
+            round(sum(each.share for each in small), 4),
+        )
+
+    def _explain(self, node: str, result: Result, pods: Sequence[str], subject: str, resource: str) -> str:
+        """Shortens the recorded explanation of the usual rejections, using what the figure shows."""
+        spec = self._active[subject]["spec"]
+        free = self._free(node, pods, resource)
+        if result.heading == f"Insufficient {resource}" and free < self._request(subject, resource):
+            return f"only {format_amount(free, resource)} left"
+        if result.verdict == "node-affinity" and (labels := required_labels(spec)[1]):
+            return f"does not match {labels}"
+        for selector, _ in pod_terms(spec, "podAntiAffinity") if result.verdict == "anti-affinity" else ():
+            for key in pods:
+                if selector.matches(self._active[key]["metadata"].get("labels")) and self.cluster.letter_of(key):
+                    return f"Pod {self.cluster.letter_of(key)} is here"
+        if taints := UNTOLERATED_TAINTS.fullmatch(result.words):
+            return KEY_PREFIX.sub("", taints[1])
+        return result.words.removeprefix("it has ").removeprefix("it is ")
+
+    def _footnote(self, attempt: Attempt, shown: int, *, has_scores: bool) -> str:
+        fields = attempt.fields
+        hidden = len(self.cluster.node_keys()) - shown
+        sentences = [f"+{pluralize(hidden, 'node')}."] if hidden else []
+        if hidden and "chosen" in fields and "feasible" in fields:
+            sentences.append(f"Feasible: {fields['feasible']} of {fields['evaluated']} evaluated.")
+        if has_scores and len(fields["table"]["feasible"]) == 1:
+            sentences.append("All scores are equal, so the choice is random.")
+        elif has_scores:
+            sentences.append("Scores that are equal on all nodes are left out.")
+        elif "message" in fields and (hidden or "table" not in fields):
+            sentences.append(fields["message"].partition(". ")[0])
+        return " ".join(sentences)
+
+    @override
+    def highlighted(self, focus: Focus) -> Sequence[str]:
+        if focus.mark == "freed":
+            return (max(self._freed, key=self._freed.__getitem__),) if self._freed else ("nodes",)
+        if focus.mark == "score" and (chosen := self._attempt_of(self._subject(focus)).fields.get("chosen")):
+            return (f"Node {chosen}",)
+        return (focus.mark,) if focus.mark else [key for key in focus.objects if self.cluster.get(key)] or ("queue",)
+
+    @override
+    def values(self, focus: Focus) -> dict[str, Any]:
+        subject = self._subject(focus)
+        attempt = self._attempt_of(subject)
+        resource = attempt.insufficient or self._requested_resource(subject)
+        by_node = self._pods_by_node(subject)
+        free = {key: self._free(key, by_node.get(key, ()), resource) for key in self.cluster.node_keys()}
+        values: dict[str, Any] = {"nodes": len(free), "total_free": format_amount(sum(free.values()), resource)}
+        if not subject or not free:
+            return values
+        request = self._request(subject, resource)
+        plugins, results = attempt.results()
+
+        def nodes_with(verdict: str) -> list[str]:
+            return sorted((short(key) for key, each in results.items() if each.verdict == verdict), key=by_number)
+
+        points = {
+            name: {short(key): each.scores[place] for key, each in results.items() if each.scores}
+            for place, name in enumerate(plugins)
+        }
+        fit = points.get(FIT, {})
+        short_of = [free.get(f"Node {name}", 0) for name in nodes_with("resources")]
+        fullest = min(free, key=free.__getitem__)
+        return values | {
+            "request": format_amount(request, resource),
+            "required_labels": required_labels(self._active[subject]["spec"])[1],
+            "full_node": short(fullest) if free[fullest] < request else None,
+            "short_nodes": nodes_with("resources"),
+            "most_free": format_amount(max(short_of), resource) if short_of else None,
+            "mismatched_nodes": nodes_with("node-affinity"),
+            "occupied_nodes": nodes_with("anti-affinity"),
+            "emptiest_nodes": [name for name, each in fit.items() if each == max(fit.values())],
+            "image_nodes": [name for name, each in points.get("ImageLocality", {}).items() if each],
+            "chosen": attempt.fields.get("chosen"),
+            "only_node": attempt.fields.get("chosen") if attempt.fields.get("feasible") == 1 else None,
+        }
+
+    @override
+    def describe(self, state: Scheduling, focus: Focus) -> str:
+        sentences = [f"Stage: {state.stage}", *state.lines] if state.subject else ["No Pod is being scheduled"]
+        for node in state.nodes:
+            used = (sum(each.share for each in node.pods) + node.small_share) / (node.limit or 1)
+            pods = describe_pods([*(each.pod for each in node.pods), *node.small])
+            sentences.append(f"{node.name} has {pods}, with {used:.0%} of its {state.resource} requested")
+            if node.verdict:
+                score = f", with {sum(node.scores)} points" if node.scores else ""
+                sentences.append(f"{node.heading}: {node.detail}" if node.heading else f"It is feasible{score}")
+        return f"{'. '.join(sentences)}. {state.footnote}".strip()

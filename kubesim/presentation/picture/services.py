@@ -1,0 +1,108 @@
+"""The entries of the node view for kube-proxy's rules and for the traffic to Services.
+
+    proxy          present if the history has kube-proxy's rules
+    rules/KEY      a Service in the table that all connected nodes share
+    proxy/NODE     the table of a node that receives no updates, compared with the shared one
+    cut/NODE       present while a node's kube-proxy is partitioned from the API server
+    traffic        the recent requests, summed by Service, by node and by Pod
+
+`kubesim/proxy/reporter.py` emits the records.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any
+
+from kubesim.api.stored import Object
+from kubesim.api.traffic import REPORTED_SERVICES_MAX, TRAFFIC_WINDOW_SECONDS
+from kubesim.presentation.picture.actors import LINK
+
+
+class ProxyEntries:
+    """Maintains the entries about kube-proxy through `put`."""
+
+    def __init__(self, put: Callable[[str, Any], None]) -> None:
+        self._put = put
+        self._shared: dict[str, Object] = {}
+        self._frozen: dict[str, tuple[float, Object]] = {}  # By node: since when, and its Services.
+
+    def on_rules(self, fields: Object, seconds: float) -> None:
+        """Handles a PROXY_RULES record."""
+        self._put("proxy", True)
+        services = fields["services"]
+        if node := fields.get("node"):
+            self._freeze(node, services, seconds)
+            return
+        if fields.get("complete"):
+            services = dict.fromkeys(self._shared) | services
+            for node in list(self._frozen):
+                self._freeze(node, None, seconds)
+        for key, service in services.items():
+            self._shared.pop(key, None)
+            if service is not None:
+                self._shared[key] = service
+            self._put(f"rules/{key}", service and service_entry(key, service, service))
+        for node in self._frozen:
+            self._compare(node)
+
+    def on_line(self, line: Object) -> None:
+        """Notes a partition between a kube-proxy and the API server, which has no effect until a Service changes."""
+        ends = sorted((line.get("target", ""), line.get("peer", "")))
+        program, _, node = ends[1].partition("/")
+        if line.get("verb") in LINK and ends[0] in ("apiserver", "control-plane") and program == "kube-proxy":
+            self._put(f"cut/{node}", None if LINK[line["verb"]] else True)
+
+    def _freeze(self, node: str, services: Object | None, seconds: float) -> None:
+        if services is None:
+            self._frozen.pop(node, None)
+            self._put(f"proxy/{node}", None)
+            self._put(f"cut/{node}", None)
+        else:
+            self._frozen[node] = (seconds, services)
+            self._compare(node)
+
+    def _compare(self, node: str) -> None:
+        since, services = self._frozen[node]
+        entries = [service_entry(key, service, self._shared.get(key)) for key, service in services.items()]
+        lacks_one = len(services) < min(len(self._shared), REPORTED_SERVICES_MAX)
+        is_stale = lacks_one or any(service != self._shared.get(key) for key, service in services.items())
+        self._put(f"proxy/{node}", {"since": since, "services": entries, "isStale": is_stale})
+
+
+def service_entry(key: str, service: Object, current: Object | None) -> Object:
+    """A Service as one node has programmed it. An endpoint is stale if the `current` rules certainly lack it."""
+    known = [] if current is None else current["endpoints"]
+    is_complete = current is None or current["count"] == len(known)
+    endpoints = [
+        {"ip": ip, "pod": pod} | ({"isStale": True} if is_complete and [ip, pod] not in known else {})
+        for ip, pod in service["endpoints"]
+    ]
+    return service | {"key": f"Service {key}", "endpoints": endpoints}
+
+
+def traffic_entry(paths: Iterable[Sequence[Any]], seconds: float) -> Object | None:
+    """Sums the paths of a SERVICE_TRAFFIC record. Each sum is `{"": successes, FAILURE: count, …}`."""
+    sums: dict[str, dict[str, Counter[str]]] = {"nodes": {}, "pods": {}}
+    senders: dict[str, dict[str, Counter[str]]] = {}  # By Service.
+    for sender, service, pod, node, failure, count in paths:
+        key = f"Service {service}"
+        pod_key = pod and f"Pod {service.partition('/')[0]}/{pod}"
+        for group, name in (("nodes", node), ("pods", pod_key)):
+            if name:
+                sums[group].setdefault(name, Counter())[failure] += count
+        senders.setdefault(key, {}).setdefault(sender, Counter())[failure] += count
+    if not senders:
+        return None
+    return {
+        "until": seconds,
+        "window": TRAFFIC_WINDOW_SECONDS,
+        "nodes": _plain(sums["nodes"]),
+        "pods": _plain(sums["pods"]),
+        "services": {key: _plain(by_sender) for key, by_sender in senders.items()},
+    }
+
+
+def _plain(sums: dict[str, Counter[str]]) -> Object:
+    return {name: dict(counts) for name, counts in sums.items()}

@@ -1,0 +1,181 @@
+"""Lists what an author can select in each step of a recording, as YAML to paste into a scenario."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from kubesim.api import json_codec
+from kubesim.history.moment_order import Moment, MomentOrder, StepStart
+from kubesim.history.narration.events import What
+from kubesim.history.narration.formats import clock
+from kubesim.history.narration.old_recordings import with_typed_lines
+from kubesim.history.where import CheckError
+from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURE_EVENTS, FIGURES
+from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState
+from kubesim.presentation.figures.figure import Focus
+from kubesim.presentation.figures.list_and_watch import ListAndWatchFigure
+from kubesim.presentation.picture.actors import CLIENTS, component_of
+from kubesim.presentation.stops.news import OUTCOME_RULES
+from kubesim.presentation.stops.occurrences import RECORD_TYPES, Occurrence, is_known_type, occurrences_of
+from kubesim.presentation.stops.selection import Cue, Selector, StopSpec
+from kubesim.presentation.stops.storyboard import values_of
+from kubesim.runtime.cri import CONTAINER_MEMORY
+from kubesim.sim import DecisionRecord, Effect
+
+HIDDEN_TYPES = (What.REMARK, What.QUESTION, What.VERDICT)
+# Among the routine moments: what happens all the time, and a component's bookkeeping.
+ROUTINE_TYPES = (
+    "heartbeat", "workqueue.", "root-ca.", "serviceaccount.", "controller-revision.", "node.pod.", "node-ttl.",
+    "replicaset.availability.", "kubelet.pod.start",
+)  # fmt: skip
+SETTLED_RESULTS = (*OUTCOME_RULES, "replicaset.in-sync", "endpoints.")  # Other settled decisions change nothing.
+WATCH_TYPES = ListAndWatchFigure.events
+WATCHED_KINDS = ("Pod", "Node", "ReplicaSet", *WORKLOAD_KINDS)
+DISTINCTIONS = ("type", "status", "phase", "reason", "effect", "verb", "code")  # They become `where`.
+VALUE_LENGTH_MAX = 60
+WIDTH = 110
+
+
+@dataclass
+class _Entry:
+    """Similar moments of a step, with the values of the first."""
+
+    seconds: float
+    values: dict[str, Any]
+    figure_values: dict[str, Any]
+    count: int = 0
+
+
+@dataclass
+class _Step:
+    number: int
+    heading: str
+    figure: str
+    events: set[str]  # The trace records that its figures draw.
+    entries: dict[tuple[str, str], _Entry] = field(default_factory=dict)  # By `see` and `where`.
+
+
+def list_moments(
+    rows: Iterable[Mapping[str, Any]], figure: str = "", *, lists_all: bool = False, only_step: int | None = None
+) -> Iterator[str]:
+    """Yields the lines of the listing. `figure` defaults to that of each step. `lists_all` includes routine ones."""
+    order = MomentOrder()
+    for row in with_typed_lines(list(rows)):
+        order.add(row)
+    cluster = ClusterState()
+    figures = {name: each(cluster) for name, each in FIGURES.items()}
+    steps: list[_Step] = []
+    shown = DEFAULT_FIGURE
+    for moment in order.take():
+        cluster.observe(moment)
+        for each in figures.values():
+            each.observe(moment)
+        if isinstance(start := moment.source, StepStart):
+            named = [stop["figure"] for stop in start.stops or () if stop.get("figure") in FIGURES]
+            shown = named[0] if named else DEFAULT_FIGURE if start.stops is None else shown
+            events = {event for name in ([figure] if figure else [shown, *named]) for event in FIGURES[name].events}
+            steps.append(_Step(start.number, _summary(start.step), figure or shown, events))
+        for occurrence in _listed(moment, steps[-1], lists_all) if steps else ():
+            entries = steps[-1].entries
+            key = _selector_of(occurrence)
+            if key not in entries:
+                values = values_of(Cue(StopSpec(), 0, moment.seconds, [occurrence]), None, Focus())
+                of_figure = figures[steps[-1].figure].values(Focus(tuple(filter(None, [occurrence.key]))))
+                entries[key] = _Entry(moment.seconds, _with_letters(values, cluster), _with_letters(of_figure, cluster))
+            entries[key].count += 1
+    for number, step in enumerate(each for each in steps if only_step in (None, each.number)):
+        yield from ("---",) if number else ()
+        yield from _lines_of(step)
+
+
+def _summary(step: Mapping[str, Any]) -> str:
+    text = step.get("say") or _shown({name: value for name, value in step.items() if name not in ("at", "after")})
+    return " ".join(text.split())[:WIDTH]
+
+
+def _listed(moment: Moment, step: _Step, lists_all: bool) -> Iterator[Occurrence]:
+    for each in occurrences_of(moment):
+        is_selectable = is_known_type(each.type) and not each.namespace.startswith("kube-")
+        if is_selectable and each.type not in HIDDEN_TYPES and (lists_all or not _is_routine(each, moment, step)):
+            yield each
+
+
+def _is_routine(occurrence: Occurrence, moment: Moment, step: _Step) -> bool:
+    type_, values = occurrence.type, occurrence.values
+    if occurrence.is_quiet or type_.startswith(ROUTINE_TYPES):
+        return True
+    if isinstance(moment.source, DecisionRecord):
+        return moment.source.rule.effect is Effect.SETTLED and not type_.startswith(SETTLED_RESULTS)
+    if type_ == "request":
+        is_refused = values.get("refused_at") and values.get("code") not in (404, 409)
+        is_read = values.get("verb") in ("get", "list", "watch")
+        return not is_refused and (is_read or component_of(occurrence.by) != CLIENTS)
+    if type_ in WATCH_TYPES and occurrence.kind not in WATCHED_KINDS:
+        return True
+    if type_ == CONTAINER_MEMORY:
+        return True
+    return type_ in FIGURE_EVENTS and type_ not in step.events and type_ not in RECORD_TYPES
+
+
+def _selector_of(occurrence: Occurrence) -> tuple[str, str]:
+    """Returns a `see` and a `where` that select an occurrence. A rule needs neither a kind nor values."""
+    if "." in occurrence.type:
+        return occurrence.type, ""
+    see = f"{occurrence.type} {occurrence.kind.lower()}".strip()
+    try:
+        see = see if Selector(see, {}).matches(occurrence) else occurrence.type
+    except CheckError:  # The kind is not built in.
+        see = occurrence.type
+    values = ((name, occurrence.values.get(name)) for name in DISTINCTIONS)
+    return see, ", ".join(f"{name}: {_json(value)}" for name, value in values if isinstance(value, str | int))
+
+
+def _with_letters(values: Mapping[str, Any], cluster: ClusterState) -> dict[str, Any]:
+    def shown(value: Any) -> Any:
+        if isinstance(value, list | tuple):
+            return list(map(shown, value))
+        return (cluster.letter_of(value) or value) if isinstance(value, str) else value
+
+    return {name: shown(value) for name, value in values.items() if value not in (None, "", [])}
+
+
+def _lines_of(step: _Step) -> Iterator[str]:
+    yield f"# steps.{step.number}: {step.heading}"
+    yield from _comment(f"The figure {step.figure} has the marks", list(FIGURES[step.figure].marks), "")
+    yield "stops:" if step.entries else "stops: []"
+    previous: dict[str, Any] = {}
+    for number, ((see, where), entry) in enumerate(step.entries.items()):
+        times = f", {entry.count} times" if entry.count > 1 else ""
+        yield f"  - see: {see}  # {clock(entry.seconds).strip()}{times}"
+        yield from [f"    where: {{{where}}}"] if where else ()
+        yield from [f"    figure: {step.figure}"] if not number else ()
+        yield from ("    title: Your title", "    say: Your sentence.")
+        yield from _comment("values:", _assignments(entry.values))
+        yield from _comment("figure:", _assignments(entry.figure_values)) if entry.figure_values != previous else ()
+        previous = entry.figure_values
+
+
+def _assignments(values: Mapping[str, Any]) -> list[str]:
+    return [f"{{{name}}}={_shown(value)}" for name, value in values.items()]
+
+
+def _comment(label: str, words: list[str], indent: str = "    ") -> Iterator[str]:
+    line = f"{indent}# {label}"
+    for word in words:
+        if len(line) + len(word) >= WIDTH:
+            yield line
+            line = f"{indent}#  "
+        line += f" {word}"
+    yield from [line] if words else ()
+
+
+def _shown(value: Any) -> str:
+    text = _json(round(value, 3) if isinstance(value, float) else value)
+    text = " ".join(text.split())  # YAML has more line breaks than JSON escapes.
+    return text if len(text) <= VALUE_LENGTH_MAX else f"{text[: VALUE_LENGTH_MAX - 1]}…"
+
+
+def _json(value: Any) -> str:
+    return json_codec.dumps(value).decode()

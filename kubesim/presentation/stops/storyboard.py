@@ -1,0 +1,381 @@
+"""Turns the rows of a recording into stops, with their sentences and the frames of their figures."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import Any
+
+import msgspec
+
+from kubesim.api.wire import ADDED, DELETED
+from kubesim.by_need import compile_by_need
+from kubesim.history.decision_text import format_seconds
+from kubesim.history.moment_order import LINE_DELAY_SECONDS, Moment, MomentOrder, StepStart
+from kubesim.history.narration.events import REFUSED, Line, What
+from kubesim.history.narration.old_recordings import with_typed_lines
+from kubesim.history.recording.moments import Write
+from kubesim.history.where import CheckError
+from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
+from kubesim.presentation.figures.cluster_state import ClusterState, key_of
+from kubesim.presentation.figures.figure import Figure, Focus, Frame
+from kubesim.presentation.figures.targets import find_target, is_target
+from kubesim.presentation.picture.actors import component_of
+from kubesim.presentation.picture.entries import short
+from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
+from kubesim.presentation.stops.frames import FrameRecorder
+from kubesim.presentation.stops.news import is_command_output, is_refusal
+from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, Omission, StopSpec, WrittenStops
+from kubesim.presentation.stops.sentences import SentenceError, Words, fill_words
+from kubesim.sim import DecisionRecord
+
+# Computing a figure takes time in proportion to the cluster, so only the last moments before a stop become frames.
+DRAWN_MOMENTS_MAX = 1500
+DRAWN_OBJECTS_MAX = 30_000  # Moments times Pods and nodes.
+OUTPUT_LINES_MAX = 16  # Of an automatic stop.
+NAME = r"[a-z0-9](?:[-.a-z0-9]*[a-z0-9])?"
+POD_KEY = compile_by_need(rf"Pod {NAME}/({NAME})")
+POD_NAMES = compile_by_need(rf"\b(Pods? (?:such as )?)({NAME}(?:(?:, | and ){NAME})*)")
+
+
+class Stop(msgspec.Struct, frozen=True):
+    """All that the terminal and the page show at one stop."""
+
+    seconds: float
+    step: int  # The number of the scenario's step; -1 before the first.
+    actor: str
+    words: Words  # A Pod is a letter: `B`.
+    named_words: Words  # For a reader who also sees kubectl's output: `B (krrfl)`.
+    lines: Sequence[Line]  # All narration since the previous stop, including commands, their output and verdicts.
+    command: str  # The latest kubectl command, if it ran since the previous stop or its output is shown.
+    output: Sequence[str]  # Its output, if the stop shows it.
+    figure: str
+    highlighted: Sequence[str] = ()
+    description: str = ""
+    frames: Sequence[Frame] = ()
+    revision: int = 0  # Of the last write before it. Several stops can share an instant.
+    is_script: bool = False  # It shows the `say`, an action or a question of a step without written stops.
+    shown: Sequence[str] = ()  # Its `show`.
+
+
+class Storyboard:
+    """Takes rows one by one, and returns each stop as soon as later rows cannot change it.
+
+    Without `draws`, stops have no frames. Then `figures` may name the only figures whose values the stops use.
+    """
+
+    def __init__(self, *, draws: bool = True, figures: Collection[str] = FIGURES) -> None:
+        self.omissions: list[Omission] = []
+        self.lines: list[Line] = []  # The narration since the last stop.
+        self._draws = draws
+        self._order = MomentOrder()
+        self._cluster = ClusterState()
+        self._figures = {name: FIGURES[name](self._cluster) for name in FIGURES if draws or name in figures}
+        self._figure = DEFAULT_FIGURE
+        self._shown: tuple[str, ...] = ()
+        self._automatic = AutomaticStops()
+        self._chooser: AutomaticStops | WrittenStops = self._automatic  # Of the current step.
+        self._step = -1
+        self._began = 0.0
+        self._count = 0  # The number of moments in the step.
+        self._unobserved: list[Moment] = []  # The latest moments, which the figures have not observed yet.
+        self._printed: list[tuple[int, Line]] = []  # The commands of the step and their output, with their indexes.
+        self._command = self._earlier_command = ""  # The latest command now, and at the previous stop.
+        self._error: Frame | None = None  # The last frame with an error response.
+        self._seconds = 0.0
+        self._has_stop = self._has_lines = False
+        self._keys: set[str] = set()  # Of all objects so far. Only used for membership tests.
+        self._targets: dict[str, Omission] = {}  # What the stops show or mark, with the warning if it never exists.
+
+    @property
+    def warnings(self) -> list[str]:
+        """One for each written stop that is omitted, or names an object that never exists."""
+        return list(map(str, self.omissions))
+
+    @property
+    def due(self) -> float | None:
+        """After `take`, the time after which it may return more, even if no row is added until then."""
+        chosen = self._chooser.due
+        times = (self._order.due, None if chosen is None else chosen + LINE_DELAY_SECONDS)
+        return min((each for each in times if each is not None), default=None)
+
+    def add(self, row: Mapping[str, Any]) -> None:
+        """Processes the next row of the recording."""
+        self._order.add(row)
+        self._has_lines |= "line" in row
+        if not row.get("initial"):  # Those rows have the times of the boot.
+            self.advance(row["t"])
+
+    def advance(self, seconds: float) -> None:
+        """Notes that the run has reached a time."""
+        self._seconds = max(self._seconds, seconds)
+
+    def take(self, *, is_complete: bool = False) -> list[Stop]:
+        """Returns the stops that have become known since the last call. `is_complete` says that no rows follow."""
+        stops: list[Stop] = []
+        for moment in self._order.take(None if is_complete else self._seconds):
+            if isinstance(start := moment.source, StepStart):
+                stops += self._end_step(moment.seconds, continues=start.stops is None)
+                self._begin_step(start, moment.seconds)
+            elif isinstance(line := moment.source, Line) and (line.style == "step" or is_command_output(line)):
+                self._printed.append((self._count, line))
+            elif isinstance(write := moment.source, Write) and write.change.kind != "Event":
+                self._keys.add(key_of(write))
+            self._chooser.add(self._count, moment)
+            self._unobserved.append(moment)
+            self._count += 1
+        if not is_complete:
+            stops += self._stops_of(self._chooser.take(self._seconds - LINE_DELAY_SECONDS))
+            self._observe(self._moments_before(self._chooser.settled - (DRAWN_MOMENTS_MAX if self._draws else 0)))
+            return stops
+        stops += self._end_step(self._seconds, continues=False)
+        self.omissions += [
+            warning
+            for target, warning in self._targets.items()
+            if self._keys.isdisjoint(find_target(target, self._keys))
+        ]
+        self._targets.clear()
+        if self._has_lines and not self._has_stop:
+            spec = StopSpec("The end", f"The run ends after {format_seconds(self._seconds)}.")
+            stops += self._stops_of([Cue(spec, self._count - 1, self._seconds)])
+        self.lines += [each.source for each in self._moments_before(self._count) if isinstance(each.source, Line)]
+        return stops
+
+    def _begin_step(self, start: StepStart, seconds: float) -> None:
+        self._step, self._began, self._count, self._printed = start.number, seconds, 0, []
+        if start.stops is None:
+            self._use_automatic_stops()
+            return
+        try:
+            specs = msgspec.convert(start.stops, list[StopSpec])
+            for place, spec in enumerate(specs):  # A stop passes its figure and `show` on even if it is omitted.
+                self._figure = spec.figure or self._figure
+                self._shown = self._shown if spec.show is None else spec.show
+                specs[place] = msgspec.structs.replace(spec, figure=self._figure, show=self._shown)
+            self._chooser = WrittenStops(specs)
+        except (msgspec.ValidationError, CheckError) as error:  # Another release has written the recording.
+            self.omissions += [Omission(place, str(error), start.number) for place in range(len(start.stops))]
+            self._use_automatic_stops()
+
+    def _use_automatic_stops(self) -> None:
+        self._chooser = self._automatic
+        self._figure = DEFAULT_FIGURE
+        self._shown = ()
+
+    def _end_step(self, end: float, *, continues: bool) -> list[Stop]:
+        if isinstance(self._chooser, WrittenStops):
+            return self._stops_of(self._chooser.end_step(end))
+        return self._stops_of(self._chooser.end_step(end, continues=continues))
+
+    def _stops_of(self, results: Iterable[Cue | Omission]) -> list[Stop]:
+        stops = []
+        for result in results:
+            stop = result if isinstance(result, Omission) else self._run_to(result)
+            if isinstance(stop, Omission):
+                self.omissions.append(msgspec.structs.replace(stop, step=self._step))
+            else:
+                stops.append(stop)
+                self._has_stop = True
+        return stops
+
+    def _moments_before(self, index: int) -> list[Moment]:
+        """Removes and returns the unobserved moments before an index of the current step."""
+        moments = self._unobserved[: max(0, len(self._unobserved) - self._count + index)]
+        del self._unobserved[: len(moments)]
+        return moments
+
+    def _run_to(self, cue: Cue) -> Stop | Omission:
+        """Advances the figures to a cue. Returns its stop, or the reason why it is omitted."""
+        spec = cue.spec
+        name = spec.figure if spec.figure in FIGURES else DEFAULT_FIGURE
+        figure = self._figures.get(name)
+        moments = self._moments_before(cue.index + 1)
+        focus = self._focus_of(cue, moments)
+        frames: Sequence[Frame] = ()
+        if self._draws and figure:
+            frames = self._with_refusal(cue, self._draw(moments, figure, focus, cue.seconds))
+        else:
+            self._observe(moments)
+        self._cluster.now = cue.seconds
+        try:
+            words, named_words = self._words(cue, figure, focus)
+        except SentenceError as error:
+            return Omission(cue.place or 0, str(error))
+        for target in filter(is_target, (spec.mark, *focus.shown)):
+            reason = f"{target} does not exist at any time of the run"
+            self._targets.setdefault(target, Omission(cue.place or 0, reason, self._step, is_shown=True))
+        lines, self.lines = self.lines, []
+        command, output = self._command_of(cue, lines)
+        self._earlier_command = self._command
+        return Stop(
+            cue.seconds,
+            self._step,
+            cue.selected[-1].by if cue.selected and (spec.see or cue.place is None) else "",
+            words,
+            named_words,
+            lines,
+            command,
+            output,
+            name,
+            self._highlighted(cue, figure, focus) if self._draws and figure else (),
+            figure.describe(figure.state(focus), focus) if self._draws and figure else "",
+            frames,
+            self._cluster.revision,
+            _is_script(cue),
+            focus.shown,
+        )
+
+    def _observe(self, moments: Iterable[Moment], recorder: FrameRecorder | None = None) -> None:
+        for moment in moments:
+            source = moment.source
+            if isinstance(source, DecisionRecord) and not self._figures:
+                continue
+            self._cluster.observe(moment)
+            for figure in self._figures.values():
+                figure.observe(moment)
+            if isinstance(source, Line):
+                self.lines.append(source)
+                self._command = source.text if source.style == "step" else self._command
+            if recorder is not None:
+                recorder.add(moment)
+
+    def _draw(self, moments: Sequence[Moment], figure: Figure, focus: Focus, seconds: float) -> list[Frame]:
+        is_booted = (isinstance(each.source, StepStart) and each.source.number == 0 for each in moments)
+        boot = next((index for index, is_first in enumerate(is_booted) if is_first), 0)
+        while boot < len(moments) and isinstance(write := moments[boot].source, Write) and write.change.initial:
+            boot += 1
+        first = max(boot, len(moments) - DRAWN_MOMENTS_MAX)
+        self._observe(moments[:first])
+        changes = (each.source.change for each in moments[first:] if isinstance(each.source, Write))
+        size = sum(change.verb == ADDED and change.kind in ("Pod", "Node") for change in changes)
+        size += len(self._cluster.all("Pod")) + len(self._cluster.node_keys()) + 1
+        drawn = max(first, len(moments) - DRAWN_OBJECTS_MAX // size)
+        self._observe(moments[first:drawn])
+        recorder = FrameRecorder(figure, focus)
+        self._observe(moments[drawn:], recorder)
+        self._cluster.now = seconds
+        return recorder.finish(seconds)
+
+    def _with_refusal(self, cue: Cue, frames: list[Frame]) -> list[Frame]:
+        """An automatic stop that explains a refusal repeats the response if the stop of the command has shown it."""
+        if cue.place is not None:
+            return frames
+        errors = [frame for frame in frames if any(each.kind == "error" for each in frame.messages)]
+        if errors:
+            self._error = errors[-1]
+        elif (
+            self._error
+            and cue.seconds - self._error.now <= INSTANT_SECONDS
+            and is_refusal(cue.selected[0].type if cue.selected else "")
+        ):
+            return [*frames, Frame(cue.seconds, frames[-1].state, self._error.messages)]
+        return frames
+
+    def _focus_of(self, cue: Cue, moments: Sequence[Moment]) -> Focus:
+        spec = cue.spec
+        focus = Focus((), spec.mark, spec.ask is not None, spec.show or ())
+        if is_target(spec.mark):
+            exists = dict.fromkeys(self._cluster.keys(), True)
+            writes = (each.source for each in moments if isinstance(each.source, Write))
+            exists |= {key_of(write): write.change.verb != DELETED for write in writes}
+            marked = find_target(spec.mark, (key for key in exists if exists[key]))
+            return msgspec.structs.replace(focus, objects=tuple(marked), mark="")
+        keys = [each.key for each in cue.selected]
+        if hosts := _fault_targets(cue):
+            changes = (each.source.change for each in moments if isinstance(each.source, Write))
+            new = {change.new.name for change in changes if change.kind == "Node"}
+            keys += [f"Node {host}" for host in hosts if host in new or self._cluster.get(f"Node {host}")]
+        return msgspec.structs.replace(focus, objects=tuple(dict.fromkeys(filter(None, keys))))
+
+    def _highlighted(self, cue: Cue, figure: Figure, focus: Focus) -> Sequence[str]:
+        """An automatic stop about nothing that exists, such as a refused Pod, highlights the component that acts."""
+        if cue.place is not None or any(map(self._cluster.get, focus.objects)):
+            return figure.highlighted(focus)
+        actors = [*_fault_targets(cue), *(each.by.partition("/")[0] for each in cue.selected if each.by)]
+        return [each for each in map(component_of, actors) if each in figure.marks][:1]
+
+    def _words(self, cue: Cue, figure: Figure | None, focus: Focus) -> tuple[Words, Words]:
+        cluster = self._cluster
+
+        def letter(key: str) -> str:
+            return cluster.letter_of(key) or (found[1] if (found := POD_KEY.fullmatch(key)) else key)
+
+        def with_name(key: str) -> str:
+            return f"{letter(key)} ({cluster.suffix_of(key)})" if cluster.letter_of(key) else letter(key)
+
+        if cue.place is None:
+            return _with_letters(cue, letter), _with_letters(cue, with_name)
+        values = values_of(cue, figure, focus) | {"elapsed": cue.seconds - self._began}
+        return fill_words(cue.spec, values, letter), fill_words(cue.spec, values, with_name)
+
+    def _command_of(self, cue: Cue, lines: Sequence[Line]) -> tuple[str, Sequence[str]]:
+        """Returns the command that a stop shows, and its output."""
+        lines = [line for line in lines if line.seconds >= self._began - SAME_INSTANT_SECONDS]  # Of this step.
+        if cue.place is not None:
+            is_shown = cue.spec.output or any(line.style == "step" for line in lines)
+            return self._command if is_shown else "", self._output_at(cue) if cue.spec.output else ()
+        printed = [line for line in lines if line.style == "step" or is_command_output(line)]
+        if not printed:
+            return "", ()
+        command = printed.pop(0).text if printed[0].style == "step" else self._earlier_command
+        output = [f"$ {line.text}" if line.style == "step" else line.text.removeprefix(REFUSED) for line in printed]
+        return command, output if len(output) <= OUTPUT_LINES_MAX else [*output[: OUTPUT_LINES_MAX - 1], "…"]
+
+    def _output_at(self, cue: Cue) -> list[str]:
+        """Returns what the step's latest command has printed. kubectl prints after the writes that a stop selects."""
+        output: list[Line] = []
+        for index, line in self._printed:
+            if line.style == "step" and index > cue.index:
+                break
+            if line.style == "step":
+                output = []
+            elif not output or line.seconds <= max(cue.seconds, output[0].seconds) + INSTANT_SECONDS:
+                output.append(line)
+        return [line.text.removeprefix(REFUSED) for line in output]
+
+
+def _fault_targets(cue: Cue) -> list[str]:
+    """Returns the hosts and components of the selected faults: `node-2` for `node-2` and for `kubelet/node-2`."""
+    ends = (each.values.get(end) for each in cue.selected if each.type == What.FAULT for end in ("target", "peer"))
+    return [str(end).rpartition("/")[2] for end in ends if end]
+
+
+def _is_script(cue: Cue) -> bool:
+    return cue.place is None and any(each.type == What.REMARK for each in cue.selected)
+
+
+def _with_letters(cue: Cue, name_pod: Callable[[str], str]) -> Words:
+    """Replaces the names of Pods in the sentences of an automatic stop. An author's text stays as it is."""
+    spec = cue.spec
+    if _is_script(cue):
+        return Words(spec.title, spec.say, spec.note, spec.ask)
+    namespace = next((each.namespace for each in cue.selected if each.namespace), "default")
+
+    def replace(found: re.Match[str]) -> str:
+        return found[1] + re.sub(NAME, lambda name: name_pod(f"Pod {namespace}/{name[0]}"), found[2])
+
+    return Words(spec.title, POD_NAMES.sub(replace, spec.say), POD_NAMES.sub(replace, spec.note))
+
+
+def values_of(cue: Cue, figure: Figure | None, focus: Focus) -> dict[str, Any]:
+    """Returns the values of the figure, and over them those of the selected moment."""
+    values = dict(figure.values(focus)) if figure else {}
+    if figure and is_target(cue.spec.mark):
+        values["marked"] = [
+            key if key.startswith("Pod ") else short(key) for key in focus.objects if figure.cluster.get(key)
+        ]
+    if not cue.selected:
+        return values
+    values |= {name: value for name, value in cue.selected[-1].fields.items() if value != "" or name not in values}
+    values["names"] = list(dict.fromkeys(each.name for each in cue.selected if each.name))
+    if pods := list(dict.fromkeys(each.key for each in cue.selected if each.kind == "Pod" and each.key)):
+        values |= {"pod": pods[-1], "pods": pods}
+    return values
+
+
+def stops_of(rows: Iterable[Mapping[str, Any]], *, draws: bool = True) -> tuple[list[Stop], list[str]]:
+    """Returns the stops of a whole recording, and a warning for each written stop that is omitted."""
+    storyboard = Storyboard(draws=draws)
+    for row in with_typed_lines(list(rows)):
+        storyboard.add(row)
+    return storyboard.take(is_complete=True), storyboard.warnings

@@ -1,0 +1,44 @@
+"""The stops of a recording as the page needs them: with rendered Markdown, and the frames of their figures."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+import msgspec
+
+from kubesim.api.stored import Object
+from kubesim.presentation.figures.catalog import DEFAULT_FIGURE
+from kubesim.presentation.stops.storyboard import Stop, stops_of
+from kubesim.web.explanations import explain_stops
+from kubesim.web.markdown import render_inline, render_question
+
+# A line must not break inside "5 min 46 s" or "Pod B".
+JOINING_SPACE = re.compile(r"(?<=\d) (?=(?:ms|s|min|h)\b)|(?<=\d min) (?=\d+ s\b)|(?<=\bPod) (?=[A-Z]\d*\b)")
+
+
+def lesson_data(rows: Sequence[Object], changes: Sequence[Object]) -> Object:
+    """Returns the stops of a recording, and the explanations of their objects. `changes` are those of the page."""
+    stops, _ = stops_of(rows)
+    return {"stops": list(map(stop_row, stops)), "explanations": explain_stops(rows, stops, changes)}
+
+
+def stop_row(stop: Stop) -> Object:
+    """Returns the data of one stop; see `Stop` in page/figure_types.js."""
+    words = stop.words
+    return {
+        "seconds": stop.seconds,
+        "revision": stop.revision,
+        "title": words.title,
+        "say": render_inline(JOINING_SPACE.sub("\N{NO-BREAK SPACE}", words.say)),
+        "note": render_inline(words.note),
+        "ask": words.ask and render_question(words.ask),
+        "command": stop.command,
+        "output": list(stop.output),
+        "figure": stop.figure,
+        "subject": ",".join(stop.shown) if stop.figure == DEFAULT_FIGURE else "",  # For the figure of a live cluster.
+        "namesPods": bool(stop.output),
+        "highlighted": list(stop.highlighted),
+        "description": stop.description,
+        "frames": msgspec.to_builtins(stop.frames),
+    }

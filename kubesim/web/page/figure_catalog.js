@@ -1,0 +1,29 @@
+// @ts-check
+// All figures, by the names in kubesim/presentation/figures/catalog.py.
+
+import { clusterSlowdown, drawCluster } from "./figure_cluster.js";
+import { drawControlLoop } from "./figure_control_loop.js";
+import { drawListAndWatch } from "./figure_list_and_watch.js";
+import { drawNodeFailure } from "./figure_node_failure.js";
+import { drawScheduler } from "./figure_scheduler.js";
+import { drawRaft, raftSlowdown } from "./figure_raft.js";
+import { drawRequest } from "./figure_request.js";
+import { drawService } from "./figure_service.js";
+import { drawRollingUpdate } from "./figure_rolling_update.js";
+
+/**
+ * A figure with `hasClock` has timers, so the page lets time pass between its frames. Timers of a second or two
+ * need a `slowdown`.
+ * @type {Record<string, {draw: import("./figure_types.js").Figure, hasClock?: boolean, slowdown?: (state: any) => number}>}
+ */
+export const FIGURES = {
+  cluster: { draw: drawCluster, hasClock: true, slowdown: clusterSlowdown },
+  "control-loop": { draw: drawControlLoop },
+  "list-and-watch": { draw: drawListAndWatch },
+  "node-failure": { draw: drawNodeFailure, hasClock: true },
+  scheduler: { draw: drawScheduler },
+  raft: { draw: drawRaft, hasClock: true, slowdown: raftSlowdown },
+  request: { draw: drawRequest },
+  service: { draw: drawService },
+  "rolling-update": { draw: drawRollingUpdate },
+};

@@ -1,0 +1,364 @@
+// @ts-check
+// Filter and score. A Pod is as wide as its request. See kubesim/presentation/figures/scheduler.py.
+
+/** @import { Pod, Point, Scene, SentMessage } from "./figure_types.js" */
+/** @import { Route } from "./figure_symbols.js" */
+
+import {
+  box,
+  card,
+  END,
+  group,
+  label,
+  MIDDLE,
+  NARROW_WIDTH,
+  path,
+  region,
+  text,
+  title,
+  WIDE,
+  widthOf,
+} from "./figure_shapes.js";
+import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
+
+/** @typedef {{pod: Pod, share: number}} Request */
+/**
+ * @typedef {object} Row
+ * @property {string} key
+ * @property {string} name
+ * @property {string} labels
+ * @property {number} limit
+ * @property {Request[]} pods
+ * @property {Pod[]} small
+ * @property {number} smallShare
+ * @property {string} [verdict]
+ * @property {string} [heading]
+ * @property {string} [detail]
+ * @property {number[]} [scores]
+ */
+/**
+ * @typedef {object} State
+ * @property {string} stage
+ * @property {Request | null} subject
+ * @property {boolean} isBound
+ * @property {string[]} lines
+ * @property {string} resource
+ * @property {string} allocatable
+ * @property {Row[]} nodes
+ * @property {string[]} plugins
+ * @property {number} bestScore
+ * @property {string} footnote
+ */
+
+const STAGES = ["Queue", "Filter", "Score", "Bind"];
+const SCORE_ALPHAS = [1, 0.4, 0.16];
+const OVERFLOW = 1.24; // A Pod that does not fit is cut off at this share.
+
+const WIDE_LAYOUT = {
+  ...WIDE,
+  isNarrow: false,
+  font: 16,
+  heading: 20,
+  scheduler: { x: 0, y: 0, width: 600, height: 124 },
+  stages: { x: 306, step: 84 },
+  queue: { x: 20, y: 82, width: 150, line: 22 },
+  api: { x: 810, y: 0, width: 150, height: 124 },
+  rows: { y: 174, step: 98, height: 392, width: 924 },
+  bar: { x: 140, y: 0, width: 370, pod: 52 },
+  result: { x: 612, y: 0, width: 300 },
+};
+const NARROW_LAYOUT = {
+  width: NARROW_WIDTH,
+  height: 0,
+  isNarrow: true,
+  font: 13.4,
+  heading: 15,
+  scheduler: { x: 0, y: 66, width: NARROW_WIDTH, height: 88 },
+  stages: { x: 150, step: 64 },
+  queue: { x: 10, y: 123, width: 32, line: 17 },
+  api: { x: 0, y: 0, width: NARROW_WIDTH, height: 24 },
+  rows: { y: 180, step: 82, height: 410, width: 358 },
+  bar: { x: 10, y: -1, width: 276, pod: 29 },
+  result: { x: 10, y: 27, width: 340 },
+};
+/** @typedef {typeof WIDE_LAYOUT} Layout */
+
+/** @param {State} state @param {Scene} scene */
+export function drawScheduler(state, scene) {
+  const layout = scene.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT;
+  const { width, api, rows, isNarrow } = layout;
+  const step = Math.min(rows.step, rows.height / state.nodes.length);
+  const height = step - (isNarrow ? 4 : 10);
+  const middle = (/** @type {number} */ index) => rows.y + index * step + height / 2;
+  const bottom = rows.y + state.nodes.length * step;
+  const shapes = [
+    scheduler(state, layout),
+    box("api", api.x, api.y, api.width, api.height),
+    title(api.x + api.width / 2, api.y + api.height / 2, "API server", { size: layout.heading, ...MIDDLE }),
+    headings(state, bottom, layout),
+    state.nodes.map((node, index) =>
+      group(node.key, 0, middle(index), [nodeRow(node, state, height, layout), result(node, state, layout)]),
+    ),
+    state.nodes.map((node, index) => pods(node, middle(index), layout)),
+    queued(state, layout),
+    state.nodes.map((node, index) => limitLine(node, middle(index), layout)),
+    footer(state, bottom, layout),
+    messages(
+      latest(scene.messages, isNarrow),
+      routesOf(state, middle, layout),
+      width,
+      isNarrow ? NARROW_TOKEN_SCALE : 1,
+    ),
+  ];
+  const legendLines = isLegendStacked(state.plugins, layout) ? state.plugins.length : 1;
+  return { width, height: layout.height || bottom + 20 + 18 * legendLines, shapes };
+}
+
+/** The last message, and the binding that caused it. @param {SentMessage[]} sent @param {boolean} isNarrow */
+const latest = (sent, isNarrow) => sent.slice(!isNarrow && sent.at(-1)?.route === "kubelet" ? -2 : -1);
+
+/** @param {State} state @param {Layout} layout */
+const queuedWidth = ({ subject }, { bar, queue }) =>
+  Math.min(queue.width, Math.max(bar.pod, (subject?.share ?? 0) * bar.width - 6));
+
+/** @param {State} state @param {Layout} layout */
+function scheduler(state, layout) {
+  const { scheduler: area, stages, queue, bar, font, heading, isNarrow } = layout;
+  const y = area.y + heading + (isNarrow ? 0 : 6);
+  const left = queue.x + queuedWidth(state, layout) + font;
+  const lines = state.lines.slice(0, 3);
+  const slot = { fill: "none", stroke: "wire" };
+  return [
+    box("scheduler", area.x, area.y, area.width, area.height, { part: "queue" }),
+    title(queue.x, y, "Scheduler", { size: heading }),
+    STAGES.map((stage, index) => {
+      const x = stages.x + index * stages.step;
+      const isCurrent = stage === state.stage;
+      return [
+        text(x, y, stage, { size: font + 1, bold: isCurrent, colour: isCurrent ? "accent" : "quiet", ...MIDDLE }),
+        index > 0 && label(x - stages.step / 2, y, "›", { size: font, ...MIDDLE }),
+      ];
+    }),
+    state.isBound && box("slot", queue.x, queue.y - bar.pod / 2, queuedWidth(state, layout), bar.pod, slot),
+    lines.map((words, index) => {
+      const options = { size: font, fit: area.width - left - 6, key: `line ${index}` };
+      return text(left, queue.y + (index - (lines.length - 1) / 2) * queue.line, words, options);
+    }),
+    !state.subject && label(queue.x, queue.y, "No Pod is being scheduled.", { size: font }),
+  ];
+}
+
+/** @param {State} state @param {Layout} layout */
+function queued(state, layout) {
+  if (!state.subject || state.isBound) return [];
+  const { pod: view } = state.subject;
+  const width = queuedWidth(state, layout);
+  // With another key than on its node, the Pod fades in there. A movement would suggest that the scheduler sends it.
+  return pod(`queued ${view.key}`, layout.queue.x + width / 2, layout.queue.y, view, {
+    size: layout.bar.pod,
+    width,
+    part: view.key,
+  });
+}
+
+/** @param {State} state @param {number} bottom @param {Layout} layout */
+function headings(state, bottom, { rows, bar, result: column, font, isNarrow }) {
+  const y = rows.y - font - (isNarrow ? 0 : 2);
+  const hasResults = state.nodes.some((node) => node.verdict);
+  const isUnschedulable = hasResults && !state.isBound && state.nodes.every((node) => node.heading);
+  const [requests, allocatable] = [`${state.resource} requests`, `${state.allocatable} allocatable`];
+  const end = Math.min(rows.width, bar.x + Math.max(bar.width + 2, widthOf(`${requests} ${allocatable}`, font)));
+  return [
+    region("nodes", -3, y - font, rows.width + 7, bottom - y + font - 3, { part: ["nodes", "filter"] }),
+    label(bar.x, y, requests, { size: font }),
+    label(end, y, allocatable, { size: font, ...END }),
+    !isNarrow &&
+      hasResults &&
+      !state.isBound &&
+      (isUnschedulable
+        ? text(column.x, y, "No feasible node", { size: font, bold: true, colour: "failed" })
+        : label(column.x, y, state.plugins.length ? "Filter and score" : "Filter", { size: font })),
+  ];
+}
+
+/** The shapes of a row are relative to its middle. @param {Row} node @param {State} state @param {number} height @param {Layout} layout */
+function nodeRow(node, state, height, layout) {
+  const { rows, bar, font, heading, isNarrow } = layout;
+  const part = [node.key, node.verdict ?? "", node.scores?.length ? "free-resources" : ""].filter(
+    (each) => each !== "filter",
+  );
+  const letters = node.small.map((view) => view.letter);
+  const small = letters.length > 3 ? `+ ${letters.length} Pods` : letters.length ? `+ ${letters.join(", ")}` : "";
+  const notes = [node.labels, small].filter(Boolean);
+  const name = node.name.length > 11 ? `…${node.name.slice(-10)}` : node.name; // The ends of names differ.
+  const nameOptions = {
+    size: name.length > 8 ? font : heading,
+    colour: node.heading ? "quiet" : "text",
+    fit: isNarrow ? 130 : bar.x - 22,
+    key: "name",
+  };
+  const meaning = { part, object: node.key, name: `Node ${node.name}` };
+  const margin = bar.pod / 10;
+  const smallWidth = Math.min(OVERFLOW, node.smallShare) * bar.width - 2;
+  return [
+    box("row", 0, -height / 2, rows.width, height, { fill: node.heading ? "ground" : "panel", ...meaning }),
+    isNarrow
+      ? [
+          title(bar.x, -28, name, nameOptions),
+          label(rows.width - 10, -28, notes.join("  "), { size: font, fit: 200, ...END }),
+        ]
+      : [
+          title(14, -10 * notes.length, name, nameOptions),
+          notes.map((words, index) =>
+            label(14, 22 + 20 * index - 10 * notes.length, words, { size: font, fit: bar.x - 20 }),
+          ),
+        ],
+    card("capacity", bar.x - 2, bar.y - bar.pod / 2 - margin, node.limit * bar.width + 4, bar.pod + 2 * margin, {
+      stroke: "wire",
+      radius: 3,
+    }),
+    node.smallShare > 0 &&
+      box("small", bar.x + 1, bar.y - bar.pod / 2, Math.max(2, smallWidth), bar.pod, {
+        fill: "wire",
+        stroke: "none",
+        radius: 3,
+      }),
+    trial(node, state, layout),
+  ];
+}
+
+/** The Pod as it would lie on a node. @param {Row} node @param {State} state @param {Layout} layout */
+function trial(node, { subject, isBound }, { bar, heading }) {
+  if (!subject || isBound || !node.verdict) return [];
+  const used = node.pods.reduce((sum, { share }) => sum + share, node.smallShare);
+  const x = bar.x + used * bar.width + 3;
+  const width = Math.min(subject.share, OVERFLOW - used) * bar.width - 6;
+  if (width < 2) return [];
+  const colour = node.heading ? "failed" : "accent";
+  const words = `${subject.pod.letter}?`;
+  // The letter stays clear of the limit, on the side that has more room.
+  const inside = Math.min(width, Math.max(0, bar.x + node.limit * bar.width + 2 - x));
+  const [from, room] = inside >= width - inside ? [x, inside] : [x + inside, width - inside];
+  return [
+    box("trial", x, bar.y - bar.pod / 2, width, bar.pod, {
+      fill: colour,
+      alpha: 0.1,
+      stroke: colour,
+      weight: 2,
+      radius: bar.pod / 4,
+    }),
+    room > widthOf(words, heading) &&
+      title(from + room / 2, bar.y, words, { size: heading, colour, key: "letter", ...MIDDLE }),
+  ];
+}
+
+/** @param {Row} node @param {number} y @param {Layout} layout */
+function pods(node, y, { bar }) {
+  let used = node.smallShare;
+  return node.pods.map(({ pod: view, share }) => {
+    const x = bar.x + used * bar.width;
+    const width = Math.min(share, OVERFLOW - used) * bar.width;
+    used += share;
+    const options = { size: bar.pod, width: width - bar.pod / 8, motion: /** @type {const} */ ("travels") };
+    return width > bar.pod / 2 && pod(view.key, x + width / 2, y + bar.y, view, options);
+  });
+}
+
+/** @param {Row} node @param {number} y @param {Layout} layout */
+function limitLine({ key, limit }, y, { bar }) {
+  const line = path("line", `M0 ${-bar.pod * 0.63}v${bar.pod * 1.26}`, { stroke: "text", weight: 2.5 });
+  return group(`limit ${key}`, bar.x + limit * bar.width + 2, y + bar.y, line);
+}
+
+/** @param {Row} node @param {State} state @param {Layout} layout */
+function result({ verdict, heading, detail = "", scores = [] }, state, layout) {
+  const {
+    result: { x, y, width },
+    font,
+    isNarrow,
+  } = layout;
+  if (!verdict) return [];
+  if (scores.length) return scoreBar(scores, state.bestScore, layout);
+  const [left, scale] = isNarrow ? [x + 22, 0.8] : [x + 36, 1.15];
+  const options = {
+    size: isNarrow ? font : 18,
+    bold: true,
+    colour: heading ? "failed" : "running",
+    fit: x + width - left,
+  };
+  const detailX = isNarrow ? left + Math.min(200, widthOf(heading ?? "", font)) + 12 : left;
+  return [
+    badge("verdict", x + 11 * scale, y, heading ? "cross" : "tick", scale),
+    text(left, heading && !isNarrow ? y - 12 : y, heading || "feasible", { ...options, ...(isNarrow && { fit: 200 }) }),
+    heading && label(detailX, isNarrow ? y : y + 13, detail, { size: font, fit: x + width - detailX }),
+  ];
+}
+
+/** @param {number[]} scores @param {number} best @param {Layout} layout */
+function scoreBar(scores, best, { result: { x, y, width }, font, isNarrow }) {
+  const height = isNarrow ? 16 : 36;
+  let left = x;
+  const parts = scores.map((score, index) => {
+    const length = (score / (best || 1)) * (width - 68);
+    const paint = { fill: "accent", alpha: SCORE_ALPHAS[index], stroke: "none", radius: 4 };
+    const options = { size: font, bold: true, colour: index ? "text" : "ground", key: `points ${index}`, ...MIDDLE };
+    left += length;
+    return [
+      score > 0 && box(`score ${index}`, left - length, y - height / 2, Math.max(1, length - 2), height, paint),
+      length > widthOf(String(score), font) + 4 && text(left - length / 2 - 1, y, score, options),
+    ];
+  });
+  const total = scores.reduce((sum, score) => sum + score);
+  return [parts, scores.length > 1 && title(x + width, y, total, { size: isNarrow ? 16 : 26, ...END })];
+}
+
+/** @param {string[]} plugins @param {number} font */
+const legendWidth = (plugins, font) => plugins.reduce((sum, name) => sum + widthOf(name, font) + 28, 0);
+
+/** @param {string[]} plugins @param {Layout} layout */
+const isLegendStacked = (plugins, { width, font, isNarrow }) => isNarrow && legendWidth(plugins, font) > width;
+
+/** @param {State} state @param {number} bottom @param {Layout} layout */
+function footer({ plugins, footnote }, bottom, layout) {
+  const { rows, result: column, font, isNarrow } = layout;
+  const x = Math.max(0, Math.min(column.x, rows.width - legendWidth(plugins, font)));
+  const keys = plugins.map((name, index) => {
+    const [left, y] = isLegendStacked(plugins, layout)
+      ? [0, bottom + 28 + index * 18]
+      : [x + legendWidth(plugins.slice(0, index), font), bottom + (isNarrow ? 28 : 10)];
+    const paint = { fill: "accent", alpha: SCORE_ALPHAS[index], stroke: "none", radius: 3 };
+    return group(`plugin ${name}`, left, y, [box("key", 0, -7, 14, 14, paint), label(20, 0, name, { size: font })]);
+  });
+  const y = bottom + (isNarrow || !plugins.length ? 10 : 36);
+  return [keys, footnote && label(0, y, footnote, { size: font, fit: isNarrow ? NARROW_WIDTH : rows.width })];
+}
+
+/** @param {State} state @param {(index: number) => number} middle @param {Layout} layout */
+function routesOf({ nodes }, middle, { width, scheduler: area, api, rows, isNarrow }) {
+  /** @type {[Point, Point]} */
+  const [fromScheduler, fromApi] = isNarrow
+    ? [
+        [width / 2, area.y],
+        [width / 2, api.height],
+      ]
+    : [
+        [area.width, 62],
+        [api.x, 62],
+      ];
+  /** @type {(message: SentMessage) => Route | undefined} */
+  return ({ route, target }) => {
+    if (route === "request") return { points: [fromScheduler, fromApi] };
+    if (route === "watch") return { points: [fromApi, fromScheduler] };
+    const index = nodes.findIndex(({ key }) => key === target);
+    if (index < 0) return undefined;
+    const x = isNarrow ? width + 2 : width - 10;
+    return {
+      points: [
+        [x, isNarrow ? api.height / 2 : api.height],
+        [x, middle(index)],
+        [rows.width, middle(index)],
+      ],
+      rest: [width, isNarrow ? 45 : 148],
+    };
+  };
+}

@@ -1,0 +1,51 @@
+// @ts-check
+// The types that figures share. The data comes from kubesim/presentation/figures and web/lesson_data.py.
+
+/** @typedef {[number, number]} Point */
+/** @typedef {"request" | "response" | "error" | "watch" | "packet" | "lost" | "routine"} MessageKind */
+/** @typedef {"ready" | "starting" | "notReady" | "terminating" | "stopped" | "completed"} PodState */
+/** @typedef {{key: string, letter: string, suffix: string, state: PodState, caption: string, colour: number}} Pod */
+/** @typedef {{route: string, kind: MessageKind, label: string, target?: string}} Message */
+/** @typedef {Message & {progress: number}} SentMessage `progress` runs from 0 to 1. */
+/** @typedef {{now: number, state: any, messages?: Message[], isRoutine?: boolean, isJump?: boolean}} Frame */
+
+/**
+ * An SVG element. Elements with the same key under the same parent are the same thing in the next frame.
+ * @typedef {object} Shape
+ * @property {string} tag
+ * @property {string} key
+ * @property {Record<string, string | number>} attributes
+ * @property {Shapes | string} children
+ * @property {string} [style]
+ * @property {string | string[]} [part] It is outlined while a stop highlights this part.
+ * @property {string} [object] The key of the object that a click selects; "" opens the details of all objects.
+ * @property {string} [name] The accessible name of that object.
+ * @property {string} [legend] The entry of the legend that explains it.
+ * @property {Pod} [pod]
+ * @property {number} [fit] The maximum width of a text, beyond which it ends in an ellipsis.
+ */
+/** @typedef {Shape | false | "" | 0 | null | undefined | ShapeList} Shapes Nested lists, in which falsy items are skipped. */
+/** @typedef {{[index: number]: Shapes, length: number}} ShapeList */
+
+/**
+ * What a figure is drawn from, besides its state.
+ * @typedef {object} Scene
+ * @property {number} now Seconds since the start of the run. It advances between frames, which drains timers.
+ * @property {SentMessage[]} messages The latest message on each route.
+ * @property {boolean} isNarrow
+ */
+/** @typedef {{width: number, height: number, shapes: Shapes}} Drawing */
+/** @typedef {(state: any, scene: Scene) => Drawing} Figure */
+
+/**
+ * A figure with its movements.
+ * @typedef {object} Sequence
+ * @property {string} figure
+ * @property {boolean} namesPods The reader also sees kubectl's output, so the legend lists the Pods' names.
+ * @property {string[]} highlighted
+ * @property {string} description
+ * @property {Frame[]} frames The first is the state from which the stop starts.
+ */
+/** @typedef {Sequence & {seconds: number, revision: number, title: string, say: any[], note: any[], ask: any, command: string, output: string[]}} Stop */
+
+export {};

@@ -1,0 +1,50 @@
+// @ts-check
+// Creates the elements of Markdown that Python has rendered (web/markdown.py). No markup is parsed here.
+
+import { make, whole } from "./dom.js";
+
+/** @typedef {string | any[]} ProseNode A text, or `[tag, attributes, ...children]`. */
+/** @typedef {string | ProseNode[]} Prose Rendered Markdown, or a plain text. */
+
+/**
+ * @param {Prose} prose
+ * @returns {(string | Element)[]}
+ */
+export function proseElements(prose) {
+  return typeof prose === "string" ? [prose] : prose.map(proseElement);
+}
+
+/** @param {ProseNode} node */
+function proseElement(node) {
+  if (typeof node === "string") return node;
+  const [tag, attributes, ...children] = node;
+  if (tag === "pre") return codeBlock(children.join(""), attributes.isCommand);
+  const element = make(tag, attributes, ...proseElements(children));
+  return tag === "table"
+    ? make("div", { class: "wide", tabindex: 0, role: "group", "aria-label": "Table" }, element)
+    : element;
+}
+
+/**
+ * A page with a terminal listens for clicks on `data-command`.
+ * @param {string} text
+ * @param {boolean} isCommand
+ */
+function codeBlock(text, isCommand) {
+  const code = make("code", {}, ...whole(text));
+  if (!isCommand) return make("pre", {}, code);
+  const unfoldObservation = () => {
+    const next = block.nextElementSibling;
+    if (!next?.matches(".observation")) return;
+    next.setAttribute("open", "");
+    next.scrollIntoView({ block: "nearest" });
+  };
+  const properties = {
+    type: "button",
+    "data-command": text,
+    title: "Run this in the terminal",
+    onclick: unfoldObservation,
+  };
+  const block = make("pre", {}, make("button", properties, code));
+  return block;
+}

@@ -1,0 +1,316 @@
+// @ts-check
+// A recorded run: its moments, the state at each of them, and what caused what.
+//
+// A run is played as a sequence of beats, one for each narration line. A beat takes the same time on the screen however
+// little time passed, and idle periods are shortened. The timeline is to scale, except that crowded beats are spread
+// into the idle period that follows. Stepping also stops at each step of the open component, such as a reconcile.
+
+/** @import { Beat, Change, Moment, Picture, Row, Step } from "./types.js" */
+
+import { countBefore, History } from "./history.js";
+import { restore } from "./objects.js";
+
+const BEAT_SECONDS = 2.2; // On the screen.
+const LANDING_SECONDS = 0.6; // Until the request has arrived and the picture changes.
+const SILENCE_PACE = 30; // Seconds of the run per second on the screen.
+const SILENCE_SECONDS_MAX = 12;
+const NOTABLE_SILENCE_SECONDS = 4;
+const SAME_TIME_SECONDS = 0.0005;
+const BEAT_WIDTH = 0.006; // As a share of the timeline's width.
+const BEATS_SHARE_MAX = 0.15;
+const ASIDE = new Set(["say", "ask", "met", "failed", "before"]);
+const BY_NUMBER = new Intl.Collator("en", { numeric: true }); // node-2 before node-10.
+const LINE = { seconds: 0, turn: 0, actor: "", because: "", objects: [], revisions: [], reasons: [], nodes: [] };
+
+/** @typedef {{playhead: number, x: number, t: number}} Knot */
+/** @typedef {{position: number, step?: Step, beat: Beat}} Stop The whole part of `position` is a turn. */
+
+/** The position of a beat among the stops: after its own writes. @param {Beat} beat */
+function positionOf(beat) {
+  const turn = Math.min(beat.last, Math.max(beat.first, beat.writes.at(-1)?.turn ?? 0));
+  return turn + (beat.number + 1) / 2 ** 20;
+}
+
+/** Replaces the steps of each group with its main step, which takes over their writes. @param {Step[]} steps */
+function mergeGroups(steps) {
+  const merged = [...Map.groupBy(steps, (step) => step.group || step).values()].map((group) => {
+    const main = group.reduce((best, step) => ((step.rank ?? 0) > (best.rank ?? 0) ? step : best));
+    const writes = group.flatMap((step) => step.writes).sort((a, b) => a.turn - b.turn);
+    return { ...main, writes, related: group.filter((step) => step !== main) };
+  });
+  return merged.sort((a, b) => a.turn - b.turn);
+}
+
+/** The components that act in a beat. @param {Beat} beat @returns {string[]} */
+export function componentsOf(beat) {
+  const lines = beat.line.style === "fault" ? [] : beat.lines;
+  const components = (beat.writes.length ? beat.writes : lines).map((each) => each.component);
+  return [...new Set(components)].filter(Boolean);
+}
+
+export class Run {
+  /** @type {Beat[]} */ beats = [];
+  /** @type {Knot[]} */ knots = [];
+  /** @type {Map<number, Beat>} By revision: the beat that describes it. */ beatOf = new Map();
+  /** @type {Map<string, Stop[]>} */ #stops = new Map();
+  isEmpty = false;
+  length = 0; // Of the playback, in seconds.
+
+  /** @param {any} data See kubesim/web/run_data.py. */
+  constructor(data) {
+    /** @type {string} */ this.title = data.title;
+    /** @type {number} */ this.seed = data.seed;
+    /** @type {number} */ this.end = data.end;
+    this.shown = data.shown;
+    this.rules = data.rules;
+    /** @type {Record<string, number> | undefined} Of a running cluster. */ this.heartbeats = data.heartbeats;
+    /** @type {Change[]} */ this.changes = data.changes;
+    /** @type {any[]} */ this.lines = [...data.lines].map((line, number) => ({ ...LINE, ...line, number }));
+    for (const line of this.lines) line.t = line.seconds;
+    restore(this.changes);
+    const later = this.changes.filter((change) => !change.initial);
+    const initial = [
+      { turn: 0, t: 0, shows: data.shown, views: data.views },
+      ...this.changes.filter((each) => each.initial),
+    ];
+    this.history = new History(initial, [...later, ...this.lines, ...(data.details ?? [])]);
+    this.byRevision = Map.groupBy(later, (change) => change.rev);
+    this.#groupLines();
+    this.#placeChanges();
+    this.#scale();
+    this.steps = this.#collectSteps(Map.groupBy(later, (change) => change.decided));
+    /** @type {Picture[]} Before the first beat, and then at the end of each beat. */
+    this.pictures = [Math.max(0, this.beats[0].first - 1), ...this.beats.map((beat) => beat.last)].map((turn) =>
+      this.history.keep(turn),
+    );
+    const nodes = new Set(this.changes.filter((change) => change.kind === "Node").map((change) => change.key));
+    this.nodes = [...nodes].sort(BY_NUMBER.compare).map((key) => {
+      const zone = this.pictures.findLast((picture) => picture.nodes.has(key))?.nodes.get(key).zone ?? "";
+      return { key, zone };
+    });
+  }
+
+  /**
+   * The change with a revision. Revisions repeat after an etcd restore, so it is the one nearest to the time `t`.
+   * @param {number} revision @param {number} t
+   */
+  writeOf(revision, t) {
+    return this.byRevision.get(revision)?.reduce((a, b) => (Math.abs(a.t - t) < Math.abs(b.t - t) ? a : b));
+  }
+
+  #groupLines() {
+    const add = (/** @type {any} */ line) => {
+      const placement = { first: 0, last: 0, changes: [], writes: [], from: 0, to: 0 };
+      this.beats.push({ number: this.beats.length, line, lines: [line], t: line.seconds, ...placement });
+    };
+    for (const line of this.lines) {
+      const isAside = ASIDE.has(line.style) || (line.style === "output" && !line.actor);
+      const last = this.beats.at(-1);
+      line.isLike &&= Boolean(last);
+      if (line.isLike) last?.lines.push(line);
+      else if (!isAside) add(line);
+      line.beat = this.beats.length - (line.style === "say" ? 0 : 1);
+    }
+    this.isEmpty = !this.beats.length;
+    if (this.isEmpty) add({ ...this.lines[0], seconds: 0 });
+    for (const line of this.lines) line.beat = Math.min(this.beats.length - 1, Math.max(0, line.beat));
+  }
+
+  // Divides the turns among the beats. A beat begins with the first change that it describes.
+  #placeChanges() {
+    let first = 0;
+    for (const beat of this.beats) {
+      const revisions = new Set(beat.lines.flatMap((line) => line.revisions));
+      beat.writes = [...revisions].flatMap((revision) => this.writeOf(revision, beat.t) ?? []);
+      beat.writes.sort((a, b) => a.turn - b.turn);
+      const ownTurn = Math.min(beat.line.turn, this.history.turnAt(beat.t + SAME_TIME_SECONDS) + 1);
+      first = Math.max(first, Math.min(ownTurn, beat.writes[0]?.turn ?? ownTurn));
+      beat.first = first;
+      for (const revision of revisions) this.beatOf.set(revision, beat);
+    }
+    const end = (this.history.rows.at(-1)?.turn ?? 0) + 1;
+    for (const beat of this.beats) beat.last = Math.max(beat.first, (this.beats[beat.number + 1]?.first ?? end) - 1);
+    for (const change of this.changes) {
+      change.beat = -1;
+      if (change.initial) continue;
+      const beat = this.#beatAt(change.turn);
+      const isCommand = beat.line.style === "step" && change.by === "kubectl";
+      change.beat = beat.number;
+      beat.changes.push(change);
+      if (this.beatOf.has(change.rev)) continue;
+      this.beatOf.set(change.rev, beat);
+      if (isCommand) beat.writes.push(change);
+    }
+  }
+
+  /** @param {number} turn */
+  #beatAt(turn) {
+    return this.beats[countBefore(this.beats, (beat) => beat.last < turn)] ?? this.beats[this.beats.length - 1];
+  }
+
+  /**
+   * Returns the steps by component. A step extends over the writes that carry it out: always over the first, and over
+   * the others until the next step begins.
+   * @param {Map<number | undefined, Change[]>} decided
+   */
+  #collectSteps(decided) {
+    const all = this.history.rows.flatMap((/** @type {Row | Change} */ row) =>
+      (row.steps ?? []).map((step) => {
+        const own = "key" in row ? [row] : (step.revisions ?? []).flatMap((each) => this.writeOf(each, row.t) ?? []);
+        return { ...step, t: row.t, turn: row.turn, writes: (step.decision && decided.get(step.decision)) || own };
+      }),
+    );
+    const steps = Map.groupBy(mergeGroups(all), (step) => step.component);
+    for (const own of steps.values()) {
+      own.forEach((step, number) => {
+        const next = own[number + 1]?.turn ?? Infinity;
+        const last = step.writes.findLast(
+          ({ turn, t }, place) => (!place || turn < next) && t - step.t < SAME_TIME_SECONDS,
+        );
+        step.turn = Math.max(step.turn, last?.turn ?? 0);
+      });
+      own.sort((a, b) => a.turn - b.turn);
+    }
+    return steps;
+  }
+
+  #scale() {
+    const count = this.beats.length;
+    const first = this.beats[0].t;
+    const duration = this.end - first;
+    const width = duration > 0 ? Math.min(BEAT_WIDTH, BEATS_SHARE_MAX / count) : 1 / count;
+    let playhead = 0;
+    let x = 0;
+    for (const beat of this.beats) {
+      beat.from = playhead;
+      x = Math.max(x, Math.min((beat.t - first) / (duration || 1), 1 - (count - beat.number) * width));
+      this.knots.push({ playhead, x, t: beat.t });
+      playhead += BEAT_SECONDS;
+      x += width;
+      beat.to = playhead;
+      this.knots.push({ playhead, x, t: beat.t });
+      playhead += Math.min(SILENCE_SECONDS_MAX, this.#silenceAfter(beat) / SILENCE_PACE);
+    }
+    this.length = playhead;
+    this.knots.push({ playhead, x: 1, t: this.end });
+  }
+
+  /** @param {Beat} beat */
+  #silenceAfter(beat) {
+    return Math.max(0, (this.beats[beat.number + 1]?.t ?? this.end) - beat.t);
+  }
+
+  /** @param {keyof Knot} from @param {keyof Knot} to @param {number} value */
+  #interpolate(from, to, value) {
+    const after = this.knots.findIndex((knot) => knot[from] >= value);
+    if (after <= 0) return this.knots[after < 0 ? this.knots.length - 1 : 0][to];
+    const a = this.knots[after - 1];
+    const b = this.knots[after];
+    return a[to] + ((b[to] - a[to]) * (value - a[from])) / (b[from] - a[from] || 1);
+  }
+
+  /** Where a moment of the playback is on the timeline, from 0 to 1. @param {number} playhead */
+  x(playhead) {
+    return this.#interpolate("playhead", "x", playhead);
+  }
+
+  /** @param {number} x */
+  playheadAtX(x) {
+    return this.#interpolate("x", "playhead", x);
+  }
+
+  /** The moment of the playback at which everything up to `t` has happened. @param {number} t */
+  playheadAt(t, beat = this.beats.findLast((each) => each.t <= t + SAME_TIME_SECONDS) ?? this.beats[0]) {
+    if (t - beat.t < 0.5) return beat.to - 0.01;
+    const until = this.beats[beat.number + 1]?.from ?? this.length;
+    return beat.to + (until - beat.to) * Math.min(1, (t - beat.t) / this.#silenceAfter(beat));
+  }
+
+  /** What the page shows at a moment of the playback. @param {number} playhead @returns {Moment} */
+  at(playhead) {
+    const beat = this.beats.findLast((candidate) => candidate.from <= playhead) ?? this.beats[0];
+    const isOver = playhead >= this.length - 0.005;
+    const t = isOver ? this.end : this.#interpolate("playhead", "t", playhead);
+    const hasLanded = playhead >= beat.from + LANDING_SECONDS;
+    const isSilent = playhead > beat.to && this.#silenceAfter(beat) > NOTABLE_SILENCE_SECONDS;
+    const reached = this.history.turnAt(Math.max(t, beat.t + (beat.line.lasted ?? 0)) + SAME_TIME_SECONDS);
+    const turn = Math.min(beat.last, Math.max(reached, Math.floor(positionOf(beat))));
+    const picture = hasLanded ? this.history.at(isOver ? beat.last : turn) : this.pictures[beat.number];
+    return { playhead, t, beat, hasLanded, isSilent, isOver, picture };
+  }
+
+  /** The stops while a component is open: its steps, and the beats that are not just one of them. @param {string} open */
+  #stopsOf(open) {
+    const steps = this.steps.get(open) ?? [];
+    const stepped = new Set(steps.flatMap((step) => step.writes));
+    const beats = this.beats.filter(({ writes }) => !writes.length || !writes.every((write) => stepped.has(write)));
+    /** @type {Stop[]} */
+    const stops = [
+      ...steps.map((step) => ({ position: step.turn, step, beat: this.#beatAt(step.turn) })),
+      ...beats.map((beat) => ({ position: positionOf(beat), beat })),
+    ];
+    return stops.sort((a, b) => a.position - b.position);
+  }
+
+  /**
+   * The moment at the first stop after a position (direction 1), before it (-1), or from it on (0).
+   * @param {string} open @param {number} position @param {number} direction @returns {Moment | undefined}
+   */
+  atStop(open, position, direction = 0) {
+    const stops = this.#stops.get(open) ?? this.#stopsOf(open);
+    this.#stops.set(open, stops);
+    const next = countBefore(stops, (stop) => (direction > 0 ? stop.position <= position : stop.position < position));
+    const stop = stops[direction < 0 ? next - 1 : next];
+    if (!stop) return undefined;
+    const { step, beat } = stop;
+    const t = step?.t ?? beat.t;
+    const picture = this.history.at(Math.floor(stop.position));
+    const flags = { hasLanded: true, isSilent: false, isOver: false };
+    return { playhead: this.playheadAt(t, beat), t, beat, picture, step, stop: stop.position, ...flags };
+  }
+
+  /** The next or the previous stop from a moment. @param {Moment} moment @param {string} open @param {number} direction */
+  stepFrom(moment, open, direction) {
+    const { beat, picture, hasLanded, isSilent, isOver } = moment;
+    const isAtBeat = hasLanded && !isSilent && !isOver;
+    return this.atStop(open, moment.stop ?? (isAtBeat ? positionOf(beat) : picture.turn + 0.99), direction);
+  }
+
+  /**
+   * The beat that caused a line, if it is known. Missing heartbeats are traced to the fault on that node, and a
+   * kubelet's action to its previous action on the Pod.
+   * @param {any} line @returns {Beat | undefined}
+   */
+  causeOf(line) {
+    const reasons = [...line.reasons].map((revision) => this.beatOf.get(revision));
+    const known = reasons.filter((beat) => beat && beat.number < line.beat);
+    if (known.length || ["fault", "step"].includes(line.style)) return known.at(-1);
+    const last = (/** @type {(other: any) => boolean} */ isCause) =>
+      this.beats.findLast((beat) => beat.number < line.beat && beat.lines.some(isCause));
+    if (line.actor === "kubectl") return last((other) => other.style === "step");
+    if (line.nodes.length) {
+      const isFault = (/** @type {any} */ other) =>
+        ["fault", "warning"].includes(other.style) && !other.revisions.length;
+      return last((other) => isFault(other) && [...other.nodes].some((node) => line.nodes.includes(node)));
+    }
+    return line.actor.includes("kubelet") ? last((other) => other.objects.includes(line.objects[0])) : undefined;
+  }
+
+  /** The chain of a line's causes, oldest first. @param {any} line */
+  causesOf(line) {
+    const chain = [];
+    for (let beat = this.causeOf(line); beat; beat = this.causeOf(beat.line)) chain.unshift(beat);
+    return chain;
+  }
+
+  /** The lines about an object up to a beat. @param {string} key */
+  lifeOf(key, beat = Infinity) {
+    const isAbout = (/** @type {any} */ line) => line.objects.includes(key) || line.nodes.includes(key);
+    return this.lines.filter((line) => line.beat <= beat && !ASIDE.has(line.style) && isAbout(line));
+  }
+
+  /** An object's last change up to a turn. @param {string} key @param {number} turn */
+  changeOf(key, turn) {
+    return this.changes.findLast((change) => change.key === key && (change.initial || change.turn <= turn));
+  }
+}

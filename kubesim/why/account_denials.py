@@ -1,0 +1,58 @@
+"""Reports a recent RBAC denial in the answer about a ServiceAccount, or about a Pod or workload that uses it."""
+
+from __future__ import annotations
+
+from itertools import takewhile
+
+from msgspec.structs import replace
+
+from kubesim.api.stored import Stored
+from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX
+from kubesim.why.past import History
+from kubesim.why.recent import RECENT_NS
+from kubesim.why.references.permissions import REFUSED, Denial
+from kubesim.why.references.reference import POD_SPECS, fields_at, pod_fields
+from kubesim.why.statement import Statement, age
+
+HAS_RUN = "status.initContainerStatuses|containerStatuses[].state|lastState.running|terminated"
+
+
+def with_denial(past: History, stored: Stored, reasons: list[Statement]) -> list[Statement]:
+    """Adds the latest denied request of the object's account, if it would still be denied.
+
+    A denial names only the account. If other programs share the account `default`, it is therefore added last.
+    """
+    kind = stored.object["kind"]
+    if kind != "ServiceAccount" and kind not in POD_SPECS:
+        return reasons
+    account = stored.name if kind == "ServiceAccount" else _account_of(stored)
+    user = f"{SERVICE_ACCOUNT_PREFIX}{stored.namespace}:{account}"
+    recent = takewhile(lambda each: past.now_ns - each.time_ns < RECENT_NS, reversed(past.records))
+    record = next((each for each in recent if each.event == REFUSED and each.fields["user"] == user), None)
+    if record is None or (denial := Denial(past, record)).decision.allowed:
+        return reasons
+    request = denial.request
+    scope = f"in namespace {request.namespace}" if request.namespace else "at the cluster scope"
+    cause, *others = denial.reasons()
+    text = (
+        f"{age(record.time_ns, past.now_ns).capitalize()}, RBAC denied a request of ServiceAccount {account} to "
+        f"{request.verb} {request.path or request.what} {scope}. {cause.text}"
+    )
+    found = [replace(cause, text=text, time_ns=record.time_ns), *others]
+    if kind == "ServiceAccount":
+        return [*found, *reasons]
+    pods = [pod for pod in past.living("Pod") if pod.namespace == stored.namespace and _account_of(pod) == account]
+    pods = [pod for pod in pods if any(fields_at(pod.object, HAS_RUN))]
+    own = [pod for pod in pods if pod.uid == stored.uid or (kind != "Pod" and pod.name.startswith(f"{stored.name}-"))]
+    if not any(list(past.life(f"Pod {pod.key}"))[-1].time_ns <= record.time_ns for pod in own):
+        return reasons
+    is_shared = account == "default" and any(_images(pod) != _images(stored) for pod in pods)
+    return [*reasons, found[0]] if is_shared else [*found, *reasons]
+
+
+def _account_of(stored: Stored) -> str:
+    return next((each.value for each in pod_fields(stored, "serviceAccountName")), "default")
+
+
+def _images(stored: Stored) -> list[str]:
+    return [each.value for each in pod_fields(stored, "containers[].image")]

@@ -1,0 +1,20 @@
+"""Explains failed connections, requests and DNS lookups, which `proxy/attempt_log.py` has recorded.
+
+The record says at which hop an attempt failed. The objects say why: `lookups.py`, `connections.py`, `policies.py` and
+`ingresses.py` each compare what the hop needed with what exists. `selection.py` finds the attempts of an object.
+"""
+
+from kubesim.why.attempts.case import Case
+from kubesim.why.attempts.explanation import describe_attempt, describe_sender, explain_attempt
+from kubesim.why.attempts.policies import allowed_connection
+from kubesim.why.attempts.selection import unresolved_attempts, with_attempts
+
+__all__ = [
+    "Case",
+    "allowed_connection",
+    "describe_attempt",
+    "describe_sender",
+    "explain_attempt",
+    "unresolved_attempts",
+    "with_attempts",
+]

@@ -1,0 +1,93 @@
+"""A failed attempt with its time, and the cause that was found for it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import msgspec
+
+from kubesim.api.attempts import Attempt
+from kubesim.api.meta import field
+from kubesim.api.services import TERMINAL_PHASES, balancer_addresses
+from kubesim.api.stored import Stored
+from kubesim.api.traffic import ATTEMPT_FAILED
+from kubesim.why.past import History
+
+CASES_MAX = 50
+
+
+class Case(NamedTuple):
+    """A failed attempt in a history."""
+
+    attempt: Attempt
+    time_ns: int
+    revision: int = 0  # The last revision before it; 0 means now.
+    has_recovered: bool = False  # Whether the same attempt has succeeded since.
+
+
+class Cause(NamedTuple):
+    """Why an attempt failed."""
+
+    text: str
+    remedy: str = ""
+    details: tuple[str, ...] = ()
+    blocked: Stored | None = None  # The object whose state is the deeper cause.
+    persists: bool = True  # False if the objects no longer show the cause.
+
+
+def recorded_cases(past: History) -> Iterator[Case]:
+    """Yields the latest failure of each source, target and hop, newest first."""
+    seen: set[object] = set()  # Only used for membership tests.
+    recovered_ns: dict[object, int] = {}
+    for record in reversed(past.records):
+        if record.event != ATTEMPT_FAILED:
+            continue
+        try:
+            attempt = msgspec.convert(record.fields, Attempt)
+        except msgspec.ValidationError:  # A recording may have been edited.
+            continue
+        key = (attempt.source, attempt.host, attempt.port, attempt.path)
+        if attempt.has_recovered:
+            recovered_ns[key] = record.time_ns
+            continue
+        is_search = not attempt.port and recovered_ns.get(key) == record.time_ns  # Another domain had the name.
+        if not is_search and (key, attempt.failure.hop) not in seen:
+            seen.add((key, attempt.failure.hop))
+            yield Case(attempt, record.time_ns, record.after, key in recovered_ns)
+        if len(seen) == CASES_MAX:
+            return
+
+
+def named(kind: str, key: str) -> str:
+    """`Pod web`, or outside the default namespace `Pod shop/web`."""
+    return f"{kind} {key.removeprefix('default/')}"
+
+
+def pod_at(past: History, address: str, revision: int) -> Stored | None:
+    """The Pod that had an address at a revision, or else the last one that had it. It is not on the host network."""
+    pods = [
+        pod
+        for pod in past.living("Pod", revision, naming=f'"{address}"')
+        if field(pod.object, "status.podIP") == address and not field(pod.object, "spec.hostNetwork")
+    ]
+    return min(pods, key=lambda pod: field(pod.object, "status.phase") in TERMINAL_PHASES, default=None)
+
+
+def target_pod(past: History, case: Case) -> Stored | None:
+    """The Pod to which an attempt was routed, as it was then."""
+    failure = case.attempt.failure
+    if failure.pod:
+        return past.get("Pod", failure.pod, case.revision) or past.last_state("Pod", failure.pod)
+    return pod_at(past, failure.address, case.revision) if failure.address else None
+
+
+def target_service(past: History, case: Case) -> Stored | None:
+    """The Service whose rules matched, or whose address was used, as it is now."""
+    failure = case.attempt.failure
+    if failure.service:
+        return past.get("Service", failure.service)
+    for service in past.living("Service", naming=f'"{failure.address}"') if failure.address else ():
+        if failure.address in (field(service.object, "spec.clusterIP"), *balancer_addresses(service.object)):
+            return service
+    return None

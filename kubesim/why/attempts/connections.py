@@ -1,0 +1,219 @@
+"""Explains a connection that failed at a Service, on its route or at a Pod."""
+
+from __future__ import annotations
+
+from kubesim.api.conditions import is_ready
+from kubesim.api.meta import field
+from kubesim.api.stored import Object, Stored
+from kubesim.api.traffic import AT_ROUTE, AT_SERVICE, LOST, NO_TLS, REFUSED, RESET, UNTRUSTED
+from kubesim.history.decision_text import format_list, format_seconds
+from kubesim.proxy.outside import OUTSIDE
+from kubesim.sim.clock import parse_timestamp_ns
+from kubesim.why.attempts.case import Case, Cause, named, target_pod, target_service
+from kubesim.why.observations import selected_pods
+from kubesim.why.outages import node_outage
+from kubesim.why.past import History
+from kubesim.why.state import ready_endpoints
+
+STARTING_SECONDS = 120  # A program that fails for this long after its start, and then works, was still starting.
+
+
+def sentence(words: str) -> str:
+    """Turns the reason of a hop into a sentence."""
+    return f"{words[:1].upper()}{words[1:]}." if words else ""
+
+
+def failed_connection(past: History, case: Case) -> Cause:
+    """Finds the cause from the hop at which the connection ended."""
+    failure = case.attempt.failure
+    service = target_service(past, case)
+    if failure.hop == AT_SERVICE and service is not None:
+        return _rejected(past, case, service)
+    if (pod := target_pod(past, case)) is not None and failure.hop != AT_ROUTE:
+        return _at_pod(past, case, pod, service)
+    if service is not None and not failure.service:
+        return _unknown_port(case, service)
+    if node := _node_with_address(past, failure.address):
+        return _at_node(past, case, node)
+    if service is not None and failure.status == LOST:
+        return _stale_endpoint(past, case, service)
+    return Cause(sentence(failure.reason), persists=not failure.service)
+
+
+def _rejected(past: History, case: Case, service: Stored) -> Cause:
+    failure = case.attempt.failure
+    if not field(service.object, "spec.selector") and not ready_endpoints(past, service.object):
+        return Cause(f"Service {service.name} has no spec.selector, and no EndpointSlice gives it a ready endpoint.")
+    if "Local" not in failure.reason or not ready_endpoints(past, service.object):
+        words = f"Service {service.name} had no ready endpoints" if "endpoints" in failure.reason else failure.reason
+        is_port_unserved = any(isinstance(each.get("targetPort"), str) for each in _ports(service))
+        is_blocked = is_port_unserved or not ready_endpoints(past, service.object)
+        return Cause(sentence(words), blocked=service if is_blocked else None, persists=is_blocked)
+    is_internal = failure.address == field(service.object, "spec.clusterIP")
+    policy = "internalTrafficPolicy" if is_internal else "externalTrafficPolicy"
+    nodes = sorted({pod.object["spec"]["nodeName"] for pod in selected_pods(past, service) if is_ready(pod.object)})
+    return Cause(
+        f"Service {service.name} has {policy} Local, so {failure.node}, which had none of its ready Pods, dropped the "
+        f"packets. Its Pods are on {format_list(nodes)}.",
+        f"With {policy} Cluster, a node also forwards to Pods on other nodes"
+        + ("." if is_internal else ", but replaces the client's address."),
+        persists=field(service.object, f"spec.{policy}") == "Local" and failure.node not in nodes,
+    )
+
+
+def _ports(service: Stored) -> list[Object]:
+    return list(field(service.object, "spec.ports") or ())
+
+
+def _unknown_port(case: Case, service: Stored) -> Cause:
+    """Explains a connection to the address of a Service that no rule matched."""
+    failure = case.attempt.failure
+    if case.attempt.node == OUTSIDE and failure.address == field(service.object, "spec.clusterIP"):
+        return Cause(f"{failure.address} is the ClusterIP of Service {service.name}, which works only in the cluster.")
+    ports = _ports(service)
+    if any((each["port"], each["protocol"]) == (failure.port, failure.protocol) for each in ports):
+        return Cause(f"{failure.node} had no rule for that port of Service {service.name}.", persists=False)
+    offered = format_list([f"{each['protocol']} port {each['port']}" for each in ports])
+    text = f"Service {service.name} has no {failure.protocol} port {failure.port}; it has {offered}."
+    for name in ("targetPort", "nodePort"):
+        if any(each.get(name) == failure.port != each["port"] for each in ports):
+            where = "its Pods" if name == "targetPort" else "the nodes"
+            return Cause(f"{text} {failure.port} is its {name}, which applies only to the addresses of {where}.")
+    return Cause(text)
+
+
+def _node_with_address(past: History, address: str) -> Stored | None:
+    nodes = past.living("Node", naming=f'"{address}"')
+    return next(
+        (node for node in nodes for each in field(node.object, "status.addresses") or () if each["address"] == address),
+        None,
+    )
+
+
+def _at_node(past: History, case: Case, node: Stored) -> Cause:
+    failure = case.attempt.failure
+    if failure.status != REFUSED:
+        is_down = node_outage(past, node.name) is not None
+        return Cause(sentence(failure.reason), blocked=node if is_down else None, persists=is_down)
+    ports = [
+        (each, port) for each in past.living("Service") for port in _ports(each) if each.namespace != "kube-system"
+    ]
+    if any(port.get("nodePort") == failure.port for _, port in ports):
+        return Cause(f"{node.name} had no rule for the nodePort {failure.port}.", persists=False)
+    details = [
+        f"{failure.port} is a port of {named('Service', service.key)}, "
+        + (f"whose nodePort is {port['nodePort']}." if "nodePort" in port else "which has no nodePort.")
+        for service, port in ports
+        if failure.port in (port["port"], port.get("targetPort")) and service.key != "default/kubernetes"
+    ]
+    others = [f"{port['nodePort']} ({named('Service', each.key)})" for each, port in ports if "nodePort" in port]
+    details = details or [f"The nodePorts are {format_list(others)}."] * bool(others)
+    text = f"No Service has the nodePort {failure.port}, and nothing listens on that port of {node.name}."
+    return Cause(" ".join([text, *details[:1]]), details=tuple(details[1:3]))
+
+
+def _stale_endpoint(past: History, case: Case, service: Stored) -> Cause:
+    failure = case.attempt.failure
+    text = f"kube-proxy sent it to {failure.address}, an endpoint of Service {service.name} that no Pod had."
+    if not field(service.object, "spec.selector"):
+        return Cause(f"{text} The Service has no selector, so no controller updates its endpoints.")
+    node = past.get("Node", case.attempt.node)
+    is_cut_off = node is not None and node_outage(past, node.name) is not None
+    return Cause(
+        f"{text} The node's rules were out of date.", blocked=node if is_cut_off else None, persists=is_cut_off
+    )
+
+
+def _at_pod(past: History, case: Case, then: Stored, service: Stored | None) -> Cause:
+    """`then` is the Pod as it was at the time of the attempt."""
+    failure = case.attempt.failure
+    name = named("Pod", then.key)
+    pod = past.get("Pod", then.key)
+    pod = pod if pod is not None and pod.uid == then.uid else None
+    node = past.get("Node", then.object["spec"]["nodeName"])
+    if failure.status == LOST and node is not None and node_outage(past, node.name):
+        return Cause(f"It was sent to {name} on {node.name}.", blocked=node)
+    if then.metadata.deletion_timestamp:
+        return _terminating(then, name, service)
+    if not running_since(then.object):
+        return Cause(f"{name} had no running container.", blocked=pod, persists=pod is not None)
+    if service is not None and (starting := _starting(past, case, then, service)) is not None:
+        return starting
+    text = _response(case, name)
+    if service is not None and failure.status == REFUSED:
+        text = f"{_forwarding(service, failure.port)} {text}".lstrip()
+    elif case.attempt.address == "127.0.0.1":
+        text = f"In a Pod, localhost is that Pod itself. {text}"
+    persists = pod is not None and (service is None or _still_forwards(past, service, pod, failure.port))
+    return Cause(text, _remedy(failure.reason, case), persists=persists)
+
+
+def _still_forwards(past: History, service: Stored, pod: Stored, port: int) -> bool:
+    """Whether a Service still leads to this port of a Pod."""
+    is_selected = any(each.uid == pod.uid for each in selected_pods(past, service))
+    return (is_selected or not field(service.object, "spec.selector")) and _targets(service, port) is not None
+
+
+def _response(case: Case, name: str) -> str:
+    attempt = case.attempt
+    failure = attempt.failure
+    if failure.status.startswith("HTTP"):
+        response = f'"{failure.reason}"' if failure.reason else "that status"
+        return f"{name} itself responded to {attempt.backend_path or attempt.path} with {response}."
+    if failure.status == UNTRUSTED:
+        return f"The client did not accept the certificate of {name}: {failure.reason}."
+    if failure.status in (REFUSED, RESET, NO_TLS):
+        return f"In {name}, {failure.reason}."
+    return f"{name} did not respond{f': {failure.reason}' if failure.reason else ' in time'}."
+
+
+def _remedy(reason: str, case: Case) -> str:
+    if "only at 127.0.0.1" in reason and case.attempt.failure.status == REFUSED:
+        return "Only a program that listens on 0.0.0.0 accepts connections from outside its Pod."
+    return ""
+
+
+def _targets(service: Stored, pod_port: int) -> Object | None:
+    """The port of a Service that forwards to this port of its Pods, or may do so by name."""
+    ports = sorted(_ports(service), key=lambda each: each["targetPort"] != pod_port)
+    return next((each for each in ports if each["targetPort"] == pod_port or isinstance(each["targetPort"], str)), None)
+
+
+def _forwarding(service: Stored, pod_port: int) -> str:
+    port = _targets(service, pod_port)
+    if port is None or (port["targetPort"] != pod_port and len(_ports(service)) > 1):
+        return ""
+    default = " (by default, it equals port)" if port["port"] == port["targetPort"] else ""
+    return f"Service {service.name} forwards port {port['port']} to targetPort {port['targetPort']}{default}."
+
+
+def running_since(pod: Object) -> str:
+    """When the last of a Pod's running containers started; "" if none runs."""
+    statuses = field(pod, "status.containerStatuses") or ()
+    return max((field(each, "state.running.startedAt") or "" for each in statuses), default="")
+
+
+def _starting(past: History, case: Case, pod: Stored, service: Stored) -> Cause | None:
+    """Explains a failure that ended by itself, in a Pod that had just started and has no readiness probe."""
+    seconds = (past.began_unix_ns + case.time_ns - parse_timestamp_ns(running_since(pod.object))) / 1e9
+    status = case.attempt.failure.status
+    is_unavailable = status == REFUSED or status.startswith("HTTP 5")
+    has_probe = any(each.get("readinessProbe") or each.get("startupProbe") for each in pod.object["spec"]["containers"])
+    if has_probe or not is_unavailable or not case.has_recovered or seconds > STARTING_SECONDS:
+        return None
+    return Cause(
+        f"It went to Pod {pod.name}, which had started {format_seconds(max(1, seconds))} before. That Pod has no "
+        f"readiness probe, so it became an endpoint of Service {service.name} as soon as its container ran.",
+        "With a readinessProbe, a Pod gets traffic only when its program can serve it.",
+    )
+
+
+def _terminating(pod: Stored, name: str, service: Stored | None) -> Cause:
+    text = f"It went to {name}, which was terminating."
+    if service is None or any(field(each, "lifecycle.preStop") for each in pod.object["spec"]["containers"]):
+        return Cause(text, persists=False)
+    return Cause(
+        f"{text} A Pod gets SIGTERM while it is still being removed from the endpoints, and this one has no "
+        "preStop hook.",
+        "A preStop hook that sleeps for a few seconds keeps the program serving until no new requests arrive.",
+    )

@@ -1,0 +1,108 @@
+"""Words a failed attempt and its cause."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from msgspec.structs import replace
+
+from kubesim.api.attempts import Attempt
+from kubesim.api.stored import Stored
+from kubesim.api.traffic import (
+    AT_DNS,
+    AT_EGRESS_POLICY,
+    AT_INGRESS,
+    AT_INGRESS_POLICY,
+    LOST,
+    NO_TLS,
+    REFUSED,
+    RESET,
+    UNTRUSTED,
+)
+from kubesim.proxy.outside import OUTSIDE
+from kubesim.why.attempts.case import Case, Cause, named, recorded_cases
+from kubesim.why.attempts.connections import failed_connection
+from kubesim.why.attempts.ingresses import controller_response, with_forwarding
+from kubesim.why.attempts.lookups import unknown_name
+from kubesim.why.attempts.policies import denied_connection
+from kubesim.why.observations import ROOT_CAUSE
+from kubesim.why.past import History
+from kubesim.why.statement import Statement
+
+OUTCOMES = {
+    LOST: "timed out",
+    REFUSED: "was refused",
+    RESET: "was reset",
+    UNTRUSTED: "failed the TLS verification",
+    NO_TLS: "failed in the TLS handshake",
+}
+DEFAULT_PORTS = {"http": 80, "https": 443}
+GATEWAY_ERRORS = ("HTTP 502", "HTTP 504")
+PROXY_TIMEOUT_NS = 70 * 10**9  # A proxy reports its failed connection within this time.
+
+# Returns the reasons for the state of an object if something blocks it, and otherwise none.
+Blockers = Callable[[Stored], list[Statement]]
+
+
+def describe_sender(node: str, pod: str) -> str:
+    """`Pod client`, `node-1`, `outside the cluster`."""
+    if pod:
+        return named("Pod", pod)
+    return "outside the cluster" if node == OUTSIDE else node
+
+
+def describe_attempt(attempt: Attempt) -> str:
+    """`a request from Pod client to http://web/api got HTTP 503`."""
+    sender = describe_sender(attempt.node, attempt.pod)
+    if not attempt.port:
+        return f"a DNS lookup of {attempt.host} from {sender} failed ({attempt.status})"
+    outcome = (
+        OUTCOMES.get(attempt.status) or f"{'got' if attempt.status.startswith('HTTP') else 'was'} {attempt.status}"
+    )
+    if not attempt.path:
+        return f"a connection from {sender} to {attempt.host}:{attempt.port} {outcome}"
+    scheme = "https" if attempt.tls else "http"
+    port = "" if attempt.port == DEFAULT_PORTS[scheme] else f":{attempt.port}"
+    return f"a request from {sender} to {scheme}://{attempt.host}{port}{attempt.path} {outcome}"
+
+
+def find_cause(past: History, case: Case) -> Cause:
+    """Compares what the failed hop needed with the objects that exist now."""
+    attempt = case.attempt
+    hop = attempt.failure.hop
+    if hop == AT_DNS:
+        return unknown_name(past, attempt)
+    if hop == AT_INGRESS:
+        return controller_response(past, attempt, case.revision)
+    if hop in (AT_EGRESS_POLICY, AT_INGRESS_POLICY):
+        return denied_connection(past, case)
+    if (onward := _onward_failure(past, case)) is not None:
+        cause = find_cause(past, onward)
+        return cause._replace(text=f"Just before, {describe_attempt(onward.attempt)}. {cause.text}".rstrip())
+    cause = failed_connection(past, case)
+    return with_forwarding(past, attempt, cause) if attempt.ingress else cause
+
+
+def _onward_failure(past: History, case: Case) -> Case | None:
+    """The failure behind the 502 or 504 of a proxy that runs in a Pod. Only one proxy is followed."""
+    failure = case.attempt.failure
+    for other in recorded_cases(past) if failure.pod and failure.status in GATEWAY_ERRORS else ():
+        is_recent = abs(case.time_ns - other.time_ns) <= PROXY_TIMEOUT_NS
+        if is_recent and other.attempt.pod == failure.pod and other.attempt.failure.status not in GATEWAY_ERRORS:
+            return other
+    return None
+
+
+def explain_attempt(past: History, case: Case, blockers: Blockers) -> tuple[list[Statement], bool]:
+    """Returns the statements about the cause, the most specific first, and whether that cause persists."""
+    cause = find_cause(past, case)
+    deeper = [] if cause.blocked is None else blockers(cause.blocked)
+    persists = cause.persists and (cause.blocked is None or bool(deeper))
+    details = list(map(Statement, cause.details))
+    if not deeper:
+        remedy = cause.remedy if persists else ""
+        own = [Statement(cause.text, remedy, depth=ROOT_CAUSE)] if cause.text else []
+        return [*own, *details], persists
+    root, *others = [replace(each, is_cause=False) for each in sorted(deeper, key=lambda each: not each.is_cause)]
+    first = replace(root, text=f"{cause.text} {root.text}".lstrip(), remedy=root.remedy or cause.remedy, concise=None)
+    return [first, *others, *details], persists

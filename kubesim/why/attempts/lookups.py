@@ -1,0 +1,138 @@
+"""Explains a name that the DNS server does not know."""
+
+from __future__ import annotations
+
+from kubesim.api.attempts import NO_ADDRESS, Attempt
+from kubesim.api.conditions import is_ready
+from kubesim.api.meta import controller_of, field
+from kubesim.api.services import balancer_addresses
+from kubesim.api.stored import Stored
+from kubesim.kubelet.pod_names import DOMAIN, hostname_of
+from kubesim.proxy.outside import OUTSIDE
+from kubesim.why.attempts.case import Cause, named
+from kubesim.why.past import History
+from kubesim.why.references import describe_missing
+
+SOLVED = Cause("", persists=False)
+
+
+def labels_of_name(name: str) -> list[str]:
+    """The labels of a name before `.svc` or `.svc.cluster.local`."""
+    return name.lower().removesuffix(f".svc.{DOMAIN}").removesuffix(".svc").split(".")
+
+
+def unknown_name(past: History, attempt: Attempt) -> Cause:
+    """Compares a name with the Services and Pods that exist."""
+    namespace = attempt.pod.partition("/")[0] or "default"
+    labels = labels_of_name(attempt.host)
+    if attempt.node == OUTSIDE:
+        if (ingress := _ingress_with_host(past, attempt.host)) and not balancer_addresses(ingress.object):
+            return Cause(f"{named('Ingress', ingress.key)} has that host, but no address.", blocked=ingress)
+        return Cause("The names of Services resolve only inside the cluster.")
+    if not attempt.asks_cluster and _services_named(past, labels[:2]):
+        return _other_resolver(past, attempt)
+    if attempt.status not in ("NXDOMAIN", NO_ADDRESS):
+        return Cause(f"The cluster's DNS server returned {attempt.status}.")
+    service = past.get("Service", f"{(*labels, namespace)[1]}/{labels[0]}")
+    if service is not None and attempt.is_absolute and len(labels) <= 2 and not attempt.host.endswith(DOMAIN):
+        return Cause(
+            "The client did not use the search path of /etc/resolv.conf; dig does not, and neither does busybox's "
+            f"nslookup for a name with a dot. The full name is {service.name}.{service.namespace}.svc.{DOMAIN}."
+        )
+    if len(labels) == 1:
+        return _service_name(past, namespace, labels[0], is_short=True)
+    if len(labels) == 2 and past.get("Namespace", labels[1]):
+        is_searched = labels[1] == namespace and attempt.host.endswith(DOMAIN)
+        return _service_name(past, labels[1], labels[0], is_short=is_searched)
+    if len(labels) == 3 and past.get("Namespace", labels[2]):
+        namespace = labels.pop()
+    if len(labels) == 2 and (service := past.get("Service", f"{namespace}/{labels[1]}")):
+        return _pod_name(past, service, labels[0])
+    return _other_name(past, attempt, namespace, labels)
+
+
+def _services_named(past: History, names: list[str]) -> list[Stored]:
+    return [each for name in names for each in past.living("Service", naming=f'"{name}"') if each.name == name]
+
+
+def _ingress_with_host(past: History, host: str) -> Stored | None:
+    for ingress in past.living("Ingress", naming=f'"{host}"'):
+        if any(rule.get("host") == host for rule in field(ingress.object, "spec.rules") or ()):
+            return ingress
+    return None
+
+
+def _other_resolver(past: History, attempt: Attempt) -> Cause:
+    pod = past.get("Pod", attempt.pod) if attempt.pod else None
+    if pod is None:
+        return Cause("The query went to the node's DNS server, which does not know Services.", persists=not attempt.pod)
+    policy = field(pod.object, "spec.dnsPolicy")
+    if policy == "None":
+        return Cause(f"Pod {pod.name} has dnsPolicy None, and its dnsConfig does not name the cluster's DNS server.")
+    is_on_host = field(pod.object, "spec.hostNetwork")
+    setting = (
+        "hostNetwork and dnsPolicy ClusterFirst (the default)" if policy == "ClusterFirst" else f"dnsPolicy {policy}"
+    )
+    return Cause(
+        f"Pod {pod.name} has {setting}, so it uses its node's DNS server, which does not know Services.",
+        f"With dnsPolicy {'ClusterFirstWithHostNet' if is_on_host else 'ClusterFirst'}, it uses the cluster's DNS.",
+    )
+
+
+def _service_name(past: History, namespace: str, name: str, *, is_short: bool) -> Cause:
+    service = past.get("Service", f"{namespace}/{name}")
+    if service is not None:
+        if target := field(service.object, "spec.externalName"):
+            return Cause(f"Service {name} is an alias for the externalName {target}, which does not resolve.")
+        if field(service.object, "spec.clusterIP") == "None":
+            return Cause(f"Service {name} is headless, so its name needs a ready endpoint.", blocked=service)
+        return SOLVED
+    missing = describe_missing(past, "Service", namespace, name)
+    if elsewhere := _services_named(past, [name]):
+        rule = "A short name finds only Services in the Pod's namespace. " if is_short else ""
+        return Cause(missing, f"{rule}The name of that Service is {name}.{elsewhere[0].namespace}.")
+    if past.get("Pod", f"{namespace}/{name}"):
+        rule = "A Pod gets one if it sets spec.hostname, and spec.subdomain to the name of a headless Service."
+        return Cause(f"{name} is the name of a Pod, which is not a DNS name. {rule}", details=(missing,))
+    for kind in ("Deployment", "StatefulSet"):
+        if past.get(kind, f"{namespace}/{name}"):
+            return Cause(f"{name} is the name of a {kind}, which gets no DNS name.", details=(missing,))
+    return Cause(missing)
+
+
+def _pod_name(past: History, service: Stored, host: str) -> Cause:
+    """Explains a name of the form HOSTNAME.SERVICE."""
+    pods = (pod for pod in past.living("Pod", naming=f'"{host}"') if pod.namespace == service.namespace)
+    pod = next((pod for pod in pods if host in (pod.name, hostname_of(pod.object, ""))), None)
+    if pod is None:
+        return Cause(describe_missing(past, "Pod", service.namespace, host))
+    subdomain = field(pod.object, "spec.subdomain")
+    if subdomain != service.name:
+        owner = controller_of(pod.object) or {}
+        source = f", from spec.serviceName of StatefulSet {owner['name']}" if owner.get("kind") == "StatefulSet" else ""
+        actual = f"the subdomain {subdomain}{source}" if subdomain else "no subdomain"
+        return Cause(f"Pod {pod.name} has {actual}. The name {host}.{service.name} needs the subdomain {service.name}.")
+    if (hostname := field(pod.object, "spec.hostname")) != host:
+        actual = f"the hostname {hostname}" if hostname else "no spec.hostname"
+        return Cause(f"Pod {pod.name} has {actual}, and that field is the first label of its DNS name.")
+    if not is_ready(pod.object) and not field(service.object, "spec.publishNotReadyAddresses"):
+        return Cause(
+            f"Pod {pod.name} is not ready, and Service {service.name} publishes only the names of ready Pods.",
+            "With publishNotReadyAddresses, a Service also publishes the names of Pods that are not ready.",
+            blocked=pod,
+        )
+    if field(service.object, "spec.clusterIP") != "None":
+        return Cause(f"Service {service.name} is not headless (clusterIP: None).")
+    return Cause("", blocked=service)
+
+
+def _other_name(past: History, attempt: Attempt, namespace: str, labels: list[str]) -> Cause:
+    if services := _services_named(past, labels[:1]):
+        service = min(services, key=lambda each: each.namespace not in (*labels, namespace))
+        full = f"{service.name}.{service.namespace}.svc.{DOMAIN}"
+        return Cause(f"The name of {named('Service', service.key)} is {full}, or {service.name}.{service.namespace}.")
+    if ingress := _ingress_with_host(past, attempt.host):
+        return Cause(f"{named('Ingress', ingress.key)} has that host, but an Ingress creates no DNS record.")
+    if len(labels) == 2 and past.get("Pod", f"{namespace}/{labels[0]}"):
+        return Cause(describe_missing(past, "Service", namespace, labels[1]))
+    return Cause("No Service has that name.")

@@ -1,0 +1,202 @@
+"""Finds the latest failed attempt that involves an object, and places it among the object's reasons."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from kubesim.api.meta import controller_of, field
+from kubesim.api.selectors import equality_selector
+from kubesim.api.stored import Stored
+from kubesim.api.traffic import (
+    AT_DNS,
+    AT_EGRESS_POLICY,
+    AT_INGRESS,
+    AT_INGRESS_POLICY,
+    AT_ROUTE,
+    AT_SERVICE,
+    LOST,
+    REFUSED,
+)
+from kubesim.sim import subject_name
+from kubesim.sim.clock import parse_timestamp_ns
+from kubesim.why.attempts.case import Case, recorded_cases, target_pod, target_service
+from kubesim.why.attempts.explanation import Blockers, describe_attempt, explain_attempt, find_cause
+from kubesim.why.attempts.ingresses import ingresses_for, serves_host
+from kubesim.why.attempts.lookups import labels_of_name
+from kubesim.why.attempts.policies import connection_of, isolating_policies
+from kubesim.why.past import History
+from kubesim.why.recent import RECENT_NS
+from kubesim.why.relevance import distinct
+from kubesim.why.reports import container_statuses
+from kubesim.why.statement import Statement, age
+
+NETWORK_ERROR = re.compile(r"connect|resolv|address|host|timed? ?out|refused|reach|http|[45]0\d", re.IGNORECASE)
+EXIT_NS = 3 * 10**9
+TIMEOUT_NS = 130 * 10**9  # The longest time that a client waits for a lost packet.
+POD_KINDS = ("Pod", "Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job", "CronJob")
+NAMED_KINDS = ("Service", "Pod", "Deployment", "StatefulSet")  # Clients look up their names.
+NETWORK_KINDS = ("Service", "Ingress", "NetworkPolicy")
+
+
+def with_attempts(past: History, stored: Stored, reasons: list[Statement], blockers: Blockers) -> list[Statement]:
+    """Adds the latest failure that involves an object. One whose cause persists is preferred."""
+    ended: list[Statement] = []
+    cases = list(recorded_cases(past)) if stored.object["kind"] in (*POD_KINDS, *NETWORK_KINDS) else []
+    if stored.object["kind"] == "Ingress":  # A request for another host matters only if nothing else is wrong.
+        own = [each for each in cases if each.attempt.ingress or serves_host(stored, each.attempt.host)]
+        is_fine = all(each.decision and not each.is_blocking for each in reasons)
+        cases = [*own, *(each for each in cases if is_fine and each not in own)]
+    for case in cases:
+        is_sender = _is_sender(past, case, stored)
+        if not is_sender and not _is_target(past, case, stored):
+            continue
+        found, persists = explain_attempt(past, case, blockers)
+        is_recent = past.now_ns - case.time_ns < RECENT_NS
+        if persists and (is_recent or not case.has_recovered):
+            return _place(past, stored, _with_symptom(past, case, found), reasons, case, is_sender=is_sender)
+        if is_recent and not ended:
+            ended = _with_symptom(past, case, found, has_ended=True)[:1]
+    return [*reasons, *ended]
+
+
+def _with_symptom(past: History, case: Case, found: list[Statement], *, has_ended: bool = False) -> list[Statement]:
+    """Joins the symptom and the first statement about its cause."""
+    symptom = f"{age(case.time_ns, past.now_ns).capitalize()}, {describe_attempt(case.attempt)}."
+    first, *others = found or [Statement("")]
+    cause, newline, quotation = first.text.partition("\n")
+    text = f"{symptom} {cause}".rstrip()
+    if case.has_recovered or has_ended:
+        text += " A later attempt succeeded." if case.has_recovered else " That may no longer apply."
+    return [replace(first, text=f"{text}{newline}{quotation}", concise=None, time_ns=case.time_ns), *others]
+
+
+def _precedes_exit(past: History, case: Case, reasons: list[Statement]) -> bool:
+    """Whether a container of the sender exited with an error as soon as it noticed the failure."""
+    logs = [each.decision.values["log"] for each in reasons if each.decision and each.decision.values.get("log")]
+    if logs and not NETWORK_ERROR.search(logs[0][-1]) and case.attempt.host not in logs[0][-1]:
+        return False  # The program went on, and failed for another reason.
+    pod = past.last_state("Pod", case.attempt.pod)
+    delay_ns = TIMEOUT_NS if case.attempt.status in (LOST, "timeout") else EXIT_NS
+    for container in container_statuses(pod.object) if pod else ():
+        for end in filter(None, (field(container, f"{each}.terminated") for each in ("state", "lastState"))):
+            ended_ns = parse_timestamp_ns(end["finishedAt"]) - past.began_unix_ns if end.get("finishedAt") else 0
+            if end.get("exitCode") and -EXIT_NS <= ended_ns - case.time_ns <= delay_ns:
+                return True
+    return False
+
+
+def _place(
+    past: History, stored: Stored, found: list[Statement], reasons: list[Statement], case: Case, *, is_sender: bool
+) -> list[Statement]:
+    """What blocks a Pod explains more than a failed attempt does, unless the Pod may be blocked by that failure."""
+    blocking = [each for each in reasons if each.is_blocking]
+    if blocking and stored.object["kind"] in POD_KINDS:
+        is_waiting = any(each.rule.endswith(("pod.init-container", "container.not-ready")) for each in blocking)
+        if not is_sender or case.has_recovered or not (is_waiting or _precedes_exit(past, case, reasons)):
+            return distinct([*reasons, *(found if is_sender else found[:1])])
+        reasons = [replace(each, remedy="") if each.rule.endswith("pod.init-container") else each for each in reasons]
+    elif (blocking and case.has_recovered) or _is_superseded(found[0], reasons, case):
+        return distinct([*reasons, *found[:1]])
+    lead = replace(found[0], is_cause=True)
+    return distinct([lead, *found[1:], *(each for each in reasons if each.text not in lead.text)])
+
+
+def _is_superseded(lead: Statement, reasons: list[Statement], case: Case) -> bool:
+    """Whether something else has gone wrong since the attempt."""
+    if any(each.text in lead.text for each in reasons):
+        return False
+    return any(
+        each.time_ns > case.time_ns and (each.is_blocking or each.rule.startswith("kubelet.restart."))
+        for each in reasons
+    )
+
+
+def _controls(past: History, owner: Stored, pod: Stored | None) -> bool:
+    """Whether an object is a Pod or one of its controllers."""
+    chain = [pod] if pod else []
+    for _ in range(2):  # A ReplicaSet or a Job, and then a Deployment or a CronJob.
+        if chain and (reference := controller_of(chain[-1].object)):
+            chain += filter(None, [past.last_state(reference["kind"], f"{owner.namespace}/{reference['name']}")])
+    return bool(chain) and chain[0].namespace == owner.namespace and any(each.uid == owner.uid for each in chain)
+
+
+def _is_sender(past: History, case: Case, stored: Stored) -> bool:
+    key = case.attempt.pod
+    if stored.object["kind"] not in POD_KINDS or not key.startswith(f"{stored.namespace}/"):
+        return False
+    return _controls(past, stored, past.get("Pod", key, case.revision))
+
+
+def _is_target(past: History, case: Case, stored: Stored) -> bool:
+    attempt = case.attempt
+    hop = attempt.failure.hop
+    kind = stored.object["kind"]
+    if kind == "Ingress":
+        return (hop == AT_INGRESS or bool(attempt.ingress)) and stored in ingresses_for(past, attempt)
+    if kind == "NetworkPolicy":
+        is_denied = hop in (AT_EGRESS_POLICY, AT_INGRESS_POLICY)
+        return is_denied and any(
+            each["metadata"]["uid"] == stored.uid for each in isolating_policies(past, *connection_of(past, case))
+        )
+    if hop == AT_DNS:
+        return kind in NAMED_KINDS and stored.name in labels_of_name(attempt.host)[:2]
+    if not attempt.port and kind == "Service" and stored.name == labels_of_name(attempt.host)[0]:
+        return True  # No DNS server responded to a query for its name.
+    service = target_service(past, case)
+    if kind == "Service":
+        return stored.key == (service.key if service else "") or _is_near_port(past, case, stored, service)
+    if hop in (AT_SERVICE, AT_ROUTE) and service is not None:
+        return _selects(service, stored)
+    return _controls(past, stored, target_pod(past, case))
+
+
+def _is_near_port(past: History, case: Case, service: Stored, matched: Stored | None) -> bool:
+    """Whether an attempt that no Service matched was meant for this one."""
+    failure = case.attempt.failure
+    if failure.service:  # An Ingress names a Service that is not in its namespace.
+        return matched is None and failure.service.partition("/")[2] == service.name
+    if (pod := target_pod(past, case)) is not None:
+        return field(service.object, "spec.clusterIP") == "None" and _selects(service, pod)
+    if matched is not None or failure.status != REFUSED:
+        return False
+    # A node refused the port of a Service. That names the Service only if it has a nodePort, or is the only such one.
+    ports = [(each.uid, port) for each in past.living("Service") for port in field(each.object, "spec.ports") or ()]
+    near = [(uid, port) for uid, port in ports if failure.port in (port["port"], port.get("targetPort"))]
+    return any(uid == service.uid and ("nodePort" in port or len(near) == 1) for uid, port in near)
+
+
+def _selects(service: Stored, stored: Stored) -> bool:
+    selector = field(service.object, "spec.selector")
+    labels = field(stored.object, "spec.template.metadata.labels") or stored.metadata.labels
+    return bool(selector) and service.namespace == stored.namespace and equality_selector(selector).matches(labels)
+
+
+def unresolved_attempts(past: History, namespace: str) -> list[tuple[str, Statement]]:
+    """Returns the recent failures in a namespace whose cause persists and is not the state of another object."""
+    found: dict[str, tuple[str, Statement]] = {}
+    for case in recorded_cases(past):
+        attempt = case.attempt
+        is_over = case.has_recovered or past.now_ns - case.time_ns >= RECENT_NS
+        is_client_error = attempt.failure.status.startswith("HTTP 4") and attempt.failure.pod and not attempt.ingress
+        # A Service that leads to a closed port fails for every client, also after `kubectl run --rm` has ended.
+        is_closed_port = attempt.failure.status == REFUSED and attempt.failure.pod
+        is_client_gone = attempt.pod and past.get("Pod", attempt.pod) is None
+        if is_over or is_client_error or (is_client_gone and not is_closed_port):
+            continue
+        subject = next((each for each in _subjects(past, case) if each.namespace == namespace), None)
+        if subject is not None and (cause := find_cause(past, case)).persists and cause.blocked is None:
+            statement = _with_symptom(past, case, [Statement(cause.text, cause.remedy)])[0]
+            found.setdefault(cause.text, (subject_name(subject), statement))
+    return list(found.values())
+
+
+def _subjects(past: History, case: Case) -> Iterator[Stored]:
+    attempt = case.attempt
+    if attempt.ingress or attempt.failure.hop == AT_INGRESS:
+        yield from ingresses_for(past, attempt)
+    if attempt.port:
+        yield from filter(None, [target_service(past, case)])
+    yield from filter(None, [past.get("Pod", attempt.pod) if attempt.pod else None])

@@ -1,0 +1,190 @@
+"""Follows what an object is waiting for, across components, to the root cause.
+
+A decision names the objects that it waits for, and those have their own decisions: Deployment, ReplicaSet, Pod, Node.
+An owner that is not waiting can still have dependents that are, such as a ReplicaSet whose Pods all exist but crash.
+Objects with equal explanations are reported once, and no object is visited twice.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+
+from msgspec.structs import replace
+
+from kubesim.api.conditions import is_ready
+from kubesim.api.meta import controller_of
+from kubesim.api.stored import Stored
+from kubesim.history.decision_text import describe_decision, format_list, short_name
+from kubesim.history.imported import Source
+from kubesim.sim import subject_name
+from kubesim.why.changes import last_pod_loss
+from kubesim.why.checks import pending_deletion
+from kubesim.why.observations import ROOT_CAUSE, obstacles, restrictions, selected_pods
+from kubesim.why.past import History
+from kubesim.why.relevance import is_pod_failure
+from kubesim.why.reports import Report, reports
+from kubesim.why.standing import Standing, is_secondary, standing_of
+from kubesim.why.state import EXISTS, describe_state
+from kubesim.why.statement import Statement, age
+
+DURATIONS = re.compile(r"\d+(?= ?(?:s|min|m)\b)")
+DEPTH_MAX = 6
+OBJECTS_MAX = 50  # At most this many blockers or dependents of one object are examined.
+GROUPS_MAX = 3  # At most this many different explanations of them are reported.
+DEPENDENT_KINDS: Mapping[str, str] = {
+    "Deployment": "ReplicaSet",
+    "ReplicaSet": "Pod",
+    "ReplicationController": "Pod",
+    "StatefulSet": "Pod",
+    "DaemonSet": "Pod",
+    "Job": "Pod",
+    "CronJob": "Job",
+}
+
+
+class BlockerSearch:
+    """One search for the blockers of an object."""
+
+    def __init__(self, past: History) -> None:
+        self._past = past
+        self._visited: set[str] = set()  # Only used for membership tests.
+
+    def own(self, stored: Stored, standing: Standing) -> list[Statement]:
+        """Returns what blocks the object itself, most relevant first."""
+        past = self._past
+        self._visited.add(subject_name(stored))
+        found = [*obstacles(past, stored, standing), *standing.blocking]
+        if not any(each.rule.startswith("deletion.") for each in found):
+            found += pending_deletion(past, stored)
+        if any(each.rule == "workqueue.back-off" for each in found):
+            found = [each for each in found if not each.rule.endswith("request-failed")]  # It has the same error.
+            found += [each for each in standing.others if each.rule == "admission.outdated"]
+        found += _failed_pulls(past, stored, standing)
+        found += restrictions(past, stored, standing)
+        is_unexplained = not found and stored.object["kind"] == "Pod"
+        if past.source is Source.SNAPSHOT and not (is_unexplained or standing.is_empty):
+            return [*(each for each in reports(past, stored) if isinstance(each, Report)), *found]
+        if is_unexplained and (failures := [each for each in standing.others if is_pod_failure(each)]):
+            found += failures
+        elif is_unexplained or standing.is_empty:
+            found += reports(past, stored)
+        return found
+
+    def beyond(self, stored: Stored, own: list[Statement], depth: int = 0) -> list[Statement]:
+        """Returns what blocks the objects that `stored` waits for, and then what blocks its dependents."""
+        if depth == DEPTH_MAX:
+            return []
+        awaited = [name for statement in own for name in statement.waits_for]
+        dependents = self._dependents(stored)
+        found = self._explain_all([*awaited, *map(subject_name, dependents)], awaited, depth + 1)
+        if own and DEPENDENT_KINDS.get(stored.object["kind"]) == "Pod":
+            pod = dependents[0] if dependents else self._last_pod(stored)
+            found += [] if pod is None or is_ready(pod.object) else last_pod_loss(self._past, pod)
+        return found
+
+    def _explain_all(self, names: list[str], awaited: list[str], depth: int) -> list[Statement]:
+        """Explains the first object of each group of objects with equal blockers."""
+        groups: dict[tuple[object, ...], list[tuple[Stored, list[Statement]]]] = {}
+        for name in [name for name in dict.fromkeys(names) if name not in self._visited][:OBJECTS_MAX]:
+            kind, _, key = name.partition(" ")
+            if (stored := self._past.get(kind, key)) is not None:
+                own = self._blockers_of(stored, is_awaited=name in awaited)
+                groups.setdefault(_signature(stored, own), []).append((stored, own))
+        found: list[Statement] = []
+        reported = 0
+        for (stored, own), *others in groups.values():
+            explanation = [replace(each, depth=max(depth, each.depth)) for each in (*own, *_same_for(others))]
+            explanation += self.beyond(stored, own, depth)
+            found += explanation
+            reported += bool(explanation)
+            if reported == GROUPS_MAX:
+                break
+        return found
+
+    def _blockers_of(self, stored: Stored, *, is_awaited: bool) -> list[Statement]:
+        """Returns an object's blockers. An awaited object without any is described by its state."""
+        own = self.own(stored, standing_of(self._past, subject_name(stored), stored))
+        own = [each for each in own if not is_secondary(each.decision)] or own
+        if own or not is_awaited or (state := describe_state(self._past, stored.object)) == EXISTS:
+            return own
+        return [Statement(f"{short_name(subject_name(stored))} {state}.")]
+
+    def _dependents(self, owner: Stored) -> list[Stored]:
+        """Returns what an owner controls or a Service selects, newest first, without the Pods that are ready."""
+        kind = owner.object["kind"]
+        if kind == "Service":
+            found = selected_pods(self._past, owner)
+        elif kind in DEPENDENT_KINDS:
+            candidates = self._past.living(DEPENDENT_KINDS[kind], naming=owner.uid)
+            found = [each for each in candidates if (controller_of(each.object) or {}).get("uid") == owner.uid]
+        else:
+            return []
+        found.sort(key=lambda each: each.object["metadata"].get("creationTimestamp") or "", reverse=True)
+        return [each for each in found if not is_ready(each.object) or "deletionTimestamp" in each.object["metadata"]]
+
+    def _last_pod(self, owner: Stored) -> Stored | None:
+        """Returns the Pod of an owner that changed last, even if it is gone."""
+        past = self._past
+        key = max(past.keys("Pod", f"{owner.key}-"), key=lambda each: past.revisions(f"Pod {each}")[-1], default="")
+        pod = past.last_state("Pod", key) if key else None
+        return pod if pod is not None and (controller_of(pod.object) or {}).get("uid") == owner.uid else None
+
+
+def _failed_pulls(past: History, pod: Stored, standing: Standing) -> Iterator[Statement]:
+    """A container whose new image cannot be pulled alternates between two back-offs. Reports the hidden one."""
+    for current in standing.blocking:
+        if current.decision is None or current.rule != "kubelet.container.crash-loop-killed":
+            continue
+        slot = current.decision.slot
+        others = [
+            each for each in past.decisions(subject_name(pod)) if each.slot == slot and each.rule.id != current.rule
+        ]
+        if others and others[-1].rule.id == "kubelet.container.image-pull-back-off":
+            record = others[-1]
+            yield Statement(
+                f"{age(record.time_ns, past.now_ns).capitalize()}, the kubelet could not restart that container, "
+                f"because it failed to pull the image {record.values['image']}.",
+                describe_decision(record).remedy,
+                depth=ROOT_CAUSE,
+            )
+
+
+def _signature(stored: Stored, own: list[Statement]) -> tuple[object, ...]:
+    """The key that Pods, or Jobs, with equal explanations share. Any other object has its own key."""
+    if stored.object["kind"] == "Job" and own and all(each.decision for each in own):
+        return tuple(each.text.replace(stored.name, "") for each in own)
+    if stored.object["kind"] != "Pod":
+        return (subject_name(stored),)
+    return tuple(_gist(each, stored) for each in own)
+
+
+def _gist(statement: Statement, pod: Stored) -> str:
+    """The rule and the texts that it applied to, or else the sentence. Counts and delays differ between equal Pods."""
+    record = statement.decision
+    if record is None:
+        return DURATIONS.sub("", statement.text.replace(pod.uid, "").replace(pod.name, ""))
+    texts = [value for value in record.values.values() if not isinstance(value, int | float)]
+    return repr((record.rule.id, record.decision.part, record.decision.waits_for, texts)).replace(pod.name, "")
+
+
+def _same_for(others: list[tuple[Stored, list[Statement]]]) -> Iterator[Statement]:
+    if names := [stored.name for stored, own in others if own]:
+        kind = others[0][0].object["kind"]
+        yield Statement(f"The same applies to {kind}{'' if len(names) == 1 else 's'} {format_list(names)}.")
+
+
+def autoscaler_reports(past: History, target: Stored) -> Iterator[Statement]:
+    """Quotes the status of the HPAs that scale an object, where the history has no decisions of theirs."""
+    for autoscaler in autoscalers_of(past, target):
+        if not past.decisions(subject_name(autoscaler)):
+            yield from reports(past, autoscaler)
+
+
+def autoscalers_of(past: History, target: Stored) -> Iterator[Stored]:
+    """Yields the HPAs that scale an object."""
+    for autoscaler in past.living("HorizontalPodAutoscaler", naming=f'"{target.name}"'):
+        reference = autoscaler.object["spec"]["scaleTargetRef"]
+        is_target = (reference["kind"], reference["name"]) == (target.object["kind"], target.name)
+        if is_target and autoscaler.namespace == target.namespace:
+            yield autoscaler

@@ -1,0 +1,31 @@
+"""Decisions that the API server makes only on request, computed with its own pure functions from the stored state."""
+
+from __future__ import annotations
+
+from kubesim.api.stored import Stored
+from kubesim.apiserver.access import API_SERVER_NAME
+from kubesim.apiserver.registry.delete_status import explain_pending_deletion
+from kubesim.apiserver.subresources.eviction_plan import plan_eviction
+from kubesim.sim import Decision, DecisionRecord, subject_name
+from kubesim.why.past import History
+from kubesim.why.statement import Statement, statement_of
+
+
+def pending_deletion(past: History, stored: Stored) -> list[Statement]:
+    """Explains why an object that is being deleted still exists, for a history without that decision."""
+    decision = explain_pending_deletion(stored.object)
+    return [] if decision is None else [_statement(past, stored, decision)]
+
+
+def eviction_check(past: History, pod: Stored) -> list[Statement]:
+    """Says whether the Eviction API would evict a Pod now, if a PodDisruptionBudget applies to it."""
+    plan = plan_eviction(pod.object, [budget.object for budget in past.living("PodDisruptionBudget")])
+    if plan.budget is None and plan.error is None:
+        return []
+    return [_statement(past, pod, plan.decision)]
+
+
+def _statement(past: History, stored: Stored, decision: Decision) -> Statement:
+    subject = subject_name(stored)
+    record = DecisionRecord(0, past.now_ns, API_SERVER_NAME, subject, stored.uid, stored.revision, decision, ())
+    return statement_of(past, record)

@@ -1,0 +1,96 @@
+"""Facts about how running Pods are distributed over the nodes, and why."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from kubesim.api.conditions import is_ready
+from kubesim.api.meta import controller_of, field
+from kubesim.api.stored import Stored
+from kubesim.history.decision_text import format_list
+from kubesim.why.outages import node_outage
+from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods
+from kubesim.why.past import History
+from kubesim.why.state import pods_on
+from kubesim.why.statement import Statement
+
+AFFINITIES = {"nodeAffinity": "node affinity", "podAffinity": "Pod affinity", "podAntiAffinity": "Pod anti-affinity"}
+WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet")
+NEVER_MOVES = "The scheduler places each Pod once, and never moves a running Pod to balance the nodes."
+REBALANCE = "Only new Pods are scheduled: delete some Pods, or run `kubectl rollout restart` on their workload."
+
+
+def preferences(pod: Stored) -> Iterator[Statement]:
+    """Reports the scheduling constraints of a bound Pod that are not requirements."""
+    soft = [
+        f"preferred {words}"
+        for name, words in AFFINITIES.items()
+        if field(pod.object, f"spec.affinity.{name}.preferredDuringSchedulingIgnoredDuringExecution")
+    ]
+    constraints = field(pod.object, "spec.topologySpreadConstraints") or ()
+    if any(each.get("whenUnsatisfiable") == "ScheduleAnyway" for each in constraints):
+        soft.append("a topology spread constraint with ScheduleAnyway")
+    if soft and field(pod.object, "spec.nodeName"):
+        yield Statement(
+            f"Pod {pod.name} has {format_list(soft)}. Such a preference affects a node's score, but excludes no node.",
+            "To enforce a preference, use requiredDuringSchedulingIgnoredDuringExecution for affinity, or "
+            "whenUnsatisfiable: DoNotSchedule for topology spread.",
+        )
+
+
+def ignored_cordon(past: History, pod: Stored) -> Iterator[Statement]:
+    """Reports that a DaemonSet's Pod is on a cordoned node."""
+    node = past.get("Node", field(pod.object, "spec.nodeName") or "")
+    is_daemon = (controller_of(pod.object) or {}).get("kind") == "DaemonSet"
+    if is_daemon and node is not None and field(node.object, "spec.unschedulable"):
+        yield Statement(
+            f"Node {node.name} is cordoned, but that does not affect Pod {pod.name}: the Pods of a DaemonSet tolerate "
+            "the taint node.kubernetes.io/unschedulable.",
+            "To keep a DaemonSet off a node, give the node a custom taint, or give the DaemonSet a nodeSelector.",
+        )
+
+
+def _is_schedulable(node: Stored) -> bool:
+    return (
+        is_ready(node.object) and not field(node.object, "spec.unschedulable") and not field(node.object, "spec.taints")
+    )
+
+
+def single_node(past: History, workload: Stored, reasons: list[Statement]) -> Iterator[Statement]:
+    """Reports that all replicas are on one of several nodes."""
+    if is_blocked(reasons) or sum(map(_is_schedulable, past.living("Node"))) < 2:
+        return
+    pods = [pod for pod in matching_pods(past, workload) if is_controlled_by(past, pod, workload)]
+    nodes = [field(pod.object, "spec.nodeName") for pod in pods]
+    if len(nodes) > 1 and nodes[0] and len(set(nodes)) == 1:
+        name = f"{workload.object['kind']} {workload.name}"
+        yield Statement(f"All {len(nodes)} Pods of {name} are on {nodes[0]}. {NEVER_MOVES}", REBALANCE)
+
+
+def unnoticed_outages(past: History, workload: Stored) -> Iterator[Statement]:
+    """Reports the nodes that are down while a workload's Pods on them still show as Ready."""
+    if workload.object["kind"] not in WORKLOADS:
+        return
+    for node in past.living("Node"):
+        if (outage := node_outage(past, node.name)) is None:
+            continue
+        pods = [pod for pod in pods_on(past, node.name) if is_active(pod) and is_ready(pod.object)]
+        if names := [pod.name for pod in pods if is_controlled_by(past, pod, workload)]:
+            stale = f"The control plane has not noticed that yet, so it still counts {format_list(names)} as ready."
+            yield replace(outage, text=f"{outage.text} {stale}")
+
+
+def empty_node(past: History, node: Stored, reasons: list[Statement]) -> Iterator[Statement]:
+    """Reports a schedulable node that has only the Pods of DaemonSets, while other nodes have more."""
+    if any(each.remedy for each in reasons) or not _is_schedulable(node):
+        return
+    if not any(map(_is_movable, pods_on(past, node.name))) and any(map(_is_movable, past.living("Pod"))):
+        state = f"Node {node.name} is schedulable, but runs no Pods, not counting DaemonSets and static Pods."
+        yield Statement(f"{state} {NEVER_MOVES}", REBALANCE)
+
+
+def _is_movable(pod: Stored) -> bool:
+    is_pinned = (controller_of(pod.object) or {}).get("kind") in ("DaemonSet", "Node")
+    return bool(field(pod.object, "spec.nodeName")) and is_active(pod) and not is_pinned

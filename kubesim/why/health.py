@@ -1,0 +1,293 @@
+"""Selects the objects of a namespace that are in trouble, from their status alone. It gives no reasons.
+
+A workload stands for its Pods. An object that depends on a troubled one, such as a Service, is listed with it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from kubesim.api.conditions import condition, is_ready
+from kubesim.api.meta import controller_of, field
+from kubesim.api.stored import Object, Stored
+from kubesim.history.imported import Source
+from kubesim.history.narration.meaning import STARTING
+from kubesim.sim import Effect, subject_name
+from kubesim.sim.clock import parse_timestamp_ns
+from kubesim.why.checks import eviction_check
+from kubesim.why.outages import node_outage
+from kubesim.why.past import History
+from kubesim.why.reports import container_statuses, lacks_pods
+from kubesim.why.standing import standing_of
+from kubesim.why.state import labels_of
+
+GRACE_SECONDS = 30  # For this long, an object that reports no error is only on its way to the desired state.
+METRICS_SECONDS = 120  # An HPA has no metrics for new Pods.
+RESTART_SECONDS = 300  # A container that ran for this long before it was restarted is not in a crash loop.
+WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
+CHECKED_KINDS = ("Node", "Deployment", "Service", "Ingress", "PersistentVolumeClaim", "HorizontalPodAutoscaler")
+
+
+class Suspect(NamedTuple):
+    """Objects that are in trouble for one reason, and the object whose explanation has that reason."""
+
+    objects: list[Stored]
+    evidence: Stored
+
+
+class Health:
+    """One check of a namespace."""
+
+    def __init__(self, past: History, namespace: str) -> None:
+        self._past = past
+        self._namespace = namespace
+        # The seconds between two steps of the controllers. In a snapshot, the last change always seems to be new.
+        self._moment = 0 if past.source is Source.SNAPSHOT else 2
+        self.pods = self._living("Pod")
+        self.progressing: list[Stored] = []  # Workloads and Pods that are starting or stopping, without an error.
+        self._workloads = {each.uid: each for kind in WORKLOADS for each in self._living(kind)}
+        self._found: dict[str, Suspect] = {}  # By the UID of the evidence.
+        self._suspect_of: dict[str, Suspect] = {}  # By the UID of each affected object.
+        self._broken_nodes = self._find_broken_nodes()
+        self._cordoned_nodes = {
+            each.name: each
+            for each in past.living("Node", naming="unschedulable")
+            if field(each.object, "spec.unschedulable")
+        }
+
+    def suspects(self) -> Iterator[Suspect]:
+        """Yields the objects in trouble, beginning with the nodes."""
+        for node in self._broken_nodes.values():
+            self._add(node, node)
+        pods: dict[str, list[Stored]] = {}
+        for pod in self.pods:
+            pods.setdefault(self._owner_of(pod).uid, []).append(pod)
+        for each in (*self._workloads.values(), *self.pods):
+            if self._owner_of(each) is each:
+                self._check_workload(each, pods.get(each.uid, []))
+        self._check_claims()
+        self._check_services()
+        for ingress in self._living("Ingress"):
+            self._check_ingress(ingress)
+        for autoscaler in self._living("HorizontalPodAutoscaler"):
+            self._check_autoscaler(autoscaler)
+        namespace = self._past.get("Namespace", self._namespace)
+        if namespace is not None and self._is_stuck(namespace.object):
+            self._add(namespace, namespace)
+        yield from self._found.values()
+
+    # -- workloads -------------------------------------------------------------------------------------
+
+    def _find_broken_nodes(self) -> dict[str, Stored]:
+        active = (pod for pod in self.pods if field(pod.object, "status.phase") not in ("Succeeded", "Failed"))
+        names = dict.fromkeys(field(pod.object, "spec.nodeName") for pod in active)
+        nodes = filter(None, (self._past.get("Node", name) for name in names if name))
+        return {each.name: each for each in nodes if not is_ready(each.object) or node_outage(self._past, each.name)}
+
+    def _owner_of(self, stored: Stored) -> Stored:
+        """The Deployment of a Pod, for example, or else the object itself. A Job is not replaced with its CronJob."""
+        for _ in range(2):
+            owner = self._workloads.get((controller_of(stored.object) or {}).get("uid", ""))
+            stored = stored if owner is None or owner.object["kind"] == "CronJob" else owner
+        return stored
+
+    def _check_workload(self, workload: Stored, pods: list[Stored]) -> None:
+        obj = workload.object
+        if obj["kind"] == "CronJob" or (obj["kind"] == "Job" and self._is_job_over(workload)):
+            return
+        is_short = lacks_pods(obj)
+        has_failed = condition(obj, "Failed").get("status") == "True"
+        if obj["kind"] not in ("Job", "Pod") and not is_short:  # Failed Pods stay after they have been replaced.
+            pods = [pod for pod in pods if field(pod.object, "status.phase") != "Failed"]
+        pods = sorted(pods, key=lambda pod: pod.object["metadata"].get("creationTimestamp", ""), reverse=True)
+        troubled = None
+        for pod in pods:
+            node = self._broken_nodes.get(field(pod.object, "spec.nodeName"))
+            if node is not None and field(pod.object, "status.phase") not in ("Succeeded", "Failed"):
+                self._add(workload, node)
+            elif troubled is None and self._is_troubled(pod.object):
+                troubled = pod
+        is_moving = any(_is_moving(pod.object) for pod in pods)
+        if troubled is not None or has_failed or condition(obj, "ReplicaFailure").get("status") == "True":
+            self._add(workload, troubled or workload)
+        elif workload.uid in self._suspect_of:
+            return
+        elif is_moving or (is_short and self._is_pausing(workload, pods)):
+            self.progressing.append(workload)
+        elif is_short:
+            self._add(workload, workload)
+        else:
+            self._check_drain(workload, pods)
+
+    def _check_drain(self, workload: Stored, pods: list[Stored]) -> None:
+        """Lists the cordoned nodes from which the Pods of a healthy workload cannot be evicted."""
+        if workload.object["kind"] == "DaemonSet":  # `kubectl drain` does not evict its Pods.
+            return
+        for pod in pods:
+            node = self._cordoned_nodes.get(field(pod.object, "spec.nodeName"))
+            if node is not None and any(each.is_blocking for each in eviction_check(self._past, pod)):
+                self._add(node, node)
+                self._add(workload, node)
+
+    def _is_job_over(self, job: Stored) -> bool:
+        """Whether a Job is complete, or a later Job of its CronJob has taken its place."""
+        owner = controller_of(job.object)
+        created = job.object["metadata"].get("creationTimestamp", "")
+        later = (
+            each
+            for each in self._workloads.values()
+            if owner and controller_of(each.object) == owner and each.object["metadata"]["creationTimestamp"] > created
+        )
+        if condition(job.object, "Failed").get("status") == "True":
+            return any(not field(each.object, "status.active") for each in later)
+        return condition(job.object, "Complete").get("status") == "True"
+
+    def _is_pausing(self, workload: Stored, pods: list[Stored]) -> bool:
+        """Whether a workload is between two steps: it is new, or waits for `minReadySeconds`."""
+        seconds = (field(workload.object, "spec.minReadySeconds") or 0) + self._moment
+        times = [condition(pod.object, "Ready").get("lastTransitionTime") for pod in pods]
+        return any(self._age(each) < seconds for each in (*times, workload.object["metadata"].get("creationTimestamp")))
+
+    def _is_troubled(self, pod: Object) -> bool:
+        status = pod.get("status") or {}
+        if "deletionTimestamp" in pod["metadata"]:
+            return self._is_stuck(pod)
+        if status.get("phase") in ("Succeeded", "Failed"):
+            return bool(status["phase"] == "Failed")
+        if any(map(self._is_failing, container_statuses(pod))):
+            return True
+        if is_ready(pod):
+            return False
+        if condition(pod, "PodScheduled").get("reason") == "Unschedulable" and not status.get("nominatedNodeName"):
+            return self._age(pod["metadata"].get("creationTimestamp")) >= self._moment  # Its PVC may follow at once.
+        since = condition(pod, "Ready").get("lastTransitionTime") or pod["metadata"].get("creationTimestamp")
+        return self._age(since) > GRACE_SECONDS + _startup_seconds(pod)
+
+    def _is_failing(self, container: Object) -> bool:
+        """Whether a container has failed, or has restarted repeatedly and not yet run much longer than before."""
+        if (field(container, "state.waiting.reason") or STARTING[0]) not in STARTING:
+            return True
+        if field(container, "state.terminated"):
+            return bool(field(container, "state.terminated.exitCode"))
+        last = field(container, "lastState.terminated") or {}
+        if container.get("restartCount", 0) < 2 or not last.get("startedAt"):
+            return False
+        lasted = self._age(last["startedAt"]) - self._age(last.get("finishedAt"))
+        return lasted < RESTART_SECONDS and self._age(field(container, "state.running.startedAt")) < 2 * lasted + 5
+
+    # -- other kinds -----------------------------------------------------------------------------------
+
+    def _check_claims(self) -> None:
+        users = {
+            field(volume, "persistentVolumeClaim.claimName"): pod
+            for pod in self.pods
+            for volume in pod.object["spec"].get("volumes") or ()
+        }
+        for claim in self._living("PersistentVolumeClaim"):
+            user = users.get(claim.name)
+            suspect = None if user is None else self._suspect_of.get(self._owner_of(user).uid)
+            if self._is_stuck(claim.object):
+                self._add(claim, claim)
+            elif field(claim.object, "status.phase") == "Bound":
+                continue
+            elif suspect is not None:
+                self._add(claim, suspect.evidence)
+            elif self._age(field(claim.object, "metadata.creationTimestamp")) >= self._moment and not self._awaits_pod(
+                claim
+            ):
+                self._add(claim, claim)
+
+    def _awaits_pod(self, claim: Stored) -> bool:
+        name = field(claim.object, "spec.storageClassName")
+        found = self._past.get("StorageClass", name) if name else None
+        is_pending = field(claim.object, "status.phase") == "Pending"
+        return is_pending and found is not None and found.object.get("volumeBindingMode") == "WaitForFirstConsumer"
+
+    def _check_services(self) -> None:
+        served = {
+            labels_of(each.object).get("kubernetes.io/service-name")
+            for each in self._living("EndpointSlice")
+            if each.object.get("ports")
+            and any(field(endpoint, "conditions.ready") for endpoint in each.object.get("endpoints") or ())
+        }
+        has_slices = self._past.knows("EndpointSlice", self._namespace)
+        for service in self._living("Service"):
+            selector = (field(service.object, "spec.selector") or {}).items()
+            if not selector or service.name in served or field(service.object, "spec.type") == "ExternalName":
+                continue
+            pods = [pod for pod in self.pods if selector <= labels_of(pod.object).items()]
+            if any(is_ready(pod.object) for pod in pods) and not (has_slices and field(service.object, "spec.ports")):
+                continue
+            owners = [self._owner_of(pod) for pod in pods] or [
+                each
+                for each in self._workloads.values()
+                if selector <= (field(each.object, "spec.template.metadata.labels") or {}).items()
+            ]
+            if suspect := next(filter(None, (self._suspect_of.get(each.uid) for each in owners)), None):
+                self._add(service, suspect.evidence)
+            elif not any(each is other for each in self.progressing for other in owners):
+                self._add(service, service)
+
+    def _check_ingress(self, ingress: Stored) -> None:
+        obj = ingress.object
+        paths = (path for rule in field(obj, "spec.rules") or () for path in field(rule, "http.paths") or ())
+        backends = (field(obj, "spec.defaultBackend"), *(path.get("backend") for path in paths))
+        names = [name for each in backends if each and (name := field(each, "service.name"))]
+        services = [self._past.get("Service", f"{self._namespace}/{name}") for name in names]
+        blocking = standing_of(self._past, subject_name(ingress), ingress).blocking
+        is_refused = any(each.decision and each.decision.rule.effect is Effect.REFUSES for each in blocking)
+        is_old = self._age(obj["metadata"].get("creationTimestamp")) > GRACE_SECONDS
+        lacks_service = None in services and self._past.knows("Service", self._namespace)
+        if is_refused or lacks_service or (is_old and not field(obj, "status.loadBalancer.ingress")):
+            self._add(ingress, ingress)
+        elif suspect := next(filter(None, (self._suspect_of.get(each.uid) for each in services if each)), None):
+            self._add(ingress, suspect.evidence)
+
+    def _check_autoscaler(self, autoscaler: Stored) -> None:
+        for type_ in ("AbleToScale", "ScalingActive"):
+            entry = condition(autoscaler.object, type_)
+            is_early = "did not receive" in entry.get("message", "") or "no metrics returned" in entry.get(
+                "message", ""
+            )
+            is_failing = entry.get("status") == "False" and entry.get("reason") != "ScalingDisabled"
+            if is_failing and not (is_early and self._age(entry.get("lastTransitionTime")) < METRICS_SECONDS):
+                self._add(autoscaler, autoscaler)
+
+    # -- shared ----------------------------------------------------------------------------------------
+
+    def _add(self, affected: Stored, evidence: Stored) -> None:
+        suspect = self._found.setdefault(evidence.uid, Suspect([], evidence))
+        if not any(each is affected for each in suspect.objects):
+            suspect.objects.append(affected)
+        self._suspect_of.setdefault(affected.uid, suspect)
+
+    def _living(self, kind: str) -> list[Stored]:
+        found = self._past.living(kind, naming=f'"{self._namespace}"')
+        return [each for each in found if each.namespace == self._namespace]
+
+    def _is_stuck(self, obj: Object) -> bool:
+        """Whether a deleted object should be gone by now. The deletionTimestamp is the end of its grace period."""
+        return (
+            "deletionTimestamp" in obj["metadata"] and self._age(obj["metadata"]["deletionTimestamp"]) > GRACE_SECONDS
+        )
+
+    def _age(self, timestamp: str | None) -> float:
+        now_ns = self._past.began_unix_ns + self._past.now_ns
+        return (now_ns - parse_timestamp_ns(timestamp)) / 1e9 if timestamp else float("inf")
+
+
+def _is_moving(pod: Object) -> bool:
+    is_finished = field(pod, "status.phase") in ("Succeeded", "Failed")
+    return "deletionTimestamp" in pod["metadata"] or not (is_finished or is_ready(pod))
+
+
+def _startup_seconds(pod: Object) -> float:
+    """How long the probes of a Pod allow it to take before it is ready."""
+    probes = [(each.get("startupProbe") or {}, each.get("readinessProbe") or {}) for each in pod["spec"]["containers"]]
+    seconds: float = max(
+        float(startup.get("initialDelaySeconds", 0) + readiness.get("initialDelaySeconds", 0))
+        + startup.get("periodSeconds", 0) * startup.get("failureThreshold", 0)
+        for startup, readiness in probes
+    )
+    return seconds

@@ -1,0 +1,149 @@
+"""Facts about an object that are not the decision of a component, such as a cordon or a node that is down.
+
+`obstacles` are facts that keep components from acting at all.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubesim.api.conditions import is_ready
+from kubesim.api.meta import field
+from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli
+from kubesim.api.selectors import equality_selector
+from kubesim.api.services import TERMINAL_PHASES
+from kubesim.api.stored import Object, Stored
+from kubesim.history.decision_text import format_list
+from kubesim.plurals import pluralize
+from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, node_outage, outage
+from kubesim.why.past import History
+from kubesim.why.standing import Standing
+from kubesim.why.state import labels_of, pods_on
+from kubesim.why.statement import Statement
+
+# The kinds that the controller-manager reconciles, even if it has not recorded a decision about an object yet.
+RECONCILED_KINDS = (
+    "Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job", "CronJob", "Service",
+    "HorizontalPodAutoscaler", "PodDisruptionBudget", "PersistentVolumeClaim", "PersistentVolume", "ResourceQuota",
+)  # fmt: skip
+ROOT_CAUSE = 100  # A depth that puts a remedy first.
+ALMOST_FULL = 0.9
+
+
+def obstacles(past: History, stored: Stored, standing: Standing) -> Iterator[Statement]:
+    """Yields the reasons why no component can act on an object."""
+    obj = stored.object
+    kind = obj["kind"]
+    if kind == "Pod":
+        yield from _pod_obstacles(past, stored, standing)
+    elif kind == "Node":
+        yield from _node_obstacles(past, stored)
+    elif kind in RECONCILED_KINDS and (found := outage(past, CONTROLLER_MANAGER)):
+        text = f"{found.text} Meanwhile, no controller reconciles anything, so the status can be out of date."
+        yield Statement(text, found.remedy, depth=ROOT_CAUSE)
+
+
+def _node_obstacles(past: History, node: Stored) -> Iterator[Statement]:
+    if (down := node_outage(past, node.name)) is None:
+        return
+    yield down
+    if is_ready(node.object) and (found := outage(past, CONTROLLER_MANAGER)):
+        yield Statement(f"{found.text} Meanwhile, no controller marks the node as Ready=Unknown.", found.remedy)
+
+
+def _pod_obstacles(past: History, pod: Stored, standing: Standing) -> Iterator[Statement]:
+    spec = pod.object.get("spec") or {}
+    node = spec.get("nodeName")
+    if _is_finished(pod.object) or "deletionTimestamp" in pod.object["metadata"]:
+        return  # A deleted Pod has a decision that waits for its node.
+    if not node:
+        if spec.get("schedulerName") == "default-scheduler" and (found := outage(past, SCHEDULER)):
+            yield Statement(f"Pod {pod.name} is not being scheduled. {found.text}", found.remedy)
+        return
+    if past.get("Node", node) is None and past.keys("Node"):  # A recording of one namespace has no Nodes at all.
+        yield Statement(f"Pod {pod.name} is bound to Node {node}, which does not exist.")
+    elif node_outage(past, node) and not any(f"Node {node}" in each.waits_for for each in standing.blocking):
+        text = f"The status of Pod {pod.name} may be out of date, because its node {node} has an outage."
+        yield Statement(text, waits_for=(f"Node {node}",))
+
+
+def _is_finished(pod: Object) -> bool:
+    return (pod.get("status") or {}).get("phase") in TERMINAL_PHASES
+
+
+# -- specs ----------------------------------------------------------------------------------------------
+
+
+def restrictions(past: History, stored: Stored, standing: Standing) -> Iterator[Statement]:
+    """Yields what keeps Pods off a Node, or traffic from a Service."""
+    if stored.object["kind"] == "Node":
+        yield from _node_restrictions(stored, standing)
+        yield from _exhausted_resources(past, stored)
+    elif stored.object["kind"] == "Service":
+        yield from _pending_load_balancer(stored)
+
+
+def fixed_node(stored: Stored) -> Iterator[Statement]:
+    """Reports a Pod template that names its node."""
+    if node := field(stored.object, "spec.template.spec.nodeName"):
+        yield Statement(
+            f"The Pod template of {stored.object['kind']} {stored.name} sets nodeName, which skips the scheduler: "
+            f"every new Pod lands on {node}, whatever taints and free resources that node has.",
+            "Remove nodeName from the Pod template. A nodeSelector or node affinity also selects a node, but lets the "
+            "scheduler check it.",
+            depth=ROOT_CAUSE,
+        )
+
+
+def _node_restrictions(node: Stored, standing: Standing) -> Iterator[Statement]:
+    spec = node.object.get("spec") or {}
+    if spec.get("unschedulable") and not any(each.rule == "node.no-schedule.cordoned" for each in standing.blocking):
+        text = f"Node {node.name} is cordoned, so it gets no new Pods."
+        yield Statement(text, f"`kubectl uncordon {node.name}` makes the node schedulable.")
+    taints = [
+        f"{taint['key']}{'=' if taint.get('value') else ''}{taint.get('value', '')}:{taint['effect']}"
+        for taint in spec.get("taints") or ()
+        if taint["effect"] != "PreferNoSchedule" and not taint["key"].startswith("node.kubernetes.io/")
+    ]
+    if taints:
+        yield Statement(
+            f"Node {node.name} only accepts Pods that tolerate {format_list(taints)}.",
+            f"Add a toleration to the Pods, or run `kubectl taint node {node.name} {taints[0]}-`.",
+        )
+
+
+def _exhausted_resources(past: History, node: Stored) -> Iterator[Statement]:
+    allocatable = (node.object.get("status") or {}).get("allocatable") or {}
+    pods = [pod.object for pod in pods_on(past, node.name) if not _is_finished(pod.object)]
+    containers = [container for pod in pods for container in pod["spec"].get("containers") or ()]
+    for resource, style in (("cpu", DECIMAL_SI), ("memory", BINARY_SI)):
+        total = milli(allocatable.get(resource, "0"))
+        requested = sum(
+            milli(((each.get("resources") or {}).get("requests") or {}).get(resource, "0")) for each in containers
+        )
+        if total and requested >= ALMOST_FULL * total:
+            amounts = f"{format_quantity(requested, style)} of {format_quantity(total, style)}"
+            yield Statement(
+                f"The Pods on {node.name} request {amounts} allocatable {resource}. The scheduler only adds a Pod "
+                "whose request fits into the rest, whatever the actual usage is.",
+                f"Lower the {resource} requests, delete Pods, or add a node.",
+            )
+    if len(pods) >= int(allocatable.get("pods", "110")):
+        yield Statement(f"Node {node.name} has reached its limit of {pluralize(len(pods), 'Pod')}.")
+
+
+def selected_pods(past: History, service: Stored) -> list[Stored]:
+    """The Pods that match the selector of a Service."""
+    selector = (service.object.get("spec") or {}).get("selector")
+    pods = [pod for pod in past.living("Pod") if pod.namespace == service.namespace] if selector else []
+    return [pod for pod in pods if equality_selector(selector).matches(labels_of(pod.object))]
+
+
+def _pending_load_balancer(service: Stored) -> Iterator[Statement]:
+    has_address = field(service.object, "status.loadBalancer.ingress")
+    if field(service.object, "spec.type") == "LoadBalancer" and not has_address:
+        yield Statement(
+            f"The external IP of Service {service.name} is pending, because no controller has assigned one. Kubernetes "
+            "has no built-in load balancer; a cloud provider or an addon such as MetalLB provides it.",
+            "If the cluster has no such controller, run `kubesim addons enable metallb`, or use a NodePort.",
+        )

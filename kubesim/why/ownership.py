@@ -1,0 +1,146 @@
+"""Facts about what keeps, replaces or protects an object: its owner, its consumers and its PDB."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubesim.api.conditions import condition
+from kubesim.api.meta import controller_of, field
+from kubesim.api.selectors import label_selector
+from kubesim.api.services import TERMINAL_PHASES
+from kubesim.api.stored import Stored
+from kubesim.history.decision_text import format_list
+from kubesim.sim import subject_name
+from kubesim.why.past import History
+from kubesim.why.standing import latest_decisions, standing_of
+from kubesim.why.state import labels_of
+from kubesim.why.statement import Statement
+
+KEEPS_OLD_PODS = ("statefulset.partition", "statefulset.on-delete")
+HISTORY_LIMITS = ("successfulJobsHistoryLimit", "failedJobsHistoryLimit")
+
+
+def is_blocked(reasons: list[Statement]) -> bool:
+    """Whether a component waits or refuses."""
+    return any(each.is_blocking for each in reasons)
+
+
+def owner_of(past: History, stored: Stored) -> Stored | None:
+    """The controller of an object, if it exists."""
+    reference = controller_of(stored.object)
+    owner = reference and past.get(reference["kind"], f"{stored.namespace}/{reference['name']}")
+    return owner if reference and owner and owner.uid == reference["uid"] else None
+
+
+def is_active(pod: Stored) -> bool:
+    """Whether a Pod is neither finished nor terminating."""
+    return field(pod.object, "status.phase") not in TERMINAL_PHASES and not pod.metadata.deletion_timestamp
+
+
+def matching_pods(past: History, workload: Stored) -> list[Stored]:
+    """The active Pods that match a workload's selector, whatever their owner."""
+    selector = label_selector(workload.object["spec"]["selector"])
+    pods = (pod for pod in past.living("Pod") if pod.namespace == workload.namespace)
+    return [pod for pod in pods if selector.matches(labels_of(pod.object)) and is_active(pod)]
+
+
+def is_controlled_by(past: History, pod: Stored, workload: Stored) -> bool:
+    """Whether a workload controls a Pod, directly or through a ReplicaSet."""
+    owner = owner_of(past, pod)
+    return owner is not None and workload.uid in (owner.uid, (controller_of(owner.object) or {}).get("uid"))
+
+
+def replacement(past: History, pod: Stored) -> Iterator[Statement]:
+    """Reports that the owner of a Pod that is gone has created another one since the deletion."""
+    owner = controller_of(pod.object)
+    deletion = [each for each in past.life(subject_name(pod)) if "deletionTimestamp" in each.change.object["metadata"]]
+    if owner is None or not deletion:
+        return
+    for other in past.living("Pod", naming=owner["uid"]):
+        is_newer = past.get("Pod", other.key, deletion[-1].change.revision) is None
+        if is_newer and (controller_of(other.object) or {}).get("uid") == owner["uid"]:
+            stored_owner = past.get(owner["kind"], f"{pod.namespace}/{owner['name']}")
+            workload = (stored_owner and controller_of(stored_owner.object)) or owner
+            yield Statement(
+                f"Pod {pod.name} was owned by {owner['kind']} {owner['name']}, which then created Pod {other.name}.",
+                f"A controller replaces its Pods. To remove them for good, change or delete {workload['kind']} "
+                f"{workload['name']}.",
+            )
+            return
+
+
+def no_replacement(past: History, pod: Stored) -> Iterator[Statement]:
+    """Reports that a Pod that is gone never had an owner. `pod` is its last state."""
+    is_static = "kubernetes.io/config.mirror" in pod.metadata.annotations
+    was_owned = any(each.change.new.metadata.owner_references for each in past.life(subject_name(pod)))
+    if past.has_decisions and not was_owned and not is_static:
+        yield Statement(
+            f"Pod {pod.name} had no owner, so no built-in controller creates it again.",
+            "To have a Pod replaced, run it from a Deployment, a StatefulSet or a Job.",
+        )
+
+
+def retention(past: History, pod: Stored) -> Iterator[Statement]:
+    """Reports what keeps the finished Pod of a Job."""
+    owner = controller_of(pod.object) or {}
+    job = past.get("Job", f"{pod.namespace}/{owner['name']}") if owner.get("kind") == "Job" else None
+    if job is None or field(pod.object, "status.phase") not in TERMINAL_PHASES:
+        return
+    text = f"A Job does not delete its finished Pods, so Pod {pod.name} is kept with Job {job.name}."
+    remedy = f"Delete Job {job.name}, or set ttlSecondsAfterFinished in the Job."
+    parent = controller_of(job.object) or {}
+    if parent.get("kind") == "CronJob" and (cron_job := past.get("CronJob", f"{pod.namespace}/{parent['name']}")):
+        limits = [f"{name} {field(cron_job.object, f'spec.{name}')}" for name in HISTORY_LIMITS]
+        text += f" CronJob {cron_job.name} keeps its latest finished Jobs: {format_list(limits)}."
+        remedy = "Lower the CronJob's history limits, or set ttlSecondsAfterFinished in its Job template."
+    yield Statement(text, remedy)
+
+
+def old_revision(past: History, pod: Stored, reasons: list[Statement]) -> Iterator[Statement]:
+    """Reports why a StatefulSet does not update this Pod."""
+    owner = owner_of(past, pod)
+    if owner is None or is_blocked(reasons):
+        return
+    if labels_of(pod.object).get("controller-revision-hash") != field(owner.object, "status.updateRevision"):
+        blocking = standing_of(past, subject_name(owner), owner).blocking
+        yield from (each for each in blocking if each.rule in KEEPS_OLD_PODS)
+
+
+def consumers(past: History, claim: Stored, reasons: list[Statement]) -> Iterator[Statement]:
+    """Reports a consumer that has bypassed the scheduler, or that a StatefulSet's PVC has no consumer."""
+    pods = [pod for pod in past.living("Pod", naming=f'"{claim.name}"') if _mounts(pod, claim)]
+    if any(each.rule == "pvc.wait-for-first-consumer" for each in reasons):
+        for pod in [pod for pod in pods if field(pod.object, "spec.nodeName") and is_active(pod)][:1]:
+            yield Statement(
+                f"Pod {pod.name} uses PVC {claim.name}, but its nodeName is already set, so the scheduler skips the "
+                "Pod and never selects a node for the PVC.",
+                "Create the Pod with a nodeSelector or node affinity instead of nodeName.",
+            )
+    is_from_template = any(
+        each.rule.id == "statefulset.pvc.created" for each in latest_decisions(past, subject_name(claim))
+    )
+    if is_from_template and not pods and not is_blocked(reasons) and not claim.metadata.owner_references:
+        yield Statement(
+            f"No Pod uses PVC {claim.name}. A StatefulSet created it, and by default keeps its PVCs when it is scaled "
+            "down or deleted.",
+            "Delete the PVC, or set persistentVolumeClaimRetentionPolicy in the StatefulSet.",
+        )
+
+
+def _mounts(pod: Stored, claim: Stored) -> bool:
+    names = [field(each, "persistentVolumeClaim.claimName") for each in field(pod.object, "spec.volumes") or ()]
+    return pod.namespace == claim.namespace and claim.name in names
+
+
+def bypassed_budget(past: History, pod: Stored) -> Iterator[Statement]:
+    """Reports the PDB of a Pod that was deleted without an eviction. `pod` is its last state."""
+    if condition(pod.object, "DisruptionTarget"):
+        return
+    for budget in past.living("PodDisruptionBudget", pod.revision):
+        selector = field(budget.object, "spec.selector")
+        if budget.namespace == pod.namespace and selector and label_selector(selector).matches(labels_of(pod.object)):
+            yield Statement(
+                f"PodDisruptionBudget {budget.name} selected Pod {pod.name}, but a PDB only limits evictions, such as "
+                "those of `kubectl drain`. It does not apply when a user or a controller deletes a Pod."
+            )
+            return

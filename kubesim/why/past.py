@@ -1,0 +1,457 @@
+"""Looks up a cluster's history on demand, up to a given time.
+
+An answer needs only a few hundred revisions, however many exist. A revision is therefore decoded and interpreted on
+first use, so the time that an answer takes does not grow with the cluster's age.
+"""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Iterator
+from functools import cached_property
+from itertools import islice
+from operator import attrgetter
+from typing import Any
+
+from msgspec.structs import replace
+from typing_extensions import override
+
+from kubesim.api.resources import RESOURCES, Resource
+from kubesim.api.stored import Stored
+from kubesim.api.wire import ADDED, DELETED
+from kubesim.apiserver.storage import etcd_prefix
+from kubesim.client.informer import MISSED
+from kubesim.client.observer import kind_name
+from kubesim.etcd.messages import KeyValue
+from kubesim.history.imported import CONTEXT, IMPORTED, Source
+from kubesim.history.narration.causes import (
+    MONITOR,
+    InterpretedChange,
+    Interpreter,
+    is_command,
+    is_ready_transition,
+    is_system_object,
+)
+from kubesim.history.narration.events import Fact
+from kubesim.history.narration.meaning import ProbeKill, ProbeKills, facts_of_change, find_probe_kills, subject_of
+from kubesim.history.narration.narrator import last_monitor_run_ns
+from kubesim.history.observed_cluster import ObservedCluster
+from kubesim.history.recording.decisions import recorded_decisions
+from kubesim.history.recording.moments import FAULT, Heartbeat, Row, Write, beginning, recorded
+from kubesim.history.recording.scope import APPENDIX, Scope, covers, scope_of
+from kubesim.history.stored_past import (
+    ALL_EVENTS,
+    ALL_LEASES,
+    REGISTRY,
+    StoredHistory,
+    resource_of_key,
+    revision_of,
+    time_of,
+)
+from kubesim.sim import Cause, DecisionRecord, Origin, Record
+
+RECENT_MAX = 100  # This many of an object's latest changes are all read.
+TURNS_MAX = 20  # Of the older changes, this many that changed the spec or a condition are read.
+CONTEXT_MAX = 30  # How many earlier changes to the same object, or to system objects, are searched for context.
+
+
+class History(Interpreter):
+    """The known changes of a cluster up to `now_ns`. Objects are named as in events: `Pod default/web-1`."""
+
+    def __init__(self) -> None:
+        self.now_ns: int = 0
+        self.began_unix_ns = 0  # The Unix time of virtual time 0.
+        self.begins_ns = 0  # The start of the recorded history; 0 if the history is complete.
+        self.looked_ns = 0  # The time of any run of the node monitor.
+        self.records: list[Record] = []  # Faults, denied requests and scheduling attempts.
+        self.has_decisions = True  # False for recordings of real clusters and of earlier releases.
+        self.source = Source.RUN
+        self.import_directory = ""  # For a running copy of an imported cluster: the directory of its scenario.
+        self.context = ""  # For a snapshot that was just read from a real cluster: its context in the kubeconfig.
+        self._interpretations: dict[int, InterpretedChange] = {}
+        self._about: dict[str, list[int]] = {}
+        self._scope: Scope | None = None  # None if nothing was left out.
+
+    # -- implemented separately for a store and a recording --------------------------------------------
+
+    @abstractmethod
+    def written(self, revision: int) -> Write | None:
+        """The change of a revision, if it is known."""
+
+    @abstractmethod
+    def revisions(self, name: str) -> list[int]:
+        """The revisions of an object and of earlier objects with the same name, in ascending order."""
+
+    @abstractmethod
+    def event_revisions(self, name: str) -> list[int]:
+        """The revisions of the events about an object."""
+
+    @abstractmethod
+    def decisions(self, name: str) -> list[DecisionRecord]:
+        """The decisions about an object and about earlier objects with the same name, oldest first."""
+
+    @abstractmethod
+    def heartbeats(self, node: str) -> list[Heartbeat]:
+        """The heartbeats of a node, in order."""
+
+    @abstractmethod
+    def keys(self, kind: str, prefix: str = "") -> list[str]:
+        """The sorted keys of all objects of a kind that ever existed and begin with `prefix`."""
+
+    @abstractmethod
+    def custom_resources(self) -> Iterable[Resource]:
+        """The custom resources that have ever had an object."""
+
+    @abstractmethod
+    def living(self, kind: str, revision: int = 0, *, naming: str = "") -> list[Stored]:
+        """The objects of a kind at `revision` (0: now), sorted by key.
+
+        Objects that do not contain the text `naming` may be omitted, which avoids decoding them.
+        """
+
+    # -- objects ---------------------------------------------------------------------------------------
+
+    def knows(self, kind: str, namespace: str = "") -> bool:
+        """Whether the history would contain such objects if they existed. The namespace "" means all namespaces."""
+        return self._scope is None or covers(self._scope, kind, namespace)
+
+    def get(self, kind: str, key: str, revision: int = 0) -> Stored | None:
+        """One object as it was at `revision` (0: now)."""
+        last = next(self._back(self.revisions(f"{kind} {key}"), revision), None)
+        return None if last is None or last.change.verb == DELETED else last.change.new
+
+    def last_state(self, kind: str, key: str) -> Stored | None:
+        """The current or last state of an object; None if it never existed."""
+        return next((each.change.new for each in self._back(self.revisions(f"{kind} {key}"))), None)
+
+    def life(self, name: str, until: int = 0) -> Iterator[Write]:
+        """Yields an object's changes from a revision (0: now) back to its creation.
+
+        An old object has thousands of changes, mostly to counts and timestamps in its status. Beyond the most recent
+        ones, only changes to its spec or conditions are returned. Bisection finds them without reading the rest.
+        """
+        revisions = self.revisions(name)
+        end = bisect_right(revisions, until) if until else len(revisions)
+        cut = max(0, end - RECENT_MAX)
+        turns = islice(self._turns(revisions, 0, cut - 1), TURNS_MAX)
+        for part in (reversed(revisions[cut:end]), turns, revisions[: min(1, cut)]):
+            for found in filter(None, map(self.written, part)):
+                yield found
+                if found.change.verb == ADDED:
+                    return  # Earlier revisions belong to another object with the same name.
+
+    def _turns(self, revisions: list[int], low: int, high: int) -> Iterator[int]:
+        if low >= high or _stance(self.written(revisions[low])) == _stance(self.written(revisions[high])):
+            return
+        if high == low + 1:
+            yield revisions[high]
+        else:
+            yield from self._turns(revisions, (low + high) // 2, high)
+            yield from self._turns(revisions, low, (low + high) // 2)
+
+    def events(self, name: str) -> Iterator[Write]:
+        """The most recent writes of Events about an object, newest first."""
+        return islice(self._back(sorted(self.event_revisions(name))), RECENT_MAX)
+
+    def _back(self, revisions: list[int], until: int = 0) -> Iterator[Write]:
+        end = bisect_right(revisions, until) if until else len(revisions)
+        return filter(None, (self.written(revisions[place]) for place in reversed(range(end))))
+
+    def custom_resource(self, word: str) -> Resource | None:
+        """Finds a custom resource by its singular or plural name, if it has ever had an object."""
+        name = word.lower().partition(".")[0]
+        return next((row for row in self.custom_resources() if name in (row.plural, row.singular)), None)
+
+    @cached_property
+    def faults(self) -> list[Record]:
+        """The injected faults, newest first."""
+        return [record for record in reversed(self.records) if record.event == FAULT]
+
+    # -- for the interpreter ---------------------------------------------------------------------------
+
+    def meaning_of(self, written: Write) -> InterpretedChange:
+        """Returns the cached interpretation of a change."""
+        revision = written.change.revision
+        if revision not in self._interpretations:
+            self._interpretations[revision] = self.interpret(written.change, written.origin)
+        return self._interpretations[revision]
+
+    @override
+    def interpretation(self, revision: int) -> InterpretedChange | None:
+        found = self.written(revision)
+        return None if found is None else self.meaning_of(found)
+
+    @override
+    def earlier(self, interpretation: InterpretedChange) -> Iterator[InterpretedChange]:
+        yield interpretation
+        yield from map(
+            self.meaning_of,
+            self._back(self._all_about(interpretation.news[0].object), interpretation.revision - 1 or -1),
+        )
+
+    @override
+    def later(self, interpretation: InterpretedChange) -> Iterator[InterpretedChange]:
+        revisions = self._all_about(interpretation.news[0].object)
+        places = range(bisect_right(revisions, interpretation.revision), len(revisions))
+        return filter(None, (self.interpretation(revisions[place]) for place in places))
+
+    @override
+    def last_turn(self, node: str, before: int) -> int | None:
+        changes = (each.change for each in self.life(f"Node {node}", before - 1))
+        return next((change.revision for change in changes if is_ready_transition(change)), None)
+
+    @override
+    def last_heartbeat_ns(self, node: str, time_ns: int) -> int | None:
+        beats = self.heartbeats(node)
+        place = bisect_right(beats, time_ns, key=time_of)
+        return None if not place else time_ns if beats[place - 1].goes_on else beats[place - 1].time_ns
+
+    @override
+    def kills(self, pod: str, revision: int) -> ProbeKills:
+        found: dict[str, ProbeKill] = {}
+        for each in self._context(pod, revision):
+            found = {**find_probe_kills(each.change, each.origin.causes), **found}
+        return found
+
+    @override
+    def is_terminating(self, pod: str, revision: int) -> bool:
+        return any("deletionTimestamp" in each.change.object["metadata"] for each in self._context(pod, revision))
+
+    @override
+    def is_repeated(self, fact: Fact, revision: int) -> bool:
+        before = () if fact.quiet else self._context(fact.object, revision - 1)
+        return any(other.once == fact.once for each in before for other in facts_of_change(each.change))
+
+    @override
+    def follows_command(self, causes: tuple[Cause, ...]) -> bool:
+        found = list(causes)
+        for cause in islice(found, CONTEXT_MAX):  # The list grows during the iteration.
+            if isinstance(cause, int) and (each := self.written(cause)) and is_system_object(each.change):
+                found += [root for root in each.origin.causes if root not in found]
+        return any(map(is_command, found))
+
+    def _context(self, name: str, until: int) -> Iterator[Write]:
+        for each in islice(self._back(self._all_about(name), until), CONTEXT_MAX):
+            yield each
+            if each.change.verb == ADDED and each.change.kind != "Event":
+                return
+
+    def _all_about(self, name: str) -> list[int]:
+        if name not in self._about:
+            self._about[name] = sorted(self.revisions(name) + self.event_revisions(name))
+        return self._about[name]
+
+
+def _stance(written: Write | None) -> tuple[Any, ...]:
+    """The fields of an object whose changes are not just bookkeeping."""
+    obj = written.change.object if written else {"metadata": {}}
+    conditions = [(each.get("type"), each.get("status")) for each in (obj.get("status") or {}).get("conditions") or ()]
+    return obj.get("spec"), conditions, *map(obj["metadata"].get, ("uid", "generation", "deletionTimestamp"))
+
+
+class ClusterHistory(History):
+    """The history of a simulated cluster up to `until_ns` (None: now).
+
+    It is created on the event loop, and can then be queried from a thread.
+    """
+
+    def __init__(self, cluster: ObservedCluster, until_ns: int | None = None) -> None:
+        super().__init__()
+        self._stored = stored = StoredHistory(cluster, until_ns)
+        self.now_ns = stored.now_ns
+        self.began_unix_ns = stored.began_unix_ns
+        self.begins_ns = stored.begins_ns
+        self.records = stored.records
+        self.looked_ns = last_monitor_run_ns(cluster.sim.trace)
+        if imported := cluster.sim.trace.imported_from:
+            self.source = Source.COPY
+            self.import_directory = imported
+        self._decisions = cluster.sim.decisions.by_subject
+        self._decision_count = cluster.sim.decisions.count
+        self._prefixes = {row.kind: etcd_prefix(row).encode() for row in reversed(RESOURCES)}
+        self._histories: dict[bytes, list[KeyValue]] = {}
+        self._revisions: dict[str, list[int]] = {}
+        self._first: dict[int, KeyValue] = {}  # Initial revisions, which the store's log no longer has.
+        self._objects: dict[int, Stored | None] = {}
+        self._written: dict[int, Write | None] = {}
+        self._heartbeats: dict[str, list[Heartbeat]] = {}
+        self._living: dict[tuple[str, int], list[KeyValue]] = {}
+
+    @override
+    def written(self, revision: int) -> Write | None:
+        if revision not in self._written:
+            kv = self._first.get(revision) or next(iter(self._stored.view.at(revision)), None)
+            kvs = self._history(kv.key) if kv is not None and not kv.key.startswith(ALL_LEASES) else []
+            place = bisect_left(kvs, revision, key=revision_of)
+            if kv is None or place == len(kvs) or kvs[place].mod_revision != revision:
+                return None
+            old = self._object(kvs[place - 1]) if place else None
+            self._written[revision] = self._stored.written(kv, old, self._object(kv))
+        return self._written[revision]
+
+    @override
+    def causes_of(self, revision: int) -> tuple[Cause, ...]:
+        causes = self._stored.origin(revision).causes
+        return super().causes_of(revision) if MONITOR in causes else causes  # Only then does the object matter.
+
+    @override
+    def revisions(self, name: str) -> list[int]:
+        if name not in self._revisions:
+            kind, _, key = name.partition(" ")
+            self._revisions[name] = list(map(revision_of, self._history(self._prefix(kind) + key.encode())))
+        return self._revisions[name]
+
+    @override
+    def event_revisions(self, name: str) -> list[int]:
+        # Recorders name an event after its object, and put those about nodes into the namespace `default`.
+        kind, _, key = name.partition(" ")
+        prefix = ALL_EVENTS + f"{key if '/' in key else f'default/{key}'}.".encode()
+        about = f'"kind":"{kind}"'.encode()
+        keys = (each for each in self._stored.view.keys(prefix) if b"." not in each[len(prefix) :])
+        return [kv.mod_revision for each in keys for kv in self._history(each) if about in kv.value]
+
+    @override
+    def decisions(self, name: str) -> list[DecisionRecord]:
+        records = self._decisions.get(name, [])
+        end = bisect_right(records, self._decision_count, key=attrgetter("number"))
+        return records[: bisect_right(records, self.now_ns, hi=end, key=time_of)]
+
+    @override
+    def heartbeats(self, node: str) -> list[Heartbeat]:
+        if node not in self._heartbeats:
+            self._heartbeats[node] = self._stored.heartbeats(node)
+        return self._heartbeats[node]
+
+    @override
+    def keys(self, kind: str, prefix: str = "") -> list[str]:
+        root = self._prefix(kind)
+        keys = self._stored.view.keys(root + prefix.encode())
+        return [key.removeprefix(root).decode() for key in keys if self._history(key)]
+
+    @override
+    def living(self, kind: str, revision: int = 0, *, naming: str = "") -> list[Stored]:
+        prefix = self._prefix(kind)
+        text = naming.encode()
+        if (kind, revision) not in self._living:
+            self._living[kind, revision] = self._stored.view.range(prefix, revision or self._stored.end)
+        return [found for kv in self._living[kind, revision] if text in kv.value and (found := self._object(kv))]
+
+    @override
+    def custom_resources(self) -> Iterator[Resource]:
+        definitions = self._prefixes["CustomResourceDefinition"]
+        for definition in self._stored.view.keys(definitions):
+            plural, _, group = definition.removeprefix(definitions).partition(b".")
+            for key in self._stored.view.keys(b"%s%s/%s/" % (REGISTRY, group, plural)):
+                if one := next(filter(None, map(self._object, self._history(key))), None):
+                    yield from filter(None, [resource_of_key(key.decode(), one.object)])
+                    break
+
+    def _prefix(self, kind: str) -> bytes:
+        if kind not in self._prefixes:
+            rows = (row for row in self.custom_resources() if kind_name(row) == kind)
+            self._prefixes[kind] = next(map(etcd_prefix, rows), "/unknown/").encode()
+        return self._prefixes[kind]
+
+    def _history(self, key: bytes) -> list[KeyValue]:
+        if key not in self._histories:
+            kvs = self._histories[key] = self._stored.history(key)
+            if kvs:
+                self._first[kvs[0].mod_revision] = kvs[0]
+        return self._histories[key]
+
+    def _object(self, kv: KeyValue) -> Stored | None:
+        if kv.mod_revision not in self._objects:
+            self._objects[kv.mod_revision] = self._stored.decoded(kv)
+        return self._objects[kv.mod_revision]
+
+
+class RecordingHistory(History):
+    """The history in a recording, up to `until_seconds` (None: its end)."""
+
+    def __init__(self, lines: Iterable[Row], until_seconds: float | None = None) -> None:
+        super().__init__()
+        rows = list(lines)
+        rows += [each for row in rows for each in row.get(APPENDIX, ())]
+        moments = recorded(rows)
+        self.began_unix_ns = beginning(rows)
+        end_seconds = max((row["t"] for row in rows), default=0) if until_seconds is None else until_seconds
+        self.now_ns = round(end_seconds * 1e9)
+        meta: Row = next((row["meta"] for row in rows if "meta" in row), {})
+        self.source = _source_of(meta)
+        self.context = meta.get(CONTEXT, "")
+        self.has_decisions = self.source is Source.SNAPSHOT or any("decision" in row for row in rows)
+        self._scope = scope_of(rows)
+        self._decisions: dict[str, list[DecisionRecord]] = {}
+        for record in recorded_decisions(rows):
+            if record.time_ns <= self.now_ns:
+                self._decisions.setdefault(record.subject, []).append(record)
+        self._written: dict[int, Write] = {}
+        self._revisions: dict[str, list[int]] = {}
+        self._events: dict[str, list[int]] = {}
+        self._heartbeats: dict[str, list[Heartbeat]] = {}
+        self._newest = 0
+        self._renumbered: dict[Cause, int] = {}
+        for moment in moments[: bisect_right(moments, self.now_ns, key=time_of)]:
+            if isinstance(moment, Write):
+                self._add(moment)
+            elif isinstance(moment, Heartbeat):
+                self._heartbeats.setdefault(moment.node, []).append(moment)
+            else:
+                self.records.append(moment)
+
+    def _add(self, written: Write) -> None:
+        change = written.change
+        origin = written.origin
+        if change.kind == "Event" and change.verb == DELETED:
+            return
+        own = (self._events if change.kind == "Event" else self._revisions).setdefault(subject_of(change), [])
+        if self._renumbered:
+            origin = origin._replace(causes=tuple(self._renumbered.get(cause, cause) for cause in origin.causes))
+        if change.revision in self._written or (own and change.revision < own[-1]):
+            # Revisions repeat after an old etcd snapshot is restored, so they are renumbered.
+            self._renumbered[change.revision] = self._newest + 1
+            change = replace(change, new=Stored(self._newest + 1, change.object))
+            if change.verb == DELETED and change.old is not None and change.old.revision == written.change.revision:
+                origin = Origin(origin.time_ns, "", (MISSED,))
+        if MONITOR in origin.causes:
+            self.looked_ns = origin.time_ns
+        self._newest = max(self._newest, change.revision)
+        self._written[change.revision] = Write(written.time_ns, change, origin)
+        own.append(change.revision)
+
+    @override
+    def written(self, revision: int) -> Write | None:
+        return self._written.get(revision)
+
+    @override
+    def revisions(self, name: str) -> list[int]:
+        return self._revisions.get(name, [])
+
+    @override
+    def event_revisions(self, name: str) -> list[int]:
+        return self._events.get(name, [])
+
+    @override
+    def decisions(self, name: str) -> list[DecisionRecord]:
+        return self._decisions.get(name, [])
+
+    @override
+    def heartbeats(self, node: str) -> list[Heartbeat]:
+        return self._heartbeats.get(node, [])
+
+    @override
+    def keys(self, kind: str, prefix: str = "") -> list[str]:
+        return sorted(name.partition(" ")[2] for name in self._revisions if name.startswith(f"{kind} {prefix}"))
+
+    @override
+    def custom_resources(self) -> Iterator[Resource]:
+        return (each.change.resource for each in self._written.values() if each.change.resource.custom)
+
+    @override
+    def living(self, kind: str, revision: int = 0, *, naming: str = "") -> list[Stored]:
+        return [found for key in self.keys(kind) if (found := self.get(kind, key, revision))]
+
+
+def _source_of(meta: Row) -> Source:
+    return next((source for source in Source if source == meta.get(IMPORTED)), Source.RUN)

@@ -1,0 +1,46 @@
+"""What a Pending PVC requires: a StorageClass, or a PersistentVolume that matches it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubesim.api.meta import field
+from kubesim.api.stored import Stored
+from kubesim.api.volume_match import class_of
+from kubesim.sim import subject_name
+from kubesim.why.past import History
+from kubesim.why.references.reference import Unresolved, cite
+from kubesim.why.references.search import find_missing
+from kubesim.why.standing import latest_decisions
+
+WAITS_FOR_POD = "pvc.wait-for-scheduling"
+NO_MATCH = ("pvc.class-not-found", "pvc.no-class", "pvc.no-provisioner")
+
+
+def claim_references(past: History, claim: Stored) -> Iterator[Unresolved]:
+    """Checks the class of a Pending PVC, and reports why the PersistentVolumes do not match it."""
+    if field(claim.object, "status.phase") != "Pending" or field(claim.object, "spec.volumeName"):
+        return
+    name = class_of(claim.object)
+    volumes = [each for each in past.living("PersistentVolume") if field(each.object, "status.phase") != "Bound"]
+    # A class that PersistentVolumes have needs no StorageClass object.
+    is_static = any(class_of(each.object) == name for each in past.living("PersistentVolume"))
+    if name and not is_static and (finding := find_missing(past, "StorageClass", "", name)):
+        yield Unresolved(cite(finding, claim, "spec.storageClassName"), NO_MATCH)
+        return
+    decisions = {each.rule.id: each for each in latest_decisions(past, subject_name(claim))}
+    default = ""
+    if "admission.mutation.default-storage-class" in decisions:
+        default = f"PVC {claim.name} set no spec.storageClassName, so it got the default StorageClass, {name}."
+    waiting = decisions.get(WAITS_FOR_POD)
+    if waiting and (no_match := waiting.values.get("no_match")) and past.knows("PersistentVolume", ""):
+        yield Unresolved(f"PVC {claim.name} has the StorageClass {name}.{no_match}", (WAITS_FOR_POD,))
+    for record in (decisions[rule] for rule in NO_MATCH if rule in decisions and past.knows("PersistentVolume", "")):
+        text = f"No PersistentVolume matches PVC {claim.name} ({record.values['candidates']}). {default}"
+        if past.living("PersistentVolume"):
+            yield Unresolved(text.rstrip(), NO_MATCH)
+            return
+    if default and volumes and not is_static:
+        other = class_of(volumes[0].object)
+        text = f"{default} PersistentVolume {volumes[0].name} has {f'the class {other}' if other else 'no class'}."
+        yield Unresolved(text, ("pvc.external-provisioner", "provisioner."))

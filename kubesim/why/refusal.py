@@ -1,0 +1,29 @@
+"""Answers `kubesim why refusal`. The API server records every request that the authorizer denies."""
+
+from __future__ import annotations
+
+from kubesim.apiserver.auth.attributes import forbidden_message
+from kubesim.history.narration.events import Line, What
+from kubesim.history.narration.words import format_line
+from kubesim.why.answer import Answer
+from kubesim.why.past import History
+from kubesim.why.references.permissions import REFUSED, Denial
+
+
+def why_refused(past: History, name: str = "") -> Answer | None:
+    """Explains the last denied request, optionally that of one user; None if there is none."""
+    refused = (each for each in reversed(past.records) if each.event == REFUSED and name in ("", each.fields["user"]))
+    record = next(refused, None)
+    if record is None:
+        return None
+    denial = Denial(past, record)
+    text = format_line(What.REQUEST_REFUSED, verb=denial.request.verb, resource=denial.request.what)
+    line = Line(record.time_ns / 1e9, denial.user.name, text, style="warning", type=What.REQUEST_REFUSED)
+    return Answer(
+        object=f"User {denial.user.name}",
+        now=f"{forbidden_message(denial.user, denial.request)}.",
+        reasons=denial.reasons(),
+        lines=[line],
+        seconds=past.now_ns / 1e9,
+        begins=past.begins_ns / 1e9,
+    )

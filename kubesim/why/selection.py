@@ -1,0 +1,50 @@
+"""Facts about the Pods that a Service or an HPA selects, if they differ from what its manifest suggests."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubesim.api.stored import Stored
+from kubesim.history.decision_text import format_list
+from kubesim.why.observations import selected_pods
+from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods, owner_of
+from kubesim.why.past import History
+from kubesim.why.statement import Statement
+
+
+def foreign_pods(past: History, autoscaler: Stored, _: list[Statement]) -> Iterator[Statement]:
+    """Reports the Pods that an HPA measures although they do not belong to its target."""
+    reference = autoscaler.object["spec"]["scaleTargetRef"]
+    if reference["kind"] not in ("Deployment", "StatefulSet"):
+        return
+    target = past.get(reference["kind"], f"{autoscaler.namespace}/{reference['name']}")
+    if target is None:
+        return
+    if foreign := [pod.name for pod in matching_pods(past, target) if not is_controlled_by(past, pod, target)]:
+        yield Statement(
+            f"The selector of {reference['kind']} {target.name} also matches Pods that it does not own: "
+            f"{format_list(foreign)}. An HPA finds Pods by that selector, so it counts these too.",
+            "Give those Pods other labels, or create the workload with a more specific selector.",
+        )
+
+
+def service_targets(past: History, service: Stored, reasons: list[Statement]) -> Iterator[Statement]:
+    """Reports a selector that matches several workloads, and a targetPort that differs from the declared ports."""
+    pods = [] if is_blocked(reasons) else list(filter(is_active, selected_pods(past, service)))
+    owners = [owner_of(past, pod) or pod for pod in pods]
+    workloads = [owner_of(past, each) or each for each in owners]
+    names = list(dict.fromkeys(f"{each.object['kind']} {each.name}" for each in workloads))
+    if len(names) > 1:
+        yield Statement(f"Service {service.name} selects Pods by their labels alone, and matches {format_list(names)}.")
+    specs = [pod.object["spec"] for pod in pods]
+    containers = [each for spec in specs for each in (*spec["containers"], *(spec.get("initContainers") or ()))]
+    declared = sorted({port["containerPort"] for each in containers for port in each.get("ports") or ()})
+    for port in service.object["spec"].get("ports") or ():
+        target = port.get("targetPort")
+        if declared and isinstance(target, int) and target not in declared:
+            default = " (targetPort defaults to port)" if target == port["port"] else ""
+            yield Statement(
+                f"Service {service.name} forwards port {port['port']} to targetPort {target}{default}, and its Pods "
+                f"declare only containerPort {format_list(list(map(str, declared)))}. A containerPort is only "
+                f"informational: what matters is whether the program listens on {target}."
+            )

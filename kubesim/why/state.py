@@ -1,0 +1,196 @@
+"""Describes the current state of an object in a few words, such as `has 3 of 4 Pods ready`. It gives no reasons."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Mapping
+
+from kubesim.api.conditions import condition, is_ready
+from kubesim.api.selectors import equality_selector, label_selector
+from kubesim.api.services import balancer_addresses
+from kubesim.api.stored import Object, Stored
+from kubesim.apiserver.kinds.core.pod_printer import status_column
+from kubesim.history.imported import Source
+from kubesim.plurals import pluralize
+from kubesim.why.past import History
+
+EXISTS = "exists"
+ADJECTIVES = ("Pending", "Running", "Completed", "Terminating", "Evicted", "Failed", "Succeeded", "SchedulingGated")
+
+
+def describe_state(past: History, obj: Object) -> str:
+    """Returns a predicate for the object's name, such as `is Running and ready on node-3`."""
+    state = STATES.get(obj["kind"], _generic_state)(past, obj)
+    if "deletionTimestamp" not in obj["metadata"] or state.startswith("is Terminating"):
+        return state
+    return "is being deleted" if state == EXISTS else f"{state} and is being deleted"
+
+
+def _generic_state(_: History, obj: Object) -> str:
+    status = obj.get("status")
+    phase = status.get("phase") if isinstance(status, dict) else None
+    return f"is {phase}" if phase else EXISTS
+
+
+def _pod_state(_: History, pod: Object) -> str:
+    node = (pod.get("spec") or {}).get("nodeName")
+    word = status_column(pod) or "Pending"
+    if word in ADJECTIVES:
+        state = f"is {word}"
+    elif word.endswith("BackOff"):
+        state = f"is in {word}"
+    else:
+        state = f"has the status {word}"
+    if word == "Running":
+        state += " and ready" if is_ready(pod) else ", but not ready,"
+    return f"{state} on {node}" if node else state
+
+
+def _pod_statuses(past: History, workload: Object, prefix: str = "") -> str:
+    """` (1 CrashLoopBackOff)`: kubectl's words for the Pods of a workload that are neither Running nor Completed."""
+    metadata = workload["metadata"]
+    key = f"{metadata['namespace']}/{metadata['name']}-"
+    selector = workload["spec"].get("selector") or {}
+    selector = equality_selector(selector) if workload["kind"] == "ReplicationController" else label_selector(selector)
+    pods = (pod for pod in past.living("Pod", naming=f'"{metadata["name"]}-') if pod.key.startswith(key))
+    words = Counter(status_column(pod.object) for pod in pods if selector.matches(labels_of(pod.object)))
+    counts = [f"{count} {word}" for word, count in words.most_common() if word not in ("", "Running", "Completed")]
+    return f" ({prefix}{', '.join(counts)})" if counts else ""
+
+
+def _policy_state(past: History, policy: Object) -> str:
+    selector = label_selector(policy["spec"].get("podSelector") or {})
+    pods = (pod for pod in past.living("Pod") if pod.namespace == policy["metadata"]["namespace"])
+    count = sum(selector.matches(labels_of(pod.object)) for pod in pods)
+    return f"selects {pluralize(count, 'Pod')} for {' and '.join(policy['spec'].get('policyTypes') or ['Ingress'])}"
+
+
+def _ingress_state(_: History, ingress: Object) -> str:
+    addresses = balancer_addresses(ingress)
+    return f"has the address {addresses[0]}" if addresses else "has no address"
+
+
+def _node_state(past: History, node: Object) -> str:
+    ready = condition(node, "Ready").get("status", "Unknown")
+    state = {"True": "is Ready", "False": "is not Ready"}.get(ready, "is not Ready (Ready=Unknown)")
+    return f"{state}, with {pluralize(len(pods_on(past, node['metadata']['name'])), 'Pod')}"
+
+
+def _workload_state(past: History, obj: Object) -> str:
+    status = obj.get("status") or {}
+    desired = (obj.get("spec") or {}).get("replicas", 1)
+    updated = status.get("updatedReplicas", 0)
+    ready = status.get("readyReplicas", 0)
+    state = f"has {ready} of {pluralize(desired, 'Pod')} ready"
+    if ready > desired:
+        state = f"has {pluralize(ready, 'Pod')} ready, with {desired} desired"
+    if obj["kind"] == "Deployment" and status.get("replicas", 0) > updated < desired:
+        state += f"; {updated} of {desired} {'is' if updated == 1 else 'are'} up to date"
+    if ready < max(desired, status.get("replicas", 0)):
+        state += _pod_statuses(past, obj, "plus " * (ready >= desired))
+    return state
+
+
+def _daemon_set_state(past: History, daemon_set: Object) -> str:
+    status = daemon_set.get("status") or {}
+    ready = status.get("numberReady", 0)
+    desired = status.get("desiredNumberScheduled", 0)
+    return f"has {ready} of {desired} Pods ready{_pod_statuses(past, daemon_set) if ready < desired else ''}"
+
+
+def _job_state(_: History, job: Object) -> str:
+    status = job.get("status") or {}
+    spec = job.get("spec") or {}
+    for type_ in ("Complete", "Failed", "Suspended"):
+        if condition(job, type_).get("status") == "True":
+            return f"is {type_}"
+    completions = pluralize(spec.get("completions") or spec.get("parallelism", 1), "completion")
+    failed = f", {status['failed']} failed" if status.get("failed") else ""
+    return (
+        f"has {status.get('succeeded', 0)} of {completions}; {pluralize(status.get('active', 0), 'Pod')} active{failed}"
+    )
+
+
+def _cron_job_state(_: History, cron_job: Object) -> str:
+    status = cron_job.get("status") or {}
+    last = status.get("lastScheduleTime")
+    active = pluralize(len(status.get("active") or ()), "active Job")
+    return f"has {active} and was last scheduled at {last}" if last else "has not been scheduled yet"
+
+
+def _autoscaler_state(_: History, autoscaler: Object) -> str:
+    spec = autoscaler["spec"]
+    status = autoscaler.get("status") or {}
+    target = spec["scaleTargetRef"]
+    replicas = pluralize(status.get("desiredReplicas") or status.get("currentReplicas", 0), "replica")
+    allowed = f"{spec.get('minReplicas', 1)} to {spec['maxReplicas']} are allowed"
+    if not status.get("desiredReplicas") and not status.get("currentReplicas"):
+        return f"has not scaled {target['kind']} {target['name']} yet"
+    return f"keeps {target['kind']} {target['name']} at {replicas} ({allowed})"
+
+
+def _disruption_budget_state(_: History, budget: Object) -> str:
+    status = budget.get("status") or {}
+    allowed = status.get("disruptionsAllowed", 0)
+    healthy = f"healthy Pods: {status.get('currentHealthy', 0)}, required: {status.get('desiredHealthy', 0)}"
+    return f"allows {pluralize(allowed, 'disruption') if allowed else 'no disruptions'} ({healthy})"
+
+
+def _service_state(past: History, service: Object) -> str:
+    if (service.get("spec") or {}).get("type") == "ExternalName":
+        return f"is a DNS alias for {service['spec'].get('externalName')}"
+    if past.source is Source.SNAPSHOT and not _slices_of(past, service):
+        return EXISTS  # The snapshot may lack the EndpointSlices.
+    return f"has {pluralize(ready_endpoints(past, service), 'ready endpoint')}"
+
+
+def _slices_of(past: History, service: Object) -> list[Object]:
+    metadata = service["metadata"]
+    return [
+        each.object
+        for each in past.living("EndpointSlice", naming=f'"{metadata["name"]}"')
+        if each.namespace == metadata["namespace"]
+        and labels_of(each.object).get("kubernetes.io/service-name") == metadata["name"]
+    ]
+
+
+def ready_endpoints(past: History, service: Object) -> int:
+    """The number of addresses to which a Service forwards."""
+    ready = {
+        address
+        for each in _slices_of(past, service)
+        if each.get("ports") or not service["spec"].get("ports")  # Without its named port, a Pod gets no traffic.
+        for endpoint in each.get("endpoints") or ()
+        if (endpoint.get("conditions") or {}).get("ready")
+        for address in endpoint.get("addresses") or ()
+    }
+    return len(ready)
+
+
+def labels_of(obj: Object) -> dict[str, str]:
+    """The labels of an object."""
+    return obj["metadata"].get("labels") or {}
+
+
+def pods_on(past: History, node: str) -> list[Stored]:
+    """The Pods that are bound to a node."""
+    named = past.living("Pod", naming=f'"{node}"')
+    return [pod for pod in named if (pod.object.get("spec") or {}).get("nodeName") == node]
+
+
+STATES: Mapping[str, Callable[[History, Object], str]] = {
+    "Pod": _pod_state,
+    "Node": _node_state,
+    "Service": _service_state,
+    "Ingress": _ingress_state,
+    "NetworkPolicy": _policy_state,
+    "Deployment": _workload_state,
+    "ReplicaSet": _workload_state,
+    "ReplicationController": _workload_state,
+    "StatefulSet": _workload_state,
+    "DaemonSet": _daemon_set_state,
+    "Job": _job_state,
+    "CronJob": _cron_job_state,
+    "HorizontalPodAutoscaler": _autoscaler_state,
+    "PodDisruptionBudget": _disruption_budget_state,
+}

@@ -1,0 +1,65 @@
+"""The unit of an explanation: one or two sentences that come from a decision or from an observed fact."""
+
+from __future__ import annotations
+
+import msgspec
+
+from kubesim.history.decision_text import describe_decision, format_seconds, short_name
+from kubesim.history.imported import Source
+from kubesim.history.narration.events import What
+from kubesim.sim import DecisionRecord, Effect
+from kubesim.why.past import History
+
+BLOCKING = (Effect.WAITS, Effect.REFUSES)
+WORK_QUEUE = "workqueue"  # The topic of a controller's retries. They exist only in the memory of its process.
+REQUEST_TOPICS = ("admission", "eviction")  # Their decisions are about one past request.
+
+
+class Statement(msgspec.Struct, frozen=True):
+    """What is true of an object, what would change it, and which other objects it depends on."""
+
+    text: str  # Any further lines are a quotation, such as the end of a log.
+    remedy: str = ""
+    waits_for: tuple[str, ...] = ()
+    decision: DecisionRecord | None = None  # None for an observed fact.
+    outdated: str = ""  # Why the decision is no longer current.
+    depth: int = 0  # The number of steps from the object that the user asked about.
+    time_ns: int = 0  # When the decision or the change was made.
+    event: What | None = None  # For a step of an object's history: what happened.
+    is_cause: bool = False  # Whether it is the headline even though other reasons precede it.
+    concise: str | None = None  # Replaces the text without `--verbose`; "" omits the statement.
+
+    @property
+    def rule(self) -> str:
+        """The identifier of the decision's rule; "" for an observed fact."""
+        return "" if self.decision is None else self.decision.rule.id
+
+    @property
+    def is_blocking(self) -> bool:
+        """Whether it describes a decision to wait or to refuse."""
+        return self.decision is not None and self.decision.rule.effect in BLOCKING
+
+
+def statement_of(past: History, record: DecisionRecord) -> Statement:
+    """Describes a current decision. An action or a rejected request is in the past, so it gets its age."""
+    described = describe_decision(record, past.now_ns)
+    text = described.text if described.text.endswith(".") else f"{described.text}."
+    if past.source is Source.SNAPSHOT and record.rule.topic == WORK_QUEUE:
+        error = record.values.get("error")  # The number of failures and the delay belong to the simulation.
+        return Statement(f"The {record.by} cannot sync {short_name(record.subject)}: {error}.", decision=record)
+    if past.source is Source.SNAPSHOT and record.rule.effect is Effect.ACTS:
+        text = f'The {record.by} would now act on {short_name(record.subject)}: "{described.brief}".'
+    elif record.rule.effect is Effect.ACTS or record.rule.topic in REQUEST_TOPICS:
+        text = f"{age(record.time_ns, past.now_ns).capitalize()}: {text}"
+    return Statement(text, described.remedy, record.decision.waits_for, record, time_ns=record.time_ns)
+
+
+def describe_component(name: str) -> str:
+    """`the scheduler`, `the kubelet on node-1`."""
+    return f"the {name.replace('kubelet/', 'kubelet on ')}"
+
+
+def age(time_ns: int, now_ns: int) -> str:
+    """`just now`, `3 min 32 s ago`."""
+    seconds = (now_ns - time_ns) / 1e9
+    return "just now" if seconds < 1 else f"{format_seconds(seconds)} ago"

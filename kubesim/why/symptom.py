@@ -1,0 +1,192 @@
+"""Answers a question that is a symptom: a URL, a HOST:PORT or a DNS name, tried from a Pod, a node or outside.
+
+The attempt is a packet trace (`why/packet.py`), so it takes no virtual time and is not recorded.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import NamedTuple
+from urllib.parse import urlsplit
+
+from kubesim.api.attempts import Attempt, failed_connection, failed_lookup, is_failure
+from kubesim.api.meta import field
+from kubesim.api.resources import INGRESSES, PODS, find_resource
+from kubesim.api.selectors import label_selector
+from kubesim.api.services import balancer_addresses
+from kubesim.api.traffic import ANSWERED, AT_API_SERVER, Connection, HttpCall, Reply
+from kubesim.history.observed_cluster import ObservedCluster
+from kubesim.proxy.outside import OUTSIDE
+from kubesim.proxy.packet import number_of
+from kubesim.why.answer import Answer, blockers_of
+from kubesim.why.attempts import Case, allowed_connection, describe_attempt, describe_sender, explain_attempt
+from kubesim.why.attempts.connections import running_since
+from kubesim.why.attempts.explanation import DEFAULT_PORTS
+from kubesim.why.packet import Sender, Target, TraceError, describe_certificate, look_up, send, sender_of
+from kubesim.why.past import History
+from kubesim.why.statement import Statement
+
+TRIES = 24  # A Service chooses an endpoint at random, and only some of them may fail.
+
+
+class Trial(NamedTuple):
+    """The result of trying a symptom: a failed attempt, or a sentence about another outcome."""
+
+    target: str
+    attempt: Attempt | None = None
+    outcome: str = ""
+    notes: tuple[str, ...] = ()
+    reply: Reply | None = None  # Of a connection that was accepted.
+    is_rejected: bool = False  # Whether the server accepted the connection, but not the request.
+
+
+def parse_target(text: str) -> Target:
+    """Parses a URL, HOST:PORT or a name. Only a URL or a path makes it a request, and a name alone has no port."""
+    try:
+        url = urlsplit(text if "://" in text else f"//{text}")
+        port = url.port
+    except ValueError:
+        url = urlsplit("")
+        port = None
+    if not url.hostname or url.scheme not in ("", *DEFAULT_PORTS) or not text.isprintable() or " " in text or port == 0:
+        raise TraceError(f"{text!r} is not an HTTP URL, a HOST:PORT or a DNS name; try http://web:8080/api or db:5432")
+    if not url.scheme and url.path and not port and find_resource(url.hostname):
+        raise TraceError(f"{text} is an object; with --from, give a URL or a name, such as http://{url.path[1:]}")
+    if not url.scheme and not url.path and (port or number_of(url.hostname) < 0):
+        return Target(url.hostname, port or 0, "")
+    path = f"{url.path or '/'}{f'?{url.query}' if url.query else ''}"
+    return Target(url.hostname, port or DEFAULT_PORTS[url.scheme or "http"], path, url.scheme == "https")
+
+
+async def try_symptom(cluster: ObservedCluster, source: str, text: str, namespace: str) -> Trial:
+    """Does what curl, nc or nslookup would do at the source. Raises TraceError for an invalid source or target."""
+    target = parse_target(text)
+    address, notes = _address_without_dns(cluster, target.host)
+    if not source and not address:
+        raise TraceError(
+            f"say where the request comes from: --from POD, --from deploy/NAME, --from NODE or --from {OUTSIDE}"
+        )
+    sender = _running_sender(cluster, source or OUTSIDE, namespace)
+    pod = sender.pod.key if sender.pod else ""
+    if sender.pod is not None or not address:
+        question, found = await look_up(cluster, sender, target.host, hidden=True, asks_cluster=False)
+        if not found.addresses:
+            return Trial(text, failed_lookup(sender.node, question, found, pod))
+        address = found.addresses[0]
+        notes = ()
+    if sender.pod is not None and not running_since(sender.pod.object):
+        notes += (f"Pod {sender.pod.name} has no running container; the attempt used its address and DNS settings.",)
+    if not target.port:
+        outcome = f"From {describe_sender(sender.node, pod)}, {target.host} resolves to {address}."
+        return Trial(text, outcome=outcome, notes=notes)
+    trial = await _try_connection(cluster, sender, text, target, address)
+    return trial._replace(notes=(*notes, *trial.notes))
+
+
+async def _try_connection(cluster: ObservedCluster, sender: Sender, text: str, target: Target, address: str) -> Trial:
+    pod = sender.pod.key if sender.pod else ""
+    connection = _connection(sender, target, address)
+    first = await send(cluster, sender, connection)
+    replies = [
+        first,
+        *[await send(cluster, sender, connection) for _ in range(TRIES - 1) if first.hop != AT_API_SERVER],
+    ]
+    if failed := list(filter(is_failure, replies)):
+        partly = (f"{len(failed)} of {TRIES} attempts failed; it depends on the endpoint.",)
+        attempt = failed_connection(sender.node, connection, failed[0], pod)
+        return Trial(text, attempt, notes=partly if len(failed) < len(replies) else ())
+    notes = [f"T{hop.text[1:]}." for hop in describe_certificate(cluster, first, target.host)]
+    if target.tls and not notes:
+        notes.append("The server's certificate was not verified, as with `curl -k`.")
+    if first.source not in ("", connection.source) and first.pod:
+        notes.append(f"The Pod sees the source address {first.source}, not {connection.source}.")
+    outcome = _describe_outcome(describe_sender(sender.node, pod), text, target, replies)
+    is_rejected = first.code >= 400 or (bool(target.path) and first.outcome != ANSWERED)
+    return Trial(text, outcome=outcome, notes=tuple(notes), reply=first, is_rejected=is_rejected)
+
+
+def _running_sender(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
+    sender = sender_of(cluster, _pod_of(cluster, source, namespace) or source, namespace)
+    if cluster.sim.network.is_down(sender.node):
+        raise TraceError(f"{source} cannot send anything, because {sender.node} is down; ask about node/{sender.node}")
+    return sender
+
+
+def _address_without_dns(cluster: ObservedCluster, host: str) -> tuple[str, tuple[str, ...]]:
+    """The address that a client outside of a Pod would use for an IP address, a node or the host of an Ingress."""
+    if number_of(host) >= 0:
+        return host, ()
+    if (kernel := cluster.pod_network.kernels.get(host)) is not None:
+        return kernel.address, ()
+    ingresses = cluster.all(INGRESSES)
+    if any(rule.get("host") == host for each in ingresses for rule in field(each.object, "spec.rules") or ()):
+        for address in (address for each in ingresses for address in balancer_addresses(each.object)):
+            return address, (f"This assumes that {host} resolves to {address}, the Ingress controller's address.",)
+    return "", ()
+
+
+def _pod_of(cluster: ObservedCluster, source: str, namespace: str) -> str:
+    """Returns `pod/NAME` for a workload such as `deploy/web`, as `kubectl exec` accepts it; else ""."""
+    kind, _, name = source.partition("/")
+    resource = find_resource(kind) if name else None
+    if resource is None or resource.group not in ("apps", "batch"):
+        return ""
+    workload = cluster.get(resource, f"{namespace}/{name}")
+    if workload is None:
+        raise TraceError(f'there is no {resource.kind} "{name}" in the namespace "{namespace}"')
+    selector = label_selector(field(workload.object, "spec.selector"))
+    pods = [
+        pod
+        for pod in cluster.all(PODS)
+        if pod.namespace == namespace and selector.matches(pod.metadata.labels)
+        if field(pod.object, "status.phase") == "Running" and not pod.metadata.deletion_timestamp
+    ]
+    if not pods:
+        raise TraceError(f"{source} has no running Pod; ask `kubesim why {source}`")
+    alive = (pod for pod in pods if not cluster.sim.network.is_down(pod.object["spec"].get("nodeName", "")))
+    return f"pod/{next(alive, pods[0]).name}"
+
+
+def _connection(sender: Sender, target: Target, address: str) -> Connection:
+    is_default_port = target.port == DEFAULT_PORTS["https" if target.tls else "http"]
+    headers = {"host": target.host if is_default_port else f"{target.host}:{target.port}", "accept": "*/*"}
+    call = HttpCall(path=target.path, headers=headers, tls=target.tls, server_name=target.host) if target.path else None
+    is_loopback = address.startswith("127.") and sender.node != OUTSIDE
+    source = sender.address
+    if is_loopback and sender.pod is not None and not field(sender.pod.object, "spec.hostNetwork"):
+        address = source  # The Pod connects to itself.
+    elif is_loopback:
+        source = address
+    return Connection(source, address, target.port, data=call, loopback=is_loopback, probing=True, hidden=True)
+
+
+def _describe_outcome(sender: str, text: str, target: Target, replies: list[Reply]) -> str:
+    reply = replies[0]
+    pods = list(dict.fromkeys(each.pod for each in replies if each.pod))
+    peer = f"Pod {pods[0]}" if pods else "the server"
+    if len(pods) > 1:
+        peer = f"each of {len(pods)} Pods"
+    if not target.path:
+        return f"A connection from {sender} to {text} succeeds: {peer} accepts it."
+    request = f"A request from {sender} to {text}"
+    if reply.outcome != ANSWERED:
+        return f"{request} gets no HTTP response, although {peer} accepts the connection."
+    if reply.code >= 400:
+        return f"{request} reaches the API server, which responds with HTTP {reply.code}. It was sent without a token."
+    location = f", a redirect to {reply.headers['location']}" if "location" in reply.headers else ""
+    return f"{request} succeeds: {peer} responds with HTTP {reply.code}{location}."
+
+
+def explain_trial(past: History, trial: Trial) -> Answer:
+    """Builds the answer from the result of `try_symptom`."""
+    now = trial.outcome
+    reasons: list[Statement] = []
+    if trial.attempt is not None:
+        now = f"A{describe_attempt(trial.attempt)[1:]}."
+        reasons, _ = explain_attempt(past, Case(trial.attempt, past.now_ns), partial(blockers_of, past))
+    elif trial.reply is not None:
+        reasons = list(
+            map(Statement, allowed_connection(past, trial.reply.source, trial.reply.address, trial.reply.port))
+        )
+    notes = list(map(Statement, trial.notes))
+    return Answer(object=trial.target, now=now, reasons=reasons, notes=notes, seconds=past.now_ns / 1e9, begins=0)

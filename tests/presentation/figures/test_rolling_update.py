@@ -1,0 +1,82 @@
+"""The figure of a rolling update, and the stops of the lesson rolling-update."""
+
+import shutil
+
+from kubesim.history.moment_order import MomentOrder
+from kubesim.lessons.scenario import find_scenario
+from kubesim.presentation.figures.cluster_state import ClusterState
+from kubesim.presentation.figures.figure import Focus
+from kubesim.presentation.figures.rolling_update import RollingUpdateFigure
+from kubesim.presentation.stops.storyboard import stops_of
+from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
+
+
+def stops_with(spec, tmp_path):
+    """The lesson's stops, with `spec` in the place of the Deployment's replicas."""
+    lesson = shutil.copytree(find_scenario("rolling-update").parent, tmp_path / "rolling-update")
+    manifest = lesson / "manifests" / "web.yaml"
+    manifest.write_text(manifest.read_text("utf-8").replace("replicas: 8", spec), "utf-8")
+    stops, _ = stops_of(rows_of(lesson / "scenario.yaml"))
+    return {stop.words.title: stop for stop in stops}
+
+
+def counts_of(layers):
+    """The number of Pods, and of ready ones."""
+    return sum(layer.count for layer in layers), sum(layer.count for layer in layers if layer.is_ready)
+
+
+def test_a_replica_set_requests_its_pods_before_they_exist():
+    stops, warnings = lesson_stops("rolling-update")
+    state = final_state(stops["A new revision"])
+    assert warnings == []
+    assert ([card.replicas for card in state.sets], len(state.pods), state.requested) == ([8, 2], 8, 2)
+    assert state.sets[1].colour == final_state(stops["Complete"]).pods[0].colour != state.sets[0].colour
+
+
+def test_a_ready_pod_allows_one_step_down_and_then_one_step_up():
+    stops, _ = lesson_stops("rolling-update")
+    titles = ("Both limits are reached", "A Pod is ready", "The next step")
+    assert [counts_of(final_state(stops[title]).layers) for title in titles] == [(10, 6), (10, 7), (10, 6)]
+    routes = [message.route for frame in stops["The next step"].frames for message in frame.messages]
+    assert (routes, labels_of(stops["The next step"])) == (["old", "new"], ["scale to 5", "scale to 5"])
+
+
+def test_the_history_begins_before_the_rollout_and_stays_between_the_limits():
+    stops, _ = lesson_stops("rolling-update")
+    history = [counts_of(layers) for layers in final_state(stops["Complete"]).history]
+    assert history[:3] == [(8, 8), (10, 6), (10, 7)]
+    assert all(total <= 10 and ready >= 6 for total, ready in history)
+
+
+def test_the_sentences_and_the_limits_follow_the_manifest(tmp_path):
+    stops = stops_with("replicas: 4\n  strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}", tmp_path)
+    assert "allows 1 extra Pod during" in stops["The upper limit"].words.say
+    assert stops["Both limits are reached"].words.say.startswith("There are 5 Pods, and 3 are available.")
+    assert (
+        "never more than 5 Pods, not counting terminating Pods, and never fewer than 3" in stops["Complete"].words.say
+    )
+
+
+def test_a_large_rollout_is_counted_in_layers_without_single_pods(tmp_path):
+    stop = stops_with("replicas: 20", tmp_path)["Both limits are reached"]
+    state = final_state(stop)
+    assert stop.words.say.startswith("There are 25 Pods, and 15 are available.")
+    assert (state.pods, counts_of(state.layers), state.max_surge) == ([], (25, 15), 5)
+
+
+def test_a_ready_pod_is_not_available_before_min_ready_seconds(tmp_path):
+    stops = stops_with("replicas: 4\n  minReadySeconds: 10", tmp_path)
+    assert any(frame.state.available == 0 < counts_of(frame.state.layers)[1] for frame in stops["A Deployment"].frames)
+
+
+def test_pods_that_exist_at_the_start_are_counted_even_if_they_precede_their_replica_set():
+    rows = rows_of(find_scenario("rolling-update"))
+    latest = {(row["kind"], row["name"]): row for row in rows if "verb" in row and row["t"] < 60}
+    cluster, order = ClusterState(), MomentOrder()
+    figure = RollingUpdateFigure(cluster)
+    for revision, row in enumerate(reversed(latest.values()), 1):
+        order.add(row | {"verb": "ADDED", "initial": True, "rev": revision})
+    for moment in order.take():
+        cluster.observe(moment)
+        figure.observe(moment)
+    assert counts_of(figure.state(Focus()).layers) == (8, 8)

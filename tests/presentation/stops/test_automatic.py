@@ -1,0 +1,168 @@
+"""The stops of steps without written ones."""
+
+import re
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+from kubesim.history.recording import read_recording
+from kubesim.history.rule_catalog import all_rules
+from kubesim.lessons.scenario import find_scenario
+from kubesim.presentation.stops import news, news_text
+from kubesim.presentation.stops.storyboard import stops_of
+from tests.presentation.stops.lessons import rows_of
+from tests.presentation.stops.rows import decision, end, line, said, step, streamed, write
+
+GOLDEN = Path(__file__).parents[2] / "golden"
+ASK = {"question": "Why?"}
+
+
+@cache
+def automatic(name):
+    """The automatic stops of a lesson, even if it has written ones."""
+    rows = rows_of(find_scenario(name))
+    return stops_of({key: value for key, value in row.items() if key != "stops"} for row in rows)[0]
+
+
+def titles(stops):
+    return [each.words.title for each in stops]
+
+
+def test_a_say_is_shown_when_its_action_has_happened():
+    action = [line(5, "kubectl run a", "step"), write(5, 1, by="kubectl"), line(5, "pod/a created", "output", after=1)]
+    ((only,), _) = stops_of([step(5), line(5, "A **Pod** {a}."), *action, end(9)])
+    assert (only.words.title, only.words.say) == ("kubectl run", "A **Pod** {a}.")
+    assert (only.command, only.output, only.highlighted) == ("kubectl run a", ["pod/a created"], ["Pod default/a"])
+
+
+def test_a_say_with_a_question_is_shown_before_its_action():
+    action = [line(5, "kubectl run a", "step"), write(5, 1, by="kubectl")]
+    (first, second), _ = stops_of([step(5), line(5, "Text."), line(5, "Why?", "ask", ask=ASK), *action, end(9)])
+    assert (first.words.say, first.words.ask, first.command, first.revision) == ("Text.", ASK, "", 0)
+    assert (second.words.say, second.revision) == ("You run `kubectl run a`.", 1)
+
+
+@pytest.mark.parametrize(("lasts", "expected"), [(4, []), (6, [(1, "The scheduler has seen Pod A.")])])
+def test_a_wait_is_shown_only_if_it_lasts(lasts, expected):
+    rows = [step(0), write(0, 1), *decision(1, 1, "a.waits", "waits"), *decision(1 + lasts, 2, "a.idle", "settled")]
+    assert [each for each in said([*rows, end(60)])[0] if each[0] == 1] == expected
+
+
+def test_a_reconcile_that_does_nothing_is_not_shown():
+    rows = [step(0), line(0, "Text."), *decision(5, 1, "deployment.complete", "settled"), end(9)]
+    assert said(rows)[0] == [(0, "Text.")]
+
+
+@pytest.mark.parametrize("rule", ["preemption.victim.custom", "eviction.granted", "admission.rejected"])
+def test_every_preemption_eviction_and_refusal_is_shown_but_not_its_retries(rule):
+    rows = [step(0)]
+    for number in range(80):
+        rows += decision(1 + 2 * number, number + 1, rule, "acts", subject=f"Pod default/web-{number // 2}")
+    assert [text for _, text in said([*rows, end(200)])[0]] == [
+        f"The scheduler has seen Pod web-{n}." for n in range(40)
+    ]
+
+
+def test_a_refusal_is_shown_for_every_workload_however_long_the_step_is():
+    rows = [step(0)]
+    for number in range(20):
+        rows += decision(1 + 2 * number, number + 1, "a.refuses", "refuses", subject=f"Pod default/app{number}")
+    assert len(said([*rows, end(99)])[0]) == 20
+
+
+def test_the_replacement_of_an_evicted_pod_is_shown():
+    found = titles(automatic("memory-pressure"))
+    assert found[found.index("Node-pressure eviction") + 1] == "Pod creation"
+
+
+def test_a_rule_whose_text_does_not_name_its_actor_gets_one():
+    rows = [step(0), *decision(1, 1, "a.b", "refuses", "The value is {value}.", value="*x*"), end(9)]
+    assert said(rows)[0] == [(1, r"The scheduler reports that the value is \*x\*.")]
+
+
+def test_a_stop_appears_a_few_seconds_after_its_moment():
+    rows = [step(0), *decision(1, 1, "a.waits", "waits"), *({"t": t} for t in range(2, 60))]
+    assert [appeared for appeared, _ in streamed(rows)[0]] == [8]
+
+
+def test_growing_back_offs_are_kept():
+    delays = [
+        re.search(r"for (.*) before", each.words.say)[1]
+        for each in automatic("crash-loop")
+        if "backs off" in each.words.say
+    ]
+    assert delays == ["10 s", "20 s", "40 s", "1 min 20 s", "2 min 40 s", "5 min"]
+
+
+def test_a_preemption_names_both_workloads_and_highlights_the_victim():
+    (stop,) = [each for each in automatic("preemption") if each.words.title == "Preemption"]
+    assert re.fullmatch(
+        r"`checkout` has .* than `report` .* the scheduler preempts Pod [A-D] .* for Pod E\.", stop.words.say
+    )
+    assert re.search(r"for Pod E \(\w{5}\)\.", stop.named_words.say)
+    assert [key.rsplit("-", 2)[0] for key in stop.highlighted] == ["Pod default/report"]
+
+
+def test_a_drain_shows_each_eviction_and_the_refusal():
+    assert [title for title in titles(automatic("drain")) if "Evict" in title] == [
+        "Eviction",
+        "Eviction refused",
+        "Eviction",
+    ]
+
+
+@pytest.mark.parametrize("name", ["crash-loop", "preemption", "drain", "node-failure"])
+def test_stops_are_few_short_and_complete(name):
+    stops = automatic(name)
+    assert len(stops) <= 20
+    for stop in stops:
+        assert 1 <= len(stop.words.title.split()) <= 4
+        assert stop.words.ask or stop.words.say.endswith(".")
+        assert stop.is_script or (stop.actor and stop.highlighted), stop.words
+        assert stop.is_script or not re.search(r"Pods? [a-z]+-\w+", stop.words.say)
+
+
+@pytest.mark.parametrize("path", ["stored/untyped-lines", "real-runs/real-node-failure-1.34.3"])
+def test_old_and_real_recordings_show_a_node_failure(path):
+    stops, _ = stops_of(read_recording(GOLDEN / f"{path}.jsonl.gz"))
+    story = ["Crash", "No heartbeat", "Ready=Unknown", "NoExecute taint", "Toleration", "Eviction"]
+    assert [title for title in titles(stops) if title in story] == story
+    assert titles(stops)[titles(stops).index("Eviction") :].count("Pod created") == 1
+    assert list(stops[titles(stops).index("Crash")].highlighted) == ["Node node-2"]
+
+
+def test_a_recording_without_steps_and_lines_gets_stops():
+    rows = [row for row in rows_of(find_scenario("preemption")) if "step" not in row and "line" not in row]
+    found = titles(stops_of(rows, draws=False)[0])
+    assert "Deployment created" in found
+    assert "Preemption" in found
+
+
+def test_the_tables_name_only_rules_that_exist():
+    identifiers = [rule.id for rule in all_rules()]
+    prefixes = (
+        *news.ESSENTIAL_RULES, *news.BASIC_RULES, *news.ROUTINE_RULES, *news.OUTCOME_RULES, *news.REPEATED_RULES,
+        *news.REPORTED_RULES, *news.COUNTING_RULES,
+        *news_text.SENTENCES, *(each for each in news_text.TITLES if "." in each),
+    )  # fmt: skip
+    assert [each for each in prefixes if not any(rule.startswith(each) for rule in identifiers)] == []
+
+
+@pytest.mark.parametrize(("lasts", "is_shown"), [(0, False), (4, False), (6, True)])
+def test_a_pdb_that_requires_all_pods_is_shown_only_if_that_lasts(lasts, is_shown):
+    pdb = {"text": "The controller refuses.", "subject": "PodDisruptionBudget default/web"}
+    refuses = decision(1, 1, "pdb.requires-all-pods", "refuses", **pdb)
+    rows = [step(0), *refuses, *decision(1 + lasts, 2, "pdb.allows", "settled", **pdb), end(60)]
+    assert ((1, "The controller refuses.") in said(rows)[0]) == is_shown
+
+
+@pytest.mark.parametrize(
+    ("nodes", "words"), [("zxy", "z, x and y"), ("zzz", "z"), ("zxz", "2 nodes (x and z)")], ids=["each", "one", "some"]
+)
+def test_the_nodes_of_bound_pods_are_listed_in_the_order_of_the_pods(nodes, words):
+    rows = [step(0), *(write(1, n, name=name) for n, name in enumerate("abc", 1))]
+    for n, (name, node) in enumerate(zip("abc", nodes, strict=True), 4):
+        rows.append(write(3, n, name=name, verb="MODIFIED"))
+        rows[-1]["object"]["spec"]["nodeName"] = node
+    assert said([*rows, end(9)])[0][-1][1].endswith(f" to {words}.")

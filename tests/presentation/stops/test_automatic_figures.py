@@ -1,0 +1,89 @@
+"""The figure, the arrows and the output of an automatic stop agree with its sentence."""
+
+import json
+import re
+
+import pytest
+
+from kubesim.presentation.stops.storyboard import stops_of
+from tests.presentation.stops.lessons import final_state, labels_of, rows_of
+from tests.presentation.stops.rows import decision, end, line, record, step
+
+CREATE = "create deployment web --image=app:1 --replicas=%d"
+
+
+@pytest.fixture
+def stops(tmp_path):
+    def run(*steps, until="30s", **cluster):
+        steps = [each if isinstance(each, dict) else {"kubectl": each} for each in steps]
+        timed = [{"at": f"{5 * number}s"} | each for number, each in enumerate(steps)]
+        spec = {"title": "x", "until": until, "cluster": {"nodes": 1} | cluster, "steps": timed}
+        head = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "x"}}
+        path = tmp_path / "scenario.yaml"
+        path.write_text(json.dumps(head | {"spec": spec}), encoding="utf-8")
+        return stops_of(rows_of(path))[0]
+
+    return run
+
+
+def titled(stops, title):
+    return [each for each in stops if each.words.title == title]
+
+
+def captions(stop):
+    return [pod.caption for node in final_state(stop).nodes for pod in node.pods if pod]
+
+
+def test_a_stop_about_a_crash_shows_the_crashed_pod(stops):
+    found = stops(CREATE % 1, until="40s", images={"app:1": {"runsFor": "5s", "exitCode": 1}})
+    assert [captions(each) for each in titled(found, "Container restart")] == [["Error"]]
+    assert [captions(each) for each in titled(found, "CrashLoopBackOff")] == [["CrashLoopBackOff"]] * 2
+
+
+def test_a_stop_about_a_node_pressure_eviction_shows_the_evicted_pod(stops):
+    kubelet = {"evictionHard": {"memory.available": "1Gi"}}
+    found = stops(CREATE % 1, until="70s", kubelet=kubelet, images={"app:1": {"leak": "50Mi"}})
+    assert [captions(each) for each in titled(found, "Node-pressure eviction")] == [["Evicted"]]
+
+
+def test_the_numbers_of_merged_decisions_add_up(stops):
+    _, merged = titled(stops(CREATE % 4, "delete pods -l app=web"), "Pod creation")
+    assert re.search(
+        "has (too few|0 of 4 desired) Pods, so its controller creates Pods E, F, G and H", merged.words.say
+    )
+
+
+def test_scaling_from_zero_is_not_explained_with_max_surge(stops):
+    found = stops(CREATE % 0, "-n default scale deployment web --replicas=1")
+    assert [each.words.title for each in found if each.seconds == 5][:2] == ["kubectl scale", "Pod creation"]
+
+
+def test_a_refusal_shows_its_response_and_its_sender(stops):
+    found = stops("create quota q --hard=pods=1", CREATE % 2)
+    assert labels_of(titled(found, "Pod creation")[0])[-1] == "create Pod A"
+    (call,) = [each for frame in titled(found, "Request rejected")[0].frames for each in frame.messages]
+    assert (call.label, call.by, call.sent) == ("403 Forbidden", "replicaset-controller", 5)
+
+
+def test_a_refusal_repeats_the_response_that_the_stop_of_its_command_has_shown():
+    refused = [
+        *decision(1, 1, "admission.denied", "refuses"),
+        record(1, verb="create", code=403, refused_at="x", by="kubectl"),
+    ]
+    found, _ = stops_of([step(1), line(1, "kubectl run a", "step"), *refused, line(1, "error", "output"), end(9)])
+    assert [labels_of(each) for each in found] == [["403"], ["403"]]
+
+
+def test_a_drain_prints_each_refusal_at_its_own_stop_and_uncordon_shows_at_once(stops):
+    found = stops(
+        CREATE % 1,
+        "create deployment zebra --image=app:1",
+        "create pdb web --selector=app=web --min-available=1",
+        {"kubectl": "drain node-1 --timeout=2s", "refused": "timeout"},
+        "uncordon node-1",
+    )
+    (refused,), (granted,) = titled(found, "Eviction refused"), titled(found, "Eviction")
+    assert (labels_of(refused)[-1], refused.output[-1][:19]) == ("429 TooManyRequests", "error when evicting")
+    assert not granted.output
+    (uncordon,) = titled(found, "kubectl uncordon")
+    assert [final_state(each).nodes[0].remark for each in (refused, uncordon)] == ["cordoned", ""]

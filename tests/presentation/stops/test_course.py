@@ -1,0 +1,55 @@
+"""The written stops of the built-in lessons."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from kubesim.lessons.exercise.course import read_course
+from kubesim.lessons.scenario import find_scenario, load_scenario
+from kubesim.lessons.scenario.library import library
+from kubesim.presentation.figures.catalog import FIGURE_EVENTS, FIGURES
+from tests.presentation.stops.lessons import lesson_stops
+
+COURSE = [step.removeprefix("lesson/") for step in read_course("control-plane").steps if step.startswith("lesson/")]
+
+
+# Its faults are timed to the random election timers of seed 1. With other seeds, the election can come too early.
+NEEDS_ITS_SEED = "etcd-partition"
+RUNS = [(name, seed) for name in library() for seed in ((1,) if name == NEEDS_ITS_SEED else (1, 2, 3))]
+
+
+@pytest.mark.parametrize(("name", "seed"), RUNS)
+def test_every_stop_of_every_lesson_resolves(name, seed):
+    written = [stop for step in load_scenario(find_scenario(name)).scenario.spec.steps for stop in step.stops]
+    stops, warnings = lesson_stops(name, seed=seed)
+    assert warnings == []
+    assert (8 if name in COURSE else 5) <= len(written) == len(stops) <= 15
+    for stop in stops.values():
+        assert stop.highlighted, stop.words.title
+        assert stop.description, stop.words.title
+        assert len(re.findall(r"[.?!](?:\s|$)", stop.words.say)) <= 2, stop.words.say
+    assert 2 <= sum(stop.words.ask is not None for stop in stops.values()) <= 3
+
+
+def test_the_course_has_eight_lessons_with_a_figure_each():
+    figures = [{stop.figure for stop in lesson_stops(name, seed=1)[0].values()} - {"cluster"} for name in COURSE]
+    assert all(figures)
+    assert len(set().union(*figures)) == len(COURSE) == 8
+
+
+@pytest.mark.parametrize("name", library())
+def test_a_lesson_has_no_second_text_that_describes_its_run(name):
+    assert "What to look for" not in find_scenario(name).with_name("lesson.md").read_text(encoding="utf-8")
+
+
+def test_the_manual_lists_every_figure_with_its_marks():
+    manual = (Path(__file__).parents[3] / "docs" / "stops.md").read_text()
+    rows = re.findall(r"^\| `([a-z-]+)` \| .+ \| (`.+`) \|$", manual, re.MULTILINE)
+    listed = {name: tuple(re.findall("[a-z-]+", marks)) for name, marks in rows}
+    assert listed == {name: figure.marks for name, figure in FIGURES.items()}
+
+
+def test_the_catalog_has_the_name_and_the_events_of_every_figure():
+    assert [figure.name for figure in FIGURES.values()] == list(FIGURES)
+    assert {event for figure in FIGURES.values() for event in figure.events} == FIGURE_EVENTS

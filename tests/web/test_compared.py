@@ -1,0 +1,49 @@
+"""Two runs as one page."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+import pytest
+
+from kubesim.history.compare.findings import KNOWN, Finding
+from kubesim.history.compare.recorded_run import run_of
+from kubesim.history.compare.runs import Item, Report
+from kubesim.web.compared import basis, side_by_side
+
+RUN = run_of([{"t": 0.0, "meta": {"scenario": {"name": "lesson"}}}], "a.jsonl")
+SAME = Item(Finding("same", "change", 0, "Pod/web", "is created", "", ""), 1)
+LATER = Item(Finding("later", "time", 2, "Pod/web", "is Running", "1.0 s", "9.0 s", 8.0), 1)
+EXPLAINED = msgspec.structs.replace(LATER, known=KNOWN[0])
+
+
+@pytest.mark.parametrize(
+    ("found", "what", "why"),
+    [
+        ((), "The two runs match.", "1 detail is the same."),
+        ((EXPLAINED,), "The two runs differ in 1 detail.", "First in step 2: Pod/web, is Running."),
+        ((LATER, EXPLAINED), "The two runs differ in 2 details.", "First in step 2: Pod/web, is Running."),
+    ],
+)
+def test_a_known_reason_does_not_change_the_headline(found: tuple[Item, ...], what: str, why: str) -> None:
+    report = Report("lesson", (RUN,), (RUN,), found, (), (SAME,))
+    assert report.headline == what
+    assert basis(report).startswith(why)
+
+
+def line(text: str, style: str = "change") -> dict[str, Any]:
+    return {"seconds": 1.0, "style": style, "text": text}
+
+
+def test_generated_names_are_not_a_difference() -> None:
+    ours = [line("Pod web-6bcd8b7b4c-krrfl is bound to node-1"), line("ok", "output"), line("Pod web is gone")]
+    theirs = [
+        line("Pod web-6bcd8b7b4c-5lffz is bound to node-12"),
+        line("Node node-2 is gone"),
+        line("Pod web is gone"),
+    ]
+    told = side_by_side(ours, theirs, ["node-1", "node-12", "node-2"])
+    assert [(len(passage.a), len(passage.b), passage.is_same) for passage in told] == [
+        (1, 1, True), (0, 1, False), (1, 1, True),
+    ]  # fmt: skip

@@ -1,0 +1,68 @@
+"""Drawings, animations and Markdown of a run."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+from msgspec import to_builtins
+
+from kubesim.api.stored import Object
+from kubesim.history.recording import read_recording
+from kubesim.presentation.picture.entries import Headline, node_of, pod_of
+from kubesim.presentation.picture.overview import Picture
+from kubesim.web import data_of
+from kubesim.web.static_export import Frame, animation_frames, frame_at, markdown_of, svg_of
+
+SVG = "{http://www.w3.org/2000/svg}"
+
+
+@pytest.fixture(scope="module")
+def data() -> Object:
+    return data_of(read_recording(Path(__file__).parents[1] / "golden" / "stored" / "untyped-lines.jsonl.gz"))
+
+
+def texts(svg: str) -> list[str]:
+    return [each.text or "" for each in ElementTree.fromstring(svg).iter(f"{SVG}text")]
+
+
+def test_a_frame_shows_a_failed_node_and_its_pods_as_still_ready(data: Object) -> None:
+    """At 1:35 the node is down, but its grace period has not ended."""
+    shown = texts(svg_of([frame_at(data, 95)], "A node dies"))
+    assert "node-2 has sent no heartbeat for 41 s; in 10 s it is marked Ready=Unknown." in " ".join(shown)
+    assert shown.count("shows Ready") == 3, "the node and its two Pods"
+
+
+def test_an_animation_has_the_fault_both_waits_and_the_end(data: Object) -> None:
+    frames = animation_frames(data)
+    told = " ".join(f"{frame.headline.what} {frame.headline.why}" for frame in frames)
+    assert told.index("crash node-2") < told.index("has sent no heartbeat") < told.index("is unreachable")
+    assert (len(frames), frames[-1].seconds) == (9, 480)
+    groups = ElementTree.fromstring(svg_of(frames, "")).findall(f"{SVG}g")
+    assert [group.get("visibility") for group in groups] == ["hidden"] * 8 + [None]
+
+
+@pytest.mark.parametrize(("nodes", "pods"), [(0, 0), (0, 500), (3, 60), (3, 330), (200, 1000)])
+def test_a_drawing_of_any_cluster_fits_on_a_page(nodes: int, pods: int) -> None:
+    """Many Pods are drawn as marks and then as numbers, and many nodes as tiles."""
+    entries: Object = {f"Node n{n}": node_of({"metadata": {}}, has_power=True, is_cut=False) for n in range(nodes)}
+    for n in range(pods):
+        entries[f"Pod default/p{n}"] = pod_of(
+            {"metadata": {"name": "p"}, "spec": {"nodeName": nodes and f"n{n % nodes}"}}, {}
+        )
+    svg = svg_of([Frame(0, Picture(to_builtins(entries)), Headline())], "")
+    assert float(ElementTree.fromstring(svg).attrib["height"]) < 720
+
+
+def test_user_text_is_escaped_for_xml_and_markdown(data: Object) -> None:
+    title = "</text><b> & \x1b*a* | [b](c)"
+    assert "0:30 · </text><b> & *a* | [b](c)" in texts(svg_of([frame_at(data, 30)], title))
+    assert markdown_of(data, title, 30).startswith(r"# \</text\>\<b\> \& \*a\* \| \[b\](c)")
+
+
+def test_markdown_ends_at_the_requested_time(data: Object) -> None:
+    told = markdown_of(data, "", 95)
+    assert "| 1:00.0 | fault | **crash node-2** |  |" in told
+    assert "| node-2 | shows Ready, down, no heartbeat for 41 s | web-" in told
+    assert "is now Ready=Unknown" not in told

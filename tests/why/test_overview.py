@@ -1,0 +1,132 @@
+"""`kubesim why` without an object lists each root cause once, and raises no false alarm."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubesim.api.errors import ForbiddenError, NotFoundError
+from kubesim.cluster import SimCluster
+from kubesim.why.overview import EXPLAINED_MAX
+from tests.explained import ask
+
+HUGE = '{"spec":{"template":{"spec":{"containers":[{"name":"nginx","resources":{"requests":{"cpu":"99"}}}]}}}}'
+
+
+async def run_all(cluster: SimCluster, *commands: str, seconds: float = 60) -> None:
+    for command in commands:
+        await cluster.kubectl.run(command)
+    await cluster.run_for(seconds)
+
+
+def affected(cluster: SimCluster) -> list[list[str]]:
+    return [problem["objects"] for problem in ask(cluster, "")["problems"]]
+
+
+async def test_nothing_is_wrong_at_any_time_of_a_rollout(cluster: SimCluster) -> None:
+    for command in (
+        "create deployment web --image=nginx --replicas=3",
+        "expose deployment web --port=80",
+        "create job once --image=busybox -- sleep 3",
+        "rollout restart deployment/web",
+        "scale deployment web --replicas=1",
+    ):
+        await cluster.kubectl.run(command)
+        for _ in range(20):
+            await cluster.run_for(0.7)
+            assert affected(cluster) == []
+
+
+async def test_a_workload_stands_for_its_pods_and_its_service(cluster: SimCluster) -> None:
+    await run_all(cluster, "create deployment web --image=busybox --replicas=3 -- false", "expose deploy web --port=80")
+    [problem] = ask(cluster, "")["problems"]
+    assert problem["objects"] == ["deployment/web", "service/web"]
+    assert "code 1" in problem["cause"]
+
+
+async def test_a_failed_node_is_one_problem(cluster: SimCluster) -> None:
+    await run_all(cluster, *(f"create deployment {name} --image=nginx --replicas=3" for name in "ab"))
+    cluster.faults.crash("node-2")
+    await cluster.run_for(70)
+    assert affected(cluster) == [["node/node-2", "deployment/a", "deployment/b"]]
+    assert ask(cluster, "", "kube-public")["problems"] == []
+
+
+async def test_a_drain_that_a_pdb_blocks_is_listed(cluster: SimCluster) -> None:
+    await run_all(cluster, "create deployment web --image=nginx --replicas=3")
+    await run_all(cluster, "create pdb web --selector=app=web --min-available=3")
+    assert affected(cluster) == []
+    await run_all(cluster, "cordon node-2", seconds=1)
+    [problem] = ask(cluster, "")["problems"]
+    assert problem["objects"] == ["node/node-2", "deployment/web"]
+    assert "PodDisruptionBudget web allows no disruptions" in problem["cause"]
+    await run_all(cluster, "scale deployment web --replicas=4", seconds=10)
+    assert affected(cluster) == []
+
+
+async def test_equal_causes_are_grouped_but_different_programs_that_crash_are_not(cluster: SimCluster) -> None:
+    for name in "ab":
+        await run_all(cluster, f"create deployment {name} --image=nginx", f"patch deployment {name} -p '{HUGE}'")
+    await run_all(cluster, "run c --image=busybox -- false", "run d --image=busybox -- sh -c 'exit 1'")
+    assert affected(cluster) == [["deployment/a", "deployment/b"], ["pod/c"], ["pod/d"]]
+
+
+async def test_a_quota_that_blocks_two_workloads_is_one_problem(cluster: SimCluster) -> None:
+    await run_all(cluster, "create quota none --hard pods=0", seconds=1)
+    await run_all(cluster, "create deployment a --image=nginx", "create deployment b --image=httpd")
+    assert affected(cluster) == [["deployment/a", "deployment/b"]]
+
+
+async def test_objects_without_a_failing_pod_are_listed(cluster: SimCluster) -> None:
+    await run_all(
+        cluster,
+        "create deployment web --image=nginx",
+        "autoscale deployment web --max=3",
+        "create service clusterip typo --tcp=80",
+        "create ingress front --rule=/*=missing:80",
+        seconds=120,
+    )
+    await run_all(cluster, "create quota none --hard pods=0", "create deployment late --image=nginx")
+    assert affected(cluster) == [
+        ["deployment/late"], ["service/typo"], ["ingress/front"], ["horizontalpodautoscaler/web"],
+    ]  # fmt: skip
+
+
+async def test_a_denied_request_is_listed_until_it_is_allowed(cluster: SimCluster) -> None:
+    with pytest.raises(ForbiddenError):
+        await cluster.kubectl.run("get pods --as ada")
+    assert affected(cluster) == [["refusal/ada"]]
+    await run_all(cluster, "create rolebinding ada --clusterrole=view --user=ada", seconds=1)
+    assert affected(cluster) == []
+
+
+async def test_a_failed_request_is_listed_although_every_object_is_healthy(cluster: SimCluster) -> None:
+    await run_all(cluster, "run web --image=nginx", "expose pod web --port=80 --target-port=81")
+    address = cluster.observer.latest["Service"]["default/web"].object["spec"]["clusterIP"]
+    await run_all(cluster, f"run client --image=busybox -- sh -c 'wget -T1 {address}; sleep 999'", seconds=20)
+    assert affected(cluster) == [["service/web"]]
+
+
+async def test_a_stopped_scheduler_is_the_cause_of_the_pods_that_wait_for_it(cluster: SimCluster) -> None:
+    await cluster.faults.stop("scheduler")
+    await run_all(cluster, "run a --image=nginx", "run b --image=nginx")
+    assert affected(cluster) == [["pod/a", "pod/b"]]
+
+
+async def test_only_a_limited_number_of_objects_is_explained(cluster: SimCluster) -> None:
+    await run_all(cluster, *(f"create service clusterip s{number} --tcp=80" for number in range(EXPLAINED_MAX + 2)))
+    assert len(ask(cluster, "")["unexplained"]) == 2
+
+
+async def test_a_missing_namespace_is_an_error(cluster: SimCluster) -> None:
+    with pytest.raises(NotFoundError, match='there is no namespace "shop"'):
+        ask(cluster, "", "shop")
+
+
+async def test_the_missing_heartbeats_of_all_nodes_are_one_problem(cluster: SimCluster) -> None:
+    await run_all(cluster, "create deployment web --image=nginx --replicas=3")
+    await cluster.faults.stop("apiserver")
+    await cluster.run_for(30)
+    [problem] = ask(cluster, "")["problems"]
+    assert "apiserver was stopped" in problem["cause"]
+    cluster.faults.restart("apiserver")
+    await cluster.run_for(60)

@@ -1,0 +1,140 @@
+"""Tracing the path of a packet, and the reason for its outcome."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubesim.api.resources import PODS, SERVICES
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.why.packet import PacketTrace, TraceError, target_of, trace_packet
+
+WEB: Object = {
+    "apiVersion": "v1",
+    "kind": "Service",
+    "metadata": {"name": "web", "namespace": "default"},
+    "spec": {"type": "NodePort", "selector": {"app": "web"}, "ports": [{"port": 8080, "targetPort": 80}]},
+}
+
+
+async def serve(cluster: SimCluster, replicas: int = 2) -> None:
+    await cluster.kubectl.run(f"create deployment web --image=nginx --replicas={replicas}")
+    await cluster.apply(WEB)
+    await cluster.run_for(15)
+
+
+def kinds(trace: PacketTrace) -> list[str]:
+    return [hop.kind for hop in trace.hops]
+
+
+async def test_a_trace_shows_dns_the_service_rule_the_endpoint_and_the_response(cluster: SimCluster) -> None:
+    await serve(cluster)
+    pod = cluster.all(PODS)[0]
+    trace = await trace_packet(cluster, pod.name, "web")
+    assert kinds(trace) == ["source", "dns", "rules", "container", "answer"]
+    assert trace.arrived
+    assert trace.verdict.endswith("HTTP 200")
+    assert any("-j DNAT --to-destination" in line for line in trace.hops[2].details)
+
+
+async def test_a_trace_with_tls_shows_the_server_certificate(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("run guard --image=example.com/guard --port=8443 --labels=app=guard")
+    await serve(cluster)
+    service = {**WEB, "metadata": {"name": "guard", "namespace": "default"},
+               "spec": {"selector": {"app": "guard"}, "ports": [{"port": 443, "targetPort": 8443}]}}  # fmt: skip
+    await cluster.apply(service)
+    await cluster.run_for(5)
+    assert (await trace_packet(cluster, "node-1", "https://guard")).verdict.endswith("HTTP 200")
+    plain = await trace_packet(cluster, "node-1", "https://web:8080")
+    assert (plain.arrived, plain.verdict) == (False, "no response: port 80 does not serve TLS")
+
+
+async def test_a_trace_does_not_change_the_random_state_of_the_run(cluster: SimCluster) -> None:
+    await serve(cluster)
+    before = cluster.pod_network.kernels["node-1"]._random.getstate()
+    await trace_packet(cluster, "node-1", "web")
+    assert cluster.pod_network.kernels["node-1"]._random.getstate() == before
+
+
+async def test_an_external_client_reaches_a_service_through_its_node_port(cluster: SimCluster) -> None:
+    await serve(cluster)
+    service = cluster.get(SERVICES, "default/web")
+    assert service is not None
+    port = service.object["spec"]["ports"][0]["nodePort"]
+    assert (await trace_packet(cluster, "outside", f"node-2:{port}")).arrived
+    assert (await trace_packet(cluster, "outside", "web")).outcome == "unresolved"
+    inside = await trace_packet(cluster, "outside", service.object["spec"]["clusterIP"])
+    assert inside.verdict.startswith("no response: no route leads from outside")
+
+
+async def test_a_trace_names_a_stale_kube_proxy_and_its_outdated_endpoint(cluster: SimCluster) -> None:
+    await serve(cluster, replicas=1)
+    pod = cluster.all(PODS)[0]
+    address = pod.object["status"]["podIP"]
+    cluster.faults.partition("kube-proxy/node-1", "apiserver")
+    await cluster.kubectl.run("delete deployment web")
+    await cluster.run_for(12)
+    trace = await trace_packet(cluster, "node-1", "web")
+    assert kinds(trace) == ["source", "dns", "rules", "lost", "why"]
+    assert "stale: node-1's kube-proxy has received no update for 12 s" in trace.hops[2].text
+    assert trace.verdict == (
+        f"no response: node-1's kube-proxy still has a rule for {address}; the Pod default/{pod.name} was "
+        "deleted 12 s ago"
+    )
+
+
+async def test_a_trace_distinguishes_a_refused_connection_from_a_node_that_is_down(cluster: SimCluster) -> None:
+    await serve(cluster, replicas=1)
+    pod = cluster.all(PODS)[0]
+    node = pod.object["spec"]["nodeName"]
+    other = "node-1" if node != "node-1" else "node-2"
+    refused = await trace_packet(cluster, other, f"pod/{pod.name}:81")
+    assert refused.verdict == (
+        f"connection refused: the Pod default/{pod.name} is running, but none of its containers listens on port 81"
+    )
+    cluster.faults.crash(node)
+    silent = await trace_packet(cluster, other, f"pod/{pod.name}")
+    assert silent.verdict == (
+        f"no response: the Pod default/{pod.name} is on {node}, which is down (the Node shows Ready=True)"
+    )
+
+
+async def test_a_trace_to_the_kubernetes_service_reaches_the_apiserver_as_an_anonymous_client(
+    cluster: SimCluster,
+) -> None:
+    codes = [(await trace_packet(cluster, "node-1", target)).code for target in ("http://kubernetes", "kubernetes")]
+    assert codes == [400, 403], "it wants TLS, and then to know who asks"
+    cluster.faults.crash("apiserver")
+    assert (await trace_packet(cluster, "node-1", "kubernetes")).outcome == "refused"
+    cluster.faults.restart("apiserver")
+    await cluster.run_for(60)
+
+
+@pytest.mark.parametrize(
+    ("source", "target", "words"),
+    [
+        ("nobody", "web", 'there is no Pod "default/nobody" and no node "nobody"'),
+        ("node-1", "pod/nobody", 'there is no Pod "default/nobody"'),
+        ("node-1", "web:99999", '"web:99999" is not a Service, Pod, name or address'),
+    ],
+)
+async def test_an_unknown_source_or_target_is_rejected(
+    cluster: SimCluster, source: str, target: str, words: str
+) -> None:
+    with pytest.raises(TraceError, match=words):
+        await trace_packet(cluster, source, target)
+
+
+async def test_a_target_can_be_a_service_a_node_an_address_or_a_url(cluster: SimCluster) -> None:
+    await cluster.apply(WEB)
+    await cluster.run_for(1)
+    asked = ["web", "svc/web", "web.default.svc.cluster.local", "http://web/shop", "node-2:30000", "10.0.0.1:53"]
+    found = [target_of(cluster, each, "default")[:3] for each in asked]
+    assert found == [
+        ("web", 8080, "/"),
+        ("web", 8080, "/"),
+        ("web.default.svc.cluster.local", 8080, "/"),
+        ("web", 8080, "/shop"),
+        ("192.168.49.3", 30000, "/"),
+        ("10.0.0.1", 53, "/"),
+    ]

@@ -1,0 +1,43 @@
+"""What `kubesim why` prints without `--verbose`."""
+
+import pytest
+
+from kubesim.cli.why import add_profile
+from kubesim.why.answer_text import sections_of
+from tests.explained import ask
+
+FILLER = ("because you requested it with kubectl", "no other node passed its filters", "decides again")
+
+
+def printed(answer, *, verbose=False):
+    return "\n".join(each for section in sections_of(answer, verbose=verbose) for each in section.paragraphs)
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_filler_is_printed_only_with_verbose(cluster):
+    await cluster.kubectl.run("run db --image=postgres")
+    await cluster.run_for(60)
+    answer = ask(cluster, "pod/db")
+    assert answer["summary"]["headline"].startswith("Pod db is in CrashLoopBackOff on node-1. Container db")
+    assert [each for each in FILLER if each in printed(answer)] == []
+    assert [each for each in FILLER if each not in printed(answer, verbose=True)] == []
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_pod_that_was_only_created_and_started_gets_one_sentence(cluster):
+    await cluster.kubectl.run("run web --image=nginx")
+    await cluster.run_for(10)
+    assert printed(ask(cluster, "pod/web")) == "Pod web is Running and ready on node-1."
+
+
+async def test_the_headline_names_the_node_failure_before_and_after_the_eviction(cluster):
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
+    await cluster.run_for(10)
+    cluster.faults.crash("node-2")
+    await cluster.run_for(100)
+    answer = ask(cluster, "deploy/web")
+    assert "node-2 crashed" in answer["summary"]["headline"]
+    add_profile(answer, "class")
+    assert "`kubesim node start node-2 -p class`" in printed(answer)
+    await cluster.run_for(300)
+    assert ask(cluster, "web")["summary"]["headline"].endswith("Before that, node-2 crashed.")
