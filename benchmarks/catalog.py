@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 # The last release, with which each row is compared unless `--beside` names another version.
-BASELINE = "8a8b1589"
+BASELINE = "bd3f5388"
 # Module → its benchmarks.
 MODULES = {
     "starting": ("lesson", "start", "commands"),

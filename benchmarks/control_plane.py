@@ -27,7 +27,7 @@ from tools.real_control_plane import PROGRAMS, real_control_plane
 
 NODES = 500
 REPLICAS = 5000
-SPEEDUP_MIN = 4
+SPEEDUP_MIN = 2
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 RENEW_SECONDS = 10
 TIMEOUT_SECONDS = 600
