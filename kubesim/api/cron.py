@@ -11,6 +11,7 @@ Upstream: github.com/robfig/cron/v3 (ParseStandard, SpecSchedule.Next), Go's tim
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta, tzinfo
@@ -20,7 +21,6 @@ from typing import NamedTuple, Protocol
 from zoneinfo import ZoneInfo
 
 from kubesim.api.durations import parse_go_duration
-from kubesim.by_need import compile_by_need
 
 DESCRIPTORS = {
     "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *", "@weekly": "0 0 * * 0",
@@ -32,7 +32,7 @@ YEARS_AHEAD = 5  # The search for the next scheduled time stops after five years
 SECOND = timedelta(seconds=1)
 MINUTE = timedelta(minutes=1)
 HOUR = timedelta(hours=1)
-PART = compile_by_need(r"[A-Za-z._0-9+-]+")
+PART = re.compile(r"[A-Za-z._0-9+-]+")
 PACKAGE = "tzdata"
 FOLDER = "zoneinfo"
 COMPILED_ZONE = b"TZif"

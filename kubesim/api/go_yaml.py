@@ -20,7 +20,6 @@ import yaml
 from yaml.constructor import SafeConstructor
 
 from kubesim.api.yaml_nodes import TOO_DEEP, check_go_syntax, compose_all, decode
-from kubesim.by_need import compile_by_need
 
 TAG = "tag:yaml.org,2002:"
 NULL_TAG = f"{TAG}null"
@@ -49,7 +48,7 @@ LETTERS_PER_VALUE = 100  # A long string counts as several values.
 
 def resolvers(scalars: dict[str, str]) -> dict[str | None, list[tuple[str, re.Pattern[str]]]]:
     """The rules that give plain scalars their types, in PyYAML's format."""
-    return {None: [(TAG + name, compile_by_need(f"(?:{pattern})$")) for name, pattern in scalars.items()]}
+    return {None: [(TAG + name, re.compile(f"(?:{pattern})$")) for name, pattern in scalars.items()]}
 
 
 class Loader(SafeConstructor):

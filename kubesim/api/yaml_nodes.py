@@ -17,18 +17,16 @@ import yaml
 from yaml.parser import ParserError
 from yaml.scanner import ScannerError
 
-from kubesim.by_need import compile_by_need
-
 FastParser: Any = getattr(yaml, "CBaseLoader", None)  # The browser version has no libyaml.
 
 REPARSED_CHARACTERS_MAX = 100_000  # Parsing a longer text again in Python would block the event loop.
 # Syntax that libyaml accepts but reads differently: a byte-order mark inside, a directive, an unusual tag.
-NEEDS_PORTABLE_PARSER = compile_by_need(r"(?s:.)\ufeff|(?:^|[\r\n])%|(?:^|[\s,\[{])!(?:(?!\S)|[^\s,\[\]]*+[,\[\]])")
-ESCAPED_SLASH = compile_by_need(r"(?:[^\\]|\\[^/])*+\\/")
+NEEDS_PORTABLE_PARSER = re.compile(r"(?s:.)\ufeff|(?:^|[\r\n])%|(?:^|[\s,\[{])!(?:(?!\S)|[^\s,\[\]]*+[,\[\]])")
+ESCAPED_SLASH = re.compile(r"(?:[^\\]|\\[^/])*+\\/")
 DEPTH_MAX = 10_000
 TOO_DEEP = "exceeded max depth"
-BRACKET = compile_by_need(r"[\[\]{}]")
-DASHES = compile_by_need(rf"^ *(?:[-?:] +){{{DEPTH_MAX}}}", re.MULTILINE)
+BRACKET = re.compile(r"[\[\]{}]")
+DASHES = re.compile(rf"^ *(?:[-?:] +){{{DEPTH_MAX}}}", re.MULTILINE)
 QUESTION_MARK_WARNING = "kubectl rejects the unquoted ? in {!r}; put the value in quotes"
 ESCAPED_SLASH_WARNING = "kubectl rejects the escape \\/ in {!r}; write / instead"
 

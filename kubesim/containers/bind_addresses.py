@@ -5,9 +5,9 @@ The address comes from the server's arguments. nginx and Redis also read it from
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
-from kubesim.by_need import compile_by_need
 from kubesim.containers.web_servers import options_of
 
 # The options that set the address of a server, by the name of its program, its Python module or its image.
@@ -17,8 +17,8 @@ ADDRESS_OPTIONS = {
     "nc": ("s",), "php": ("S",), "postgres": ("h", "listen_addresses"), "uvicorn": ("host",),
 }  # fmt: skip
 # In any program, such an option with HOST:PORT sets the address of that port.
-OF_LISTENER = compile_by_need(r"bind|listen")
-ADDRESS = compile_by_need(r"(?:\w+://)?(\[.*\]|[^:]*)(?::(\d+))?/?")
+OF_LISTENER = re.compile(r"bind|listen")
+ADDRESS = re.compile(r"(?:\w+://)?(\[.*\]|[^:]*)(?::(\d+))?/?")
 
 
 def is_loopback(host: str) -> bool:

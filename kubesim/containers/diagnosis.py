@@ -5,10 +5,10 @@ Replies and the kubelet's decisions record these facts for `kubesim why`. Upstre
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 
 from kubesim.api.traffic import TCP
-from kubesim.by_need import compile_by_need
 from kubesim.containers.container import Container
 from kubesim.containers.listening import declared_ports, listener_of, numbers_in
 from kubesim.containers.prediction import COMMON
@@ -19,7 +19,7 @@ TAIL_LINES = 12
 LINE_LENGTH_MAX = 240
 FILES_MAX = 4
 SECRET_LENGTH_MIN = 4
-POD_DETAILS = compile_by_need(r"/etc/hosts|/etc/resolv\.conf|/run/secrets|\$\{?\w+_SERVICE_")
+POD_DETAILS = re.compile(r"/etc/hosts|/etc/resolv\.conf|/run/secrets|\$\{?\w+_SERVICE_")
 # Files in these directories are not expected to last.
 SCRATCH = ("/dev/", "/etc/", "/proc/", "/run/", "/sys/", "/tmp/", "/usr/bin/", "/var/cache/", "/var/log/", "/var/run/")
 

@@ -14,7 +14,6 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from kubesim.api.views import Container as ContainerSpec
-from kubesim.by_need import compile_by_need
 from kubesim.containers.commands import ASKED_ONLY, SHELLS
 from kubesim.containers.container import Container
 from kubesim.containers.entrypoint import MainProcess, server_names
@@ -23,7 +22,7 @@ from kubesim.containers.prediction import TOKEN_FOLDER
 from kubesim.containers.web_servers import options_of
 
 Words = tuple[str, ...]
-NUMBER = compile_by_need(r"(?<![\d.])(\d{2,5})(?![\d.])")
+NUMBER = re.compile(r"(?<![\d.])(\d{2,5})(?![\d.])")
 # Maps a server's command to its image, where the two names differ.
 IMAGE_OF = {
     "apache2-foreground": "httpd", "catalina.sh": "tomcat", "httpd-foreground": "httpd", "mariadbd": "mariadb",
@@ -32,7 +31,7 @@ IMAGE_OF = {
 DATABASES = ("mysql", "postgres", "redis")
 READERS = ("httpd", "nginx", *DATABASES)  # Servers whose responses depend on their files.
 CONFIGURED = ("caddy", "coredns", "etcd", "haproxy", "httpd", "nats", "prometheus", "tomcat", "traefik")
-OF_PORT = compile_by_need(r"port|addr|listen|bind|url|^p$", re.IGNORECASE)  # Matches option and variable names.
+OF_PORT = re.compile(r"port|addr|listen|bind|url|^p$", re.IGNORECASE)  # Matches option and variable names.
 
 
 class Listener(NamedTuple):

@@ -12,11 +12,10 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from kubesim.api.regexp.limited import matching_names
-from kubesim.by_need import compile_by_need
 from kubesim.containers.web_servers import Readable
 
 PREFIX = "/etc/nginx"  # Relative paths start here.
-TOKEN = compile_by_need(
+TOKEN = re.compile(
     r"""
       \s+ | \#[^\n]*                            # Whitespace and comments.
     | (?P<punctuation> [{};] )

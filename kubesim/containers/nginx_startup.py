@@ -8,7 +8,6 @@ from __future__ import annotations
 import re
 from collections.abc import Generator, Iterator
 
-from kubesim.by_need import compile_by_need
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.image_programs import words
 from kubesim.containers.nginx import VARIABLE, VARIABLES, Nginx
@@ -22,13 +21,13 @@ SIMULATED = words(
     server_tokens set ssl_certificate ssl_certificate_key stub_status try_files upstream"""
 )
 # These tune performance or logging, and do not change a response.
-TUNING = compile_by_need(
+TUNING = re.compile(
     r"""access_log | charset | daemon | error_log | events | gzip\w* | keepalive\w* | log_\w+ | pid | send\w+ | tcp_\w+
     | types | user | worker_\w+ | \w+_(?:buffering|buffers?|buffer_size|hash_\w+|temp_path|timeout) | proxy_http_version
     | ssl_(?:ciphers|prefer_server_ciphers|protocols|session_\w+)""",
     re.VERBOSE,
 )
-INTERNET = compile_by_need(r"\.(?:ai|cn|co|com|de|edu|gov|info|io|net|org|uk)\.?$")  # Any other name may be a Service.
+INTERNET = re.compile(r"\.(?:ai|cn|co|com|de|edu|gov|info|io|net|org|uk)\.?$")  # Any other name may be a Service.
 
 
 def start_nginx(

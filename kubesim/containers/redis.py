@@ -16,7 +16,6 @@ from typing import Any
 
 from kubesim.api.regexp.limited import LimitedMatcher, matching_names
 from kubesim.api.regexp.searcher import TooComplexError
-from kubesim.by_need import compile_by_need
 from kubesim.containers.bind_addresses import is_loopback
 from kubesim.containers.environment import ContainerEnvironment, expand_variables
 from kubesim.containers.program import KEPT_BYTES, PREEMPT, Dial, Effect, Lookup
@@ -29,9 +28,9 @@ DEFAULTS = {
     "replicaof": "", "requirepass": "", "save": "3600 1 300 100 60 10000", "timeout": "0",
 }  # fmt: skip
 UNITS = {"k": 10**3, "kb": 1 << 10, "m": 10**6, "mb": 1 << 20, "g": 10**9, "gb": 1 << 30}
-WRITING = compile_by_need(r"[hm]?set(ex|nx)?|h?del|(in|de)cr(by)?|[lr](push|pop)|sadd|srem|expire|flush(all|db)")
-ADDING = compile_by_need(r"[hm]?set(ex|nx)?|(in|de)cr(by)?|[lr]push|sadd")
-READING = compile_by_need(r"[hm]?get|hgetall|exists|keys|dbsize|lrange|llen|smembers|scard|ttl|type")
+WRITING = re.compile(r"[hm]?set(ex|nx)?|h?del|(in|de)cr(by)?|[lr](push|pop)|sadd|srem|expire|flush(all|db)")
+ADDING = re.compile(r"[hm]?set(ex|nx)?|(in|de)cr(by)?|[lr]push|sadd")
+READING = re.compile(r"[hm]?get|hgetall|exists|keys|dbsize|lrange|llen|smembers|scard|ttl|type")
 TYPES = {"s": "set", "h": "hash", "l": "list", "r": "list"}  # By the first letter of a command.
 LINE_LENGTH_MAX = 132 << 10  # A little more than Linux allows for one argument of redis-cli.
 DUMP_BYTES_MAX = 4 << 20  # Limited because every write saves all keys.

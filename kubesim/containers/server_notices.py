@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from kubesim.by_need import compile_by_need
+import re
+
 from kubesim.containers.behaviour import LogLine
 from kubesim.containers.container import Container
 from kubesim.containers.listening import listener_of
@@ -10,9 +11,9 @@ from kubesim.containers.prediction import TOKEN_FOLDER
 from kubesim.containers.program import ERR
 from kubesim.containers.unknown_program import not_simulated
 
-CONFIGURATION = compile_by_need(r"/(etc|conf|configs?|conf\.d)(/|$)|\.(conf|cfg|cnf|ini|properties|toml|xml|ya?ml)$")
-CREDENTIALS = compile_by_need(r"cert|password|secret|ssl|tls|localtime")
-PAGES = compile_by_need(r"/(html|public|share/caddy|srv|webapps|www)(/|$)")
+CONFIGURATION = re.compile(r"/(etc|conf|configs?|conf\.d)(/|$)|\.(conf|cfg|cnf|ini|properties|toml|xml|ya?ml)$")
+CREDENTIALS = re.compile(r"cert|password|secret|ssl|tls|localtime")
+PAGES = re.compile(r"/(html|public|share/caddy|srv|webapps|www)(/|$)")
 READ_CONFIGURATION = ("nginx", "redis")
 
 

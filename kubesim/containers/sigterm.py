@@ -16,7 +16,6 @@ from collections.abc import Sequence
 
 import msgspec
 
-from kubesim.by_need import compile_by_need
 from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.commands import SHELLS, simple_commands, simple_words, sleep_seconds
 
@@ -27,9 +26,9 @@ HANDLERS = {  # Programs that exit on SIGTERM in any image, and their exit codes
     "memcached": 0, "mongod": 0, "mysqld": 0, "nginx": 0, "postgres": 0, "redis-server": 0, "sample-apiserver": 0,
     "stress-ng": 0, "tini": 143, "uvicorn": 0, "valkey-server": 0,
 }  # fmt: skip
-WITHOUT_HANDLER = compile_by_need(r"cat|node|perl|php|python[\d.]*|sleep|stress|tail|yes")
-LOOP = compile_by_need(r"\b(?:while|until|for)\b")
-SLEEP = compile_by_need(r"\bsleep\s+([\w.]+)")
+WITHOUT_HANDLER = re.compile(r"cat|node|perl|php|python[\d.]*|sleep|stress|tail|yes")
+LOOP = re.compile(r"\b(?:while|until|for)\b")
+SLEEP = re.compile(r"\bsleep\s+([\w.]+)")
 TERM = ("TERM", "SIGTERM", "15")
 STOP_SECONDS = 0.1
 

@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from kubesim.api.regexp.limited import LimitedMatcher, quote_meta
-from kubesim.by_need import compile_by_need
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.program import PREEMPT, Effect
 from kubesim.containers.shell.files import Files
@@ -45,9 +44,9 @@ ERRORS = {  # The error messages of MySQL and of PostgreSQL.
         'ERROR:  duplicate key value violates unique constraint "{}"',
     ),
 }
-STATEMENT = compile_by_need(r"""(?:--[^\n]*|'[^']*'|"[^"]*"|\$\$.*?\$\$|[^;])+""", re.DOTALL)
-OF_TABLES = compile_by_need(r"select|insert|update|delete|with|(create|drop|alter) (unique )?(table|index|view)")
-WITHOUT_EFFECT = compile_by_need(r"(?:use|\\c|\\connect|set names) .*|begin|commit|start transaction|flush privileges|")
+STATEMENT = re.compile(r"""(?:--[^\n]*|'[^']*'|"[^"]*"|\$\$.*?\$\$|[^;])+""", re.DOTALL)
+OF_TABLES = re.compile(r"select|insert|update|delete|with|(create|drop|alter) (unique )?(table|index|view)")
+WITHOUT_EFFECT = re.compile(r"(?:use|\\c|\\connect|set names) .*|begin|commit|start transaction|flush privileges|")
 AS_SQLITE = (
     (r"\b(?:big)?serial\b|\b(?=\w*int)\w++(?:\(\d+\))?([^,]{0,200}?) auto_increment", r"INTEGER\1"),
     (r"\bdefault now\(\)", "DEFAULT CURRENT_TIMESTAMP"),

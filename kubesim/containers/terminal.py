@@ -16,7 +16,6 @@ from collections.abc import Callable, Generator, Sequence
 from typing import TypeVar
 
 from kubesim.api.session import CLOSE, STDIN, STDOUT, Frame, Session
-from kubesim.by_need import compile_by_need
 from kubesim.containers.log import ContainerLog
 from kubesim.containers.program import (
     PREEMPT,
@@ -285,7 +284,7 @@ class Terminal(Runner):
 
 INTERRUPT = b"\x03"
 END = b"\x04"
-KEY = compile_by_need(r"\033(?:\[[0-9;]*[A-Za-z~]|O[A-Z]|.)|\r\n?|.", re.DOTALL)
+KEY = re.compile(r"\033(?:\[[0-9;]*[A-Za-z~]|O[A-Z]|.)|\r\n?|.", re.DOTALL)
 KEYS = {  # Maps terminal escape sequences to the equivalent Ctrl keys.
     "\033[A": "\x10", "\033[B": "\x0e", "\033[C": "\x06", "\033[D": "\x02", "\033[H": "\x01", "\033[F": "\x05",
     "\033[1~": "\x01", "\033[4~": "\x05", "\033[3~": "\x04", "\033OA": "\x10", "\033OB": "\x0e", "\033OC": "\x06",

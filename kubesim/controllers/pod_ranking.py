@@ -22,6 +22,7 @@ Upstream: ActivePodsWithRanks and ActivePods in pkg/controller/controller_utils.
 from __future__ import annotations
 
 import math
+import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from functools import cmp_to_key
@@ -29,14 +30,13 @@ from typing import Any, NamedTuple
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import ContainerStatus, Pod
-from kubesim.by_need import compile_by_need
 from kubesim.controllers.pods import get_pod_ready_condition, sidecar_statuses
 from kubesim.controllers.replica_cache import Replica
 from kubesim.controllers.workload_decisions import Victim
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Effect, Rule, parse_timestamp
 
 DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost"
-DELETION_COST_FORMAT = compile_by_need("0|[1-9][0-9]*|-[0-9]+")
+DELETION_COST_FORMAT = re.compile("0|[1-9][0-9]*|-[0-9]+")
 PHASE_ORDER = {"Pending": 0, "Unknown": 1, "Running": 2}
 
 

@@ -7,6 +7,7 @@ Upstream: k8s.io/cli-runtime/pkg/resource/builder.go and visitor.go, k8s.io/clie
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple
@@ -18,7 +19,6 @@ from kubesim.api.resources import BY_KIND, CUSTOM_RESOURCE_DEFINITIONS, NAMESPAC
 from kubesim.api.selectors import Selector, parse_label_selector
 from kubesim.api.stored import Object
 from kubesim.api.wire import Options
-from kubesim.by_need import compile_by_need
 from kubesim.kubectl.command import resource_named
 from kubesim.kubectl.documents import Document, documents
 from kubesim.kubectl.errors import FAILURES, KubectlError, RefusedError, quoted, with_source
@@ -28,7 +28,7 @@ from kubesim.kubectl.verbs import function_of
 
 AGGREGATED = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
 # If the API server cannot decode an object, it names the invalid field only in the message text.
-FIELD_IN_MESSAGE = compile_by_need(r'(?:(?:unknown|duplicate) field "|Go struct field \w+\.)([\w.\[\]]+)')
+FIELD_IN_MESSAGE = re.compile(r'(?:(?:unknown|duplicate) field "|Go struct field \w+\.)([\w.\[\]]+)')
 EXAMPLES = "Example resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'"
 NOTHING_NAMED = (
     f"You must provide one or more resources by argument or filename.\n{EXAMPLES}\n"

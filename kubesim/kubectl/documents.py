@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import posixpath
+import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
@@ -18,7 +19,6 @@ from kubesim.api import go_yaml, json_codec
 from kubesim.api.go_json import syntax_error
 from kubesim.api.regexp.limited import matching_names
 from kubesim.api.stored import Object
-from kubesim.by_need import compile_by_need
 from kubesim.kubectl.command import Command
 from kubesim.kubectl.errors import KubectlError, PlainError, aggregate, format_errors
 from kubesim.kubectl.manifests import Manifest, encoding_of, json_pieces, read_manifests
@@ -28,7 +28,7 @@ from kubesim.system.files import with_slashes
 
 URLS = ("http://", "https://")
 SUFFIXES = (".json", ".yaml", ".yml")
-SEPARATOR = compile_by_need(r"(?<=\n)---[ \t\r]*(?:#.*)?(?:\n|\Z)")
+SEPARATOR = re.compile(r"(?<=\n)---[ \t\r]*(?:#.*)?(?:\n|\Z)")
 VALIDATION_OFF = "if you choose to ignore these errors, turn validation off with --validate=false"
 GO_TYPES = {bool: "bool", int: "number", float: "number", str: "string", list: "array", dict: "object"}
 

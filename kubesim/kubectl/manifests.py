@@ -22,10 +22,9 @@ from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.files import read_file, read_stream
 from kubesim.api.go_yaml import NULL_TAG, Loader, StrictLoader
 from kubesim.api.stored import Object
-from kubesim.by_need import compile_by_need
 
-PATH_PART = compile_by_need(r"[^.\[\]]+")
-WORD = compile_by_need(r"\S")
+PATH_PART = re.compile(r"[^.\[\]]+")
+WORD = re.compile(r"\S")
 USUAL_MISTAKES = (
     (re.compile(r"^ *\t"), "this line is indented with a tab; YAML requires spaces"),
     (re.compile(r"^\s*```"), "this ``` was copied from a Markdown page; remove this line"),
@@ -34,10 +33,10 @@ USUAL_MISTAKES = (
 )
 HINTED_LENGTH_MAX = 1000  # Those patterns take quadratic time on a long line.
 QUESTION_MARK = "an unquoted ? is not allowed inside { } or [ ]; put the value in quotes"
-NO_BREAK_SPACE = compile_by_need(r"^[ -]*([\w./-]+:)?\xa0", re.MULTILINE)
+NO_BREAK_SPACE = re.compile(r"^[ -]*([\w./-]+:)?\xa0", re.MULTILINE)
 JSON = json.JSONDecoder()
 # JSON writes a character above U+FFFF as two escapes (a surrogate pair), and YAML as one.
-ESCAPE = compile_by_need(r"\\(?:u([dD][89abAB]\w\w)\\u([dD][c-fC-F]\w\w)|.)", re.DOTALL)
+ESCAPE = re.compile(r"\\(?:u([dD][89abAB]\w\w)\\u([dD][c-fC-F]\w\w)|.)", re.DOTALL)
 WORDS = {str: "text", list: "a list", dict: "an object", bool: "a boolean"}
 
 

@@ -7,14 +7,14 @@ Upstream: KEP-3721 and pkg/kubelet/util/env.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 
 from kubesim.api.stored import Object
-from kubesim.by_need import compile_by_need
 from kubesim.runtime.cri import File
 
 # Matches a comment or an assignment. As in a shell, a space after `=` makes the value empty.
-LINE = compile_by_need(r"[ \t]*(?:([^=#\s][^=\n]*)(?<![ \t])=(?:'([^']*)'[ \t]*|[ \t].*))?(?:#.*)?(?:\n|\Z)")
+LINE = re.compile(r"[ \t]*(?:([^=#\s][^=\n]*)(?<![ \t])=(?:'([^']*)'[ \t]*|[ \t].*))?(?:#.*)?(?:\n|\Z)")
 UNREADABLE = "couldn't parse env file"
 
 

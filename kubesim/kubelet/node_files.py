@@ -20,7 +20,6 @@ from kubesim.api.errors import ApiError
 from kubesim.api.resources import PODS
 from kubesim.api.schema import Schema
 from kubesim.api.stored import Object
-from kubesim.by_need import compile_by_need
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.pod_names import NODE_SERVERS
 from kubesim.runtime import ContainerRuntime
@@ -32,7 +31,7 @@ CONFIG = "/var/lib/kubelet/config.yaml"
 MANIFEST_ERRORS = (yaml.YAMLError, ValueError, TypeError, ApiError)
 PLACEHOLDER = "kubesim: the content of this file is not simulated. The cluster's CA is in the profile's directory.\n"
 # The kubelet's systemd unit, its drop-ins, the files with its flags, and its kubeconfig.
-KUBELET_FILES = compile_by_need(
+KUBELET_FILES = re.compile(
     r"(etc|run|lib|usr/lib)/systemd/system/kubelet\.service(\.d/.+\.conf)?|etc/(default|sysconfig)/kubelet"
     r"|etc/kubernetes/kubelet(\.conf|\.env)?|var/lib/kubelet/kubeadm-flags\.env"
 )

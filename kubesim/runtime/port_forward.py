@@ -7,6 +7,7 @@ Upstream: the port forwarding of containerd (internal/cri/server/sandbox_portfor
 
 from __future__ import annotations
 
+import re
 import ssl
 import tempfile
 from collections.abc import Awaitable, Callable
@@ -18,7 +19,6 @@ import msgspec
 from kubesim.api.certificates import copy_of
 from kubesim.api.session import ERROR, STDIN, STDOUT, Session
 from kubesim.api.traffic import ANSWERED, UNTRUSTED, Connection, HttpCall, Reply
-from kubesim.by_need import compile_by_need
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.web_servers import REASONS, Page
 from kubesim.runtime.cri import Container
@@ -30,7 +30,7 @@ REQUEST_BYTES_MAX = 1 << 20
 HANDSHAKE = b"\x16\x03"  # The first bytes of a TLS handshake.
 LOCAL = "127.0.0.1"
 # A request line, or the start of one.
-HTTP_1 = compile_by_need(rb"[A-Z-]*|[A-Z-]+ [^\x00\n]*|[A-Z-]+ \S+ HTTP/1\.[01]\r\n")
+HTTP_1 = re.compile(rb"[A-Z-]*|[A-Z-]+ [^\x00\n]*|[A-Z-]+ \S+ HTTP/1\.[01]\r\n")
 ONLY_HTTP = (
     "kubesim: port {port} is open, but only HTTP/1 and HTTPS are forwarded, and {what} is not simulated. "
     "Use `kubectl exec` to run a client in the cluster."

@@ -72,9 +72,7 @@ def test_a_lesson_imports_only_what_it_needs(tmp_path: Path) -> None:
         "kubesim.etcd.storage",
         "kubesim.lessons.exercise",
         "kubesim.web",
-        "kubesim.presentation.figures.whole_cluster",
         "kubesim.apiserver.cel.tree",
-        "markdown_it",
     )
     assert among(imported(tmp_path, "run drain --quiet"), ("kubesim.presentation.picture.overview",)) == []
     assert among(imported(tmp_path, "run node-failure"), (*SERVING, *SELDOM, SHELL, *others)) == []

@@ -5,11 +5,9 @@ import re
 import textwrap
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
 from kubesim.cli import run as run_module
-from kubesim.cli.markdown_text import _styled_by_parser, styled
+from kubesim.cli.markdown_text import styled
 from kubesim.cli.stop_printer import StopPrinter
 from kubesim.cli.timeline import Timeline
 from kubesim.lessons.scenario import find_scenario, library, load_scenario, run_scenario
@@ -145,13 +143,6 @@ def test_markdown_becomes_styles():
         ("c*", "cyan"),
         ("e", "underline"),
     ]
-
-
-@given(st.lists(st.sampled_from(["**a**", "`b`", "**", "`", "\\", "\\*", *" c.é_*!["]), max_size=8).map("".join))
-def test_simple_markdown_is_rendered_as_the_parser_renders_it(markdown):
-    text = styled(markdown)
-    parsed = _styled_by_parser(" ".join(markdown.split()), "")
-    assert (text.plain, text.spans) == (parsed.plain, parsed.spans)
 
 
 def test_the_listed_moments_can_be_pasted_and_all_resolve(call, scenario):

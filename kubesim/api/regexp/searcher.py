@@ -17,7 +17,6 @@ from typing import Any, Generic, NamedTuple, TypeVar
 from kubesim.api.regexp.extended import ExtendedParser
 from kubesim.api.regexp.matcher import SEARCH, Look, Pattern, Place, Read, Recall, Save, Split, is_at
 from kubesim.api.regexp.syntax import PatternError
-from kubesim.by_need import compile_by_need
 
 PATTERN_LENGTH_MAX = 10_000
 VISITED_MAX = 400_000
@@ -29,7 +28,7 @@ CHUNK_LENGTH = 4096
 CHARACTERS_PER_STEP = 8
 SCANNED_PER_STEP = 256
 STEPS_PER_REPORT = 200
-LITERAL = compile_by_need(r"(?:[^\\.^$*+?()\[\]{}|]|\\(?![\w<>])[\0-\x7f])*")
+LITERAL = re.compile(r"(?:[^\\.^$*+?()\[\]{}|]|\\(?![\w<>])[\0-\x7f])*")
 
 Pause = TypeVar("Pause")
 Slots = tuple[int, ...]  # The start and end of the match and of each group; -1 where a group did not match.

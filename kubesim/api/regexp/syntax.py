@@ -15,17 +15,15 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
-from kubesim.by_need import compile_by_need
-
 REPEAT_MAX = 1000
 DEPTH_MAX = 200
-_REPEAT = compile_by_need(r"\{(0|[1-9][0-9]*)(,(0|[1-9][0-9]*)?)?\}")
-_FLAGS = compile_by_need(r"\(\?([imsU]*)(-[imsU]+)?([:)])")
-_NAMED = compile_by_need(r"\(\?(?:P<.|<)")
-_POSIX = compile_by_need(r"\[:(\^?)([^:]*(?::(?!\])[^:]*)*):\]")
+_REPEAT = re.compile(r"\{(0|[1-9][0-9]*)(,(0|[1-9][0-9]*)?)?\}")
+_FLAGS = re.compile(r"\(\?([imsU]*)(-[imsU]+)?([:)])")
+_NAMED = re.compile(r"\(\?(?:P<.|<)")
+_POSIX = re.compile(r"\[:(\^?)([^:]*(?::(?!\])[^:]*)*):\]")
 # The part of an invalid escape that Go reports: up to the digit that makes the number too large, or the first character
 # that is not a digit.
-_WRONG_ESCAPE = compile_by_need(r"x(?:\{0*(?:(?!10|0)[0-9A-Fa-f]{6}|[0-9A-Fa-f]{0,6}.?)|.{0,2})|.", re.DOTALL)
+_WRONG_ESCAPE = re.compile(r"x(?:\{0*(?:(?!10|0)[0-9A-Fa-f]{6}|[0-9A-Fa-f]{0,6}.?)|.{0,2})|.", re.DOTALL)
 _SIGNS = {"a": "\a", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "\v"}
 _ASSERTIONS = {"A": "begin of text", "z": "end of text", "b": "word boundary", "B": "no word boundary"}
 

@@ -8,7 +8,7 @@ Upstream: k8s.io/apiserver/pkg/cel/escaping.go.
 
 from __future__ import annotations
 
-from kubesim.by_need import compile_by_need
+import re
 
 RESERVED = frozenset(
     ("true", "false", "null", "in", "as", "break", "const", "continue", "else", "for", "function", "if", "import",
@@ -16,9 +16,9 @@ RESERVED = frozenset(
 )  # fmt: skip
 _SIGNS = {"__": "__underscores__", ".": "__dot__", "-": "__dash__", "/": "__slash__"}
 _PLAIN = {escaped: sign for sign, escaped in _SIGNS.items()}
-_SPECIAL = compile_by_need(r"__|[.\-/]")
-_ESCAPED = compile_by_need("|".join(_PLAIN))
-_ALLOWED = compile_by_need(r"[A-Za-z_][A-Za-z0-9_./-]*\Z")
+_SPECIAL = re.compile(r"__|[.\-/]")
+_ESCAPED = re.compile("|".join(_PLAIN))
+_ALLOWED = re.compile(r"[A-Za-z_][A-Za-z0-9_./-]*\Z")
 
 
 def escape(name: str) -> str | None:

@@ -20,9 +20,8 @@ from kubesim.apiserver.defaulting import always_serialized
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy, reset_field
-from kubesim.by_need import compile_by_need
 
-PEM = compile_by_need(rb"-----BEGIN ([A-Z ]+)-----\s.*?-----END \1-----", re.DOTALL)
+PEM = re.compile(rb"-----BEGIN ([A-Z ]+)-----\s.*?-----END \1-----", re.DOTALL)
 SECONDS_MIN = 600
 LEGACY_SIGNER = "kubernetes.io/legacy-unknown"
 USAGES = (

@@ -7,6 +7,7 @@ Upstream: pkg/apis/resource/validation.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
@@ -28,7 +29,6 @@ from kubesim.apiserver.validation.go_pod import internal_value
 from kubesim.apiserver.validation.resource_names import is_extended_resource
 from kubesim.apiserver.validation.selectors import validate_node_selector
 from kubesim.apiserver.validation.volumes import validate_csi_driver_name
-from kubesim.by_need import compile_by_need
 
 ItemRule = Callable[[Any, str], list[FieldError]]
 
@@ -60,10 +60,10 @@ IDENTIFIER_RULE = (
 
 _NUMBER = "(0|[1-9][0-9]*)"
 _PRE_RELEASE = rf"({_NUMBER}|[0-9]*[a-zA-Z-][0-9a-zA-Z-]*)"
-_VERSION_PATTERN = compile_by_need(
+_VERSION_PATTERN = re.compile(
     rf"{_NUMBER}\.{_NUMBER}\.{_NUMBER}(-{_PRE_RELEASE}(\.{_PRE_RELEASE})*)?(\+[0-9a-zA-Z-]+(\.[0-9a-zA-Z-]+)*)?"
 )
-_IDENTIFIER_PATTERN = compile_by_need(IDENTIFIER)
+_IDENTIFIER_PATTERN = re.compile(IDENTIFIER)
 
 
 def validate_device_class(spec: Object) -> list[FieldError]:

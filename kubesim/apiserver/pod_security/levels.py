@@ -9,6 +9,7 @@ before 1.19.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
@@ -33,7 +34,6 @@ from kubesim.apiserver.pod_security.restricted import (
     seccomp_profile_required,
     seccomp_profile_required_25,
 )
-from kubesim.by_need import compile_by_need
 
 PREFIX = "pod-security.kubernetes.io/"
 PRIVILEGED = "privileged"
@@ -41,7 +41,7 @@ BASELINE = "baseline"
 RESTRICTED = "restricted"
 LEVELS = (PRIVILEGED, BASELINE, RESTRICTED)
 LATEST = 1_000_000  # As a minor version.
-_VERSION = compile_by_need(r"v1\.(0|[1-9][0-9]*)")
+_VERSION = re.compile(r"v1\.(0|[1-9][0-9]*)")
 Versions = tuple[tuple[int, Check], ...]  # Pairs of a minimum minor version and its check, oldest first.
 
 BASELINE_CHECKS: tuple[tuple[str, Versions], ...] = (

@@ -6,12 +6,13 @@ validateWindowsHostProcessPod in pkg/apis/core/validation.
 
 from __future__ import annotations
 
+import re
+
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_subdomain
 from kubesim.apiserver.validation.common import validate_optional_name, visit_containers
-from kubesim.by_need import compile_by_need
 
 SYSTEMS = ("linux", "windows")
 NOT_FOR_LINUX = "windows options cannot be set for a linux pod"
@@ -29,8 +30,8 @@ NOT_IN_USER_NAMES = '"/\\:;|=,+*?<>@[]'
 
 _DNS_LABEL = "[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?"
 _NET_BIOS = r'[^\\/:*?"<>|.][^\\/:*?"<>|]{0,14}'
-_DOMAIN_PATTERN = compile_by_need(rf"{_NET_BIOS}|{_DNS_LABEL}(?:\.{_DNS_LABEL})*")
-_CONTROL_PATTERN = compile_by_need(r"[\x00-\x1f\x7f]")
+_DOMAIN_PATTERN = re.compile(rf"{_NET_BIOS}|{_DNS_LABEL}(?:\.{_DNS_LABEL})*")
+_CONTROL_PATTERN = re.compile(r"[\x00-\x1f\x7f]")
 
 
 def validate_os(spec: Object, path: str) -> list[FieldError]:

@@ -9,7 +9,6 @@ import re
 from collections.abc import Sequence
 from pkgutil import resolve_name
 
-from kubesim.by_need import compile_by_need
 from kubesim.containers.known_images import KnownImage, known_image
 from kubesim.containers.nginx import MAIN_CONFIG, Nginx
 from kubesim.containers.nginx_config import ConfigurationError
@@ -24,11 +23,9 @@ from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import Result, Tool, ToolError, now, options_of, plain
 
-PI = compile_by_need(r"\bbpi\((\d{1,6})\)")
+PI = re.compile(r"\bbpi\((\d{1,6})\)")
 PI_DIGITS_MAX = 4000
-PRINT = compile_by_need(
-    r"""\s*console\.log\((?:'([^']*)'|"([^"]*)"|process\.env\.(\w+)|(\d+(?: *[-+*] *\d+)*))\)[;\s]*"""
-)
+PRINT = re.compile(r"""\s*console\.log\((?:'([^']*)'|"([^"]*)"|process\.env\.(\w+)|(\d+(?: *[-+*] *\d+)*))\)[;\s]*""")
 SCRIPT_LENGTH_MAX = 4096  # The limit for JavaScript source.
 NGINX_SIGNALS = {"reload": "HUP", "reopen": "USR1", "quit": "QUIT", "stop": "TERM"}
 

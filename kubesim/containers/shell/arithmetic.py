@@ -6,13 +6,12 @@ import re
 from collections.abc import Callable
 from functools import lru_cache
 
-from kubesim.by_need import compile_by_need
 from kubesim.containers.shell.errors import ScriptError, UnsupportedSyntaxError
 
 Lookup = Callable[[str], str]
 Assign = Callable[[str, str], None]
 
-TOKEN = compile_by_need(
+TOKEN = re.compile(
     r"\s*(?:(0[xX][0-9a-fA-F]+|\d+)|\$?\{?([A-Za-z_]\w*|\d+|[#?])\}?"
     r"|(\+\+|--|\*\*|<<=|>>=|<<|>>|&&|\|\||[-+*/%&|^<>=!]=|[-+*/%<>=!~&|^?:(),]))"
 )

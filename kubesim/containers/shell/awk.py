@@ -18,7 +18,6 @@ from typing import Any
 
 from kubesim.api.regexp import PatternError
 from kubesim.api.regexp.searcher import Submatches, TooComplexError
-from kubesim.by_need import compile_by_need
 from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, Write
 from kubesim.containers.shell.awk_grammar import Node, Rule, rules_of
 from kubesim.containers.shell.errors import NotSimulatedError
@@ -36,10 +35,10 @@ from kubesim.containers.shell.tools import (
 )
 from kubesim.containers.shell.work import BYTES_PER_STEP, ITEM_BYTES, SCANNED_BYTES_PER_STEP, Working
 
-NUMBER = compile_by_need(r"\s*[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?")
-NUMERIC = compile_by_need(rf"{NUMBER.pattern}\s*")
-CONVERSION = compile_by_need(r"%[-+ 0#]{0,8}\d{0,12}(?:\.\d{1,12})?[sdiufgexXoc%]")
-REPLACEMENT = compile_by_need(r"\\&|\\\\|&|[^\\&]+|\\")
+NUMBER = re.compile(r"\s*[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?")
+NUMERIC = re.compile(rf"{NUMBER.pattern}\s*")
+CONVERSION = re.compile(r"%[-+ 0#]{0,8}\d{0,12}(?:\.\d{1,12})?[sdiufgexXoc%]")
+REPLACEMENT = re.compile(r"\\&|\\\\|&|[^\\&]+|\\")
 FIELDS_MAX = 100_000
 NODE_STEPS = 2
 TEXT_BYTES_PER_STEP = 256

@@ -10,10 +10,9 @@ import re
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from kubesim.by_need import compile_by_need
 from kubesim.containers.shell.errors import NotSimulatedError, ToolError
 
-TOKEN = compile_by_need(
+TOKEN = re.compile(
     r"(?P<blank>(?:[ \t\r]|\\\n|\#[^\n]*)+)|(?P<number>(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)"
     r"|(?P<string>\"(?:\\.|[^\"\\])*\")|(?P<name>[A-Za-z_]\w*)"
     r"|(?P<sign>\*\*=|\+\+|--|&&|\|\||[-+*/%^<>=!]=|>>|[-+*/%^!<>?:,;{}()\[\]$~=|\n])"

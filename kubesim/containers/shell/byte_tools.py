@@ -13,7 +13,6 @@ from bisect import bisect_left
 from collections.abc import Sequence
 from functools import partial
 
-from kubesim.by_need import compile_by_need
 from kubesim.containers.environment import File, LargeFile, size_of
 from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, ResourceUse, Write
 from kubesim.containers.shell.errors import NotSimulatedError
@@ -51,9 +50,7 @@ TOO_LARGE = f"kubesim limits archives to {CONTENT_BYTES_MAX >> 20} MiB"
 ROW_BYTES = 16
 DUMP_BLOCK_BYTES = 1024
 DUMP_OPTIONS = {"hexdump": "Cn:v", "od": "cv", "xxd": ""}
-DD_OPERAND = compile_by_need(
-    r"(?:if|of|bs|count|skip|status)=.*|conv=f(?:data)?sync|[io]flag=(?:direct|d?sync|fullblock)"
-)
+DD_OPERAND = re.compile(r"(?:if|of|bs|count|skip|status)=.*|conv=f(?:data)?sync|[io]flag=(?:direct|d?sync|fullblock)")
 
 
 def truncate(shell: Shell, words: Sequence[str]) -> Program:

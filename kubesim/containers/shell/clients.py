@@ -17,7 +17,6 @@ from typing import NamedTuple
 import msgspec
 
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST
-from kubesim.by_need import compile_by_need
 from kubesim.containers.program import ERR, NOTICE, OUT, Effect, Program, Write
 from kubesim.containers.redis import RedisError, Reply, Status, decode_resp
 from kubesim.containers.shell.errors import NotSimulatedError
@@ -28,9 +27,7 @@ from kubesim.containers.sql import Query, Table, statements_of
 # The connection timeouts of a client and of pg_isready.
 PATIENCE_SECONDS = 30.0
 READY_SECONDS = 3.0
-ADDRESS = compile_by_need(
-    r"[a-z+]+://(?:([^:@/]*)(?::([^@/]*))?@)?([^:/?,]*)(?::(\d+))?[^/]*(?:/([\w-]*))?.*", re.DOTALL
-)
+ADDRESS = re.compile(r"[a-z+]+://(?:([^:@/]*)(?::([^@/]*))?@)?([^:/?,]*)(?::(\d+))?[^/]*(?:/([\w-]*))?.*", re.DOTALL)
 Arguments = dict[str, str]  # By long option name; "" holds the positional arguments, shell-quoted.
 
 
@@ -71,7 +68,7 @@ POSTGRES = Client(
 )  # fmt: skip
 PG_ISREADY = POSTGRES._replace(letters="h:host p:port U:username d:dbname t:timeout", switches="q quiet")
 SHORT_NAMES = {"list": "l", "no-align": "A", "quiet": "q", "tuples-only": "t"}
-MONGO_PING = compile_by_need(r"(?:run|admin)Command\(\W*ping\b")
+MONGO_PING = re.compile(r"(?:run|admin)Command\(\W*ping\b")
 MONGO = Client(
     27017, ":host :port :eval u:username p:password :authenticationDatabase", "quiet norc disableImplicitSessions", "",
     "MongoNetworkError: getaddrinfo ENOTFOUND {host}", "MongoNetworkError: connect ECONNREFUSED {host}:{port}",

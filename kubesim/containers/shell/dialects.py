@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from kubesim.by_need import compile_by_need
-
 
 class Dialect(NamedTuple):
     """A shell's prompt, its error prefix, and the messages that differ from ash's, keyed by the start of ash's."""
@@ -52,7 +50,7 @@ PROMPTS = {"alpine": r"\s-\v\$ ", "redhat": r"[\u@\h \W]\$ "}  # The bash prompt
 PROMPT_LENGTH_MAX = 1024
 VERSION = "5.2"
 # The variables that bash sets itself, and kubesim does not.
-UNSET_BASH_VARIABLES = compile_by_need(
+UNSET_BASH_VARIABLES = re.compile(
     r"BASH(?:OPTS|PID|_(?:ARG[CV]0?|COMMAND|EXECUTION_STRING|LINENO|SOURCE|SUBSHELL|VERSINFO|VERSION))?|DIRSTACK|"
     r"EPOCH(?:REALTIME|SECONDS)|FUNCNAME|GROUPS|HISTCMD|(?:HOST|MACH|OS)TYPE|PIPESTATUS|SHELL|SHELLOPTS|SRANDOM"
 )

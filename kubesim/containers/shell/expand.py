@@ -10,7 +10,6 @@ from collections.abc import Callable, Generator, Sequence
 from hashlib import sha256
 
 from kubesim.api.regexp.searcher import PATTERN_LENGTH_MAX
-from kubesim.by_need import compile_by_need
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.program import ERR, KEPT_BYTES, Effect, Write
 from kubesim.containers.shell.arithmetic import arithmetic
@@ -33,23 +32,23 @@ from kubesim.containers.shell.tokens import bracket_end, tokens_of
 from kubesim.containers.shell.work import BYTES_PER_STEP, ITEM_BYTES, Work, Working
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
-NAME = compile_by_need(r"[A-Za-z_]\w*|[0-9?$#@*!-]")
+NAME = re.compile(r"[A-Za-z_]\w*|[0-9?$#@*!-]")
 PLAIN = re.compile(r"[\w./:=,+%@^-]+|\[|\]")
-VARIABLE = compile_by_need(r'"?\$([A-Za-z_]\w*)"?')
-SUM = compile_by_need(r"\$\(\(([\w\s<>=!&|^*/%+-]*)\)\)")
-BRACED = compile_by_need(r"(!?)([A-Za-z_]\w*|[0-9]+|[?$#@*!])(?:\[([^\]]*)\])?(.*)", re.DOTALL)
-LIST_OPERATOR = compile_by_need(r"[#%/^,]|:(?![-=?+])")  # Those that apply to each item of `$@` or an array.
-TEXT = compile_by_need(r"""[^"'\\$`*?\[]+|.""", re.DOTALL)
+VARIABLE = re.compile(r'"?\$([A-Za-z_]\w*)"?')
+SUM = re.compile(r"\$\(\(([\w\s<>=!&|^*/%+-]*)\)\)")
+BRACED = re.compile(r"(!?)([A-Za-z_]\w*|[0-9]+|[?$#@*!])(?:\[([^\]]*)\])?(.*)", re.DOTALL)
+LIST_OPERATOR = re.compile(r"[#%/^,]|:(?![-=?+])")  # Those that apply to each item of `$@` or an array.
+TEXT = re.compile(r"""[^"'\\$`*?\[]+|.""", re.DOTALL)
 DECLARING = ("declare", "export", "local", "readonly")
 # The value of a `$(…)` whose output was too large to store. A variable can hold it, to use up memory, but reading it
 # fails.
 NOT_KEPT = "\0kubesim: not kept\0"
 NOT_KEPT_ERROR = f"the output of a command substitution is larger than {KEPT_BYTES >> 20} MiB; use a pipe instead"
-SUBSCRIPT = compile_by_need(r"(\w+)\[(.+)\]")
+SUBSCRIPT = re.compile(r"(\w+)\[(.+)\]")
 # A part of a pattern that is quoted or escaped, or else one that is not.
-PATTERN_PART = compile_by_need(r"""('[^']*'|"(?:\\.|[^"\\])*"|\\.)|(?:\$\{[^}]*\}|\$\([^)]*\)|[^'"\\])+""", re.DOTALL)
-WHOLE_LIST = compile_by_need(r'"\$(?:@|\{@\}|\{(\w+)\[@\]\})"')
-C_ESCAPE = compile_by_need(r"\\(.)")
+PATTERN_PART = re.compile(r"""('[^']*'|"(?:\\.|[^"\\])*"|\\.)|(?:\$\{[^}]*\}|\$\([^)]*\)|[^'"\\])+""", re.DOTALL)
+WHOLE_LIST = re.compile(r'"\$(?:@|\{@\}|\{(\w+)\[@\]\})"')
+C_ESCAPE = re.compile(r"\\(.)")
 C_ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "e": "\033", "\\": "\\"}  # In `$'…'`.
 
 Expanded = Generator[Effect, bytes | None, str]

@@ -10,7 +10,6 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Protocol
 
-from kubesim.by_need import compile_by_need
 from kubesim.containers.program import KEPT_BYTES
 from kubesim.containers.shell.errors import ScriptError, UnsupportedSyntaxError
 from kubesim.containers.shell.files import LISTING_STEPS, PATH_LENGTH_MAX, Files, absolute_from
@@ -18,10 +17,10 @@ from kubesim.containers.shell.processes import Processes
 from kubesim.containers.shell.work import SCANNED_BYTES_PER_STEP, Work, Working
 
 INTEGER = r"(0|-?[1-9]\d{0,17})"
-BRACES = compile_by_need(rf"(?<!\$)\{{(?:{INTEGER}\.\.{INTEGER}|([^{{}}\s,'\"]*,[^{{}}\s'\"]*))\}}")
+BRACES = re.compile(rf"(?<!\$)\{{(?:{INTEGER}\.\.{INTEGER}|([^{{}}\s,'\"]*,[^{{}}\s'\"]*))\}}")
 # {a..z}, {01..09}
-OTHER_RANGE = compile_by_need(r"(?<!\$)\{(?:[a-zA-Z]\.\.[a-zA-Z]|-?\d{1,18}(?:\.\.-?\d{1,18}){1,2})\}")
-NOT_EXPANDED = compile_by_need(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*"|\$\([^)]*\)""", re.DOTALL)  # Braces in these are text.
+OTHER_RANGE = re.compile(r"(?<!\$)\{(?:[a-zA-Z]\.\.[a-zA-Z]|-?\d{1,18}(?:\.\.-?\d{1,18}){1,2})\}")
+NOT_EXPANDED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*"|\$\([^)]*\)""", re.DOTALL)  # Braces in these are text.
 BLANKS = " \t\n"
 BREAK = "\0"  # Between the words of a quoted "$@".
 WORDS_MAX = 500_000  # The limit for one command, loop or array.

@@ -12,7 +12,6 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from random import Random
 
-from kubesim.by_need import compile_by_need
 from kubesim.containers.environment import DIRECTORY, File, size_of
 from kubesim.containers.program import OUT, Program, Write
 from kubesim.containers.shell.errors import NotSimulatedError
@@ -40,7 +39,7 @@ ENTRY_STEPS = 30
 NAME_LENGTH_MAX = 255
 TABLE_BYTES_MAX = 1 << 15  # The limit for /etc/passwd and /etc/group.
 PATHS_MAX = 50_000  # The limit for all arguments of `chmod -R` together.
-CLAUSE = compile_by_need(r"([ugoa]*)([-+=])([rwxXst]*)")
+CLAUSE = re.compile(r"([ugoa]*)([-+=])([rwxXst]*)")
 SHIFTS = {"u": 6, "g": 3, "o": 0}
 BITS = {"r": 4, "w": 2, "x": 1}
 LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"

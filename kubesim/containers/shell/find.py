@@ -11,7 +11,6 @@ from functools import partial
 from itertools import islice
 from posixpath import basename
 
-from kubesim.by_need import compile_by_need
 from kubesim.containers.environment import File, size_of
 from kubesim.containers.program import ERR, OUT, Effect, Program, Write
 from kubesim.containers.shell.errors import NotSimulatedError
@@ -35,7 +34,7 @@ from kubesim.containers.shell.work import Working
 NAME_TESTS = ("-name", "-iname", "-path")
 TIME_TESTS = ("-mtime", "-mmin", "-ctime", "-atime")
 EXPRESSION_WORDS_MAX = 200
-WORD = compile_by_need(r"""(?:'[^']*'|"[^"]*"|[^\s'"]+|\S)+""")  # A word in the input of xargs.
+WORD = re.compile(r"""(?:'[^']*'|"[^"]*"|[^\s'"]+|\S)+""")  # A word in the input of xargs.
 
 
 class Finder:

@@ -12,7 +12,6 @@ from operator import itemgetter
 from random import Random
 from typing import TYPE_CHECKING
 
-from kubesim.by_need import compile_by_need
 from kubesim.containers.program import OUT, Program, Write
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.tools import (
@@ -35,7 +34,7 @@ if TYPE_CHECKING:
     from difflib import SequenceMatcher
 
 LONG_SORT = {"numeric-sort": "n", "reverse": "r", "unique": "u", "human-numeric-sort": "h"}
-NUMBER = compile_by_need(r"\s*([-+]?(?:\d+(?:\.\d+)?|\.\d+))([kKMGTP]?)")
+NUMBER = re.compile(r"\s*([-+]?(?:\d+(?:\.\d+)?|\.\d+))([kKMGTP]?)")
 RUN_LENGTH = 4096  # This many lines are sorted in one call, and the runs are then merged.
 KEY_STEPS = 3
 SHUFFLED_AT_ONCE_MAX = 2048

@@ -12,7 +12,6 @@ from collections.abc import Generator, Sequence
 from functools import partial
 
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, REFUSED, TCP, UDP, UNREACHABLE, HttpCall, Reply
-from kubesim.by_need import compile_by_need
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.program import (
     ERR,
@@ -47,7 +46,7 @@ from kubesim.containers.shell.tools import (
 TROUBLE = {REFUSED: "Connection refused", LOST: "Connection timed out", UNREACHABLE: "Network is unreachable"}
 PING_MILLISECONDS = 0.078
 PATIENCE_SECONDS = 10.0
-REQUEST = compile_by_need(rb"([A-Z]+) (\S+) HTTP/1\.[01]\r?\n(.*?)\r?\n\r?\n(.*)", re.DOTALL)
+REQUEST = re.compile(rb"([A-Z]+) (\S+) HTTP/1\.[01]\r?\n(.*?)\r?\n\r?\n(.*)", re.DOTALL)
 LIKELY_PORTS = (
     22, 80, 443, 2379, 3000, 3306, 4222, 5000, 5432, 5672, 5678, 6379, 8000, 8080, 8081, 8443, 8888, 9000, 9090, 9092,
     9200, 9376, 9898, 11211, 27017,

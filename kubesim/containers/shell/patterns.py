@@ -12,14 +12,13 @@ from collections.abc import Callable
 from kubesim.api.regexp import PatternError
 from kubesim.api.regexp.searcher import PATTERN_LENGTH_MAX, Searcher, Submatches, TooComplexError
 from kubesim.api.regexp.syntax import POSIX
-from kubesim.by_need import compile_by_need
 from kubesim.containers.program import KEPT_BYTES, Effect
 from kubesim.containers.shell.work import BYTES_PER_STEP, Work, Working
 
 SPECIAL = "(){}|+?"  # Special when unescaped in extended expressions, and when escaped in basic ones.
 ESCAPES = {"<": r"\b\<", ">": r"\b\>", "`": r"\A", "'": r"\z"} | {sign: f"\\{sign}" for sign in "wWsSbBntrdD"}
-GLOB_BRACKET = compile_by_need(r"\[([!^]?)(\]?(?:\[:[a-z]{1,6}:\]|(?!\[:[a-z]{1,6}:\])[^]]){0,255})\]")
-GLOB_MEMBER = compile_by_need(r"\[:([a-z]+):\]|(.)-(.)|(.)", re.DOTALL)
+GLOB_BRACKET = re.compile(r"\[([!^]?)(\]?(?:\[:[a-z]{1,6}:\]|(?!\[:[a-z]{1,6}:\])[^]]){0,255})\]")
+GLOB_MEMBER = re.compile(r"\[:([a-z]+):\]|(.)-(.)|(.)", re.DOTALL)
 COMPILED_MAX = 64
 COMPILE_STEPS = 4  # Per instruction.
 

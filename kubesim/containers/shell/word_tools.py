@@ -13,7 +13,6 @@ from decimal import Decimal
 from io import StringIO
 
 from kubesim.api.regexp import PatternError
-from kubesim.by_need import compile_by_need
 from kubesim.containers.program import ERR, OUT, Program, Write
 from kubesim.containers.shell.arithmetic import arithmetic
 from kubesim.containers.shell.errors import NotSimulatedError, ScriptError
@@ -32,7 +31,7 @@ from kubesim.containers.shell.tools import (
 )
 from kubesim.containers.shell.work import BATCH_LENGTH, Working
 
-ESCAPE = compile_by_need(r"\\(x[0-9a-fA-F]{1,2}|0?[0-7]{1,3}|.)")
+ESCAPE = re.compile(r"\\(x[0-9a-fA-F]{1,2}|0?[0-7]{1,3}|.)")
 ESCAPES = {
     "n": "\n",
     "t": "\t",
@@ -45,8 +44,8 @@ ESCAPES = {
     "e": "\033",
     '"': '"',
 }
-CONVERSION = compile_by_need(r"(%[-+ 0#]{0,8}(?:\d{1,12}|\*)?(?:\.(?:\d{1,12}|\*))?[sdiuqbxXofFgeEGc%])")
-NUMBER = compile_by_need(r"\s*[-+]?(?:0[xX][0-9a-fA-F]+|\d*(?:\.\d*)?(?:[eE][-+]?\d+)?)")
+CONVERSION = re.compile(r"(%[-+ 0#]{0,8}(?:\d{1,12}|\*)?(?:\.(?:\d{1,12}|\*))?[sdiuqbxXofFgeEGc%])")
+NUMBER = re.compile(r"\s*[-+]?(?:0[xX][0-9a-fA-F]+|\d*(?:\.\d*)?(?:[eE][-+]?\d+)?)")
 CONVERSION_STEPS = 4
 CONVERSIONS_MAX = 100_000  # Per format string.
 FORMAT_GROWTH = 256  # The most by which `strftime` lengthens a format.

@@ -16,10 +16,9 @@ from typing import Any
 from kubesim.api.quantity import canonical
 from kubesim.api.stored import Object
 from kubesim.api.types import Field, is_struct, struct, underlying
-from kubesim.by_need import compile_by_need
 
 TIME_ZERO = "{Time:(time.Time){wall:(uint64)0 ext:(int64)0 loc:(*time.Location)<nil>}}"
-QUANTITY = compile_by_need(r"(-?\d+)([numkMGTPE]?|[KMGTPE]i)")
+QUANTITY = re.compile(r"(-?\d+)([numkMGTPE]?|[KMGTPE]i)")
 DECIMAL = {"n": -9, "u": -6, "m": -3, "": 0, "k": 3, "M": 6, "G": 9, "T": 12, "P": 15, "E": 18}
 BINARY = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
 DIGITS_MAX = 18

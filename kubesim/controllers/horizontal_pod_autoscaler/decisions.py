@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import math
+import re
 from typing import Any
 
 from kubesim.api.quantity import format_quantity, milli
 from kubesim.api.views import HorizontalPodAutoscalerSpec, MetricSpec, MetricTarget, deref
-from kubesim.by_need import compile_by_need
 from kubesim.controllers.horizontal_pod_autoscaler import limits, rules
 from kubesim.controllers.horizontal_pod_autoscaler.metrics_reader import tolerances_of
 from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import Basis, Proposal
 from kubesim.sim import Decision
 
 MILLI_PER_MEBIBYTE = 1000 * 2**20
-MISSING_REQUEST = compile_by_need(
+MISSING_REQUEST = re.compile(
     r"missing request for (?P<resource>\S+) in container (?P<container>\S+) of Pod (?P<pod>\S+)"
 )
 NO_METRICS_API = "could not find the requested resource (get pods.metrics.k8s.io)"

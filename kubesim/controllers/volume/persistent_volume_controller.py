@@ -13,6 +13,7 @@ Upstream: pkg/controller/volume/persistentvolume/pv_controller.go.
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
 from functools import cached_property
 from typing import Any
@@ -32,7 +33,6 @@ from kubesim.api.services import (
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import PersistentVolume, PersistentVolumeClaim, Pod, StorageClass
 from kubesim.api.volume_match import annotations_of, class_of, find_prebound, is_for, mismatch, volume_mode
-from kubesim.by_need import compile_by_need
 from kubesim.client.available_volumes import AvailableVolumes, MatchingVolumes
 from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.controller import Controller, ControllerContext
@@ -49,7 +49,7 @@ DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 DEFAULT_CLASS_BETA = "storageclass.beta.kubernetes.io/is-default-class"
 PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity"
 RESYNC_SECONDS = 15
-DELETABLE_HOST_PATH = compile_by_need("/tmp/.+")
+DELETABLE_HOST_PATH = re.compile("/tmp/.+")
 YES = "yes"
 
 NO_VOLUMES_MESSAGE = "no persistent volumes available for this claim and no storage class is set"

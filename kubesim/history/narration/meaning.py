@@ -6,6 +6,7 @@ termination only in the Pod status, so the cause of a Pod's failure is read from
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any
@@ -18,7 +19,6 @@ from kubesim.api.meta import controller_of
 from kubesim.api.selectors import without_go_selectors
 from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP, TERMINAL_PHASES
 from kubesim.api.stored import Object
-from kubesim.by_need import compile_by_need
 from kubesim.history.narration.events import Fact, Reason, Values, What, Why, name_of, quoted, reason, values
 from kubesim.history.recording import Change, facts
 from kubesim.sim import Cause
@@ -39,11 +39,11 @@ NARRATED_EVENTS = {"Pulled", "ProgressDeadlineExceeded", "SuccessfulRescale", "T
 # Warnings that only repeat what a Node's or a Pod's status says.
 REPEATING_EVENTS = {"NodeNotReady", "BackOff"}
 REPEATING_MESSAGES = {"Error: ErrImagePull", "Error: ImagePullBackOff"}
-PULLED = compile_by_need(r'Successfully pulled image "(.+)" in (\S+) ')
-PRESENT = compile_by_need(r'Container image "(.+)" already present')
-GENERATED = compile_by_need(r'^\(combined from similar events\): |-[bcdfghjklmnpqrstvwxz2456789]{5}(?=")')
+PULLED = re.compile(r'Successfully pulled image "(.+)" in (\S+) ')
+PRESENT = re.compile(r'Container image "(.+)" already present')
+GENERATED = re.compile(r'^\(combined from similar events\): |-[bcdfghjklmnpqrstvwxz2456789]{5}(?=")')
 LONG_MESSAGE = 400
-UID = compile_by_need(r"\([0-9a-f]{8}-[0-9a-f-]{27}\)")
+UID = re.compile(r"\([0-9a-f]{8}-[0-9a-f-]{27}\)")
 STARTING = ("ContainerCreating", "PodInitializing")
 # Waiting reason -> what must have changed for the container to start.
 STARTS_AFTER = {
@@ -51,9 +51,9 @@ STARTS_AFTER = {
     "ErrImagePull": Why.PULL_SUCCEEDED,
     "ImagePullBackOff": Why.PULL_SUCCEEDED,
 }
-FAILED_PROBE = compile_by_need(r"Container (\S+) failed (liveness|startup) probe")
-PROBED = compile_by_need(r"timer kubelet/(liveness|startup)-probe ")
-BACK_OFF = compile_by_need(r"back-off (\S+) restarting")
+FAILED_PROBE = re.compile(r"Container (\S+) failed (liveness|startup) probe")
+PROBED = re.compile(r"timer kubelet/(liveness|startup)-probe ")
+BACK_OFF = re.compile(r"back-off (\S+) restarting")
 
 
 class ProbeKill(msgspec.Struct, frozen=True):

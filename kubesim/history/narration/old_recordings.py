@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
 
 from kubesim.api.stored import Object
-from kubesim.by_need import compile_by_need
 from kubesim.history.narration.events import REFUSED, TYPE_OF_STYLE, What
 from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.recording.moments import Row, recorded
 
 OLD_REFUSED = "refused, as expected: "
-OLD_FAULT = compile_by_need(r"(?P<verb>\S+) (?P<target>\S+)(?: [↔→] (?P<peer>\S+))?")
+OLD_FAULT = re.compile(r"(?P<verb>\S+) (?P<target>\S+)(?: [↔→] (?P<peer>\S+))?")
 
 
 def with_typed_lines(rows: Sequence[Row]) -> list[Row]:

@@ -22,12 +22,11 @@ import msgspec
 from kubesim.api import json_codec
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object
-from kubesim.by_need import compile_by_need
 from kubesim.history.recording.facts import Facts, counters, facts, pod_state
 
 COMBINED = "(combined from similar events): "
 QUIET_WHEN_FALSE = ("restarts", "paused", "suspend", "unschedulable", "active")
-CHOSEN_NODE = compile_by_need(r" to \S+$")
+CHOSEN_NODE = re.compile(r" to \S+$")
 ORDER_OF_NAMING = ("ReplicaSet", "Job", "ControllerRevision")
 
 
@@ -287,19 +286,19 @@ def _mark_racy(entries: list[Entry]) -> None:
             entry.racy = True
 
 
-UNANSWERED = compile_by_need(r"Readiness probe failed: .*(connection refused|i/o timeout)$")
-POD_OF_PLACEHOLDER = compile_by_need(r"(<(?:rs|job)\d+>)-[bcdfghjklmnpqrstvwxz2456789]{5}\b")
-UID = compile_by_need(r"\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b")
-ADDRESS = compile_by_need(r"\b10\.(\d+\.){2}\d+\b|\b192\.168\.\d+\.\d+\b")
-TIME = compile_by_need(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?( ?[+-]0000 UTC|Z)?( m=[+0-9.]+)?")
-PULL = compile_by_need(r" in [0-9.hmµus]+ \([0-9.hmµus]+ including waiting\)\. Image size: \d+ bytes\.")
+UNANSWERED = re.compile(r"Readiness probe failed: .*(connection refused|i/o timeout)$")
+POD_OF_PLACEHOLDER = re.compile(r"(<(?:rs|job)\d+>)-[bcdfghjklmnpqrstvwxz2456789]{5}\b")
+UID = re.compile(r"\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b")
+ADDRESS = re.compile(r"\b10\.(\d+\.){2}\d+\b|\b192\.168\.\d+\.\d+\b")
+TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?( ?[+-]0000 UTC|Z)?( m=[+0-9.]+)?")
+PULL = re.compile(r" in [0-9.hmµus]+ \([0-9.hmµus]+ including waiting\)\. Image size: \d+ bytes\.")
 PULLED = " in <duration> (<duration> including waiting). Image size: <number> bytes."
-WORD = compile_by_need(r"[a-z0-9]+(?:[.-]+[a-z0-9]+)*")
-JOINT = compile_by_need(r"([.-])")
+WORD = re.compile(r"[a-z0-9]+(?:[.-]+[a-z0-9]+)*")
+JOINT = re.compile(r"([.-])")
 PIECES_MAX = 63
 # Older recordings have it in `POD_NS(UID)`.
-RUN_NAMESPACE = compile_by_need(r"(?<=_)kubesim-[a-z0-9-]+-[0-9a-f]{5}(?=\()")
-NUMBERED_POD = compile_by_need(r"<p\d+>")
+RUN_NAMESPACE = re.compile(r"(?<=_)kubesim-[a-z0-9-]+-[0-9a-f]{5}(?=\()")
+NUMBERED_POD = re.compile(r"<p\d+>")
 
 
 class Names:

@@ -21,7 +21,6 @@ from kubesim.api import go_yaml
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.schema import Schema
 from kubesim.api.yaml_nodes import lenient_syntax
-from kubesim.by_need import compile_by_need
 from kubesim.kubectl import Kubectl, KubectlError, Manifest, ManifestError, compose, parse_command
 from kubesim.kubectl.command import unknown
 from kubesim.kubectl.documents import step_manifests
@@ -40,7 +39,7 @@ from kubesim.scheduler import ConfigurationError
 
 AnyModel = TypeVar("AnyModel", bound=Model)
 COMPONENTS = ("apiserver", "controller-manager", "scheduler", "control-plane")
-PROBLEM = compile_by_need(r", line (\d+): (?:(?:spec\.)?steps\.\d+)?(.*)", re.DOTALL)
+PROBLEM = re.compile(r", line (\d+): (?:(?:spec\.)?steps\.\d+)?(.*)", re.DOTALL)
 
 
 class ScenarioError(Exception):

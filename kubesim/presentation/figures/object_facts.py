@@ -9,7 +9,6 @@ from typing import Any, Literal
 from kubesim.api.conditions import condition
 from kubesim.api.quantity import milli
 from kubesim.api.stored import Object
-from kubesim.by_need import compile_by_need
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, kind_of, node_of
 from kubesim.presentation.picture.entries import counts, short, slice_of
 
@@ -18,9 +17,7 @@ LABELS_MAX = 2
 MIRROR = "kubernetes.io/config.mirror"
 POD_SECURITY = "pod-security.kubernetes.io/"
 # The words of a container runtime's long pull error that give its cause.
-PULL_ERROR = compile_by_need(
-    "toomanyrequests|access denied|no basic auth|unauthorized|manifest unknown|not found", re.I
-)
+PULL_ERROR = re.compile("toomanyrequests|access denied|no basic auth|unauthorized|manifest unknown|not found", re.I)
 FAILING_PROBES = {
     "kubelet.container.startup-failing": "startup",
     "kubelet.probe.liveness-failed": "liveness",

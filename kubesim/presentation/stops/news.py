@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from enum import Enum, auto
 from functools import cache
 
 import msgspec
 
 from kubesim.api.meta import controller_of
-from kubesim.by_need import compile_by_need
 from kubesim.history.narration.events import Fact, Line, What
 from kubesim.history.narration.meaning import facts_of_change
 from kubesim.history.recording.moments import Write
@@ -88,7 +88,7 @@ OBSERVED_FACTS = (
     *USER_FACTS,
 )  # fmt: skip
 BOOKKEEPING_KINDS = ("Endpoints", "EndpointSlice", "ReplicaSet")
-GENERATED_SUFFIX = compile_by_need(r"(-\d+)?(-[bcdfghjklmnpqrstvwxz2456789]{5})?$")
+GENERATED_SUFFIX = re.compile(r"(-\d+)?(-[bcdfghjklmnpqrstvwxz2456789]{5})?$")
 
 Source = DecisionRecord | Fact | Line
 

@@ -8,7 +8,6 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import Any
 
-from kubesim.by_need import compile_by_need
 from kubesim.history.decision_text import format_list, format_seconds, short_name
 from kubesim.history.narration.events import REFUSED, Fact, Line, What, values
 from kubesim.history.narration.words import describe_reasons, headline, text_of
@@ -21,12 +20,10 @@ from kubesim.sim import DecisionRecord, Effect
 LISTED_MAX = 4
 SAY_WORDS = 15  # The sentences after this many words become the note.
 FAULTS_MAX = 3
-SENTENCE_END = compile_by_need(r"(?<=[\w)`]\.) (?=[A-Z])")
-NAMES_ACTOR = compile_by_need(
-    r"controller|kubelet|scheduler|API\b|autoscaler|provisioner|collector|dmission", re.IGNORECASE
-)
-LEADING_FLAGS = compile_by_need(r"^(\w+)(?: +(?:(?:-n|--(?:namespace|as|as-group|context|user|token)) +\S+|-\S+))+")
-COMMON_WORD = compile_by_need(r"(The|An?|All|No|In|Unless|Container|Sidecar|Volume|Preemption)\b")
+SENTENCE_END = re.compile(r"(?<=[\w)`]\.) (?=[A-Z])")
+NAMES_ACTOR = re.compile(r"controller|kubelet|scheduler|API\b|autoscaler|provisioner|collector|dmission", re.IGNORECASE)
+LEADING_FLAGS = re.compile(r"^(\w+)(?: +(?:(?:-n|--(?:namespace|as|as-group|context|user|token)) +\S+|-\S+))+")
+COMMON_WORD = re.compile(r"(The|An?|All|No|In|Unless|Container|Sidecar|Volume|Preemption)\b")
 
 # By the longest prefix of a rule's identifier or of an event type.
 TITLES = {

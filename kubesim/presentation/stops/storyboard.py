@@ -9,7 +9,6 @@ from typing import Any
 import msgspec
 
 from kubesim.api.wire import ADDED, DELETED
-from kubesim.by_need import compile_by_need
 from kubesim.history.decision_text import format_seconds
 from kubesim.history.moment_order import LINE_DELAY_SECONDS, Moment, MomentOrder, StepStart
 from kubesim.history.narration.events import REFUSED, Line, What
@@ -34,8 +33,8 @@ DRAWN_MOMENTS_MAX = 1500
 DRAWN_OBJECTS_MAX = 30_000  # Moments times Pods and nodes.
 OUTPUT_LINES_MAX = 16  # Of an automatic stop.
 NAME = r"[a-z0-9](?:[-.a-z0-9]*[a-z0-9])?"
-POD_KEY = compile_by_need(rf"Pod {NAME}/({NAME})")
-POD_NAMES = compile_by_need(rf"\b(Pods? (?:such as )?)({NAME}(?:(?:, | and ){NAME})*)")
+POD_KEY = re.compile(rf"Pod {NAME}/({NAME})")
+POD_NAMES = re.compile(rf"\b(Pods? (?:such as )?)({NAME}(?:(?:, | and ){NAME})*)")
 
 
 class Stop(msgspec.Struct, frozen=True):

@@ -8,10 +8,10 @@ look at the Pod again until a cluster event requeues it.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
-from kubesim.by_need import compile_by_need
 from kubesim.plurals import pluralize
 from kubesim.scheduler.explain.rejections import EXPLAINERS, Rejection, format_amount_pair
 from kubesim.scheduler.explain.text import join_names
@@ -32,10 +32,8 @@ NODES_EXAMINED_MAX = 8  # For each reason.
 EXAMPLES_MAX = 3
 CONDITION_TAINTS = "node.kubernetes.io/"
 INSUFFICIENT = "Insufficient "
-MISSING_CLAIM = compile_by_need(
-    r'persistentvolumeclaim "([^"]+)" not found|to create the persistentvolumeclaim "([^"]+)"'
-)
-THE_NODE = compile_by_need(r"(?<!\S)(it(?= has | is | can )|the node(?= has )|this node)")
+MISSING_CLAIM = re.compile(r'persistentvolumeclaim "([^"]+)" not found|to create the persistentvolumeclaim "([^"]+)"')
+THE_NODE = re.compile(r"(?<!\S)(it(?= has | is | can )|the node(?= has )|this node)")
 REQUEUEING_EVENTS = {
     "a node is added": ("NodeAdd",),
     "a node changes": ("NodeAllocatableChange", "NodeLabelChange", "NodeTaintChange"),

@@ -8,7 +8,7 @@ import pytest
 from kubesim.lessons.exercise.course import read_course
 from kubesim.lessons.scenario import find_scenario, load_scenario
 from kubesim.lessons.scenario.library import library
-from kubesim.presentation.figures.catalog import FIGURE_EVENTS, FIGURES
+from kubesim.presentation.figures.catalog import FIGURES
 from tests.presentation.stops.lessons import lesson_stops
 
 COURSE = [step.removeprefix("lesson/") for step in read_course("control-plane").steps if step.startswith("lesson/")]
@@ -48,8 +48,3 @@ def test_the_manual_lists_every_figure_with_its_marks():
     rows = re.findall(r"^\| `([a-z-]+)` \| .+ \| (`.+`) \|$", manual, re.MULTILINE)
     listed = {name: tuple(re.findall("[a-z-]+", marks)) for name, marks in rows}
     assert listed == {name: figure.marks for name, figure in FIGURES.items()}
-
-
-def test_the_catalog_has_the_name_and_the_events_of_every_figure():
-    assert [figure.name for figure in FIGURES.values()] == list(FIGURES)
-    assert {event for figure in FIGURES.values() for event in figure.events} == FIGURE_EVENTS

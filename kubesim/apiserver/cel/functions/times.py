@@ -5,6 +5,7 @@ Values are truncated to microseconds, the precision of Python's datetime.
 
 from __future__ import annotations
 
+import re
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from typing import Any
 from zoneinfo import ZoneInfo
@@ -12,10 +13,9 @@ from zoneinfo import ZoneInfo
 from kubesim.api.durations import parse_go_duration
 from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.by_need import compile_by_need
 
-_RFC3339 = compile_by_need(r"(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:\.(\d+))?(?:([Zz])|([+-])(\d\d):(\d\d))\Z")
-_OFFSET = compile_by_need(r"([+-]?)(\d\d):(\d\d)\Z")
+_RFC3339 = re.compile(r"(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:\.(\d+))?(?:([Zz])|([+-])(\d\d):(\d\d))\Z")
+_OFFSET = re.compile(r"([+-]?)(\d\d):(\d\d)\Z")
 
 
 def parse_timestamp(text: str) -> datetime:

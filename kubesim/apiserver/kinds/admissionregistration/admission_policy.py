@@ -5,6 +5,7 @@ Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, pkg/regist
 
 from __future__ import annotations
 
+import re
 from typing import Any, ClassVar
 
 from kubesim.api.stored import Object
@@ -26,7 +27,6 @@ from kubesim.apiserver.kinds.admissionregistration.rules import (
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.by_need import compile_by_need
 
 REASONS = ("Forbidden", "Invalid", "RequestEntityTooLarge", "Unauthorized")
 MUTATING_OPERATIONS = ("*", "CONNECT", "CREATE", "UPDATE")  # A DELETE request has no object to mutate.
@@ -34,8 +34,8 @@ REINVOCATIONS = ("IfNeeded", "Never")
 ANNOTATIONS_MAX = 20
 ANNOTATION_BYTES_MAX = 5 * 1024
 ONE_ITEM = "validations or auditAnnotations must contain at least one item"
-_IDENTIFIER = compile_by_need(r"[_a-zA-Z][_a-zA-Z0-9]*\Z")
-_VERSION = compile_by_need(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
+_IDENTIFIER = re.compile(r"[_a-zA-Z][_a-zA-Z0-9]*\Z")
+_VERSION = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
 LABEL_1035 = (
     "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic character, "
     "and end with an alphanumeric character (e.g. 'my-name',  or 'abc-123', regex used for validation is "

@@ -5,6 +5,7 @@ Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, k8s.io/api
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Any, ClassVar
 from urllib.parse import urlsplit
@@ -25,7 +26,6 @@ from kubesim.apiserver.kinds.admissionregistration.rules import (
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.by_need import compile_by_need
 
 TIMEOUT_SECONDS = 10
 HTTPS = 443
@@ -37,8 +37,8 @@ TIMEOUT_MIN = 1
 TIMEOUT_MAX = 30
 PORT_MAX = 65535
 FORM = "; desired format: https://host[/path]"
-_LABEL = compile_by_need(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
-_SEGMENT = compile_by_need(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\Z")
+_LABEL = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
+_SEGMENT = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\Z")
 LABEL_1035 = (
     "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic character, "
     "and end with an alphanumeric character (e.g. 'my-name',  or 'abc-123', regex used for validation is "
