@@ -161,7 +161,7 @@ pythons: $(VENV)/.dev  ## Compare the lessons' traces on every installed Python,
 newest: $(BIN)/python  ## Test with the newest versions of the dependencies
 	$(BIN)/python -m venv --clear $(VENV)/newest
 	$(VENV)/newest/bin/python -m pip install --quiet -e '.[etcd,mqtt,testing,tui]' pytest-timeout pytest-xdist \
-		amqtt google-re2 hatchling jsonpatch jsonschema kubernetes kubernetes-validate
+		amqtt google-re2 grimp hatchling jsonpatch jsonschema kubernetes kubernetes-validate
 	$(VENV)/newest/bin/python -m pytest -q -n 2 -m 'not e2e' $(DEPENDENCY_TESTS)
 
 bench: $(VENV)/.dev  ## Run the benchmarks

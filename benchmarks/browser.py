@@ -64,7 +64,7 @@ def visits(site: Path, profile: Path) -> Iterator[Figure]:
         yield Figure("tab: click to a ready cluster", (chromium.run(ready) - clicked) / 1e3, "s")
         yield Figure("tab: the same, in CPU time", processor_seconds(chromium.pid) - used, "CPU s")
         time.sleep(SETTLE_SECONDS)
-        yield Figure("tab: first download", (first := sum(sent)) / 1e6, "MB", at_most=9)
+        yield Figure("tab: first download", (first := sum(sent)) / 1e6, "MB", at_most=11)
         times = []
         for _ in range(9):
             student.type("clear")

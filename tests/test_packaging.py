@@ -58,9 +58,9 @@ def test_the_wheel_contains_data_files_but_no_tests_or_caches(wheel: Path) -> No
     assert {"kubesim/_courses/topics.yaml", "kubesim/_docs/labs.md"} <= set(names)
     assert {"kubesim/_labs/01-scheduler/starter/scheduler.py", "kubesim/labs/hints/crash.md"} <= set(names)
     assert {
-        "kubesim/web/page/index.html",
-        "kubesim/web/page/main.js",
-        "kubesim/web/page/style.css",
+        "kubesim/web/page/shared/index.html",
+        "kubesim/web/page/lesson/main.js",
+        "kubesim/web/page/shared/style.css",
     } <= set(names)
     assert "kubesim/cli/top/top.tcss" in names
     assert {"kubesim/cli/autograder/setup.sh", "kubesim/cli/autograder/run_autograder"} <= set(names)

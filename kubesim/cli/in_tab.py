@@ -29,7 +29,7 @@ HERE = (
     "why", "explain-schedule", "trace-packet", "proxy", "etcd get", "node", "component stop", "component start", "ssh",
     "image", "registry", "addons", "compose", "pause", "resume", "unpause", "step", "speed", "clock",
 )  # fmt: skip
-OF_OTHER_RUNS = ("--scenario", "--trace")
+OF_OTHER_RUNS = ("--context", "--scenario", "--trace")
 ON_THE_PAGE = {
     "dashboard": "the dashboard is on this page",
     "exercise": (
@@ -97,4 +97,4 @@ def invoke_command(words: Sequence[str], environment: Mapping[str, str]) -> Atte
     return Attempt(out=out.read(), err=err.read(), code=code)
 
 
-open_tab = partial(tab.open_tab, attempt)  # The entry point of the browser version; page/loading.js calls it.
+open_tab = partial(tab.open_tab, attempt)  # The entry point of the browser version; web/page/site/loading.js calls it.

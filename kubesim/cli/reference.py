@@ -10,6 +10,7 @@ import re
 import textwrap
 from collections import Counter
 from collections.abc import Iterator
+from typing import Any
 
 import click
 
@@ -156,7 +157,7 @@ def metavar_of(option: click.Option) -> str:
     return option.metavar or option.type.name.upper().removesuffix(" RANGE").replace("FLOAT", "NUMBER")
 
 
-def values_of(kind: click.ParamType) -> str:
+def values_of(kind: click.ParamType[Any]) -> str:
     """A sentence about the values that a type accepts; empty if it accepts any text."""
     if isinstance(kind, click.Choice):
         return f"One of {', '.join(f'`{choice}`' for choice in kind.choices)}."

@@ -1,6 +1,7 @@
 """HTML pages: a recorded run as a single file for any browser, the comparison of two runs, and the dashboard."""
 
-from kubesim.web.report import ReportError, live_page, part_of, report_of
+from kubesim.web.assets import part_of
+from kubesim.web.report import ReportError, live_page, report_of
 from kubesim.web.run_data import LEFT_OUT, Key, change_of, data_of
 
 __all__ = ["LEFT_OUT", "Key", "ReportError", "change_of", "data_of", "live_page", "part_of", "report_of"]

@@ -44,7 +44,9 @@ def compared_page(report: Report) -> str:
     parts += notes(report)
     parts.append(render_details("History of each object", "\n".join(object_part(report))))
     drawn = [data if data["lines"] else None for data in datas]
-    return file_of("compare.html", "compare.js", drawn, title=title, body="\n".join([*parts, *adaptations(report)]))
+    return file_of(
+        "compare/compare.html", "compare/compare.js", drawn, title=title, body="\n".join([*parts, *adaptations(report)])
+    )
 
 
 def without_verdicts(rows: Iterable[Object]) -> list[Object]:

@@ -24,7 +24,7 @@ def lessons_page(results: Sequence[LessonResult], cluster: str) -> str:
     for result in results:
         if result.report is not None:
             parts += lesson_section(result.name, result.report)
-    return file_of("compare.html", "compare.js", [], title=TITLE, body="\n".join(parts))
+    return file_of("compare/compare.html", "compare/compare.js", [], title=TITLE, body="\n".join(parts))
 
 
 def table(results: Sequence[LessonResult]) -> Iterator[str]:

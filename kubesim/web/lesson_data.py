@@ -24,7 +24,7 @@ def lesson_data(rows: Sequence[Object], changes: Sequence[Object]) -> Object:
 
 
 def stop_row(stop: Stop) -> Object:
-    """Returns the data of one stop; see `Stop` in page/figure_types.js."""
+    """Returns the data of one stop; see `Stop` in page/figures/figure_types.js."""
     words = stop.words
     return {
         "seconds": stop.seconds,

@@ -1,4 +1,4 @@
-"""Renders Markdown (CommonMark with tables) as a tree of elements, which page/prose.js turns into DOM nodes.
+"""Renders Markdown (CommonMark with tables) as a tree of elements, which page/shared/prose.js turns into DOM nodes.
 
 A node is a string or `[tag, attributes, *children]`. No markup is ever parsed in the browser, so raw HTML stays text
 and a page needs no sanitizer. Links lead only to http, https and mailto URLs, and only embedded images are shown: a

@@ -12,7 +12,8 @@ import pytest
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.browser.site.pages import first_page_data
 from kubesim.web import live_page
-from kubesim.web.report import bundle_modules, bundle_styles, file_of
+from kubesim.web.assets import bundle_modules, bundle_styles
+from kubesim.web.report import file_of
 from tests.e2e.browser import Browser
 from tests.e2e.built_site import artifacts
 from tests.e2e.picture_pages import open_picture
@@ -31,7 +32,7 @@ def window(chromium: Browser) -> Iterator[Browser]:
 
 @pytest.fixture(scope="module")
 def script_and_style_bytes() -> int:
-    return gzipped_bytes(bundle_modules("main.js")) + gzipped_bytes(bundle_styles())
+    return gzipped_bytes(bundle_modules("lesson/main.js")) + gzipped_bytes(bundle_styles())
 
 
 def gzipped_bytes(text: str) -> int:
@@ -46,7 +47,7 @@ def test_actors_counters_and_arrows_are_right_and_the_page_is_small(
     page_bytes = gzipped_bytes(live_page(name, module="film.js", data=first_page_data(name, data)))
     assert page_bytes + script_and_style_bytes < FIRST_PICTURE_BYTES_MAX
     page = tmp_path / "lesson.html"
-    page.write_text(file_of("index.html", "main.js", data, title=name), encoding="utf-8")
+    page.write_text(file_of("shared/index.html", "lesson/main.js", data, title=name), encoding="utf-8")
     window.complaints.clear()
     open_picture(window, page, "open=controller-manager")
     problems = "checks.checkEveryLine(checks.wrongCounters, checks.misplacedActors, checks.badArrows)"

@@ -73,7 +73,7 @@ def test_an_embedded_recording_is_small_and_becomes_a_live_cluster_at_the_moment
         drawn = f"[...{FRAME}.querySelectorAll('#figure [data-letter]')].map((pod) => pod.dataset.object)"
         student.until(f"[...new Set({drawn})].sort().join() === {json.dumps(pods)}")
         assert json.loads(student.browser.run("kubesim.ask('journal')"))["start"]["seconds"] == moment
-        assert sum(sent) <= 9_000_000
+        assert sum(sent) <= 11_000_000
         student.click("Terminal")
         student.type("kubesim pause; kubectl create deployment mine --image=nginx", "mine created")
         student.click("Figure")

@@ -4,14 +4,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { drawCluster } from "../../kubesim/web/page/figure_cluster.js";
-import { cutAt } from "../../kubesim/web/page/figure_cluster_panels.js";
-import { drawRequest } from "../../kubesim/web/page/figure_request.js";
-import { allShapes, arrow, flatten, pointAlong, text } from "../../kubesim/web/page/figure_shapes.js";
-import { messages, pod, timer } from "../../kubesim/web/page/figure_symbols.js";
-import { phasesOf, sceneAt } from "../../kubesim/web/page/figure_timing.js";
+import { drawCluster } from "../../kubesim/web/page/figures/figure_cluster.js";
+import { cutAt } from "../../kubesim/web/page/figures/figure_cluster_panels.js";
+import { drawRequest } from "../../kubesim/web/page/figures/figure_request.js";
+import { allShapes, arrow, flatten, pointAlong, text } from "../../kubesim/web/page/figures/figure_shapes.js";
+import { messages, pod, timer } from "../../kubesim/web/page/figures/figure_symbols.js";
+import { phasesOf, sceneAt } from "../../kubesim/web/page/figures/figure_timing.js";
 
-/** @import { Frame, Message, Point, Shapes } from "../../kubesim/web/page/figure_types.js" */
+/** @import { Frame, Message, Point, Shapes } from "../../kubesim/web/page/figures/figure_types.js" */
 
 /** @type {(label: string, route?: string) => Message} */
 const request = (label, route = "up") => ({ route, kind: "request", label });

@@ -42,7 +42,7 @@ async def serve_page(address: BrokerAddress, roster: Roster, port: int, say: Cal
 
 def app_of(roster: Roster, failure: list[str], address: BrokerAddress | None = None) -> web.Application:
     """The web app: the page, and the rows as JSON and as server-sent events."""
-    content = live_page("Classroom", "classroom.html", "classroom.js")
+    content = live_page("Classroom", "classroom/classroom.html", "classroom/classroom.js")
 
     def state() -> bytes:
         return json_codec.dumps({"failure": failure[0], "url": str(address or "URL"), "clusters": roster.by_need()})
@@ -75,7 +75,7 @@ def app_of(roster: Roster, failure: list[str], address: BrokerAddress | None = N
 
     app = web.Application(middlewares=[require_local_host])
     app.add_routes([web.get("/", page), web.get("/clusters", rows), web.get("/events", events)])
-    app.add_routes([web.delete("/gone", remove), web.get("/{name}", part)])
+    app.add_routes([web.delete("/gone", remove), web.get("/{name:.+}", part)])
     return app
 
 

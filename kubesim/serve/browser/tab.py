@@ -1,7 +1,7 @@
 """The Python side of one browser tab: handles the page's requests, drives the cluster and returns the state to store.
 
-page/worker.js calls `turn` with the page's requests, {"number", "path", "body"}, whenever one arrives or a timer is
-due. Read-only requests are answered here; all others become journal inputs (`TabCluster.take`).
+web/page/site/worker.js calls `turn` with the page's requests, {"number", "path", "body"}, whenever one arrives or a
+timer is due. Read-only requests are answered here; all others become journal inputs (`TabCluster.take`).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Renders the manual for `kubesim course open`, as the trees that page/prose.js turns into elements."""
+"""Renders the manual for `kubesim course open`, as the trees that page/shared/prose.js turns into elements."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from kubesim.web.markdown import PARSER, Node
 
 
 def manual_files() -> Files:
-    """Every page but the decision records, by the path that page/manual.js requests."""
+    """Every page but the decision records, by the path that web/page/site/manual.js requests."""
     pages = {name: page for name, page in read_pages().items() if not name.startswith(DECISIONS)}
     return {f"manual/{name}.json": PageRenderer(page, pages).render() for name, page in pages.items()}
 

@@ -1,7 +1,7 @@
 """The dashboard of a served cluster: a live web page on loopback that can also inject faults.
 
     GET  /?token=…     the URL that `kubesim dashboard` opens: sets a cookie and redirects to /
-    GET  /, /NAME.js   the page
+    GET  /, /PATH.js   the page
     GET  /others/…     CodeMirror, for the editor
     GET  /cluster      the initial state
     GET  /events       later changes and the frames of `?figure=NAME`, as resumable server-sent events

@@ -11,14 +11,16 @@ from base64 import urlsafe_b64encode
 from hashlib import sha256
 from pathlib import Path
 
+import grimp
 import pytest
 from click.testing import CliRunner
 
-from kubesim.cli.main import kubesim
+from kubesim.cli.in_tab import HERE
+from kubesim.cli.main import ALIASES, COMMANDS, kubesim
 from kubesim.lessons.scenario import find_scenario
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import unpack
-from kubesim.serve.browser.site.bundle import LEFT_OUT
+from kubesim.serve.browser.site.bundle import is_shipped
 from kubesim.serve.pinned_packages import WHEELS, SiteError, fetched
 
 IMPORTS = """
@@ -51,7 +53,23 @@ def test_the_browser_version_imports_nothing_that_a_browser_lacks() -> None:
     imported = done.stdout.split()
     assert "kubesim.serve.browser.tab" in imported
     assert {name.partition(".")[0] for name in imported} - there == set()
-    assert [name for name in imported if LEFT_OUT.fullmatch(f"{name.replace('.', '/')}.py")] == []
+    assert [name for name in imported if not is_shipped(f"{name.replace('.', '/')}.py")] == []
+
+
+def test_only_the_options_for_sockets_can_reach_a_subsystem_that_is_left_out() -> None:
+    """This also follows the imports in functions, which a visit may not execute."""
+    graph = grimp.build_graph("kubesim", include_external_packages=True, cache_dir=None)
+    entries = {COMMANDS[command.split()[0]].partition(":")[0] for command in set(HERE) - ALIASES.keys()}
+    entries |= {"kubesim.cli.in_tab"}
+    for package in ("addons", "containers", "kubectl"):  # Tables name some of their modules.
+        entries |= graph.find_descendants(f"kubesim.{package}")
+    reachable = entries.union(*map(graph.find_upstream_modules, entries))
+    left_out = {name for name in reachable if not is_shipped(f"{name.replace('.', '/')}/")}
+    importers = set().union(*map(graph.find_modules_that_directly_import, left_out)) & reachable - left_out
+    assert {name for name in importers if not name.startswith("kubesim.serve.daemon.")} == {
+        "kubesim.cli.bus_options",  # --mqtt
+        "kubesim.cli.etcd",  # `etcd serve`, and snapshots
+    }
 
 
 def test_a_shared_link_omits_secrets_and_refuses_python_files(tmp_path: Path) -> None:

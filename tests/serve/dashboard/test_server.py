@@ -91,7 +91,7 @@ async def test_the_page_and_its_modules_are_served_and_nothing_else(cluster: Sim
         assert code == 200
         assert "<title>lesson · kubesim</title>" in page
         assert "script-src 'self'; style-src 'self'; connect-src 'self'" in page
-        assert [(await browser.get(path))[0] for path in ("live.js", "run.js", "style.css")] == [200, 200, 200]
+        assert [(await browser.get(path))[0] for path in ("live/live.js", "run.js", "style.css")] == [200, 200, 200]
         for path in ("index.html", "page.py", "%2e%2e/report.py", "..%2freport.js", "nothing.js"):
             assert (await browser.get(path))[0] == 404
 

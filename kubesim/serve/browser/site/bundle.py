@@ -2,7 +2,7 @@
 
 Bytecode loads several times faster than source but compresses to twice the size. The build therefore runs kubesim once
 in Node.js and ships the modules that it imports as bytecode, the rest as source. The file is one line of JSON with each
-part's path and length, followed by the parts (page/python.js reads it).
+part's path and length, followed by the parts (web/page/site/python.js reads it).
 """
 
 from __future__ import annotations
@@ -17,33 +17,32 @@ from zipfile import ZipFile
 
 from kubesim.serve.browser.build import STAMP, build_id, own_files
 from kubesim.serve.pinned_packages import PYTHON, WHEELS, Files, Progress, call, npm_package, wheel
+from kubesim.web.assets import SITE
 
 HERE = Path(__file__).parent
 STANDARD = f"lib/python{PYTHON}"
-# Modules that are only needed for sockets, processes, real clusters, reports, tests and debugging, and the commands
-# that the browser version does not offer.
-LEFT_OUT = re.compile(
-    r"(kubesim/(serve/(bridge|course_server|agent_tools|host_shell|manual|browser/(page|site))|grading|etcd/grpc|notebook"
-    r"|cli/(classroom|completion|coverage|dashboard|delete|envtest|import_cluster|library_list|logs|manual\w*|mcp|narrate"
-    r"|new|pre_commit|profile|record|report|scenarios|scheduler|schema|service|service_ports|service_tunnel"
-    r"|shell|site|sweep|top|tunnel|watch|(compare|course|exercise|grade|lab|replay|run|stop|testing|what_if)\w*)"
-    r"|history/compare/(lesson_results|object_histories|pair|runs)"
-    r"|presentation/stops/(automatic|listing|news\w*|storyboard)"
-    r"|web/(page|compared\w*|explanations|static_export|lesson_data)"
-    r"|interop/(comparison|importing|random_comparison|realcluster/(?!__init__|errors|interruption)\w+)"
-    r"|serve/daemon/(bus|component_metrics|etcd_ports|host_webhooks|https_server|kubelet_spdy|real_kubelets"
-    r"|remote_state|serve|temporary_endpoint)"
-    r"|availability|what_if|labs|testing)"
-    r"|pydantic/(v1|mypy|color|experimental|networks)"
-    r"|prometheus_client/(aiohttp|bridge|django|multiprocess|openmetrics/parser|parser|twisted)"
-    r"|_?yaml/_yaml|_yaml|rich/(__main__|_win\w+|layout|markdown|progress|prompt|syntax|traceback)"
-    r"|_pyrepl|_pydatetime|_pyio|bdb|doctest|ftplib|imaplib|mailbox|multiprocessing|optparse|pdb|pickletools|plistlib"
-    r"|poplib|profile|pstats|pydoc|smtplib|sqlite3|trace|unittest|wave|xml|xmlrpc"
-    r"|argparse|cmd|compileall|configparser|ctypes|fileinput|modulefinder|statistics|symtable|tomllib|zipapp"
-    r"|importlib/_bootstrap(_external)?"  # Python has them built in.
-    r"|encodings/(cp(?!437)|mac|iso|koi|euc|shift)\w*)[/.].*"
-    r"|.*(__pycache__/.*|\.dist-info/.*|\.pyi|\.zi|narration\.txt)"
+# Whole subsystems that the browser version never imports.
+LEFT_OUT = (
+    "kubesim/_labs/",
+    "kubesim/availability/",
+    "kubesim/etcd/grpc/",
+    "kubesim/grading/",
+    "kubesim/labs/",
+    "kubesim/serve/bridge/",
+    "kubesim/serve/browser/site/",
+    "kubesim/serve/course_server/",
+    "kubesim/testing/",
+    "kubesim/web/page/",
+    "kubesim/what_if/",
+    "pydantic/v1/",
+    "yaml/_yaml.",  # PyYAML's C extension, which is compiled for Linux.
+    "_yaml/",
+    "_pyrepl/",
+    "unittest/",
+    "xmlrpc/",
 )
+# Package metadata, type stubs, the source of the time zones, and the lessons' pinned narrations.
+NOT_READ = re.compile(r".*(__pycache__/.*|\.dist-info/.*|\.pyi|\.zi|narration\.txt)")
 
 
 def bundle(visit: Path, progress: Progress) -> bytes:
@@ -55,7 +54,7 @@ def bundle(visit: Path, progress: Progress) -> bytes:
         files |= wheel(name, progress)
     files |= own_files()
     files[STAMP] = build_id().encode()
-    files = {f"/{STANDARD}/{name}": content for name, content in files.items() if not LEFT_OUT.fullmatch(name)}
+    files = {f"/{STANDARD}/{name}": content for name, content in files.items() if is_shipped(name)}
     progress("compiling kubesim for the browser")
     for name, code in in_node(joined(files), visit.read_text("utf-8")).items():
         del files[f"/{name.removesuffix('c')}"]
@@ -64,6 +63,11 @@ def bundle(visit: Path, progress: Progress) -> bytes:
     for name in [name for name in files if name.endswith(".py") and "/kubesim/cli/" not in name]:
         files[name] = without_documentation(files[name])
     return joined(files)
+
+
+def is_shipped(path: str) -> bool:
+    """Whether the bundle contains a file, given its path below the library directory."""
+    return not path.startswith(LEFT_OUT) and not NOT_READ.fullmatch(path)
 
 
 def without_documentation(source: bytes) -> bytes:
@@ -88,7 +92,7 @@ def joined(files: Files) -> bytes:
 
 def in_node(bundled: bytes, program: str) -> Files:
     """Runs a Python program in Pyodide on Node.js, and returns the files that it writes to /out."""
-    scripts = {"python.mjs": HERE.parent / "page" / "python.js", "in_node.mjs": HERE / "in_node.mjs"}
+    scripts = {"python.mjs": SITE / "python.js", "in_node.mjs": HERE / "in_node.mjs"}
     given = npm_package("pyodide") | {name: path.read_bytes() for name, path in scripts.items()}
     with TemporaryDirectory() as name:
         folder = Path(name)

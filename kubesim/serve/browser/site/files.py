@@ -3,14 +3,14 @@
     index.html, offline.js      stable file names
     manual/                     the manual, which is a separate static site (manual.py)
     kubesim-HASH/               everything else; the name is a content hash, so browsers cache it forever
-        *.js, dashboard.html    the dashboard, as `kubesim dashboard` serves it but for server.js
+        shared/, site/, …       the scripts of kubesim/web/page; live/server.js leads to site/server.js
+        dashboard.html          the dashboard, as `kubesim dashboard` serves it
         film-NAME.html          the stops of a recorded lesson
         shared.html             the stops of a shared link
         lesson-NAME.json        its title, and the time and figure of each stop
         details-NAME.json       the rest of its recording, loaded when the reader selects Details or an object
         manifests-NAME.json     the YAML of its objects, loaded when one is opened
         home*.json              the data of the home page
-        tab/                    the page around them (kubesim/serve/browser/page)
         others/                 Pyodide, xterm.js, CodeMirror, and the decoder of xz
 
 The two large files are compressed with xz and unpacked by the page, since a plain server compresses nothing.
@@ -24,6 +24,7 @@ import lzma
 import os
 import re
 import shutil
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from hashlib import sha256
@@ -83,10 +84,13 @@ class BuildArtifacts(msgspec.Struct, frozen=True):
     recordings: dict[str, str]  # The SHA-256 of each lesson's recording.
 
 
-def build_site(folder: Path, visit: Path, progress: Progress = lambda _: None, cdn: str = "") -> int:
+def build_site(
+    folder: Path, visit: Path, progress: Progress = lambda _: None, cdn: str = "", lessons: Sequence[str] = ()
+) -> int:
     """Writes a site, replacing an earlier one, and returns its size in bytes.
 
     `visit` is the program that selects the modules to compile; see `bundle`. `cdn` is the URL of an external Pyodide.
+    `lessons` limits the recordings to these lessons and that of the home page; by default, all are recorded.
     """
     index = folder / "index.html"
     try:
@@ -94,7 +98,7 @@ def build_site(folder: Path, visit: Path, progress: Progress = lambda _: None, c
             raise SiteError(f"{index} is not a kubesim site and was not overwritten; choose another directory")
         folder.mkdir(parents=True, exist_ok=True)
         manual_size = build_manual(folder, progress)
-        site = site_files(build_artifacts(visit, progress), cdn)
+        site = site_files(build_artifacts(visit, progress, lessons), cdn)
         write(folder, site)
         for old in folder.iterdir():
             if FOLDER.fullmatch(old.name) and f"{old.name}/site.json" not in site:
@@ -104,24 +108,25 @@ def build_site(folder: Path, visit: Path, progress: Progress = lambda _: None, c
     return manual_size + sum(map(len, site.values()))
 
 
-def build_artifacts(visit: Path, progress: Progress = lambda _: None) -> BuildArtifacts:
+def build_artifacts(visit: Path, progress: Progress = lambda _: None, lessons: Sequence[str] = ()) -> BuildArtifacts:
     """Builds the slow artifacts, or loads them from the cache if kubesim and its library are unchanged."""
     for name in NPM:
         npm_package(name, progress)
     sources = {name: content for name, content in own_files().items() if "/page/" not in name}
+    paths = {name: library()[name] for name in (HOME_LESSON, *lessons)} if lessons else library()
+    sources["recorded lessons"] = " ".join(paths).encode()
     kept = cache_folder() / f"made-{hash_of(sources)}"
     with suppress(OSError, msgspec.MsgspecError):
         return msgspec.msgpack.decode(kept.read_bytes(), type=BuildArtifacts)
     wasm = npm_package("pyodide")["pyodide.asm.wasm"]
     large = {"kubesim.xz": bundle(visit, progress), "others/pyodide.wasm.xz": wasm}
     found = BuildArtifacts({}, {}, {})
-    lessons = library()
     with process_pool(min(os.cpu_count() or 1, WORKERS_MAX)) as pool:
         packing = {name: pool.submit(compressed, each) for name, each in large.items()}
         progress("compressing")
-        for name, recorded in zip(lessons, pool.map(record_lesson, lessons.values()), strict=True):
+        for name, recorded in zip(paths, pool.map(record_lesson, paths.values()), strict=True):
             found.player_data[name], found.recordings[name] = recorded
-            progress(f"recording the lessons: {len(found.player_data)} of {len(lessons)}")
+            progress(f"recording the lessons: {len(found.player_data)} of {len(paths)}")
         found.packed.update({name: (each.result(), len(large[name])) for name, each in packing.items()})
     kept.write_bytes(msgspec.msgpack.encode(found))
     for old in sorted(kept.parent.glob("made-*"), key=os.path.getmtime)[:-BUILDS_KEPT]:
@@ -143,9 +148,9 @@ def site_files(slow: BuildArtifacts, cdn: str) -> Files:
     """Every file by its path."""
     packages = {name: npm_package(name) for name in NPM}
     page = page_files() | {f"others/{name}": packages[package][path] for name, (package, path) in OTHERS.items()}
-    offline = page.pop("tab/offline.js")
+    offline = page.pop("site/offline.js")
     page |= {
-        "server.js": b'export * from "./tab/server.js";\n',
+        "live/server.js": b'export * from "../site/server.js";\n',
         "dashboard.html": live_page("Cluster").encode(),
         "home-figure.json": home_figure(slow.player_data[HOME_LESSON]),
         "others/empty.zip": empty_zip(),

@@ -15,43 +15,39 @@ from kubesim.api.stored import Object
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.exercise.course import CourseProgress, overview, title_in
 from kubesim.lessons.scenario import load_scenario, run_scenario
-from kubesim.lessons.scenario.library import PACKAGE, library
+from kubesim.lessons.scenario.library import library
 from kubesim.serve.pinned_packages import Files
 from kubesim.sim import run
 from kubesim.web import data_of, live_page
+from kubesim.web.assets import SITE, bundle_modules, bundle_styles, compact_text_of, page_paths
 from kubesim.web.manifests import manifests_of
 from kubesim.web.markdown import render_overview
-from kubesim.web.report import PADDING, bundle_modules, bundle_styles, pack_data
+from kubesim.web.report import pack_data
 from kubesim.web.rule_sources import all_rule_sources
 
 HOME_LESSON = "desired-and-actual-state"
 STOP_FIELDS = ("name", "title", "stops", "failures")
-SITE_PAGE = PACKAGE / "serve" / "browser" / "page"
-LESSON_PAGE = PACKAGE / "web" / "page"
-# Type-checked scripts import by the path in the source tree. A site has those modules one directory above the script.
-LESSON_IMPORT = b'"../../../web/page/'
 
 
 def index_page(folder: str, progress: Object | None = None) -> bytes:
     """index.html, which loads its files from `folder`. Only a local server knows the student's `progress`."""
-    page = (SITE_PAGE / "index.html").read_text("utf-8").replace("{{folder}}", folder)
+    page = (SITE / "index.html").read_text("utf-8").replace("{{folder}}", folder)
     return page.replace("{{local}}", escape(json.dumps(progress))).encode()
 
 
 def page_files() -> Files:
     """The scripts, the styles and the lists of the library."""
-    scripts = {path.name: PADDING.sub("", path.read_text("utf-8")) for path in sorted(LESSON_PAGE.glob("*.js"))}
+    scripts = {path: compact_text_of(path) for path in page_paths(".js")}
     everything = overview(CourseProgress())
     texts = scripts | {
-        "film.js": bundle_modules("main.js"),
+        "film.js": bundle_modules("lesson/main.js"),
         "shared.html": live_page("Shared lesson", module="film.js"),
         "style.css": bundle_styles(),
         "rules.json": json.dumps(all_rule_sources()),
         "library.json": json.dumps(render_overview(everything)),
         "home.json": json.dumps(list(map(course_summary, everything["courses"]))),
     }
-    own = {f"tab/{path.name}": path.read_bytes() for path in sorted(SITE_PAGE.iterdir()) if path.suffix != ".html"}
-    own = {name: content.replace(LESSON_IMPORT, b'"../') for name, content in own.items()}
+    own = {f"site/{path.name}": path.read_bytes() for path in sorted(SITE.iterdir()) if path.suffix != ".html"}
     return own | {name: text.encode() for name, text in texts.items()}
 
 
@@ -93,7 +89,7 @@ def has_stops(path: Path) -> bool:
 
 
 def shared_stops(path: Path) -> str:
-    """Runs a lesson, and encodes its stops for a link, which page/shared_lesson.js reads."""
+    """Runs a lesson, and encodes its stops for a link, which page/lesson/shared_lesson.js reads."""
     data = json.loads(record_lesson(path)[0])
     packed = pack_data({field: data[field] for field in STOP_FIELDS})
     return packed.replace("+", "-").replace("/", "_").rstrip("=")

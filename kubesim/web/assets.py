@@ -1,0 +1,73 @@
+"""Reads the front end in page/, and bundles its scripts and styles without Node.js.
+
+A server sends each script at its path below page/, so the imports are the same in the source tree and in a browser.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from pathlib import Path
+
+PAGE = Path(__file__).with_name("page")
+SITE = PAGE / "site"  # Only a site and `kubesim course open` use these files.
+STYLE = "style.css"  # The URL of the bundled styles.
+IMPORT = re.compile(r'^import \{([^}]*)\} from "(\..+)";\n', re.MULTILINE)
+EXPORT = re.compile(r"^export ((?:async )?\w+ ([\w$]+))", re.MULTILINE)
+# Indentation, and comments that fill whole lines.
+PADDING = re.compile(r"^ *(?:(?://.*|/\*(?:(?!\*/)[\s\S])*\*/)\n)?", re.MULTILINE)
+
+
+def page_paths(suffix: str) -> list[str]:
+    """The paths of the files with this suffix, except those in site/, ordered by file name."""
+    found = [path for path in PAGE.glob(f"*/*{suffix}") if path.parent != SITE]
+    return [path.relative_to(PAGE).as_posix() for path in sorted(found, key=lambda path: (path.name, path))]
+
+
+def part_of(path: str) -> tuple[str, str] | None:
+    """Returns the content and media type of a script or the stylesheet, or None if it does not exist."""
+    if path == STYLE:
+        return bundle_styles(), "text/css"
+    for script in page_paths(".js"):
+        if path == script:
+            return text_of(script), "text/javascript"
+        if path == posixpath.basename(script):  # The script's URL in earlier releases.
+            return f'export * from "./{script}";\n', "text/javascript"
+    return None
+
+
+def bundle_modules(entry: str) -> str:
+    """Concatenates a module and its imports into one script, in dependency order. Each module has its own scope."""
+    scripts: dict[str, str] = {}
+
+    def add_module(path: str) -> None:
+        def link_import(found: re.Match[str]) -> str:
+            needed = posixpath.normpath(posixpath.join(posixpath.dirname(path), found[2]))
+            if needed not in scripts:
+                add_module(needed)
+            return f'const {{{found[1].replace(" as ", ": ")}}} = MODULES["{needed}"];\n'
+
+        source = compact_text_of(path)
+        exports = ", ".join(exported for _, exported in EXPORT.findall(source))
+        body = EXPORT.sub(r"\1", IMPORT.sub(link_import, source))
+        scripts[path] = f'{{\n{body}MODULES["{path}"] = {{ {exports} }};\n}}'
+
+    add_module(entry)
+    return "\n".join(["const MODULES = {};", *scripts.values()])
+
+
+def bundle_styles() -> str:
+    """Concatenates the base styles and then the other stylesheets."""
+    base = f"shared/{STYLE}"
+    others = [path for path in page_paths(".css") if path != base]
+    return "".join(map(compact_text_of, (base, *others)))
+
+
+def compact_text_of(path: str) -> str:
+    """Reads a file without its indentation and comment lines."""
+    return PADDING.sub("", text_of(path))
+
+
+def text_of(path: str) -> str:
+    """Reads a file below page/."""
+    return (PAGE / path).read_text(encoding="utf-8")

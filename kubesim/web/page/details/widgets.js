@@ -1,0 +1,102 @@
+// @ts-check
+// The building blocks of the components' views. Their styles are in widgets.css.
+
+import { make } from "../shared/dom.js";
+import { span } from "../shared/words.js";
+
+/** @typedef {Node | string | undefined} Child */
+
+/** A column with a caption. Columns stand side by side and scroll separately. @param {string} caption @param {Child[]} children */
+export const column = (caption, ...children) =>
+  make("div", { class: "column", tabindex: 0, role: "group", "aria-label": caption }, heading(caption), ...children);
+
+/** @param {string} text */
+export const heading = (text) => make("h4", { class: "caption" }, text);
+
+/** A card. A current one is highlighted and scrolled into view. @param {boolean} isCurrent @param {Child[]} children */
+export const card = (isCurrent, ...children) =>
+  make("div", { class: isCurrent ? "card is-current" : "card" }, ...children);
+
+/** @param {"" | "running" | "waiting" | "failed" | "current"} state @param {Child[]} children */
+export const chip = (state, ...children) => make("span", { class: state ? `chip is-${state}` : "chip" }, ...children);
+
+/** Secondary text. @param {Child[]} children */
+export const note = (...children) => make("small", {}, ...children);
+
+/** A list of names and values. Rows without a value are left out. @param {[string, ...Child[]][]} rows */
+export function facts(rows) {
+  const given = rows.filter(([, ...value]) => value.some(Boolean));
+  return make(
+    "dl",
+    { class: "facts" },
+    ...given.flatMap(([name, ...value]) => [make("dt", {}, name), make("dd", {}, ...value)]),
+  );
+}
+
+/** The time until `due`, such as `3 min 32 s`. It runs with the clock. @param {number} due */
+export const timeUntil = (due) => make("span", { "data-until": due });
+
+/** The time since `begin`. It runs with the clock. @param {number} begin */
+export const timeSince = (begin) => make("span", { "data-since": begin });
+
+/** Updates the running times below `root`. @param {HTMLElement} root @param {number} t */
+export function updateTimes(root, t) {
+  for (const element of root.querySelectorAll("[data-until], [data-since]")) {
+    const until = element.getAttribute("data-until");
+    const seconds = until === null ? t - Number(element.getAttribute("data-since")) : Number(until) - t;
+    let text =
+      seconds > 0.0005 && seconds < 0.5 && until ? `${Math.round(seconds * 1000)} ms` : span(Math.max(0, seconds));
+    if (element.hasAttribute("data-tenths")) text = `${Math.max(0, seconds).toFixed(1)} s`;
+    if (element.textContent !== text) element.textContent = text;
+  }
+}
+
+/** @type {WeakMap<Element, string>} */
+const drawn = new WeakMap();
+
+/**
+ * Replaces the children of an element if they differ, and keeps the focus and the scroll positions.
+ * @param {HTMLElement} element @param {Child[]} children
+ */
+export function redraw(element, children) {
+  const fresh = make("div", {}, ...children);
+  const markup = fresh.innerHTML;
+  if (drawn.get(element) === markup) return;
+  drawn.set(element, markup);
+  const controls = () => [...element.querySelectorAll("button, summary, [tabindex]")];
+  const focused = controls().indexOf(/** @type {Element} */ (document.activeElement));
+  const scrolled = controls().map((control) => control.scrollTop);
+  element.replaceChildren(...fresh.childNodes);
+  controls().forEach((control, number) => {
+    if (scrolled[number]) control.scrollTop = scrolled[number];
+    if (number === focused && control instanceof HTMLElement) control.focus({ preventScroll: true });
+  });
+  for (const each of element.querySelectorAll(".column")) revealCurrent(each);
+}
+
+/** Scrolls a column, and nothing around it, to its current card. @param {Element} scroller */
+function revealCurrent(scroller) {
+  const current = scroller.querySelector(".card.is-current");
+  if (!current) return;
+  const first = current.previousElementSibling?.matches(".caption") ? current.previousElementSibling : current;
+  const box = scroller.getBoundingClientRect();
+  const overhang = Math.max(0, current.getBoundingClientRect().bottom - box.bottom);
+  scroller.scrollTop += Math.min(first.getBoundingClientRect().top - box.top, overhang);
+}
+
+/** A button that powers something off or on. @param {(button: HTMLElement) => void} onPress */
+export function powerButton(onPress) {
+  const stroke = { fill: "none", stroke: "currentColor", "stroke-width": 1.75, "stroke-linecap": "round" };
+  const icon = make(
+    "svg",
+    { viewBox: "0 0 16 16", "aria-hidden": "true" },
+    make("path", { d: "M8 2v6M4.7 4.2a5 5 0 1 0 6.6 0", ...stroke }),
+  );
+  const button = make("button", { type: "button", class: "power", onclick: () => onPress(button) }, icon);
+  return button;
+}
+
+/** Sets the tooltip and the accessible name of a button, if there is one. @param {Element | undefined} button @param {string} text */
+export function entitle(button, text) {
+  for (const name of ["title", "aria-label"]) button?.setAttribute(name, text);
+}

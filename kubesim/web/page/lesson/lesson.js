@@ -1,0 +1,132 @@
+// @ts-check
+// Leads through the stops of a lesson: the text beside the figure, and Back, Replay and Next. Nothing advances by itself.
+
+/** @import { Stop } from "../figures/figure_types.js" */
+
+import { $, make, whole } from "../shared/dom.js";
+import { Stage } from "./lesson_stage.js";
+import { proseElements } from "../shared/prose.js";
+import { questionCard } from "../shared/question.js";
+import { clock } from "../shared/words.js";
+
+export class Lesson {
+  index = -1;
+  asks = true;
+  /** @type {{label: string, action: () => void} | undefined} Leads from the last stop to the next step of a course. */
+  onward;
+  /** @type {Map<number, HTMLElement>} The questions that have been shown, which keep their answers. */
+  #questions = new Map();
+
+  /** @param {Stop[]} stops @param {{select: (key: string, letter: string) => void, onChange: () => void}} handlers */
+  constructor(stops, { select, onChange }) {
+    this.stops = stops;
+    this.onChange = onChange;
+    this.stage = new Stage((key, letter) => !this.isWaitingForAnswer && select(key, letter));
+    $("stop-back").onclick = () => this.back();
+    $("stop-replay").onclick = () => this.stage.show(this.stop, true);
+    $("stop-next").onclick = () => (this.isAtEnd && this.onward ? this.onward.action() : this.next());
+    // After a click with the mouse, the space bar still means Next.
+    $("stop-next").parentElement?.addEventListener("click", ({ detail }) => detail && $("stop-next").focus());
+  }
+
+  get stop() {
+    return this.stops[this.index];
+  }
+
+  get isAtEnd() {
+    return this.index === this.stops.length - 1;
+  }
+
+  /** While a question is open, the details are not offered, because they would answer it. */
+  get isWaitingForAnswer() {
+    return Boolean(this.#questions.get(this.index)?.querySelector(".choice:enabled, input:enabled"));
+  }
+
+  next() {
+    // On a phone, a question can be below the visible part of the page.
+    const firstAnswer = this.isWaitingForAnswer && this.#questions.get(this.index)?.querySelector(".choice, input");
+    if (firstAnswer && firstAnswer.getBoundingClientRect().bottom > $("stop-next").getBoundingClientRect().top) {
+      firstAnswer.scrollIntoView({ block: "center" });
+    } else if (this.isAtEnd) this.stage.finish();
+    else this.go(this.index + 1, true);
+  }
+
+  back() {
+    this.go(this.index - 1);
+  }
+
+  /** @param {number} index */
+  go(index, isAnimated = false) {
+    if (isAnimated && this.stage.isMoving) this.stage.finish();
+    this.index = Math.max(0, Math.min(this.stops.length - 1, index));
+    const { stop } = this;
+    const hadFocus = $("stops").contains(document.activeElement);
+    const current = this.#currentItem();
+    $("stops").replaceChildren(
+      ...this.stops.slice(0, this.index).map((_, earlier) => this.#earlierItem(earlier)),
+      current,
+    );
+    $("stops").scrollTop = Math.min($("stops").scrollHeight, current.offsetTop);
+    $("stop-back").ariaDisabled = String(this.index === 0);
+    this.labelNext();
+    $("stop-heard").textContent = `${titleOf(stop)}. ${current.querySelector(".say")?.textContent}`;
+    if (hadFocus) $("stop-next").focus({ preventScroll: true });
+    this.stage.show(stop, isAnimated);
+    this.#offerDetails();
+    this.onChange();
+  }
+
+  labelNext() {
+    $("stop-next").ariaDisabled = String(this.isAtEnd && !this.onward);
+    $("stop-next").textContent = this.isAtEnd && this.onward ? this.onward.label : "Next";
+  }
+
+  #offerDetails() {
+    $("lesson").classList.toggle("is-asking", this.isWaitingForAnswer);
+  }
+
+  /** @param {number} index */
+  #earlierItem(index) {
+    return make(
+      "li",
+      {},
+      make("button", { type: "button", onclick: () => this.go(index) }, titleOf(this.stops[index])),
+    );
+  }
+
+  #currentItem() {
+    const { stop, index } = this;
+    const count = make("span", { class: "count" }, `${index + 1} of ${this.stops.length}`);
+    const command = stop.command && make("code", { class: "typed" }, ...whole(stop.command));
+    const transcript = [command, ...stop.output.map((line) => make("samp", {}, line))].filter(Boolean);
+    return make(
+      "li",
+      { "aria-current": "step" },
+      make("h2", {}, make("span", {}, titleOf(stop)), count),
+      make("p", { class: "say" }, ...proseElements(stop.say).flatMap(unbroken)),
+      transcript.length ? make("p", { class: "transcript" }, ...transcript) : "",
+      stop.note.length ? make("p", { class: "note" }, ...proseElements(stop.note)) : "",
+      stop.ask && this.asks ? this.#question() : "",
+    );
+  }
+
+  #question() {
+    const known = this.#questions.get(this.index);
+    if (known) return known;
+    const card = questionCard(this.stop.ask);
+    for (const type of ["click", "keydown"]) {
+      card.addEventListener(type, () => {
+        this.#offerDetails();
+        if (!this.isWaitingForAnswer) $("stop-next").focus({ preventScroll: true });
+      });
+    }
+    this.#questions.set(this.index, card);
+    return card;
+  }
+}
+
+/** Keeps a name such as node-2 on one line. @param {string | Element} part */
+const unbroken = (part) => (typeof part === "string" ? whole(part) : part);
+
+/** @param {Stop} stop */
+const titleOf = (stop) => stop.title || `At ${clock(stop.seconds)}`;

@@ -1,0 +1,78 @@
+// The page's end of the worker in which the cluster runs.
+
+import { $ } from "../shared/dom.js";
+import { saveProgress } from "../workspace/practice.js";
+import { KEY, SITE, link, listed, note } from "./link.js";
+import { tell } from "./panels.js";
+import { storage } from "./storage.js";
+
+const LOCK_SECONDS = 5; // The page before a reload lets go within a moment.
+const REMOVE_SECONDS = 3; // An unfinished transaction of the worker blocks the removal until the page is unloaded.
+const asked = new Map();
+let worker, count = 0, keeps = false;
+
+// What the worker says unasked, by its name: { out(text), edit(file), news(news), … }.
+export const hearers = {
+  progress: ({ text, share }) => tell(text, share ?? NaN),
+  kept() {
+    note("kept", KEY);
+    note("reset", KEY, false);
+  },
+  trouble: tell,
+};
+
+// Connects the page to a worker, which is loading Python or has preloaded it.
+export function prepare(started) {
+  worker = started;
+  worker.onerror = (event) => tell(`The cluster cannot run: ${event.message ?? "a file did not load, or this browser is older than 2025"}.`);
+  worker.onmessage = ({ data: messages }) => messages.forEach(hear);
+  Object.assign($("again"), { hidden: false, onclick: startAgain });
+  document.addEventListener("visibilitychange", () => document.hidden && ask("keep")); // It may be discarded now.
+}
+
+function hear(message) {
+  if (!message.number) return Object.entries(message).forEach(([name, value]) => hearers[name]?.(value));
+  const { resolve, reject } = asked.get(message.number);
+  asked.delete(message.number);
+  return "error" in message ? reject(new Error(message.error)) : resolve(message.answer);
+}
+
+export function ask(path, body = {}) {
+  return new Promise((resolve, reject) => {
+    asked.set(++count, { resolve, reject });
+    worker.postMessage({ number: count, path, body });
+  });
+}
+
+// Boots the cluster of this link, or goes on with the kept one. Returns the figure that the dashboard opens with.
+export async function open({ figure = "", subject = "", ...start }) {
+  const key = link.embed === null ? KEY : undefined;
+  keeps = Boolean(key) && await isOnlyTab();
+  await ask("open", { start, key, keeps, isReset: listed("reset").includes(KEY) });
+  tell(key && !keeps ? "This cluster is also open in another tab. Changes in this tab are not saved." : "");
+  return figure ? { figure, subject } : {};
+}
+
+function isOnlyTab() {
+  if (!navigator.locks) return true; // Only pages from HTTPS and localhost have locks.
+  return new Promise((resolve) => {
+    const hold = () => new Promise(() => resolve(true));
+    navigator.locks.request(`${SITE} ${KEY}`, { signal: AbortSignal.timeout(LOCK_SECONDS * 1000) }, hold).catch((error) => resolve(error.name === "SecurityError"));
+  });
+}
+
+// It asks nothing of the worker, which may be stuck. A terminated worker can still finish saving the cluster after it
+// was removed here, so the list "reset" makes the next page ignore what is stored.
+async function startAgain() {
+  if (!confirm("Delete this cluster and your files, and start over?")) return;
+  saveProgress(null);
+  worker.onmessage = null;
+  worker.terminate();
+  if (keeps) {
+    note("kept", KEY, false);
+    note("reset", KEY);
+    const timeout = new Promise((resolve) => setTimeout(resolve, REMOVE_SECONDS * 1000));
+    await Promise.race([storage(SITE).remove(KEY).catch(() => {}), timeout]);
+  }
+  location.reload();
+}

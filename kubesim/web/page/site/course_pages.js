@@ -1,0 +1,135 @@
+// @ts-check
+// The first page of a course, with a map of the cluster's components, and its last page.
+
+/** @import { Course } from "./chapters.js" */
+
+import { make, mark } from "../shared/dom.js";
+import { proseElements } from "../shared/prose.js";
+import { durationOf, isComplete, showChapters } from "./chapters.js";
+import { currentCourse, look } from "./library.js";
+import { addressOf, link, stepAddress } from "./link.js";
+import { mainButton, showPage } from "./page.js";
+
+const COMPONENTS = {
+  scheduler: "Chooses a node for each new Pod.",
+  "controller manager": "Runs the controllers, which create and delete Pods.",
+  etcd: "The database that stores all objects.",
+  "API server": "Checks every request. Only the API server talks to etcd.",
+  kubectl: "Sends your commands as requests.",
+  kubelet: "Starts the containers of its node's Pods.",
+  "kube-proxy": "Keeps the rules that forward traffic to Pods.",
+};
+
+/** Shows the start or the end of the link's course. Returns false if there is no such course. */
+export function showCoursePage() {
+  /** @type {Course | undefined} */
+  const course = currentCourse();
+  if (!course) return false;
+  showPage(course.title, "course-page", ...(link.page === "start" ? start(course) : end(course)));
+  showChapters(course);
+  return true;
+}
+
+/** @param {string} text */
+const prose = (text) => proseElements(look().prose[text] ?? text);
+
+/** @param {string} title @param {string[]} items */
+function list(title, items) {
+  if (!items.length) return [];
+  return [
+    make("h2", {}, title),
+    make("ul", { class: "points" }, ...items.map((item) => make("li", {}, ...prose(item)))),
+  ];
+}
+
+/** @param {Course} course */
+function start(course) {
+  const first = course.chapters.flatMap((chapter) => chapter.steps)[0];
+  const introduction = [
+    make("h1", {}, course.title),
+    make("p", { class: "lead" }, ...prose(course.about)),
+    ...list("What this course assumes", course.assumes),
+    mainButton(stepAddress(first.id, course.name), "Start chapter 1", `${durationOf(course)}.`),
+  ];
+  return [make("section", {}, ...introduction), clusterMap(), outline(course)];
+}
+
+function clusterMap() {
+  const component = (/** @type {keyof COMPONENTS} */ name, /** @type {string} */ arrow) =>
+    make("div", { class: `component ${arrow}` }, make("dt", {}, name), make("dd", {}, COMPONENTS[name]));
+  const area = (/** @type {string} */ kind, /** @type {string} */ name, /** @type {Node[]} */ ...components) =>
+    make("div", { class: `area ${kind}` }, make("h3", {}, name), make("dl", {}, ...components));
+  const controlPlane = [
+    component("scheduler", "calls-down"),
+    component("controller manager", "calls-down"),
+    component("etcd", "is-called"),
+    component("API server", "is-hub"),
+  ];
+  return make(
+    "section",
+    {},
+    make("h2", {}, "The components of a cluster"),
+    make(
+      "div",
+      { class: "cluster-map" },
+      area("of-control-plane", "Control plane", ...controlPlane),
+      area("of-user", "Client", component("kubectl", "calls-up")),
+      area("of-node", "Every node", component("kubelet", "calls-up"), component("kube-proxy", "calls-up")),
+    ),
+    make(
+      "p",
+      { class: "remark" },
+      "An arrow shows who sends requests. A node is a machine that runs Pods, and a Pod is one or more containers.",
+    ),
+  );
+}
+
+/** @param {Course} course */
+function outline(course) {
+  const chapters = course.chapters.map((chapter, index) => {
+    const steps = chapter.steps.map(({ id, title, kind, done }) => {
+      const name = make(
+        "a",
+        { href: stepAddress(id, course.name) },
+        done ? make("span", { class: "heard" }, "Done: ") : "",
+        title,
+      );
+      return make("li", {}, mark(done ? "met" : "open"), make("span", {}, name, " ", make("small", {}, kind)));
+    });
+    const length = make("small", {}, isComplete(chapter) ? "done" : `${chapter.minutes} min`);
+    return make("li", {}, make("h3", {}, `${index + 1}. ${chapter.title} `, length), make("ul", {}, ...steps));
+  });
+  return make("section", { class: "outline" }, make("h2", {}, "Chapters"), make("ol", {}, ...chapters));
+}
+
+/** @param {Course} course */
+function end(course) {
+  const open = course.chapters.flatMap((chapter) => chapter.steps).filter((step) => !step.done);
+  const resume = open.length ? make("a", { href: stepAddress(open[0].id, course.name) }, open[0].title) : "";
+  const status = resume
+    ? [`Steps that are still open: ${open.length}. The first is `, resume, "."]
+    : ["You have completed every step."];
+  /** @type {Course[]} */
+  const others = look().courses.filter((/** @type {Course} */ other) => other !== course);
+  const summary = [
+    make("h1", {}, `End of “${course.title}”`),
+    make("p", { class: "lead" }, ...status),
+    ...list("What you have learned", course.outcomes),
+  ];
+  const next = [
+    make("h2", {}, "Next: write the components yourself"),
+    make(
+      "p",
+      {},
+      "In the labs you write a scheduler, two controllers, a kubelet and a key-value store in Python. kubesim runs each one in a cluster, and tests it under failures.",
+    ),
+    mainButton(addressOf("manual=labs"), "Go to the labs", "They need an installed kubesim."),
+    make("h2", {}, "Other courses"),
+    make(
+      "ul",
+      { class: "points" },
+      ...others.map(({ name, title }) => make("li", {}, make("a", { href: addressOf(`course=${name}&start`) }, title))),
+    ),
+  ];
+  return [make("section", {}, ...summary), make("section", { class: "next-steps" }, ...next), outline(course)];
+}

@@ -1,0 +1,157 @@
+// The editor panel. It shows a file in the student's home directory, which is saved as it is typed, or the file that
+// `kubectl edit` or `vi` is waiting for.
+
+import { CodeEditor } from "../workspace/code_editor.js";
+import { make } from "../shared/dom.js";
+import { ask, hearers } from "./cluster.js";
+import { reveal, shownPanel, tell } from "./panels.js";
+
+const FIRST_FILE = "manifest.yaml";
+const QUIET_SECONDS = 0.5;
+
+/** @type {(text: string, onclick: () => void, kind?: string) => HTMLElement} */
+const button = (text, onclick, kind = "") => make("button", { type: "button", class: `act-on ${kind}`, onclick }, text);
+const quoted = (/** @type {string} */ path) => (/^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`);
+
+export class Editor {
+  path = FIRST_FILE;
+  isChosen = false; // Until the student chooses a file, the editor shows the first one that exists.
+  saved = "";
+  /** @type {string | undefined} The path of the file that a command is waiting for. */
+  awaited;
+  /** @type {string | undefined} The text of that file at the last `:w`. */
+  written;
+
+  /**
+   * @param {HTMLElement} place
+   * @param {{run: (command: string) => void, focus: () => void}} terminal
+   */
+  constructor(place, terminal) {
+    this.place = place;
+    this.terminal = terminal;
+    this.files = make("select", { class: "act-on", "aria-label": "File", onchange: () => this.open(this.files.value) });
+    this.tools = make(
+      "p",
+      { class: "file-bar" },
+      this.files,
+      button("New file", () => this.create()),
+      button("Apply", () => this.apply()),
+    );
+    const closers = [
+      button("Cancel", () => this.close(false)),
+      button("Save and close", () => this.close(true), "is-main"),
+    ];
+    this.waiting = make("p", { class: "file-bar", hidden: true }, make("code"), ...closers);
+    this.code = new CodeEditor({
+      change: () => this.changed(),
+      save: () => this.write(),
+      close: (isSaved) => this.close(isSaved),
+    });
+    this.code.element.addEventListener("focusout", () => this.save());
+    this.list = make("ul", { id: "problems", "aria-label": "Problems", "aria-live": "polite" });
+    place.append(this.tools, this.waiting, this.code.element, this.list);
+    new ResizeObserver(() => place.hidden || this.code.load()).observe(place);
+    Object.assign(hearers, { edit: this.serve.bind(this) });
+  }
+
+  // Commands write files too, so the editor polls while it is visible.
+  async begin() {
+    if (this.awaited) reveal("editor"); // The command started before a reload.
+    await this.refresh();
+    setInterval(() => this.place.hidden || document.hidden || this.refresh(), QUIET_SECONDS * 1000);
+  }
+
+  async refresh() {
+    const { path, saved } = this;
+    const [paths, text] = await Promise.all([ask("files"), ask("read", { path })]);
+    if (this.awaited || path !== this.path || saved !== this.saved || this.code.text !== saved) return;
+    if (!this.isChosen && text === null && paths.length) return this.open(paths[0]);
+    const names = [...new Set([...paths, path])].sort();
+    const listed = [...this.files.options].map((option) => option.value);
+    if (String(names) !== String(listed))
+      this.files.replaceChildren(...names.map((name) => make("option", { value: name }, name)));
+    if (this.files.value !== path) this.files.value = path;
+    if ((text ?? "").replace(/\r\n?/g, "\n") !== saved) this.show(text ?? "");
+  }
+
+  /** @param {string} text */
+  show(text) {
+    this.code.text = text;
+    this.saved = this.code.text;
+    this.check();
+  }
+
+  /** @param {string} path */
+  async open(path) {
+    await this.save();
+    this.path = path;
+    this.isChosen = true;
+    this.show("");
+    await this.refresh();
+  }
+
+  async create() {
+    const path = prompt("Name of the new file", "new.yaml")?.trim();
+    if (path) await this.open(path);
+    this.code.focus();
+  }
+
+  async save() {
+    const { path } = this;
+    const { text } = this.code;
+    if (this.awaited || text === this.saved) return;
+    try {
+      await ask("write", { path, text });
+      this.saved = text;
+    } catch (error) {
+      tell(`${path} could not be saved: ${/** @type {Error} */ (error).message}`);
+    }
+  }
+
+  write() {
+    this.written = this.code.text;
+    return this.save();
+  }
+
+  /** @param {boolean} isSaved */
+  close(isSaved) {
+    if (!this.awaited) return this.save();
+    return ask("edited", { text: isSaved ? this.code.text : (this.written ?? null) });
+  }
+
+  async apply() {
+    await this.save();
+    this.terminal.run(`kubectl apply -f ${this.path.startsWith("/") ? "" : "~/"}${quoted(this.path)}`);
+  }
+
+  /** @param {{path: string, text: string} | null} file The file that a command now waits for; null when it has ended. */
+  serve(file) {
+    this.save();
+    if (file) this.panelBefore = shownPanel();
+    this.awaited = file?.path;
+    this.written = undefined;
+    this.tools.hidden = Boolean(file);
+    this.waiting.hidden = !file;
+    this.waiting.firstChild.textContent = file?.path ?? "";
+    this.show(file?.text ?? "");
+    reveal(file ? "editor" : this.panelBefore);
+    (file ? this.code : this.terminal).focus();
+    if (!file) this.refresh();
+  }
+
+  changed() {
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => Promise.all([this.save(), this.check()]), QUIET_SECONDS * 1000);
+  }
+
+  async check() {
+    const isManifest = /\.(ya?ml|json)$/.test(this.awaited ?? this.path);
+    /** @type {{line: number, text: string}[]} */
+    const problems = isManifest ? await ask("problems", { text: this.code.text }) : [];
+    const links = problems.map(({ line, text }) =>
+      make("button", { type: "button", onclick: () => this.code.goTo(line) }, `Line ${line}: ${text}`),
+    );
+    this.list.replaceChildren(...links.map((link) => make("li", {}, link)));
+    this.code.markProblems(problems.map(({ line }) => line));
+  }
+}

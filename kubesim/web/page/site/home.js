@@ -1,0 +1,85 @@
+// @ts-check
+// The home page. It loads neither Python nor the library.
+
+/** @import { Chapter, Course } from "./chapters.js" */
+
+import { make, mark } from "../shared/dom.js";
+import { durationOf, isComplete } from "./chapters.js";
+import { chapterPicture, movingFigure } from "./home_figures.js";
+import { addressOf, fetched, fileOf, LOCAL, stepAddress } from "./link.js";
+import { mainButton, showPage } from "./page.js";
+import { doneSteps, lastPosition } from "./progress.js";
+
+const FEATURED = "control-plane";
+const SENTENCE = "See how Kubernetes works, in a cluster that you can pause, break and rewind.";
+const LINKS = {
+  "A first class": "course=first-class&start",
+  Sandbox: "sandbox",
+  Exercises: "exercises",
+  Manual: "manual",
+};
+
+export async function showHome() {
+  const recording = fetched("home-figure.json");
+  /** @type {Course[]} */
+  const courses = await fetched("home.json");
+  const done = doneSteps();
+  for (const step of courses.flatMap(stepsOf)) step.done = done.includes(step.id);
+  const featured = courses.find(({ name }) => name === FEATURED) ?? courses[0];
+  const links = Object.entries(LINKS).map(([text, search]) => make("a", { href: addressOf(search) }, text));
+  const figure = make("figure");
+  showPage(
+    "See how Kubernetes works",
+    "home",
+    make(
+      "div",
+      { class: "pitch" },
+      make("h1", {}, SENTENCE),
+      startButton(courses, featured),
+      make("nav", { "aria-label": "More" }, ...links),
+    ),
+    figure,
+    make(
+      "ol",
+      { class: "cards", "aria-label": featured.title },
+      ...featured.chapters.map((chapter, index) => card(featured, chapter, index)),
+    ),
+    LOCAL ? "" : make("footer", {}, make("a", { href: fileOf("others/licences.txt"), rel: "license" }, "Licenses")),
+  );
+  figure.append(...movingFigure(await recording));
+}
+
+/** @param {Course} course */
+const stepsOf = (course) => course.chapters.flatMap((chapter) => chapter.steps);
+
+/** Continues at the last step that was opened, or after it if it is done. @param {Course[]} courses @param {Course} featured */
+function startButton(courses, featured) {
+  const position = lastPosition();
+  const course = courses.find(({ name }) => name === position?.course) ?? featured;
+  const steps = stepsOf(course);
+  const last = steps.findIndex(({ id }) => id === position?.step);
+  // A lesson that was run outside the course, as by `make demo`, does not start it.
+  if (course.name !== position?.course && !steps[0].done) {
+    const remark = `${durationOf(course)}.${LOCAL ? "" : " Nothing to install."}`;
+    return mainButton(addressOf(`course=${course.name}&start`), "Start the course", remark);
+  }
+  const next = [...steps.slice(Math.max(0, last)), ...steps].find((step) => !step.done);
+  if (!next)
+    return mainButton(
+      addressOf(`course=${course.name}&end`),
+      "See what is next",
+      `You have completed “${course.title}”.`,
+    );
+  const index = course.chapters.findIndex((chapter) => chapter.steps.includes(next));
+  const remark = `Chapter ${index + 1} of ${course.chapters.length}: ${course.chapters[index].title}`;
+  const address = stepAddress(next.id, course.name, next === steps[last] && position?.stop);
+  return mainButton(address, "Continue the course", course === featured ? remark : `${course.title}. ${remark}`);
+}
+
+/** @param {Course} course @param {Chapter} chapter @param {number} index */
+function card(course, chapter, index) {
+  const done = isComplete(chapter) ? make("span", { class: "done" }, mark("met"), "Done") : "";
+  const href = stepAddress(chapter.steps[0].id, course.name);
+  const words = [make("b", {}, `${index + 1}. ${chapter.title}`), make("span", {}, chapter.subtitle)];
+  return make("li", {}, make("a", { href }, chapterPicture(chapter.steps[0].id), ...words, done));
+}

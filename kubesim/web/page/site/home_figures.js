@@ -1,0 +1,120 @@
+// @ts-check
+// The home page's drawings: a recording of the control loop, and a small picture for each chapter.
+
+/** @import { Frame, Point, PodState, Scene, Shapes } from "../figures/figure_types.js" */
+
+import { isStill, make } from "../shared/dom.js";
+import { FigureCanvas } from "../figures/figure_render.js";
+import { arrow, box, card, END, label, MIDDLE, path, title } from "../figures/figure_shapes.js";
+import { messages, pod, timer, token } from "../figures/figure_symbols.js";
+import { phasesOf, sceneAt } from "../figures/figure_timing.js";
+
+const CAPTION = "A controller replaces a deleted Pod.";
+const REST_MILLISECONDS = 2500; // At the end of the recording, before it repeats.
+const WIDTH = 520;
+/** @type {Record<string, {points: Point[], rest: Point}>} */
+// biome-ignore format: A table.
+const ROUTES = {
+  watch: { points: [[124, 232], [80, 232], [80, 104]], rest: [80, 142] },
+  act: { points: [[440, 104], [440, 232], [396, 232]], rest: [440, 142] },
+};
+
+/** The figure and its caption. @param {Frame[][]} stops The frames of each stop. */
+export function movingFigure(stops) {
+  const svg = /** @type {any} */ (make("svg", { id: "figure", role: "img", "aria-label": CAPTION }));
+  const canvas = new FigureCanvas(svg);
+  const phases = stops.flatMap((frames) => phasesOf(frames, false));
+  const length = phases.reduce((sum, phase) => sum + phase.milliseconds, REST_MILLISECONDS);
+  let position = length - REST_MILLISECONDS / 2;
+  let request = 0;
+  const draw = () => canvas.draw(controlLoop(sceneAt(phases, position)), [], request !== 0);
+  const advance = (/** @type {number} */ before) => {
+    request = requestAnimationFrame((now) => {
+      position = (position + Math.max(0, now - before)) % length;
+      draw();
+      advance(now);
+    });
+  };
+  const play = (/** @type {boolean} */ isPlaying) => {
+    cancelAnimationFrame(request);
+    request = 0;
+    button.textContent = isPlaying ? "Pause" : "Play";
+    if (isPlaying) advance(performance.now());
+  };
+  const button = make("button", { type: "button", onclick: () => play(!request) });
+  draw();
+  play(!isStill());
+  return [svg, make("figcaption", {}, CAPTION, button)];
+}
+
+/** A summary of the figure `control-loop`. @param {{state: any} & Pick<Scene, "messages">} scene */
+function controlLoop({ state: { stored, reconcile }, messages: sent }) {
+  const { desired, actual } = reconcile;
+  const isEqual = desired === actual;
+  const unused = Object.keys(ROUTES).filter((name) => !sent.some(({ route }) => route === name));
+  const pods = stored.pods.filter(Boolean);
+  const shapes = [
+    box("controller", 20, 0, 480, 104),
+    label(260, 22, "ReplicaSet controller", { size: 20, ...MIDDLE }),
+    label(176, 68, "desired", { size: 20, ...END }),
+    title(206, 66, desired, { size: 42, ...MIDDLE }),
+    title(260, 66, isEqual ? "=" : "≠", { size: 38, colour: isEqual ? "running" : "failed", ...MIDDLE }),
+    title(314, 66, actual, { size: 42, colour: isEqual ? "text" : "failed", ...MIDDLE }),
+    label(344, 68, "actual", { size: 20 }),
+    unused.map((name) => arrow(name, ROUTES[name].points, { weight: 3, dash: name === "watch" ? "2 7" : "none" })),
+    box("api", 124, 174, 272, 116),
+    label(260, 196, "API server", { size: 20, ...MIDDLE }),
+    pods.map((/** @type {any} */ view, /** @type {number} */ index) => ({
+      ...pod(view.key, 260 + (index - (pods.length - 1) / 2) * 64, 246, view, { size: 54 }),
+      object: undefined, // It cannot be selected here.
+    })),
+    messages(sent, ({ route }) => ROUTES[route], WIDTH, 1.15),
+  ];
+  return { width: WIDTH, height: 290, shapes };
+}
+
+/** @param {number} x @param {string} letter @param {PodState} state */
+function smallPod(x, letter, state = "ready", colour = 1, width = 36) {
+  const view = { key: letter, letter, suffix: "", state, caption: "", colour };
+  return { ...pod(`pod ${x}`, x, 22, view, { size: 36, width }), object: undefined };
+}
+
+/** @param {number} from @param {number} to @param {Parameters<typeof arrow>[2]} [options] */
+// biome-ignore format: The points are easier to read on one line.
+const rightArrow = (from, to, options) => arrow("arrow", [[from, 22], [to, 22]], options);
+
+/** @param {number} x @param {boolean} isOpen */
+function gate(x, isOpen) {
+  const options = { fill: isOpen ? "running" : "failed", stroke: "none", radius: 2 };
+  return [-1, 1].map((side) => box(`gate ${x} ${side}`, x, 14 + side * (isOpen ? 14 : 8), 8, 16, options));
+}
+
+/** @param {number} term @param {number} index */
+function logEntry(term, index) {
+  const isCommitted = index < 4;
+  const options = isCommitted ? { fill: "running", stroke: "none" } : { fill: "none", stroke: "waiting", dash: "4 3" };
+  return [
+    box(`entry ${index}`, 2 + index * 39, 4, 36, 36, { radius: 2, ...options }),
+    title(20 + index * 39, 22, term, { size: 16, colour: isCommitted ? "ground" : "waiting", ...MIDDLE }),
+  ];
+}
+
+/** @type {Record<string, Shapes>} By the first step of the chapter. */
+// biome-ignore format: A table.
+const PICTURES = {
+  "lesson/desired-and-actual-state": [smallPod(20, "A"), smallPod(64, "B"), smallPod(108, "C", "terminating"), rightArrow(134, 164), smallPod(190, "D", "starting")],
+  "lesson/life-of-a-request": [path("line", "M2 22H206", { stroke: "line", weight: 4 }), token("request", 44, 22, "request", "create"), gate(108, true), gate(148, true), gate(188, false)],
+  "lesson/informer-cache": [smallPod(20, "A"), rightArrow(44, 166, { stroke: "accent", dash: "2 6" }), token("event", 100, 22, "watch", "ADDED"), smallPod(190, "A")],
+  "lesson/rolling-update": [smallPod(20, "A", "terminating"), smallPod(62, "B"), smallPod(104, "C"), smallPod(146, "E", "ready", 2), smallPod(188, "F", "starting", 2)],
+  "lesson/choosing-a-node": [card("node", 1, 0, 208, 44, { stroke: "wire", radius: 3 }), smallPod(48, "P", "ready", 0, 84), smallPod(124, "B", "starting", 1, 56)],
+  "lesson/node-failure": [smallPod(20, "A"), smallPod(64, "B", "stopped"), smallPod(112, "C"), timer("timer", 170, 22, 32, 50, { radius: 22 })],
+  "lesson/path-of-a-packet": [smallPod(20, "X", "ready", 0), rightArrow(44, 166, { stroke: "text" }), token("packet", 100, 22, "packet", "packet"), smallPod(190, "A")],
+  "lesson/etcd-leader-dies": [1, 1, 1, 2, 2].map(logEntry),
+};
+
+/** @param {string} step */
+export function chapterPicture(step) {
+  const svg = /** @type {any} */ (make("svg", { "aria-hidden": "true" }));
+  new FigureCanvas(svg).draw({ width: 210, height: 44, shapes: PICTURES[step] }, [], false);
+  return svg;
+}

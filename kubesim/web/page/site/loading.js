@@ -1,0 +1,71 @@
+// Gets Python running with kubesim imported. A first visit downloads and imports; it leaves the unpacked files and a
+// snapshot of Python's memory in the browser, with which later visits begin.
+
+import { startPython } from "./python.js";
+
+const fileOf = (name) => new URL(`../${name}`, import.meta.url).href;
+const BUILD = fileOf("");
+
+// `progress(text, share)` hears what is being done. `remember` of the result stores all for the next visit.
+export async function loadKubesim(store, progress) {
+  const { cdn, large } = await (await fetch(fileOf("site.json"))).json();
+  const scripts = Promise.all(["pyodide", "pyodide.asm"].map((name) => import(cdn ? `${cdn}${name}.mjs` : fileOf(`others/${name}.js`))));
+  const { bundle, wasm, memory } = await remembered(store).catch(() => undefined) ?? await downloaded(large, progress);
+  const [{ loadPyodide }, { default: createModule }] = await scripts;
+  const indexURL = cdn || fileOf("others/");
+  if (wasm) answerOnce(`${indexURL}pyodide.asm.wasm`, new Response(wasm, { headers: { "Content-Type": "application/wasm" } }));
+  progress("Starting Python …");
+  const python = await startPython({ loadPyodide, createModule, bundle, memory, indexURL, stdLibURL: fileOf("others/empty.zip") });
+  progress("Importing kubesim …");
+  python.runPython("import gc; gc.disable(); from kubesim.cli.in_tab import open_tab");
+  const snapshot = memory ?? python.makeMemorySnapshot();
+  let record = !memory && { build: BUILD, wasm, bundle: new Blob([bundle]), memory: new Blob([snapshot]) };
+  snapshot.buffer.transfer?.(0); // Frees 50 MB now, and not at some later collection.
+  let storing;
+  async function remember() {
+    if (record) storing = store.put("python", record);
+    record = undefined;
+    await storing;
+  }
+  return { openTab: python.globals.get("open_tab"), remember };
+}
+
+export const isRemembered = async (store) => (await store.get("python"))?.build === BUILD;
+
+async function remembered(store) {
+  const record = await store.get("python");
+  if (record?.build !== BUILD) return undefined;
+  const [bundle, memory] = await Promise.all([record.bundle.arrayBuffer(), record.memory.arrayBuffer()]);
+  return { bundle: new Uint8Array(bundle), memory: new Uint8Array(memory), wasm: record.wasm };
+}
+
+// Each file has a thread of its own, which unpacks it as it comes.
+async function downloaded(files, progress) {
+  const total = files.reduce((sum, file) => sum + file.bytes, 0), megabytes = (bytes) => (bytes / 1e6).toFixed(1);
+  let arrived = 0;
+  const [bundle, wasm] = await Promise.all(files.map(({ name, length }) => new Promise((resolve, reject) => {
+    const worker = new Worker(fileOf("site/unpacking.js"));
+    const fail = (why) => reject(new Error(`${name} could not be downloaded (${why}); reload the page to retry`));
+    worker.onerror = () => fail("no network");
+    worker.onmessage = ({ data: { bytes, content, error } }) => {
+      if (content) return resolve(content);
+      if (error) return fail(error);
+      arrived += bytes;
+      return progress(`Downloading Python and kubesim (first visit only): ${megabytes(arrived)} of ${megabytes(total)} MB`, arrived / total);
+    };
+    worker.postMessage({ address: fileOf(name), length });
+  })));
+  const unpacked = { bundle, wasm: wasm && new Blob([wasm]) };
+  wasm?.buffer.transfer?.(0);
+  return unpacked;
+}
+
+// Pyodide takes its WebAssembly only from an address.
+function answerOnce(address, response) {
+  const fetchOthers = fetch;
+  self.fetch = async (asked, options) => {
+    if (String(asked) !== address) return fetchOthers(asked, options);
+    self.fetch = fetchOthers;
+    return response;
+  };
+}

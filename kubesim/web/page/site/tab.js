@@ -1,0 +1,225 @@
+// What a link opens with: a page of text, a lesson's recording, the library, or a cluster. A lesson, the library and the
+// start of a course preload Python in the background.
+
+import { $, make, unpackedText } from "../shared/dom.js";
+import { KEY, LOCAL, SITE, addressOf, chooseCluster, fetched, fileOf, link, listed } from "./link.js";
+import { entitle, frame, offer, read, tell } from "./panels.js";
+import { markDone, savePosition } from "./progress.js";
+
+const isEmbedded = link.embed !== null;
+const isOneStop = link.embed === "stop";
+const linkKey = KEY; // The keys of the clusters of a lesson begin with it.
+// An embed is a guest on another page: it loads nothing large unasked, and keeps nothing.
+const keptClusters = isEmbedded ? [] : listed("kept").filter((key) => `${key}/`.startsWith(`${linkKey}/`));
+let worker, isLive;
+
+// Starts the cluster's worker with a request: "load" starts Python, and "download" only stores it for the next page.
+function startWorker(path) {
+  const started = new Worker(fileOf("site/worker.js"), { type: "module", name: SITE });
+  started.postMessage({ path });
+  return started;
+}
+
+// Starts the worker once the page is painted. This imports no module into the page, because a browser never retries a
+// failed import. For the same reason a worker that has failed is discarded, and `goLive` starts a new one.
+function preload(path) {
+  if (isEmbedded || LOCAL || navigator.connection?.saveData) return;
+  const discard = () => {
+    if (isLive) return;
+    worker?.terminate();
+    worker = undefined;
+  };
+  // The back/forward cache would freeze the worker, and its open IndexedDB transaction would block the next page.
+  addEventListener("pagehide", discard);
+  requestAnimationFrame(() => setTimeout(() => {
+    if (worker) return; // The visitor has already started a cluster.
+    worker = startWorker(path);
+    worker.onerror = discard;
+    worker.onmessage = ({ data: [message] }) => (message.error !== undefined || message.stored) && discard();
+  }));
+}
+
+function connect(cluster) {
+  isLive = true;
+  cluster.prepare(worker ??= startWorker("load"));
+  return cluster;
+}
+
+// `start` has the `seconds`, the `figure` and its `subject` of a lesson's stop.
+async function goLive(start, isNew = false) {
+  for (const id of ["take", "earlier", "onward"]) $(id).hidden = true;
+  $("bar").classList.remove("has-recording");
+  if ((link.kind === "lesson" || link.sharedStops) && !isEmbedded) {
+    Object.assign($("to-lesson"), { hidden: false, href: addressAt(new URL(location).searchParams.get("stop") ?? "1") });
+  }
+  tell("Loading the cluster …", NaN);
+  try {
+    if (LOCAL) return await (await import("./local_cluster.js")).showLocalCluster(start, isNew);
+    const [{ open }, { furnish }] = await Promise.all([import("./cluster.js").then(connect), import("./workspace.js")]);
+    await furnish(open({ step: link.step, shared: link.shared, ...start }));
+  } catch (error) {
+    tell(`The cluster could not be started: ${error.message}`);
+  }
+}
+
+// The URL of a lesson's stop, or of the cluster with this number that was started from it.
+function addressAt(stop, cluster) {
+  const address = new URL(location);
+  for (const name of ["t", "stop", "cluster"]) address.searchParams.delete(name);
+  if (stop) address.searchParams.set("stop", stop);
+  if (cluster !== undefined) address.searchParams.set("cluster", cluster);
+  return address;
+}
+
+// The URL of the lesson outside any course.
+const addressOfLesson = () => new URL(addressOf(link.step.replace("/", "=")) + location.hash, location);
+
+// An earlier release stored one cluster for the whole lesson, which has the number 0.
+const clusterKey = (stop, number) => (Number(number) ? `${linkKey}/${stop}/${number}` : linkKey);
+
+// Each press starts another cluster, so that it has the stop's state and the earlier ones are kept.
+// In Details, the reader may have moved from the stop to another time.
+function tryStop(stops, shown = {}) {
+  const stop = Number(shown.stop) || Math.min(link.stop || 1, stops.length);
+  const { figure, subject, seconds } = { ...stops[stop - 1], ...(shown.seconds && { seconds: Number(shown.seconds) }) };
+  const number = 1 + Math.max(0, ...listed("kept").filter((key) => key.startsWith(`${linkKey}/`)).map((key) => Number(key.split("/")[3])));
+  chooseCluster(clusterKey(stop, number));
+  const address = addressAt(stop, number);
+  if (seconds !== stops[stop - 1].seconds) address.searchParams.set("t", seconds);
+  if (!isEmbedded) history.replaceState(null, "", address);
+  return goLive({ figure, subject, seconds }, true);
+}
+
+function offerEarlierClusters() {
+  const options = keptClusters.toReversed().map((key) => {
+    const [, , stop, number = 0] = key.split("/");
+    return make("option", { value: addressAt(stop, number) }, stop ? `Cluster ${number}, from stop ${stop}` : "Earlier cluster");
+  });
+  $("earlier").replaceChildren(make("option", { value: "", selected: true, disabled: true }, "Your clusters"), ...options);
+  Object.assign($("earlier"), { hidden: !options.length, onchange: () => location.assign($("earlier").value) });
+}
+
+// Returns a promise of the lesson's window, once it shows a stop.
+function showRecording({ title, stops }) {
+  entitle(title);
+  offer(["cluster"], "cluster");
+  const place = link.seconds && !link.stop ? `t=${link.seconds}` : `stop=${link.stop || 1}`;
+  const embed = isEmbedded ? `&embed=${isOneStop ? "stop" : ""}` : "";
+  const player = frame(fileOf(`${link.shared ? "shared" : `film-${link.name}`}.html#${place}${embed}`), "Recording of the lesson");
+  player.dataset.address = LOCAL ? "" : addressOfLesson();
+  player.dataset.stops = link.sharedStops;
+  $("take").hidden = Boolean(LOCAL && link.shared); // The files of a link run only in the browser's sandbox.
+  $("take").onclick = () => tryStop(stops, player.contentDocument.documentElement?.dataset);
+  offerEarlierClusters();
+  $("bar").classList.add("has-recording");
+  $("bar").hidden = isOneStop;
+  return new Promise((resolve) => afterFirstPicture(player, () => {
+    preload("load");
+    if (!isEmbedded) followStops(player); // An embed must not take the focus from the page around it.
+    resolve(player.contentWindow);
+  }));
+}
+
+// The keys reach the lesson at once, and this page's URL names its stop.
+function followStops(player) {
+  const { dataset } = player.contentDocument.documentElement;
+  player.contentWindow.focus();
+  addEventListener("keydown", (event) => {
+    if (event.target !== document.body || !player.isConnected || !player.offsetWidth) return;
+    const { key, ctrlKey, metaKey, altKey } = event;
+    player.contentWindow.dispatchEvent(new KeyboardEvent("keydown", { key, ctrlKey, metaKey, altKey }));
+  });
+  new MutationObserver(() => {
+    if (!$("bar").classList.contains("has-recording")) return; // The cluster is loading.
+    history.replaceState(null, "", addressAt(dataset.stop));
+    if (link.shared) return;
+    savePosition(dataset.stop);
+    if ("isLast" in dataset) markDone(link.step);
+  }).observe(player.contentDocument.documentElement, { attributeFilter: ["data-stop"] });
+}
+
+// A recording unpacks its data asynchronously, so its first picture may come after the load event.
+function afterFirstPicture(player, action) {
+  player.addEventListener("load", () => {
+    const root = player.contentDocument?.documentElement;
+    if (!root) return;
+    if ("seconds" in root.dataset) return action();
+    new MutationObserver((_, observer) => {
+      observer.disconnect();
+      action();
+    }).observe(root, { attributeFilter: ["data-seconds"] });
+  }, { once: true });
+}
+
+async function loadLesson() {
+  if (link.kind !== "lesson" || !/^[\w-]+$/.test(link.name)) return undefined;
+  if (LOCAL) tell("Recording the lesson …", NaN);
+  const lesson = await fetched(`lesson-${link.name}.json`).catch(() => undefined);
+  tell("");
+  return lesson;
+}
+
+async function showCluster(title, start) {
+  entitle(title);
+  if (!isEmbedded) return goLive(start);
+  offer(["text"]);
+  read("A whole Kubernetes cluster runs here, in your browser. The first start downloads about 9 MB.");
+  Object.assign($("take"), { hidden: false, title: "", textContent: "Start the cluster", onclick: () => goLive(start) });
+}
+
+async function showStep() {
+  const lesson = await loadLesson();
+  const wantsCluster = link.cluster !== null || (!link.stop && link.course === null && keptClusters.includes(link.step));
+  const shown = lesson && !wantsCluster && showRecording(lesson);
+  if (shown && isEmbedded) return;
+  const library = await import("./library.js");
+  if (!library.item) {
+    tell(`There is no ${link.kind} "${link.name}" on this site. Choose one from the library.`);
+    return showLibrary();
+  }
+  const isInCourse = !isEmbedded && library.showPosition();
+  if (isInCourse) savePosition(link.stop);
+  if (shown) return isInCourse && (await shown).dispatchEvent(new CustomEvent("onward", { detail: library.leadOn() }));
+  if (link.cluster !== null) chooseCluster(clusterKey(link.stop, link.cluster));
+  return showCluster(library.item.title, { seconds: 0, ...lesson?.stops[link.stop - 1], ...(link.seconds && { seconds: link.seconds }) });
+}
+
+async function showShared() {
+  if (!link.sharedStops) return showCluster("A shared cluster", { seconds: link.seconds });
+  const lesson = await unpackedText(link.sharedStops).catch(() => undefined);
+  if (!lesson) return tell("This link is truncated or corrupted. Ask for it again, and copy all of it.");
+  if (link.cluster === null) return showRecording(lesson);
+  chooseCluster(clusterKey(link.stop, link.cluster));
+  const { seconds = 0, figure, subject } = lesson.stops[link.stop - 1] ?? {};
+  return showCluster(lesson.title, { seconds, figure, subject });
+}
+
+async function showLibrary() {
+  await (await import("./library.js")).showLibrary();
+  preload("download");
+}
+
+async function begin() {
+  if (link.manual !== null) return (await import("./manual.js")).showManual();
+  addEventListener("hashchange", () => location.reload()); // Another shared link.
+  if (link.step) return showStep();
+  if (link.shared) return showShared();
+  if (link.course && ["start", "end"].includes(link.page) && await (await import("./course_pages.js")).showCoursePage()) {
+    return link.page === "start" && preload("download");
+  }
+  if (link.course !== null || link.page === "exercises") return showLibrary();
+  if (link.page === "sandbox" || isEmbedded) return showCluster("Sandbox", { seconds: 0 });
+  return (await import("./home.js")).showHome();
+}
+
+$("home").href = addressOf("");
+$("library").href = addressOf("course");
+if (isEmbedded) {
+  const whole = new URL(location);
+  whole.searchParams.delete("embed");
+  if (!link.step && !link.shared && link.course === null) whole.searchParams.set("sandbox", "");
+  Object.assign($("home"), { href: whole, target: "_blank", title: "Open in a new tab" });
+  $("library").hidden = true;
+}
+tell("");
+await begin().catch((error) => tell(`This page cannot be loaded: ${error.message}`));

@@ -1,0 +1,175 @@
+// @ts-check
+// A text editor: CodeMirror with YAML highlighting and optional vi keys. It is a plain textarea until `load` has
+// finished, and stays one if CodeMirror is not available.
+
+import { make } from "../shared/dom.js";
+import { loadPreference, savePreference } from "../shared/preferences.js";
+
+const VI_PREFERENCE = "vi-keys";
+const LABEL = "File contents. Press Escape, then Tab, to leave.";
+
+/** @typedef {{change?: () => void, save?: () => void, close: (isSaved: boolean) => void}} Handlers */
+
+/** @type {Promise<any> | undefined} */
+let library;
+
+async function loadLibrary() {
+  const address = (/** @type {string} */ name) => new URL(`../others/${name}`, import.meta.url).href;
+  /** @type {(tag: string, attributes: object) => Promise<unknown>} */
+  const add = (tag, attributes) =>
+    new Promise((onload, onerror) => document.head.prepend(make(tag, { ...attributes, onload, onerror })));
+  await add("script", { src: address("codemirror.js") });
+  await add("link", { rel: "stylesheet", href: address("codemirror.css") });
+  const { CodeMirror } = /** @type {any} */ (window);
+  /** @type {(view: any) => Handlers} */
+  const handlersOf = (view) => view.getOption("handlers");
+  CodeMirror.commands.save = (/** @type {any} */ view) => handlersOf(view).save?.();
+  for (const [name, prefix, isSaved] of /** @type {const} */ ([
+    ["wq", "wq", true],
+    ["xit", "x", true],
+    ["quit", "q", false],
+  ])) {
+    CodeMirror.Vim.defineEx(name, prefix, (/** @type {any} */ view) => handlersOf(view).close(isSaved));
+  }
+  CodeMirror.Vim.map("ZZ", ":wq");
+  return CodeMirror;
+}
+
+export class CodeEditor {
+  /** @type {any} */
+  #view;
+  #lastKey = "";
+  /** @type {number[]} */
+  #problemLines = [];
+
+  /**
+   * `save` is called for `:w`, and `close` for `:wq`, `:q` and Ctrl-S.
+   * @param {Handlers} handlers
+   */
+  constructor(handlers) {
+    this.handlers = handlers;
+    this.area = /** @type {HTMLTextAreaElement} */ (
+      make("textarea", {
+        "aria-label": LABEL,
+        wrap: "off",
+        spellcheck: "false",
+        autocapitalize: "off",
+        oninput: () => handlers.change?.(),
+      })
+    );
+    this.viKeys = /** @type {HTMLInputElement} */ (
+      make("input", {
+        type: "checkbox",
+        checked: Boolean(loadPreference(VI_PREFERENCE)),
+        onchange: () => this.#switchKeys(),
+      })
+    );
+    this.status = make("span", { role: "status" });
+    this.footer = make("p", { class: "editor-status" }, this.status);
+    this.element = make("div", { class: "code-editor" }, this.area, this.footer);
+    this.element.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => this.#onKey(event), {
+      capture: true,
+    });
+  }
+
+  /** @returns {string} */
+  get text() {
+    return (this.#view?.getValue() ?? this.area.value).toWellFormed();
+  }
+
+  set text(text) {
+    this.area.value = text;
+    this.area.setSelectionRange(0, 0);
+    this.#view?.setValue(text);
+    this.#view?.clearHistory();
+  }
+
+  // CodeMirror can measure its text only while it is visible, so call this whenever the editor is shown.
+  async load() {
+    library ??= loadLibrary();
+    const CodeMirror = await library.catch(() => undefined);
+    if (!CodeMirror)
+      this.status.textContent =
+        "No highlighting or vi keys: CodeMirror could not be loaded. The dashboard fetches it once with npm.";
+    else if (this.#view) this.#view.refresh();
+    else this.#replaceTextarea(CodeMirror);
+  }
+
+  focus() {
+    (this.#view ?? this.area).focus();
+  }
+
+  /** @param {number} line Counted from 1. */
+  goTo(line) {
+    this.#view?.setCursor(line - 1);
+    this.focus();
+  }
+
+  /** @param {number[]} lines Counted from 1. */
+  markProblems(lines) {
+    this.#problemLines = lines;
+    this.#view?.eachLine((/** @type {any} */ line) => {
+      if (lines.includes(line.lineNo() + 1)) this.#view.addLineClass(line, "background", "has-problem");
+      else this.#view.removeLineClass(line, "background", "has-problem");
+    });
+  }
+
+  /** @param {any} CodeMirror */
+  #replaceTextarea(CodeMirror) {
+    const hadFocus = document.activeElement === this.area;
+    this.#view = CodeMirror((/** @type {Element} */ element) => this.area.replaceWith(element), {
+      value: this.area.value,
+      mode: "yaml",
+      theme: "kubesim",
+      lineNumbers: true,
+      lineWrapping: true,
+      screenReaderLabel: LABEL,
+      handlers: this.handlers,
+      extraKeys: { Tab: indent, "Shift-Tab": "indentLess" },
+    });
+    this.#view.on(
+      "change",
+      (/** @type {unknown} */ _, /** @type {{origin: string}} */ { origin }) =>
+        origin !== "setValue" && this.handlers.change?.(),
+    );
+    this.#view.on("vim-mode-change", (/** @type {{mode: string}} */ { mode }) => {
+      this.status.textContent =
+        mode === "normal" ? "i inserts, :wq saves and closes, :q! discards" : `-- ${mode.toUpperCase()} --`;
+    });
+    this.footer.append(make("label", {}, this.viKeys, " vi keys"));
+    this.#applyKeys();
+    this.markProblems(this.#problemLines);
+    if (hadFocus) this.focus();
+  }
+
+  #switchKeys() {
+    savePreference(VI_PREFERENCE, this.viKeys.checked ? "on" : "");
+    this.#applyKeys();
+    this.focus();
+  }
+
+  #applyKeys() {
+    this.status.textContent = "";
+    this.#view.setOption("keyMap", this.viKeys.checked ? "vim" : "default");
+  }
+
+  /** @param {KeyboardEvent} event */
+  #onKey(event) {
+    if (event.key === "Tab" && this.#lastKey === "Escape") event.stopPropagation(); // The browser then moves the focus.
+    if (event.key !== "Shift") this.#lastKey = event.key;
+    if (event.key === "s" && (event.ctrlKey || event.metaKey)) {
+      event.preventDefault();
+      event.stopPropagation();
+      this.handlers.close(true);
+    }
+  }
+}
+
+/**
+ * YAML does not allow tabs.
+ * @param {any} view
+ */
+function indent(view) {
+  if (view.somethingSelected()) view.indentSelection("add");
+  else view.replaceSelection("  ");
+}

@@ -1,0 +1,69 @@
+// The library: courses with their chapters, and all lessons and exercises by topic. Completed steps are ticked.
+
+import { make, mark } from "../shared/dom.js";
+import { proseElements } from "../shared/prose.js";
+import { definitions, glossaryView, searchView } from "./search.js";
+
+const LEVELS = ["", "easy", "medium", "hard"];
+
+// Opens a step. `kubesim course open` answers with the URL of its page, and a dashboard replaces its cluster.
+async function goTo(ask, target) {
+  const { address } = await ask("do/course/go", target);
+  if (address) top.location.assign(address);
+}
+
+// Fills `place`, and opens the view with this title. Choosing a step replaces the cluster, unless that is the user's own.
+export async function showPath(place, ask, firstTitle = "") {
+  const { courses, topics, glossary, prose, course, loaded, canGo, hasPages } = await ask("do/course", {});
+  const note = make("p", { role: "status", class: "note" }), list = make("div", { class: "chapters" });
+  const rendered = (text = "") => proseElements(prose[text] ?? text);
+  const say = (...parts) => note.replaceChildren(...parts);
+  const go = (name, step) => {
+    if (canGo) return goTo(ask, { course: name, step: step.id }).then(() => say(`Preparing “${step.title}” …`), (error) => say(error.message));
+    const command = { lesson: `run ${step.name}`, exercise: `exercise start ${step.name}` }[step.kind] ?? `course start ${name || courses[0].name}`;
+    note.scrollIntoView({ block: "center" });
+    return say("This is your own cluster, so it is not replaced. Run this in a terminal: ", make("code", {}, `kubesim ${command}`));
+  };
+  const item = (name, step) => make("li", {}, make("button", { type: "button", "aria-current": step.id === loaded && "step", onclick: () => go(name, step) },
+    mark(step.done ? "met" : "open"), make("span", {}, step.done ? make("span", { class: "heard" }, "Done: ") : "", step.title), make("small", {}, [step.kind, LEVELS[step.level], ...step.matchedTags ?? []].filter(Boolean).join(", "))));
+  const byTopic = (isShown) => topics.map(({ title, items }) => ({ title, steps: items.filter(isShown) })).filter(({ steps }) => steps.length);
+  const views = [
+    ...courses, { name: "", title: "By topic", chapters: byTopic(() => true) },
+    { name: "", title: "Exercises", chapters: byTopic((step) => step.kind === "exercise") }, glossaryView(glossary),
+  ];
+  const open = (view) => {
+    tabs.forEach((tab, number) => tab.setAttribute("aria-pressed", views[number] === view));
+    const canReplace = canGo && !hasPages && view.chapters.some((chapter) => chapter.steps?.length);
+    say(...rendered(view.about), canReplace ? " Each step replaces this cluster with a new one." : "");
+    if (hasPages && view.name) note.append(" ", make("button", { type: "button", class: "act-on", onclick: () => goTo(ask, { course: view.name, page: "start" }) }, "Introduction"));
+    list.replaceChildren(...view.chapters.map(({ title, minutes, about, steps = [], terms = [] }) => make("section", {},
+      make("h3", {}, title, minutes ? make("small", {}, ` ${minutes} min`) : ""), about ? make("small", {}, ...rendered(about)) : "", make("ul", {}, ...steps.map((step) => item(view.name, step))),
+      definitions(terms, rendered))));
+  };
+  const firstView = views.find((view) => view.title === firstTitle || (course && view.name === course)) ?? views[0];
+  const search = make("input", {
+    type: "search", class: "choice", "aria-label": "Search", placeholder: "Search: RBAC, PDB …",
+    oninput: () => open(search.value.trim() ? searchView(search.value, topics, glossary) : firstView),
+  });
+  const tabs = views.map((view) => make("button", { type: "button", class: "act-on", onclick: () => open(view) }, view.title, view.name ? ` · ${view.done} of ${view.steps}` : ""));
+  place.replaceChildren(make("p", { class: "acts" }, ...tabs, search), note, list);
+  open(firstView);
+}
+
+// The button to the step after this cluster's: the next of its course, or else of its topic. Empty if there is none.
+export async function nextButton(ask, mayLeave) {
+  const { courses = [], topics = [], course, loaded, canGo, hasPages, at, next: nextInCourse } = await ask("do/course", {}).catch(() => ({}));
+  const after = (steps) => { const place = steps.findIndex((step) => step.id === loaded); return place < 0 ? undefined : steps.slice(place + 1); };
+  const inCourse = after(courses.find((each) => each.name === course)?.chapters.flatMap((chapter) => chapter.steps) ?? []);
+  const following = at?.id === loaded ? nextInCourse : inCourse?.[0];
+  const next = inCourse ? following : after(topics.flatMap((topic) => topic.items))?.find((step) => !step.done);
+  if (inCourse && !next && !hasPages) return make("small", {}, "This is the last step of the course.");
+  if (!(next || inCourse) || !canGo) return make("span");
+  const go = async () => {
+    if (!mayLeave()) return;
+    button.disabled = true;
+    await goTo(ask, { ...(next ? { course: inCourse ? course : "", step: next.id } : { course, page: "end" }), leaves: true }).catch((error) => Object.assign(button, { textContent: error.message, disabled: false }));
+  };
+  const button = make("button", { type: "button", class: "act-on next", onclick: go }, next ? `Next: ${next.title}` : "Finish the course");
+  return button;
+}

@@ -1,0 +1,211 @@
+// @ts-check
+// The task pane. For an exercise: its instructions, hints and goals. For a live lesson: what its author says, and the
+// question at which it waits. Only the text scrolls; the title, the goals and the buttons stay in view.
+
+import { nextButton } from "./course.js";
+import { make, mark } from "../shared/dom.js";
+import { Practice } from "./practice.js";
+import { proseElements } from "../shared/prose.js";
+import { questionCard } from "../shared/question.js";
+
+const POLL_SECONDS = 1;
+
+/** @typedef {(path: string, body: object) => Promise<any>} Ask */
+/** @typedef {(action?: string) => Promise<void>} Refresh Sends an action to the cluster, if given, and redraws the pane. */
+
+/**
+ * Shows the pane at the beginning of `place`, and returns its first state; undefined for a plain cluster.
+ * @param {HTMLElement} place
+ * @param {Ask} ask
+ */
+export async function showExercise(place, ask) {
+  const request = (/** @type {string} */ path) => ask(path, {}).catch(() => undefined); // The cluster may be restarting.
+  for (const [path, draw] of Object.entries({ "do/exercise": drawExercise, "do/lesson": drawLesson })) {
+    const first = await request(path);
+    if (!first?.title) continue;
+    const pane = new TaskPane(place, await nextButton(ask, () => pane.mayLeave()));
+    /** @type {Refresh} */
+    const refresh = async (action) => {
+      if (action) await request(action);
+      const now = await request(path);
+      if (!now) return;
+      const isOtherCluster = now.began !== first.began || now.title !== first.title;
+      if (isOtherCluster) location.reload();
+      else show(now);
+    };
+    const show = (/** @type {any} */ sheet) => {
+      pane.redraw = () => draw(pane, sheet, refresh);
+      pane.redraw();
+    };
+    if (first.prose.parts) pane.showParts(`${first.title} ${first.began}`, first.prose.parts);
+    show(first);
+    setInterval(() => document.hidden || refresh(), POLL_SECONDS * 1000);
+    return first;
+  }
+  return undefined;
+}
+
+// A part is redrawn only when its data changes, so that focus, selection and a half-typed answer are kept.
+class TaskPane {
+  /** @type {Map<string, string>} */
+  #drawn = new Map();
+  /** @type {Record<string, HTMLElement>} */
+  parts = {};
+  isUnsolved = false;
+  /** @type {Practice | undefined} */
+  practice;
+  redraw = () => {};
+
+  /**
+   * @param {HTMLElement} place
+   * @param {HTMLElement} next
+   */
+  constructor(place, next) {
+    /** @type {(tag: string, name: string, attributes?: object) => HTMLElement} */
+    const part = (tag, name, attributes = {}) => {
+      this.parts[name] = make(tag, { class: name, ...attributes });
+      return this.parts[name];
+    };
+    this.next = next;
+    this.room = make("div", { class: "room", tabindex: 0, role: "group", "aria-label": "Instructions" });
+    this.room.append(part("div", "prose"), part("ul", "told"), part("ol", "hints"), part("div", "ending"));
+    const goals = part("ul", "goals", { tabindex: 0, "aria-label": "Goals" });
+    const actions = make("p", { class: "acts" }, part("span", "help"), next);
+    place.prepend(
+      make("section", { class: "exercise", "aria-label": "Task" }, part("h3", "title"), this.room, goals, actions),
+    );
+  }
+
+  /** @param {string} id @param {import("./practice.js").Part[]} parts */
+  showParts(id, parts) {
+    this.practice = new Practice(id, parts, () => this.redraw());
+    this.parts.prose.replaceWith(this.practice.list);
+    this.parts.help.before(this.practice.back);
+    this.parts.help.after(this.practice.forward);
+  }
+
+  /**
+   * Returns whether the part was redrawn.
+   * @param {string} name
+   * @param {unknown} data
+   * @param {() => (string | Node)[]} draw
+   */
+  put(name, data, draw) {
+    const signature = JSON.stringify([data]);
+    if (this.#drawn.get(name) === signature) return false;
+    this.#drawn.set(name, signature);
+    const part = this.parts[name];
+    const hadFocus = part.contains(document.activeElement);
+    part.replaceChildren(...draw());
+    if (hadFocus) part.querySelector("button")?.focus();
+    return true;
+  }
+
+  /** @param {Element | null} element */
+  scrollTo(element) {
+    if (!(element instanceof HTMLElement)) return;
+    requestAnimationFrame(() => this.room.scrollTo({ top: element.offsetTop }));
+  }
+
+  mayLeave() {
+    return !this.isUnsolved || confirm("This step is not solved yet. Skip it?");
+  }
+}
+
+/**
+ * @param {{holds: boolean, seen: string, lost: boolean}} goal
+ * @param {import("../shared/prose.js").Prose} text
+ */
+function goalItem({ holds, seen, lost }, text) {
+  const unmet = lost ? "failed" : "open";
+  const words = make(
+    "span",
+    {},
+    make("span", { class: "heard" }, holds ? "Reached: " : "Not yet: "),
+    ...proseElements(text),
+  );
+  if (seen) words.append(make("small", {}, seen));
+  if (lost) words.append(make("small", {}, "This cannot be undone. Reset the exercise to start over."));
+  return make("li", { "data-holds": String(holds) }, mark(holds ? "met" : unmet), words);
+}
+
+/**
+ * @param {TaskPane} pane
+ * @param {{title: string, goals: any[], hintsLeft: number, guided: boolean, solved: boolean, ask: any[], prose: Record<string, any[]>}} sheet
+ * @param {Refresh} refresh
+ */
+function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: questions, prose }, refresh) {
+  const reached = goals.filter((goal) => goal.holds).length;
+  // The hints and the summary of a practice are about its last part, and would reveal the results of predictions.
+  const isAtEnd = pane.practice?.isAtEnd ?? true;
+  const hints = solved || !isAtEnd ? [] : prose.hints;
+  const showEnding = () => pane.scrollTo(pane.parts.ending.firstElementChild);
+  const drawEnding = () => [
+    make("div", { class: "solved prose", role: "status" }, make("h4", {}, "Solved."), ...proseElements(prose.because)),
+    ...questions.map((question) => questionCard(question)),
+  ];
+  const drawHelp = () => {
+    if (solved)
+      return make(
+        "button",
+        { type: "button", class: "act-on", onclick: showEnding },
+        questions.length ? "Quiz" : "Summary",
+      );
+    const label = hintsLeft ? `Hint ${hints.length + 1} of ${hints.length + hintsLeft}` : "No more hints";
+    return make(
+      "button",
+      { type: "button", class: "act-on", disabled: !hintsLeft, onclick: () => refresh("do/exercise/hint") },
+      label,
+    );
+  };
+
+  pane.isUnsolved = !solved;
+  pane.next.classList.toggle("is-main", solved);
+  pane.next.hidden = !isAtEnd;
+  pane.parts.help.hidden = !isAtEnd;
+  pane.put("title", [reached, solved], () => [
+    title,
+    " ",
+    make(
+      "small",
+      { class: solved && "is-solved" },
+      solved ? "solved" : pane.practice ? "" : `${reached} of ${goals.length}`,
+    ),
+  ]);
+  if (!pane.practice) pane.put("prose", prose.question, () => proseElements(prose.question));
+  const shown = isAtEnd ? goals : goals.map((goal) => ({ ...goal, seen: "" }));
+  pane.put("goals", shown, () => shown.map((goal, index) => goalItem(goal, prose.goals[index])));
+  pane.put("help", [solved, hints.length, hintsLeft], () => [drawHelp()]);
+  if (pane.put("hints", hints, () => hints.map((hint) => make("li", { class: "prose" }, ...proseElements(hint))))) {
+    pane.scrollTo(pane.parts.hints.lastElementChild);
+  }
+  // The goals of a practice may be reached while the student is still reading its text.
+  const hasEnding = solved && isAtEnd;
+  if (pane.put("ending", hasEnding, () => (hasEnding ? drawEnding() : [])) && !guided) showEnding();
+}
+
+/** @param {{style: string, text: string, prose?: import("../shared/prose.js").Prose}} line */
+function lessonLine({ style, text, prose }) {
+  if (["met", "failed"].includes(style)) return make("li", {}, mark(style), make("small", {}, text.slice(2)));
+  return make("li", {}, make({ say: "b", step: "code" }[style] ?? "small", {}, ...proseElements(prose ?? text)));
+}
+
+/**
+ * @param {TaskPane} pane
+ * @param {{title: string, lines: any[], question: any, end: string, prose: Record<string, any[]>}} sheet
+ * @param {Refresh} refresh
+ */
+function drawLesson(pane, { title, lines, question, end, prose }, refresh) {
+  const drawEnding = () => {
+    if (question) return [questionCard(question, () => refresh("do/resume"))];
+    return end ? [make("p", { class: "solved" }, end)] : [];
+  };
+  // The summary is closed, because it usually answers the lesson's questions.
+  const drawSummary = () => make("details", {}, make("summary", {}, "Summary"), ...proseElements(prose.about));
+  pane.next.classList.toggle("is-main", Boolean(end));
+  pane.put("title", title, () => [title]);
+  pane.put("prose", prose.about, () => (prose.about.length ? [drawSummary()] : []));
+  if (pane.put("told", lines, () => lines.map(lessonLine)) && !question)
+    pane.scrollTo(pane.parts.told.lastElementChild);
+  if (pane.put("ending", [question, end], drawEnding)) pane.scrollTo(pane.parts.ending.firstElementChild);
+}

@@ -1,0 +1,36 @@
+"""The tree of the front end."""
+
+import re
+
+import pytest
+
+from kubesim.web.assets import PAGE, bundle_modules, part_of
+
+SPECIFIER = re.compile(r'(?:from |import\(?) ?"(\.[^"]+)"')
+
+
+def test_every_import_of_our_own_modules_resolves_in_the_source_tree():
+    imports = [(path, found) for path in PAGE.rglob("*.js") for found in SPECIFIER.findall(path.read_text("utf-8"))]
+    unresolved = {found for path, found in imports if not (path.parent / found).is_file()}
+    assert unresolved == {"../others/fit.js", "../others/xterm.js"}  # A site adds these from npm.
+
+
+def test_every_file_is_directly_in_the_directory_of_its_role():
+    """A file at another depth would not be served."""
+    assert {len(path.relative_to(PAGE).parts) for path in PAGE.rglob("*.*")} == {2}
+
+
+@pytest.mark.parametrize("entry", ["lesson/main.js", "compare/compare.js"])
+def test_a_bundle_has_each_module_once_and_no_imports(entry):
+    script = bundle_modules(entry)
+    assert script.count('MODULES["shared/dom.js"] = ') == 1
+    assert re.findall(r"^(?:import|export) .*", script, re.MULTILINE) == []
+
+
+def test_the_earlier_url_of_a_script_leads_to_it():
+    assert part_of("cluster.js") == ('export * from "./details/cluster.js";\n', "text/javascript")
+
+
+@pytest.mark.parametrize("path", ["../assets.py", "live/../live/live.js", "shared/index.html", "site/tab.js", "live"])
+def test_only_the_scripts_of_the_dashboard_are_served(path):
+    assert part_of(path) is None
