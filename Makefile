@@ -3,7 +3,8 @@
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
-PIP := $(BIN)/python -m pip --disable-pip-version-check --quiet
+INSTALL := tools/install.sh $(VENV)
+CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubesim
 SOURCES := kubesim kubesim_fidelity tests benchmarks examples tools
 # Versions and hashes of everything that is installed here; `pip install .` goes by pyproject.toml.
 LOCKED := --no-deps --require-hashes
@@ -11,9 +12,9 @@ COMPILE := $(BIN)/uv --quiet pip compile --upgrade --no-annotate --custom-compil
 EVERYWHERE := --universal --generate-hashes --python-version 3.11
 PYTEST := $(BIN)/pytest -q -n 2
 # The tests of a file share sites, runs and served clusters, so they stay on one worker. The longest files start first.
-# Many e2e tests wait for other programs, so there is one more worker than CI has cores.
-PYTEST_BY_FILE := $(BIN)/pytest -q -n 3 --dist loadfile --no-loadscope-reorder --durations 25
-CORE_TESTS := $(addprefix tests/,apiserver etcd scheduler controllers kubelet proxy cluster sim)
+PYTEST_BY_FILE := $(PYTEST) --dist loadfile --no-loadscope-reorder --durations 15
+PARTS := browser library searches programs real-time
+FULL_STEPS := $(addprefix full-,$(PARTS))
 DEPENDENCY_TESTS := tests/api tests/apiserver/http tests/cli tests/client tests/kubectl tests/serve
 JS_BIN := tools/js/node_modules/.bin
 CHECKED_JS = $(shell git ls-files --cached --others --exclude-standard '*.js' '*.mjs' | grep -vxFf tools/js/unchecked.txt)
@@ -21,29 +22,43 @@ TSC = $(JS_BIN)/tsc --allowJs --noEmit --strict --target es2024 --module es2022 
 
 # Tests start thousands of commands, each of which would compile kubesim again.
 unexport PYTHONDONTWRITEBYTECODE
+MAKEFLAGS += --no-print-directory
 
-.PHONY: help demo site manual quick test lint types layers unit slow js e2e long kubelet minikube windows release-check nightly pythons newest bench reference screenshot fmt-js fmt lock clean
+# Makes the targets $(1) one after the other, also after one has failed, and names those that failed.
+define run_steps
+@failed=; for step in $(1); do \
+	began=$$(date +%s); $(MAKE) $$step || failed="$$failed $$step"; \
+	echo "== $$step took $$(($$(date +%s) - began)) s"; \
+done; \
+[ -z "$$failed" ] || { echo "Failed:$$failed"; exit 1; }
+endef
+
+.PHONY: help demo site manual quick test test-ci full $(FULL_STEPS) budget lint types layers unit slow js e2e long kubelet minikube windows release-check nightly pythons newest bench reference screenshot fmt-js fmt lock clean
 .DEFAULT_GOAL := help
 
 help:  ## Show this list
 	@grep -E '^[a-z0-9-]+:.*##' Makefile | sed 's/:.*##/ —/'
 
-# Debian without the package python3-venv leaves half an environment behind.
 $(BIN)/python:
-	$(PYTHON) -c 'import sys; sys.exit(None if sys.version_info >= (3, 11) else "kubesim needs Python 3.11 or later; name one: make demo PYTHON=python3.13")'
-	$(PYTHON) -m venv $(VENV) || { rm -rf $(VENV); exit 1; }
+	@$(PYTHON) -c 'import sys; sys.exit(None if sys.version_info >= (3, 11) else "kubesim needs Python 3.11 or later; name one: make demo PYTHON=python3.13")'
+	@echo "Creating the environment $(VENV)"
+	@$(PYTHON) -m venv --without-pip $(VENV)
 
 $(VENV)/.run: $(BIN)/python pyproject.toml requirements/run.txt
-	$(PIP) install $(LOCKED) -r requirements/run.txt
-	$(PIP) install --no-deps --no-build-isolation -e .
+	@echo "Installing the dependencies"
+	@$(INSTALL) $(LOCKED) -r requirements/run.txt
+	@echo "Installing kubesim"
+	@$(INSTALL) --no-deps --no-build-isolation -e .
 	@touch $@
 
 $(VENV)/.dev: $(VENV)/.run requirements/dev.txt
-	$(PIP) install $(LOCKED) --no-compile -r requirements/dev.txt
+	@echo "Installing the test tools"
+	@$(INSTALL) $(LOCKED) -r requirements/dev.txt
 	@touch $@
 
 demo: $(VENV)/.run  ## Run the node-failure lesson
-	$(BIN)/kubesim run node-failure --no-ask
+	@echo "Running the lesson node-failure"
+	@$(BIN)/kubesim run node-failure --no-ask
 
 site: $(VENV)/.run  ## Build the browser version and the manual in site/ (needs Node.js)
 	$(BIN)/kubesim site site
@@ -51,27 +66,57 @@ site: $(VENV)/.run  ## Build the browser version and the manual in site/ (needs 
 manual: $(VENV)/.run  ## Build only the manual, in site/manual/
 	$(BIN)/python -m kubesim.serve.browser.site.manual site
 
-quick: lint  ## Lint, and the fast tests of the six components
-	$(PYTEST) --dist worksteal -m 'not slow' $(CORE_TESTS)
+test: lint  ## Lint, and the tests of the six components and the cluster
+	$(PYTEST) --dist worksteal --tier core
 
-test: lint layers  ## Lint, types, import layers, and all tests but the slow and e2e ones
-	@$(MAKE) --no-print-directory -j 2 types unit
+quick: test
+
+test-ci: $(VENV)/.dev  ## The other tests that CI runs (needs the programs of .ci/install)
+	$(PYTEST_BY_FILE) --tier ci
+
+full:  ## The tests that CI omits; PART=browser, library, searches, programs or real-time runs one part
+	$(if $(filter-out $(PARTS),$(PART)),$(error PART must be one of: $(PARTS)))
+	$(call run_steps,$(addprefix full-,$(or $(PART),$(PARTS))))
+
+# KUBESIM_CI turns a missing program into a failure.
+$(FULL_STEPS): export KUBESIM_CI := 1
+
+full-browser full-programs full-real-time: full-%: $(VENV)/.dev
+	$(PYTEST_BY_FILE) --tier $*
+
+full-library: $(VENV)/.dev
+	$(PYTEST) --dist worksteal --tier library
+	$(MAKE) pythons
+
+# tests/seeding.py prints the seed. To repeat a run: make full PART=searches PROPERTY_SEED=NUMBER
+full-searches: $(VENV)/.dev
+	PROPERTY_SEED= $(PYTEST_BY_FILE) --tier searches
+	PROPERTY_SEED=$(or $(PROPERTY_SEED),fresh) $(PYTEST) --dist worksteal --tier core -m property
+
+budget: $(VENV)/.dev  ## Check the recorded durations against each tier's budget
+	$(BIN)/pytest -qq --check-budgets
 
 lint: $(VENV)/.dev
 	$(BIN)/ruff format --check $(SOURCES)
 	$(BIN)/ruff check $(SOURCES)
 
-types: $(VENV)/.dev
+types: $(VENV)/.dev  ## Check the types with mypy
 	$(BIN)/mypy
 
-layers: $(VENV)/.dev
+layers: $(VENV)/.dev  ## Check the import layers
 	$(BIN)/lint-imports
 
+# These select by whether a test needs other programs, across the tiers.
 unit: $(VENV)/.dev
-	$(PYTEST) --dist worksteal -m 'not slow and not e2e'
+	$(PYTEST) --dist worksteal -m 'not full and not e2e'
 
-slow: $(VENV)/.dev  ## The tests that tests/durations.txt lists as slow
-	$(PYTEST_BY_FILE) -m 'slow and not e2e'
+slow: $(VENV)/.dev
+	$(PYTEST_BY_FILE) -m 'full and not e2e'
+
+e2e: $(VENV)/.dev
+	$(PYTEST_BY_FILE) -m e2e tests/e2e
+
+long: slow e2e
 
 $(JS_BIN): tools/js/package-lock.json
 	npm ci --silent --prefix tools/js
@@ -83,12 +128,6 @@ js: $(JS_BIN)  ## Check the format, lint and types of the JavaScript, and run it
 	$(TSC) $(filter-out tests/js/%,$(CHECKED_JS))
 	$(TSC) --typeRoots tools/js/node_modules/@types --types node $(filter tests/js/%,$(CHECKED_JS))
 	node --test --test-reporter=dot $(filter tests/js/%,$(CHECKED_JS))
-
-e2e: $(VENV)/.dev  ## Tests with real programs: kubectl, helm, etcd, browsers
-	$(PYTEST_BY_FILE) -m e2e tests/e2e
-
-long: $(VENV)/.dev  ## `make slow` and `make e2e` in one run, which keeps all cores busy
-	$(PYTEST_BY_FILE) -m 'slow or e2e'
 
 kubelet: $(VENV)/.dev  ## A real kubelet with containerd joins a served cluster (needs root)
 	tools/own_node.sh $(BIN)/pytest -q tests/e2e/real_node.py
@@ -107,49 +146,47 @@ SCALE ?= 8
 SCENARIOS ?= 10
 MINUTES ?= 3
 DAYS ?= 3
-RELEASE_STEPS := release-properties release-comparison release-library release-dashboard release-class release-faults release-pythons newest
-CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubesim
+RELEASE_STEPS := release-tiers release-properties release-comparison release-library release-dashboard release-class release-faults release-pythons newest
 CONDA_PYTHONS := $(foreach version,3.12 3.13 3.14 3.15,$(CACHE)/python-$(version)/bin/python)
 
-# Every step runs, also after one has failed. A failed step can be repeated alone.
-release-check:  ## The check before a release: fresh seeds, long runs and the newest dependencies
-	@echo "Needs Linux on x86-64, PyPI, and these programs: micromamba, kubectl, etcd, Chromium, Go, kube-apiserver,"
-	@echo "kube-controller-manager and kube-scheduler. .ci/run installs the last seven, as root. The check needs no root."
-	@failed=; for step in $(RELEASE_STEPS); do \
-		began=$$(date +%s); $(MAKE) $$step || failed="$$failed $$step"; \
-		echo "$$step took $$(($$(date +%s) - began)) s"; \
-	done; \
-	[ -z "$$failed" ] || { echo "Failed:$$failed"; exit 1; }
+# A failed step can be repeated alone.
+release-check:  ## The check before a release: every tier, fresh seeds, long runs and the newest dependencies
+	@echo "Needs Linux on x86-64, PyPI, micromamba, and the programs of .ci/install. The check needs no root."
+	$(call run_steps,$(RELEASE_STEPS))
 
 nightly: release-check
 
-# KUBESIM_CI turns a missing program into a failure.
 .PHONY: $(RELEASE_STEPS)
 $(RELEASE_STEPS): export KUBESIM_CI := 1
-$(RELEASE_STEPS): export PATH := $(PATH):$(CACHE)/kubernetes-server/bin:$(CACHE)/go/bin
+
+# Together, the tiers must make the components record every rule; see tests/recorded_rules.py.
+release-tiers: export RECORDED_RULES := $(abspath build/recorded-rules)
+release-tiers: $(VENV)/.dev
+	rm -rf build/recorded-rules
+	$(call run_steps,test test-ci full)
+	$(BIN)/python -m tests.recorded_rules
 
 # tests/seeding.py prints the seed. To repeat a run: make release-properties PROPERTY_SEED=NUMBER
 release-properties: $(VENV)/.dev
 	PROPERTY_SEED=$(or $(PROPERTY_SEED),fresh) PROPERTY_SCALE=$(SCALE) $(PYTEST) --dist worksteal -m property
 
 release-comparison: $(VENV)/.dev
-	$(BIN)/python -m tools.compare_random $(SCENARIOS)
+	PATH="$$PATH:$(CACHE)/kubernetes-server/bin" $(BIN)/python -m tools.compare_random $(SCENARIOS)
 
 release-library: $(VENV)/.dev
 	WHOLE_LIBRARY=1 $(PYTEST) -m e2e tests/e2e/test_course.py
 
 release-dashboard: $(VENV)/.dev
-	DASHBOARD_MINUTES=$(MINUTES) $(BIN)/pytest -q -m e2e tests/e2e/test_dashboard_memory.py
+	DASHBOARD_MINUTES=$(MINUTES) $(BIN)/pytest -q --tier release tests/e2e/test_dashboard_memory.py
 
 release-class: $(VENV)/.dev
-	CLASS_DAYS=$(DAYS) $(BIN)/pytest -q -s -m e2e tests/e2e/test_long_use.py -k class
+	CLASS_DAYS=$(DAYS) $(BIN)/pytest -q -s --tier release tests/e2e/test_long_use.py
 
+# The rest of the tier `release`.
 release-faults: $(VENV)/.dev
-	EVERY_FAULT=1 $(PYTEST) -m e2e tests/e2e/test_real_search.py tests/e2e/test_go_operators.py -k 'every_fault or single_fault'
+	$(PYTEST) --tier release --ignore tests/e2e/test_dashboard_memory.py --ignore tests/e2e/test_long_use.py
 
-# This environment's pip runs under each of the Pythons, and an old pip fails under a new Python.
 release-pythons: $(VENV)/.dev $(CONDA_PYTHONS)
-	$(PIP) install --upgrade pip
 	$(BIN)/python tools/pythons.py $(abspath $(BIN)/python) $(CONDA_PYTHONS)
 
 $(CACHE)/python-%/bin/python:
@@ -190,7 +227,7 @@ fmt: $(VENV)/.dev  ## Format, and fix lint errors where possible
 	$(BIN)/ruff check --fix $(SOURCES)
 
 lock: $(BIN)/python  ## Update requirements/ to the newest versions
-	$(PIP) install uv
+	$(INSTALL) uv
 	$(COMPILE) pyproject.toml $(EVERYWHERE) --extra dev --group build --output-file requirements/dev.txt
 	$(COMPILE) pyproject.toml $(EVERYWHERE) --group build --constraints requirements/dev.txt --output-file requirements/run.txt
 	$(COMPILE) pyproject.toml --python-version 3.11 --resolution lowest-direct --extra mqtt --extra testing --output-file requirements/lowest.txt

@@ -38,7 +38,7 @@ def control_plane() -> list[Figure]:
     cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
     os.environ["PATH"] += f"{os.pathsep}{cache}/kubesim/kubernetes-server/bin"
     if missing := [program for program in PROGRAMS if not shutil.which(program)]:
-        raise SystemExit(f"not in PATH: {', '.join(missing)}; .ci/run installs them")
+        raise SystemExit(f"not in PATH: {', '.join(missing)}; .ci/install installs them")
     with new_user() as user:
         user.run("start", "--nodes", 0, "--behavior", "hollow")
         rate, megabytes = asyncio.run(work(*credentials(user.home), [user.pid]))

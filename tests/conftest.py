@@ -17,11 +17,24 @@ from kubesim.api import json_codec
 from kubesim.api.schema import Schema
 from kubesim.sim import collecting_rarely
 
-pytest_plugins = ["tests.durations", "tests.recorded_rules", "tests.seeding", "tests.shared_recordings"]
+pytest_plugins = [
+    "tests.tiers",
+    "tests.deadline",
+    "tests.durations",
+    "tests.recorded_rules",
+    "tests.seeding",
+    "tests.shared_recordings",
+]
 
 GOLDEN = Path(__file__).parent / "golden" / "api_objects.jsonl.gz"  # One object of each shape.
 
 os.environ.pop("COLUMNS", None)  # What is printed is wrapped as it is off a terminal, wherever the tests run.
+
+# The programs that .ci/install gets from conda-forge. A system's docker-compose may be too old.
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "kubesim"
+os.environ["PATH"] = os.pathsep.join(
+    [f"{CACHE}/docker-compose/bin", *os.get_exec_path(), f"{CACHE}/kubernetes-server/bin", f"{CACHE}/go/bin"]
+)
 
 # A script's background job ignores SIGINT, and its subprocesses inherit that. Some tests send SIGINT to a subprocess.
 signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -1,107 +1,118 @@
-"""Marks tests `slow` by their recorded durations, and starts the longest files first.
+"""Keeps the duration of every test file in durations.txt, for the budgets and to start the longest files first.
 
-`pytest --record-durations [PATH...]` updates durations.txt for the tests that it runs. A test without a recorded
-duration is fast. A slow test stays slow until its line is deleted: it may only have been quick because another test had
-already built what they share.
+pytest --record-durations [--tier NAME] [FILE...]   updates the rows of the files whose tests all pass
+pytest --check-budgets                              runs no test; see budget.py
 """
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
+from collections.abc import Generator
 from pathlib import Path
-from typing import NamedTuple
 
 import pytest
 
-FILE = Path(__file__).with_name("durations.txt")
-HEADER = "# Seconds, cases and test. `pytest --record-durations` writes this file; see durations.py.\n"
-SLOW_SECONDS = 0.1  # For one case of a test, on average.
-REPORTED_SECONDS = 10.0  # A fast test that takes longer is reported. That is no failure: the machine may be busy.
+from tests.budget import BUDGET_SECONDS, Duration, Durations, Group, budget_problems, machine_slowdown, seconds_by_file
+from tests.tiers import tier_of
+
+FILE = "tests/durations.txt"
+HEADER = "# Tier, seconds, cases and file. `pytest --record-durations` writes this file; see durations.py.\n"
+CASES = pytest.StashKey[Counter[Group]]()  # Before any test is deselected.
 
 
-class Duration(NamedTuple):
-    """The time of all cases of a test function, with their fixtures."""
-
-    seconds: float
-    cases: int
-
-    @property
-    def is_slow(self) -> bool:
-        return self.seconds >= SLOW_SECONDS * self.cases
+def group_of(item: pytest.Item) -> Group:
+    return Group(tier_of(item), item.nodeid.partition("::")[0])
 
 
-def function_of(node_id: str) -> str:
-    return node_id.partition("[")[0]
+def read_durations(root: Path) -> dict[Group, Duration]:
+    rows = [line.split() for line in (root / FILE).read_text("utf-8").splitlines() if line and line[0] != "#"]
+    return {Group(tier, file): Duration(float(seconds), int(cases)) for tier, seconds, cases, file in rows}
 
 
-def file_of(node_id: str) -> str:
-    return node_id.partition("::")[0]
-
-
-def read_durations(path: Path) -> dict[str, Duration]:
-    rows = [line.split() for line in path.read_text(encoding="utf-8").splitlines() if not line.startswith("#")]
-    return {function: Duration(float(seconds), int(cases)) for seconds, cases, function in rows}
-
-
-def is_defined(function: str, root: Path) -> bool:
-    path = root / file_of(function)
-    return path.is_file() and f"def {function.rpartition('::')[2]}(" in path.read_text(encoding="utf-8")
+def write_durations(root: Path, durations: Durations) -> None:
+    lines = [
+        f"{tier} {seconds:.2f} {cases} {file}\n"
+        for (tier, file), (seconds, cases) in sorted(durations.items())
+        if tier in BUDGET_SECONDS and (root / file).is_file()
+    ]
+    (root / FILE).write_text(HEADER + "".join(lines), encoding="utf-8")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--record-durations", action="store_true", help="update tests/durations.txt")
+    parser.addoption("--record-durations", action="store_true", help=f"update {FILE}")
+    parser.addoption("--check-budgets", action="store_true", help=f"check {FILE} against the tiers' budgets")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if not hasattr(config, "workerinput"):  # The workers of pytest-xdist send their reports to this process.
+    # The workers of pytest-xdist send their reports to the main process.
+    if config.getoption("--record-durations") and not hasattr(config, "workerinput"):
+        if any("::" in argument for argument in config.args):
+            raise pytest.UsageError("--record-durations takes whole files, not single tests")
         config.pluginmanager.register(Recorder(config))
 
 
-@pytest.hookimpl(tryfirst=True)  # Before `-m` selects tests.
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    durations = read_durations(FILE)
-    for item in items:
-        if function_of(item.nodeid) in durations:
-            item.add_marker("slow")
+    config.stash[CASES] = Counter(map(group_of, items))
     if config.getoption("loadscopereorder", True) is False:  # pytest-xdist then hands out the files in this order.
-        seconds = Counter[str]()
-        for function, duration in durations.items():
-            seconds[file_of(function)] += duration.seconds
-        items.sort(key=lambda item: -seconds[file_of(item.nodeid)])
+        seconds = {group: duration.seconds for group, duration in read_durations(config.rootpath).items()}
+        items.sort(key=lambda item: -seconds.get(group_of(item), 0))
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtestloop(session: pytest.Session) -> bool | None:
+    config = session.config
+    if not config.getoption("--check-budgets") or session.testsfailed:  # pytest reports the errors of collection.
+        return None
+    cases = config.stash[CASES]
+    recorded = read_durations(config.rootpath)
+    for tier, budget in BUDGET_SECONDS.items():
+        print(f"{tier:10}{seconds_by_file(tier, cases, recorded).total():5.0f} of {budget} s")
+    for problem in budget_problems(cases, recorded):
+        print(problem)
+        session.testsfailed += 1
+    return True
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """With pytest-xdist, the recorder sees only the reports."""
+    report = yield
+    group = group_of(item)
+    report.group = tuple(group)
+    report.cases_in_group = item.config.stash[CASES][group]
+    return report
 
 
 class Recorder:
-    """Measures the tests of one run."""
+    """Measures one run. A file that ran only in part would look too fast, so it keeps its row."""
 
     def __init__(self, config: pytest.Config) -> None:
         self._config = config
-        self._seconds: dict[str, float] = defaultdict(float)
-        self._fast: set[str] = set()
+        self._seconds = Counter[Group]()
+        self._passed = Counter[Group]()
+        self._cases: dict[Group, int] = {}
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        self._seconds[report.nodeid] += report.duration
-        if "slow" not in report.keywords and "e2e" not in report.keywords:
-            self._fast.add(report.nodeid)
+        if not hasattr(report, "group"):  # A worker has crashed.
+            return
+        group = Group(*report.group)
+        self._cases[group] = report.cases_in_group
+        self._seconds[group] += report.duration
+        if report.when == "call" and report.passed:
+            self._passed[group] += 1
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        if self._config.getoption("--record-durations"):
-            self._write()
-            return
-        long = {function_of(node_id) for node_id in self._fast if self._seconds[node_id] > REPORTED_SECONDS}
-        for function in sorted(long):
-            terminalreporter.write_line(
-                f"{function} took over {REPORTED_SECONDS:g} s; if it is new, use --record-durations"
-            )
-
-    def _write(self) -> None:
-        measured: dict[str, Duration] = {}
-        for node_id, seconds in self._seconds.items():
-            before = measured.get(function_of(node_id), Duration(0, 0))
-            measured[function_of(node_id)] = Duration(before.seconds + seconds, before.cases + 1)
-        recorded = read_durations(FILE)
-        lines = [
-            f"{duration.seconds:.2f} {duration.cases} {function}\n"
-            for function, duration in sorted((recorded | measured).items())
-            if (duration.is_slow or function in recorded) and is_defined(function, self._config.rootpath)
-        ]
-        FILE.write_text(HEADER + "".join(lines), encoding="utf-8")
+        measured = {}
+        for group, cases in self._cases.items():
+            if self._passed[group] == cases:
+                measured[group] = Duration(self._seconds[group], cases)
+            else:
+                terminalreporter.line(f"Not recorded: {group.file} ({self._passed[group]} of {cases} cases passed)")
+        durations = read_durations(self._config.rootpath)
+        # Files that were named have probably changed, so they say nothing about the machine.
+        slowdown = 1.0 if self._config.getoption("file_or_dir") else machine_slowdown(measured, durations)
+        for group, (seconds, cases) in measured.items():
+            durations[group] = Duration(seconds / slowdown, cases)
+        write_durations(self._config.rootpath, durations)
+        terminalreporter.line(f"Rows updated in {FILE}: {len(measured)}. Their times were divided by {slowdown:.2f}.")

@@ -1,7 +1,7 @@
 """Checks that the test suite makes a component record each built-in rule.
 
 The suite is several runs of pytest, so each process lists its rules in the directory `$RECORDED_RULES`. After the last
-run, `python -m tests.recorded_rules` names the rules that are in no list. .ci/run does both.
+run, `python -m tests.recorded_rules` names the rules that are in no list. `make release-check` does both.
 """
 
 from __future__ import annotations

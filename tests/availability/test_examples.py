@@ -13,7 +13,8 @@ from kubesim.cli.main import kubesim
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
-pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
+# On a busy machine, a search can exceed the default.
+pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "availability"
 POD = "spec.template.spec."

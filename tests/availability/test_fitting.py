@@ -15,7 +15,8 @@ from kubesim.kubectl.manifests import parse_manifests
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
-pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
+# On a busy machine, a search can exceed the default.
+pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
 
 WEB = """
 apiVersion: apps/v1

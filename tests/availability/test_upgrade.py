@@ -16,7 +16,8 @@ from kubesim.cli.main import kubesim
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
-pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
+# On a busy machine, a search can exceed the default.
+pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
 
 WEB = """
 apiVersion: apps/v1

@@ -13,6 +13,8 @@ from kubesim.apiserver.admission import default_toleration_seconds
 from kubesim.kubelet.back_off import BackOff
 from tests.cli.conftest import Call
 
+pytestmark = pytest.mark.full("searches")
+
 SECOND = 10**9
 
 

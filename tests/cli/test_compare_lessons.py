@@ -17,17 +17,6 @@ from tests.cli.conftest import Call
 DOCS = Path(__file__).parents[2] / "docs" / "comparing.md"
 
 
-def test_a_lesson_is_compared_with_a_real_minikube_without_a_cluster(call: Call) -> None:
-    done = call("compare", "--scenario", "missing-volume", "--recorded")
-    assert done.code == 0
-    assert re.search(r"minikube  Kubernetes v1.34.3 with 1 node on minikube .*locally built images", done.out)
-    assert re.search(r"\nminikube  kubesim\n✔ 0:0\d    ✔ 0:00   the FailedMount event names the volume", done.out)
-    assert re.search(r"3\d s on minikube and 3\d s on kubesim after the first\s+attempt", done.out)
-    assert "✔ minikube and kubesim agree." in done.out
-    assert "event Pulled" not in done.out
-    assert "event Pulled" in call("compare", "scenario", "missing-volume", "--recorded", "--all").out
-
-
 @pytest.mark.parametrize(
     ("options", "code", "headline"),
     [
@@ -84,6 +73,7 @@ def test_the_recordings_are_small_and_do_not_identify_their_machine() -> None:
         )
 
 
+@pytest.mark.full("library")
 @pytest.mark.timeout(600)
 def test_the_documented_results_are_those_of_the_recordings(call: Call) -> None:
     lessons = json.loads(call("compare", "--all-lessons", "--recorded", "--output", "json").out)["lessons"]

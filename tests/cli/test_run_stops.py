@@ -10,11 +10,11 @@ from kubesim.cli import run as run_module
 from kubesim.cli.markdown_text import styled
 from kubesim.cli.stop_printer import StopPrinter
 from kubesim.cli.timeline import Timeline
-from kubesim.lessons.scenario import find_scenario, library, load_scenario, run_scenario
+from kubesim.lessons.scenario import find_scenario, load_scenario, run_scenario
 from kubesim.lessons.scenario.live_stops import LiveStops
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
-from tests.presentation.stops.lessons import lesson_rows
+from tests.presentation.stops.lessons import COURSE, lesson_rows
 
 HEAD = """\
 apiVersion: kubesim.dev/v1alpha1
@@ -36,7 +36,6 @@ WRITTEN = """\
         - {see: pod_ready, after: 10s, title: Later, say: It is ready.}
         - {see: fault, title: Never, say: A false sentence.}
 """
-WITH_STOPS = [name for name in library() if "  stops:" in find_scenario(name).read_text(encoding="utf-8")]
 
 
 @pytest.fixture
@@ -122,7 +121,7 @@ def test_a_run_without_written_stops_needs_no_details_and_encodes_nothing(call, 
     assert call("run", str(scenario())).code == 0
 
 
-@pytest.mark.parametrize("name", sorted({*WITH_STOPS, "drain"}))
+@pytest.mark.parametrize("name", [*COURSE, "drain"])
 def test_the_terminal_has_the_same_stops_as_the_page(name):
     loaded = load_scenario(find_scenario(name))
     live = LiveStops(loaded)

@@ -95,6 +95,7 @@ def resource_metric(name, average):
     return {"type": "Resource", "resource": {"name": name, "target": {"type": "AverageValue", "averageValue": average}}}
 
 
+@pytest.mark.full("library")
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", list(library()))
 def test_a_lesson_is_the_same_with_and_without_skipping(name, monkeypatch):
@@ -163,6 +164,7 @@ async def inject(cluster, verb, target, seconds):
     faults.repair("node-1", "control-plane")
 
 
+@pytest.mark.full("searches")
 @pytest.mark.timeout(1800)
 @settings(max_examples=25, phases=[Phase.explicit, Phase.generate])
 @given(

@@ -24,15 +24,19 @@ def artifacts() -> BuildArtifacts:
         return build_artifacts(VISIT)
 
 
-@pytest.fixture(scope="module")
-def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The server's root. The site is in its directory `class`, as on GitHub Pages."""
+@pytest.fixture
+def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The server's root. The site is in its directory `class`, as on GitHub Pages.
+
+    Unless the test is marked `full`, the site has only two lessons: that of the home page, and node-failure.
+    """
+    name, lessons = ("site", []) if request.node.get_closest_marker("full") else ("small-site", ["node-failure"])
     require("node", "npm")
     own = tmp_path_factory.getbasetemp()
-    root = (own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / "site"
+    root = (own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / name
     with locked(VISIT):
         if not (root / "class" / "index.html").exists():
-            build_site(root / "class", VISIT)
+            build_site(root / "class", VISIT, lessons=lessons)
     return root
 
 

@@ -42,7 +42,6 @@ PROGRAMS = {
     "test_exercise": ("kubectl",),
     "test_explain": ("kubectl",),
     "test_fidelity_timeline": ("kubectl", "bash"),
-    "test_fresh_clone": ("git", "make"),
     "test_fuzz_http": ("kubectl",),
     "test_go_operators": ("go", "gofmt"),
     "test_helm": (),
@@ -148,7 +147,7 @@ def _programs_are_there(request: pytest.FixtureRequest) -> None:
 def require(*programs: str) -> None:
     missing = [program for program in programs if shutil.which(program) is None]
     if missing:
-        without(f"{', '.join(missing)} is not installed; .ci/run shows how")
+        without(f"{', '.join(missing)} is not installed; .ci/install installs it")
 
 
 def without(what: str) -> NoReturn:

@@ -51,6 +51,7 @@ def test_kubectl_top_works_only_with_the_metrics_server_addon(served: Any) -> No
     kubesim("resume")
 
 
+@pytest.mark.full("programs")
 def test_an_addon_stays_enabled_after_a_restart(served: Any) -> None:
     served.kubesim("addons", "enable", "metrics-server")
     served.kubesim("stop")

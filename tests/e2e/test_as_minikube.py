@@ -19,7 +19,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 
 THEIR_TEST = """
 def test_a_deployment_comes_up(k8s):

@@ -14,7 +14,7 @@ from tests.cli.conftest import Call, call
 
 __all__ = ["call"]
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600), pytest.mark.full("programs")]
 
 # CI downloads nothing, so the system's Python and its installers are mocks. They link to the kubesim under test.
 PYTHON = f"""\

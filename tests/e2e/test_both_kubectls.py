@@ -31,7 +31,7 @@ from tests.kubectl.random_objects import KINDS, LEAST, create_random
 from tests.kubectl.recorded import by_a_process, text_in
 from tests.seeding import seeds
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900), pytest.mark.full("programs")]
 
 FORMATS = (
     "", "-o wide --show-labels", "-o yaml", "-o json --show-managed-fields", "-o kyaml", "-o name",

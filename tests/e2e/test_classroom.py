@@ -83,6 +83,7 @@ def test_a_teacher_sees_who_needs_help(classroom: Classroom, browser: Any) -> No
     assert browser.complaints == []
 
 
+@pytest.mark.full("browser")
 def test_a_name_received_over_mqtt_is_not_rendered_as_html(classroom: Classroom, browser: Any) -> None:
     name = "<img src=x onerror=alert(1)>"
     classroom.tell(name, "bridge", state="online")

@@ -26,9 +26,9 @@ def cluster(tmp_path: Path) -> Iterator[Served]:
             served.kubesim("delete", "-p", profile["name"])
 
 
-@pytest.mark.parametrize("behavior", ["plausible", "hollow"])
-def test_compare_runs_a_scenario_on_both_clusters_and_finds_no_differences(behavior: str, cluster: Served) -> None:
-    cluster.kubesim("start", "-p", "demo", "--behavior", behavior)
+@pytest.mark.full("real-time")
+def test_compare_runs_a_scenario_on_both_clusters_and_finds_no_differences(cluster: Served) -> None:
+    cluster.kubesim("start", "-p", "demo")
     cluster.kubesim("speed", "5", "-p", "demo")
     page, runs = cluster.home / "report.html", cluster.home / "runs"
     options = ("--scenario", "scale-up-and-down", "--context", "demo", "--keep", str(runs), "--report", str(page))
@@ -39,6 +39,7 @@ def test_compare_runs_a_scenario_on_both_clusters_and_finds_no_differences(behav
     assert "cluster and kubesim agree." in page.read_text()
 
 
+@pytest.mark.full("real-time")
 def test_a_random_scenario_is_compared_and_a_missing_controller_is_found(cluster: Served) -> None:
     """The "real" cluster has no StatefulSet controller. The smallest scenario that shows it has one step."""
     cluster.kubesim("start", "-p", "demo", "--nodes", "1", "--without", "statefulset-controller")

@@ -13,7 +13,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 
 SECONDS_MAX = 60
 PARTS = {

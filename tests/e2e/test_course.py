@@ -48,6 +48,7 @@ def student(unstarted: Served, programs_of, monkeypatch: pytest.MonkeyPatch) -> 
     return unstarted
 
 
+@pytest.mark.full("programs")
 @pytest.mark.parametrize("name", courses() if EVERYTHING else ["first-class"])
 def test_every_course_step_fails_at_first_and_passes_with_its_solution(
     name: str, student: Served, call: Call, monkeypatch: pytest.MonkeyPatch
@@ -84,6 +85,7 @@ def questions_in(step: str) -> int:
     return sum(len(each.ask) if each.stops is None else sum(bool(stop.ask) for stop in each.stops) for each in steps)
 
 
+@pytest.mark.full("programs")
 def test_the_first_class_can_be_pasted_from_its_page(student: Served) -> None:
     first, *others = SHELL_BLOCK.findall(PAGE.read_text(encoding="utf-8"))
     done = student.try_("bash", "-ec", "".join([first, "kubesim speed 5\n", *others]), seconds=600)
@@ -91,6 +93,7 @@ def test_the_first_class_can_be_pasted_from_its_page(student: Served) -> None:
     assert "Welcome to nginx!" in done.output
 
 
+@pytest.mark.full("programs")
 def test_a_course_starts_in_the_dashboard_even_at_a_lesson(
     student: Served, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -104,6 +107,7 @@ def test_a_course_starts_in_the_dashboard_even_at_a_lesson(
     assert found["next"]["id"] == "practice/change-the-spec"
 
 
+@pytest.mark.full("programs")
 def test_the_page_leads_through_a_lesson_to_an_exercise(student: Served, call: Call) -> None:
     assert "`kubesim course next -p mine` checks" in call("course", "start", "first-class", "2", "-p", "mine").out
     profile = Profile(student.home / "profiles", "mine")
@@ -129,6 +133,7 @@ def test_the_page_leads_through_a_lesson_to_an_exercise(student: Served, call: C
     assert "3. Services (step 3 of 4)" in call("course", "next", "-p", "mine").out
 
 
+@pytest.mark.full("programs")
 def test_a_failed_check_says_if_kubectl_uses_another_cluster(student: Served, call: Call) -> None:
     call("course", "start", "first-class")
     assert "--wait 60" in call("exercise", "check").err
@@ -139,6 +144,7 @@ def test_a_failed_check_says_if_kubectl_uses_another_cluster(student: Served, ca
     assert 'the context "other"; `kubectl config use-context exercise`' in call("course", "next").err
 
 
+@pytest.mark.full("programs")
 def test_a_stopped_step_is_restored_with_its_work(student: Served, call: Call) -> None:
     profile = Profile(student.home / "profiles", "exercise")
     call("course", "start", "first-class")

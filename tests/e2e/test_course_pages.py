@@ -80,6 +80,7 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     student.sees("What you have learned")
 
 
+@pytest.mark.full("browser")
 def test_a_stopped_step_shows_its_last_state_and_a_reload_restores_it(
     address: str, unstarted: Served, browser: Browser
 ) -> None:

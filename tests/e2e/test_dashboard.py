@@ -35,6 +35,7 @@ def test_the_dashboard_can_fail_a_node_and_shows_the_effects(served: Any, browse
     assert browser.complaints == []
 
 
+@pytest.mark.full("browser")
 def test_a_pod_shows_its_events_scheduling_connectivity_and_history(served: Any, browser: Any) -> None:
     served.kubesim("resume")
     served.kubectl("run", "client", "--image=nginx")
@@ -60,6 +61,7 @@ def test_a_pod_shows_its_events_scheduling_connectivity_and_history(served: Any,
     assert browser.complaints == []
 
 
+@pytest.mark.full("browser")
 def test_a_failure_can_be_watched_rewound_saved_and_repeated_with_the_keyboard(
     unstarted: Any, browser: Any, tmp_path: Path
 ) -> None:
@@ -101,6 +103,7 @@ def test_a_failure_can_be_watched_rewound_saved_and_repeated_with_the_keyboard(
     assert browser.complaints == []
 
 
+@pytest.mark.full("browser")
 @pytest.mark.parametrize("theme", ["light", "dark"])
 def test_all_controls_have_names_and_all_texts_enough_contrast(served: Any, browser: Any, theme: str) -> None:
     open_details(browser, served)
@@ -121,6 +124,7 @@ def test_all_controls_have_names_and_all_texts_enough_contrast(served: Any, brow
     assert browser.complaints == []
 
 
+@pytest.mark.full("browser")
 def test_exercise_goals_are_checked_off_while_a_student_works(unstarted: Any, browser: Any, tmp_path: Path) -> None:
     folder = tmp_path / "half"
     unstarted.kubesim("new", "exercise", str(folder))
@@ -142,6 +146,7 @@ def test_exercise_goals_are_checked_off_while_a_student_works(unstarted: Any, br
     assert browser.pale_texts() == []
 
 
+@pytest.mark.full("browser")
 def test_logs_scaling_a_shell_and_an_editor_are_on_the_page(unstarted: Any, browser: Any) -> None:
     unstarted.kubesim("start")
     open_details(browser, unstarted)
@@ -172,6 +177,7 @@ def test_logs_scaling_a_shell_and_an_editor_are_on_the_page(unstarted: Any, brow
     assert browser.complaints == []
 
 
+@pytest.mark.full("browser")
 def test_a_course_leads_from_a_text_with_commands_to_a_lesson_that_waits(unstarted: Any, browser: Any) -> None:
     unstarted.kubesim("exercise", "start", "image-that-is-not-there")
     open_details(browser, unstarted, "-p", "exercise")
@@ -201,6 +207,7 @@ def test_a_course_leads_from_a_text_with_commands_to_a_lesson_that_waits(unstart
     browser.reads(".node .pod", "ContainerCreating")
 
 
+@pytest.mark.full("browser")
 def test_a_running_cluster_shows_its_reconciles_and_their_source(unstarted: Any, browser: Any) -> None:
     unstarted.kubesim("start")
     open_details(browser, unstarted)
@@ -220,6 +227,7 @@ def test_a_running_cluster_shows_its_reconciles_and_their_source(unstarted: Any,
     assert browser.complaints == []
 
 
+@pytest.mark.full("browser")
 def test_the_dashboard_opens_with_a_figure_whose_components_open_by_keyboard(unstarted: Any, browser: Any) -> None:
     unstarted.kubesim("start")
     browser.open(unstarted.kubesim("dashboard", "--url").strip())
@@ -244,6 +252,7 @@ def test_the_dashboard_opens_with_a_figure_whose_components_open_by_keyboard(uns
     assert browser.complaints == []
 
 
+@pytest.mark.full("browser")
 def test_an_error_in_the_page_is_not_reported_as_a_stopped_cluster(served: Any, browser: Any) -> None:
     browser.before_every_page(
         """{

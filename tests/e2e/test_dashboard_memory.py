@@ -39,7 +39,7 @@ HOLD_RESETS = """{
   };
 }"""
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(MINUTES * 60 + 600)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(MINUTES * 60 + 600), pytest.mark.full("release")]
 
 
 async def while_pods_change(

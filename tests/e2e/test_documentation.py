@@ -168,6 +168,7 @@ def simulated() -> list[str]:
     return list(dict.fromkeys(found))
 
 
+@pytest.mark.full("programs")
 @pytest.mark.parametrize("text", simulated())
 def test_a_command_that_needs_no_cluster_runs(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
@@ -191,6 +192,7 @@ def snippets() -> Iterator[tuple[str, str]]:
             yield ".".join(path.relative_to(ROOT).with_suffix("").parts), code
 
 
+@pytest.mark.full("programs")
 @pytest.mark.parametrize(("name", "code"), [pytest.param(*found, id=found[0]) for found in snippets()])
 def test_a_snippet_runs(name: str, code: str, tmp_path: Path) -> None:
     names: dict[str, Any] = {} if name.endswith(".md") else dict(vars(importlib.import_module(name)))
@@ -231,6 +233,7 @@ def served_commands() -> dict[str, list[Shown]]:
     return dict(sorted(found.items(), key=lambda page: page[0] == "README.md"))
 
 
+@pytest.mark.full("programs")
 @pytest.mark.e2e
 @pytest.mark.timeout(1200)
 def test_the_commands_for_a_served_cluster_work_in_order(served: Any, tmp_path: Path) -> None:
@@ -262,6 +265,7 @@ def test_the_commands_for_a_served_cluster_work_in_order(served: Any, tmp_path: 
     assert failed == []
 
 
+@pytest.mark.full("programs")
 @pytest.mark.e2e
 def test_the_page_about_etcd_works_from_top_to_bottom(served: Any, tmp_path: Path, unused_ports: int) -> None:
     page = (ROOT / WITH_CLUSTERS_OF_ITS_OWN).read_text(encoding="utf-8")

@@ -10,7 +10,7 @@ THEIRS = """{
     "kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "theirs", "namespace": "default"},
     "data": {"from": "etcdctl"}
 }"""
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 
 
 def test_a_cluster_stores_its_objects_in_a_real_etcd_across_restarts(unstarted: Any, real_etcd: Any) -> None:

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import pytest
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 
 SECONDS_MAX = 30
 TXN = 'mod("a") > "0"\n\nput a changed\nget a\n\nget missing\n\n'

@@ -66,6 +66,7 @@ def test_a_student_fixes_a_service_and_restarts_the_exercise(student: Student) -
     assert '"service-without-an-answer" is in progress, and your work in it would be lost' in told
 
 
+@pytest.mark.full("programs")
 def test_a_restart_keeps_the_initial_state_that_goals_compare_with(student: Student) -> None:
     main = (sys.executable, "-m", "kubesim.cli.main")
     student.start("over-the-quota")
@@ -75,6 +76,7 @@ def test_a_restart_keeps_the_initial_state_that_goals_compare_with(student: Stud
     assert "unchanged: resourcequota/team-search differed in spec.hard.pods" in student.exercise("check")[1]
 
 
+@pytest.mark.full("programs")
 def test_exercises_in_third_party_formats_start_fail_are_solved_and_pass(
     student: Student, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
@@ -105,6 +107,7 @@ def test_exercises_in_third_party_formats_start_fail_are_solved_and_pass(
     assert student.check() == [True, True, True]
 
 
+@pytest.mark.full("programs")
 def test_a_class_and_an_agent_are_graded_on_separate_clusters(student: Student, tmp_path: Path) -> None:
     for name, replicas in (("alice", 3), ("bob", 2)):
         folder = tmp_path / "class" / name / "small-exam"
@@ -124,6 +127,7 @@ def test_a_class_and_an_agent_are_graded_on_separate_clusters(student: Student, 
     assert (graded.code, "3/3 ✔" in graded.output) == (0, True), graded.output
 
 
+@pytest.mark.full("programs")
 def test_a_grade_explains_what_a_submission_cannot_show(student: Student, tmp_path: Path) -> None:
     files = {
         "disk-that-must-be-changed/machine.txt": "node-9",
@@ -145,6 +149,7 @@ def test_a_grade_explains_what_a_submission_cannot_show(student: Student, tmp_pa
     assert overlay["notes"][0].startswith("a kustomization is not applied without a script")
 
 
+@pytest.mark.full("programs")
 def test_an_export_beside_its_backup_is_a_solution_and_a_missing_command_is_reported(
     student: Student, tmp_path: Path
 ) -> None:
@@ -168,6 +173,7 @@ def test_an_export_beside_its_backup_is_a_solution_and_a_missing_command_is_repo
     assert bo["problem"] == "solve.sh: line 1: kubctl: command not found"
 
 
+@pytest.mark.full("programs")
 def test_a_graded_agent_reaches_neither_the_hints_nor_the_host(student: Student, tmp_path: Path) -> None:
     hook, script, seen = (tmp_path / name for name in ("hook.json", "agent.sh", "seen"))
     script.write_text(

@@ -12,7 +12,7 @@ import pytest
 
 from tests.e2e.conftest import report_retry
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900), pytest.mark.full("real-time")]
 GOLDEN = Path(__file__).parent.parent / "golden" / "timelines"
 ENTRIES = 1858  # Of all recordings: their own number.
 # Known differences, by recording: as in tests/fidelity/test_timelines.py, but for `apply`, which takes time here.

@@ -18,7 +18,7 @@ import pytest
 from tests.e2e.http_fuzz import Client
 from tests.seeding import seeds
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900), pytest.mark.full("programs")]
 
 HERE = Path(__file__).parent
 SECONDS_MAX = 600

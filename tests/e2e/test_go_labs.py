@@ -10,7 +10,7 @@ from tests.cli.conftest import Call, call
 
 __all__ = ["call"]
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900), pytest.mark.full("programs")]
 
 
 def write_solution(directory: Path, command: str) -> str:

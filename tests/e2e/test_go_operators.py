@@ -23,7 +23,7 @@ from kubesim.system.sockets import reserved_port
 from kubesim.testing import crd, executable, faults, simulate
 from kubesim.testing.hosting import lockstep
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(3600)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(3600), pytest.mark.full("searches")]
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "go-operators"
 UNUSUAL = Path(__file__).parent / "go_program"
@@ -90,7 +90,7 @@ def test_a_bug_is_found_and_the_fixed_operator_passes_the_same_faults(
     simulate(operator=f"{operator} --repaired {name}", runs=runs + 1, **options)(create_and_change)()
 
 
-@pytest.mark.skipif("EVERY_FAULT" not in os.environ, reason="takes minutes; part of `make release-check`")
+@pytest.mark.full("release")
 @pytest.mark.parametrize(("name", "finding"), [(name, finding) for name, _, finding in BUGS])
 def test_the_command_finds_each_bug_and_no_single_fault_breaks_the_fixed_operator(
     binaries: Path, name: str, finding: str

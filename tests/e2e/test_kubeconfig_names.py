@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from kubesim.serve.profiles import kubeconfig
 from kubesim.serve.profiles.profile import NAME
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 
 THEIRS = "my.work"  # Not a valid profile name, so no generated name is the same.
 EXISTING = {

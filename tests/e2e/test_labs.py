@@ -17,7 +17,7 @@ CONTROLLERS = (
     SOLUTIONS / "node-controller" / "reference" / "node_controller.py",
 )
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 
 
 def test_the_reference_scheduler_runs_unchanged_on_a_served_cluster(served: Served) -> None:

@@ -7,19 +7,18 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.exercise.course import read_course
 from kubesim.lessons.scenario.library import library
 from kubesim.web.report import report_of
 from tests.e2e.browser import Browser
 from tests.e2e.lesson_pages import CHECKS, STOP, count_stops
 from tests.e2e.picture_pages import serious_violations
-from tests.presentation.stops.lessons import lesson_rows
+from tests.presentation.stops.lessons import COURSE, lesson_rows
+from tests.tiers import full_cases
 
 pytestmark = pytest.mark.e2e
 
 PHONE = (390, 844)
 LAPTOP = (1366, 768)
-COURSE = [step.removeprefix("lesson/") for step in read_course("control-plane").steps if step.startswith("lesson/")]
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +27,7 @@ def window(chromium: Browser) -> Iterator[Browser]:
         yield chromium
 
 
-@pytest.mark.parametrize("name", library())
+@pytest.mark.parametrize("name", full_cases("browser", library(), in_ci=["node-failure", "drain"]))
 def test_every_stop_is_readable_and_its_movement_can_be_drawn(window: Browser, tmp_path: Path, name: str) -> None:
     page = tmp_path / "lesson.html"
     page.write_text(report_of(lesson_rows(name)), encoding="utf-8")

@@ -23,9 +23,13 @@ from kubesim.serve.profiles import certificates
 
 DAYS = int(os.environ.get("CLASS_DAYS", "0"))
 ROUND_SECONDS = 1800 if DAYS else 300
-ROUNDS_A_DAY = 48 if DAYS else 8  # `make e2e` plays three days of forty minutes.
+ROUNDS_A_DAY = 48 if DAYS else 8  # Without CLASS_DAYS: three days of forty minutes.
 
-pytestmark = [pytest.mark.e2e, pytest.mark.skipif(sys.platform != "linux", reason="processes are measured in /proc")]
+pytestmark = [
+    pytest.mark.e2e,
+    pytest.mark.skipif(sys.platform != "linux", reason="processes are measured in /proc"),
+    pytest.mark.full("real-time"),
+]
 
 
 class Day(NamedTuple):
@@ -71,6 +75,7 @@ def add_workloads(user: User) -> None:
         user.ask("POST", "/apis/batch/v1/namespaces/default/cronjobs", cron)
 
 
+@pytest.mark.full("release")
 @pytest.mark.timeout(600 + 600 * DAYS)
 def test_resource_use_does_not_grow_after_the_second_day_of_a_class(user: User, browser: Any) -> None:
     user.run("start", "--nodes", 4, "--speed", 600)
@@ -97,6 +102,7 @@ def test_resource_use_does_not_grow_after_the_second_day_of_a_class(user: User, 
     assert not traceback, rest[:4000]
 
 
+@pytest.mark.full("release")
 @pytest.mark.parametrize("clock", ["pause", "speed 0.001", "speed 600"])
 def test_the_memory_used_for_history_stays_within_the_history_limit(user: User, clock: str) -> None:
     user.run("start", "--nodes", 1, "--history", "64MB")

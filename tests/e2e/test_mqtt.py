@@ -66,6 +66,7 @@ def test_mqtt_messages_match_the_trace_in_order_per_topic(
     assert node.fields["ready"] == "Unknown"
 
 
+@pytest.mark.full("programs")
 def test_a_stopped_or_frozen_broker_does_not_block_the_cluster_or_lose_messages(
     broker: Broker, watch: Callable[..., Watcher], cluster: Served
 ) -> None:
@@ -97,6 +98,7 @@ def test_a_stopped_or_frozen_broker_does_not_block_the_cluster_or_lose_messages(
     assert any("asleep" in topic for topic in published), "the cluster publishes its states again"
 
 
+@pytest.mark.full("programs")
 def test_a_fault_sent_over_mqtt_is_injected_and_acknowledged(
     broker: Broker, watch: Callable[..., Watcher], cluster: Served
 ) -> None:
@@ -120,6 +122,7 @@ def test_a_fault_sent_over_mqtt_is_injected_and_acknowledged(
     assert [(row["cluster"], row["nodesDown"], row["mode"]) for row in rows] == [("kubesim", ["node-1"], "paused")]
 
 
+@pytest.mark.full("programs")
 def test_commands_are_refused_unless_they_were_allowed(
     broker: Broker, watch: Callable[..., Watcher], cluster: Served
 ) -> None:
@@ -131,6 +134,7 @@ def test_commands_are_refused_unless_they_were_allowed(
     assert "running" in watcher.latest("/components/kubelet.node-1/").payload
 
 
+@pytest.mark.full("programs")
 def test_a_broker_with_password_and_tls_is_supported(
     watch: Callable[..., Watcher], cluster: Served, tmp_path: Path
 ) -> None:
@@ -162,6 +166,7 @@ def test_a_broker_with_password_and_tls_is_supported(
         broker.stop()
 
 
+@pytest.mark.full("programs")
 @pytest.mark.parametrize("has_broker", [True, False])
 def test_a_teacher_sees_goals_hints_and_pod_errors(broker: Broker, tmp_path: Path, *, has_broker: bool) -> None:
     cluster = Served(tmp_path)

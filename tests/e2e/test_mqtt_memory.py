@@ -13,7 +13,7 @@ import pytest
 from tests.e2e.brokers import Broker, Watcher, command, until
 from tests.e2e.conftest import Served
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("real-time")]
 BASE = "room/kubesim/kubesim"
 
 

@@ -14,7 +14,7 @@ import pytest
 
 from tests.interop.compose.test_as_compose import CASES, written
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 TWO_CRASH = """
 apiVersion: kubesim.dev/v1alpha1
 kind: Scenario

@@ -10,7 +10,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600), pytest.mark.full("programs")]
 
 FOLDER = Path(__file__).parents[2] / "examples" / "notebooks"
 SHOWN = {

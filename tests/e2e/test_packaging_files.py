@@ -12,7 +12,7 @@ import yaml
 
 from tests.e2e.conftest import Done, Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900), pytest.mark.full("programs")]
 
 ROOT = Path(__file__).parents[2]
 SINGLE_REPLICA = """

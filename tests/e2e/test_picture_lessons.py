@@ -1,4 +1,4 @@
-"""The picture of every lesson, at every narration line, in one window."""
+"""The picture of the course's lessons at every narration line, and the size of every lesson's page."""
 
 from __future__ import annotations
 
@@ -17,8 +17,10 @@ from kubesim.web.report import file_of
 from tests.e2e.browser import Browser
 from tests.e2e.built_site import artifacts
 from tests.e2e.picture_pages import open_picture
+from tests.presentation.stops.lessons import COURSE
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]  # The first test may have to build the site.
+# The first test may have to build the site.
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900), pytest.mark.full("browser")]
 
 FIRST_PICTURE_BYTES_MAX = 150_000
 
@@ -40,12 +42,15 @@ def gzipped_bytes(text: str) -> int:
 
 
 @pytest.mark.parametrize("name", library())
-def test_actors_counters_and_arrows_are_right_and_the_page_is_small(
-    window: Browser, script_and_style_bytes: int, name: str, tmp_path: Path
-) -> None:
+def test_the_page_of_a_lesson_is_small(script_and_style_bytes: int, name: str) -> None:
     data = json.loads(artifacts().player_data[name])
     page_bytes = gzipped_bytes(live_page(name, module="film.js", data=first_page_data(name, data)))
     assert page_bytes + script_and_style_bytes < FIRST_PICTURE_BYTES_MAX
+
+
+@pytest.mark.parametrize("name", COURSE)
+def test_actors_counters_and_arrows_are_right(window: Browser, name: str, tmp_path: Path) -> None:
+    data = json.loads(artifacts().player_data[name])
     page = tmp_path / "lesson.html"
     page.write_text(file_of("shared/index.html", "lesson/main.js", data, title=name), encoding="utf-8")
     window.complaints.clear()

@@ -15,7 +15,7 @@ import pytest
 
 from tests.e2e.conftest import SECONDS_MAX, Served
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 
 Ask = Callable[[str], list[Any]]
 KUBELET = "/api/v1/nodes/node-1/proxy/metrics"

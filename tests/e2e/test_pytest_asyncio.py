@@ -8,7 +8,7 @@ import pytest
 
 from tests.e2e.conftest import without
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 pytest_plugins = ["pytester"]
 
 TESTS = """

@@ -47,6 +47,7 @@ def test_the_official_python_client_works(served: Any, needs: Needs) -> None:
     served.run(sys.executable, str(PROGRAMS / "official_client.py"))
 
 
+@pytest.mark.full("programs")
 def test_the_kr8s_client_works(served: Any, needs: Needs) -> None:
     needs("kr8s")
     served.run(sys.executable, str(PROGRAMS / "kr8s_client.py"))
@@ -69,6 +70,7 @@ def operator(served: Any, needs: Needs) -> Iterator[Any]:
             print(log.read_text())
 
 
+@pytest.mark.full("programs")
 def test_a_kopf_operator_works(operator: Any, served: Any) -> None:
     kubectl = served.kubectl
     refused = served.try_("kubectl", "apply", "-f", "-", stdin=BAD)

@@ -17,7 +17,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 
 PORT = (sys.executable, "-u", str(Path(__file__).parent / "programs" / "kubelet_port.py"))
 

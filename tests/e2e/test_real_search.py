@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import subprocess
 import sys
 from pathlib import Path
@@ -13,7 +12,7 @@ import pytest
 
 from kubesim.testing.workloads import made, selected
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(7200)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(7200), pytest.mark.full("searches")]
 
 MANAGER = ["kube-controller-manager", "--kubeconfig={kubeconfig}", "--secure-port=0"]
 ROLLOUT_CONTROLLERS = ",".join(
@@ -47,7 +46,7 @@ def test_the_real_controller_manager_passes_the_first_faults(tmp_path: Path) -> 
     assert coverage["families"]["crash_after_each_write"]["tried"] > 0
 
 
-@pytest.mark.skipif("EVERY_FAULT" not in os.environ, reason="takes minutes; part of `make release-check`")
+@pytest.mark.full("release")
 class TestEveryFault:
     def test_the_real_controller_manager_passes_every_fault_family_with_leader_election(self, tmp_path: Path) -> None:
         """After a crash it waits for its old Lease to expire, and a partitioned leader stops writing."""

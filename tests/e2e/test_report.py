@@ -52,6 +52,7 @@ def test_two_runs_are_drawn_on_one_scale(browser: Any, tmp_path: Path) -> None:
     assert browser.complaints == []
 
 
+@pytest.mark.full("browser")
 def test_headlines_are_plain_language_and_waits_are_drawn_to_scale(browser: Any, report_url: str) -> None:
     """The node is Ready=Unknown for five of the run's eight minutes."""
     browser.open(f"{report_url}#at=0&ask=0")
@@ -64,6 +65,7 @@ def test_headlines_are_plain_language_and_waits_are_drawn_to_scale(browser: Any,
     )
 
 
+@pytest.mark.full("browser")
 @pytest.mark.parametrize("fragment", ["details&t=95", "details&t=95&embed"])
 def test_in_a_frame_nothing_covers_the_controls(browser: Any, report_url: str, fragment: str) -> None:
     browser.open(f"{report_url}#{fragment}")
@@ -76,6 +78,7 @@ def test_in_a_frame_nothing_covers_the_controls(browser: Any, report_url: str, f
         )
 
 
+@pytest.mark.full("browser")
 def test_a_long_word_does_not_widen_the_page(browser: Any, tmp_path: Path) -> None:
     word, name, page = "w" * 2000, "n" * 63, tmp_path / "run.html"
     commands = f"[run {name} --image={name}, expose pod {name} --port=80, annotate pod {name} a={word}]"

@@ -4,7 +4,7 @@ import pytest
 
 from tests.e2e.live_pages import run_part
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
 
 def test_a_traced_packet_passes_the_rules_of_the_clients_node(unstarted, browser):

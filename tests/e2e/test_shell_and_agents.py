@@ -60,6 +60,7 @@ def test_a_student_works_at_a_terminal_and_finds_the_files_again(web: Served) ->
     assert web.kubesim("shell", "-c", "cat a b; k get pods -l run=shop -o name") == "one\ntwo\npod/web\n"
 
 
+@pytest.mark.full("programs")
 def test_the_built_in_kubectl_as_a_process_uses_a_raw_terminal_and_real_ports(web: Served) -> None:
     with terminal(web, "kubectl --builtin exec -it web -- bash") as kubectl:
         for typed in ("\x03", "exit 5\r"):
@@ -106,6 +107,7 @@ def test_an_agent_breaks_a_node_moves_the_clock_and_asks_why(web: Served) -> Non
     asyncio.run(work())
 
 
+@pytest.mark.full("programs")
 def test_an_agent_is_graded_through_mcp_with_the_file_that_it_wrote(unstarted: Served) -> None:
     folder = unstarted.home / "mine"
     unstarted.kubesim("new", "exercise", str(folder))

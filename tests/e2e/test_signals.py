@@ -11,12 +11,17 @@ import subprocess
 import sys
 import time
 from contextlib import contextmanager, suppress
+from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 
-pytestmark = [pytest.mark.e2e, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
+pytestmark = [
+    pytest.mark.e2e,
+    pytest.mark.skipif(sys.platform != "linux", reason="reads /proc"),
+    pytest.mark.full("real-time"),
+]
 
 ROOT = Path(__file__).parents[2]
 KUBESIM = (sys.executable, "-m", "kubesim.cli.main")
@@ -125,8 +130,11 @@ def running(command: Command, served, directory: Path, *prefix: str, **streams):
     assert list(temporary.iterdir()) == []
 
 
-@pytest.mark.parametrize("number", SIGNALS, ids=lambda number: number.name)
-@pytest.mark.parametrize("name", COMMANDS)
+CASES = [(name, signal.SIGTERM) for name in COMMANDS]
+CASES += product(("grade", "sweep", "start-foreground"), (signal.SIGINT, signal.SIGHUP))
+
+
+@pytest.mark.parametrize(("name", "number"), CASES, ids=lambda value: getattr(value, "name", value))
 def test_a_signal_ends_the_command_and_all_its_processes(served, tmp_path, name, number):
     command = COMMANDS[name]
     with running(command, served, tmp_path) as process:

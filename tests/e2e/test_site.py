@@ -22,6 +22,7 @@ from tests.e2e.built_site import site as site
 from tests.e2e.built_site import student as student
 from tests.e2e.conftest import Served
 from tests.e2e.visitor import EDITOR, FRAME, MOMENT, READY, SCREEN, Firefox, Student, patiently, serving
+from tests.tiers import full_cases
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
@@ -31,7 +32,9 @@ PODS = f"[...{FRAME}.querySelectorAll('#cluster .pod')].map((pod) => pod.dataset
 MARKUP = "<img src=x onerror=alert(1)>"
 
 
-@pytest.mark.parametrize("kind", [Browser, Firefox], ids=["chromium", "firefox"])
+@pytest.mark.parametrize(
+    "kind", full_cases("browser", [Browser, Firefox], in_ci=[Browser]), ids=["chromium", "firefox"]
+)
 def test_an_exercise_is_solved_and_its_state_is_restored_offline(site: Path, tmp_path: Path, kind: type) -> None:
     with closing(kind(tmp_path / "browser")) as browser:
         student = Student(browser)
@@ -85,6 +88,13 @@ def test_an_embedded_recording_is_small_and_becomes_a_live_cluster_at_the_moment
         student.sees("Back to live", FRAME)
 
 
+def test_a_database_runs_sql(address: str, student: Student) -> None:
+    student.open(f"{address}?sandbox")
+    student.type("kubesim pause; kubectl run db --image=mysql:8 --env=MYSQL_ALLOW_EMPTY_PASSWORD=1", "pod/db created")
+    student.type("kubesim step 120; kubectl exec db -- mysql -e 'select 12345 * 3'", "37035")
+
+
+@pytest.mark.full("browser")
 def test_the_home_page_is_small_needs_no_worker_and_continues_the_course(site: Path, student: Student) -> None:
     browser = student.browser
     browser.before_every_page("window.Worker = undefined")
@@ -107,6 +117,7 @@ def test_the_home_page_is_small_needs_no_worker_and_continues_the_course(site: P
         student.until("location.search === '?lesson=informer-cache&course=control-plane&stop=3'")
 
 
+@pytest.mark.full("browser")
 def test_try_it_yourself_starts_at_the_current_stop_and_keeps_earlier_clusters(address: str, student: Student) -> None:
     student.browser.open(f"{address}?lesson=node-failure&stop=1")
     student.click("Try it yourself")
@@ -124,6 +135,7 @@ def test_try_it_yourself_starts_at_the_current_stop_and_keeps_earlier_clusters(a
     student.until(f"{SCREEN}.includes('mine created')")
 
 
+@pytest.mark.full("browser")
 def test_the_keys_reach_a_lesson_at_once_and_the_address_names_its_stop(address: str, student: Student) -> None:
     student.browser.open(f"{address}?lesson=node-failure&stop=7")
     student.sees("The taint 7 of", FRAME)
@@ -135,6 +147,7 @@ def test_the_keys_reach_a_lesson_at_once_and_the_address_names_its_stop(address:
     student.sees("nodeName: node-2", FRAME)
 
 
+@pytest.mark.full("browser")
 def test_the_last_stop_completes_a_lesson_and_leads_to_the_next_step(address: str, student: Student) -> None:
     student.browser.open(f"{address}?lesson=node-failure&course=control-plane&stop=11")
     student.sees("11 of 12", FRAME)
@@ -144,6 +157,7 @@ def test_the_last_stop_completes_a_lesson_and_leads_to_the_next_step(address: st
     student.until("location.search.startsWith('?practice=heartbeats')")
 
 
+@pytest.mark.full("browser")
 def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(
     address: str, student: Student, browser: Browser, unstarted: Served, tmp_path: Path
 ) -> None:
@@ -170,6 +184,7 @@ def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(
     )
 
 
+@pytest.mark.full("browser")
 def test_a_shared_lesson_shows_its_stops_embeds_one_and_starts_a_cluster(
     address: str, student: Student, unstarted: Served, tmp_path: Path
 ) -> None:
@@ -188,6 +203,7 @@ def test_a_shared_lesson_shows_its_stops_embeds_one_and_starts_a_cluster(
     assert student.browser.text() == ""
 
 
+@pytest.mark.full("browser")
 def test_the_site_runs_with_pyodide_from_a_cdn_and_draws_requests(site: Path, student: Student, tmp_path: Path) -> None:
     class Public(SimpleHTTPRequestHandler):
         def end_headers(self) -> None:
@@ -204,6 +220,7 @@ def test_the_site_runs_with_pyodide_from_a_cdn_and_draws_requests(site: Path, st
         student.until(f"""{FRAME}.querySelector('.request[data-to="Pod default/web"]') !== null""")
 
 
+@pytest.mark.full("browser")
 def test_the_manual_is_searchable_shows_live_figures_and_links_back(address: str, student: Student) -> None:
     """The fixture fails on a missing file, and on a request to another host, which the page's policy blocks."""
     browser = student.browser

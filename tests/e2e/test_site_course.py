@@ -12,7 +12,7 @@ from tests.e2e.built_site import student as student
 from tests.e2e.live_pages import RUN_PART
 from tests.e2e.visitor import EDITOR, FRAME, MOMENT, READY, Student
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800), pytest.mark.full("browser")]
 
 
 def test_the_first_class_runs_from_its_first_step_to_its_last(address: str, student: Student) -> None:

@@ -15,7 +15,7 @@ from tests.e2e.built_site import site as site
 from tests.e2e.built_site import student as student
 from tests.e2e.visitor import FRAME, PATIENCE_SECONDS, READY, Student, patiently, serving
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800), pytest.mark.full("browser")]
 
 EXERCISE = "pending-for-lack-of-memory"
 LESSON = "?lesson=node-failure"

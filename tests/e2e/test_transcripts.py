@@ -13,7 +13,7 @@ import pytest
 
 from tests.e2e.conftest import report_retry
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200), pytest.mark.full("real-time")]
 GOLDEN = Path(__file__).parent.parent / "golden" / "kubectl" / "transcripts.json.gz"
 # Every command that is answered otherwise, and why.
 DIFF = "the recorded build mounts one ConfigMap more, so the line numbers of the refused change differ"

@@ -20,7 +20,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 
 SECTIONS = re.split(r"(?m)^# ", Path(__file__).with_name("tutorials.txt").read_text())[1:]
 PAGES = dict(section.split("\n", 1) for section in SECTIONS)

@@ -11,7 +11,7 @@ from kubesim.history.recording import read_recording
 from kubesim.web import report_of
 from tests.e2e.test_report import kubesim
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
 PART = '[data-part="apiserver"]'
 

@@ -12,7 +12,7 @@ from tests.e2e.browser import Browser
 from tests.e2e.picture_pages import open_picture, serious_violations
 from tests.presentation.stops.lessons import lesson_rows
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
 GOLDEN = Path(__file__).parents[1] / "golden"
 MANAGER = '[data-part="controller-manager"]'

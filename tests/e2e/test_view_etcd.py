@@ -6,7 +6,7 @@ import pytest
 
 from tests.e2e.test_report import kubesim
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
 ROLES = "[...document.querySelectorAll('[data-member]')].map((member) => member.dataset.role)"
 

@@ -4,7 +4,7 @@ import pytest
 
 from tests.e2e.test_view_apiserver import recording_of, show
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
 FIRST = '[data-node="node-1"]'
 

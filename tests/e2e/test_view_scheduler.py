@@ -6,7 +6,7 @@ import pytest
 
 from tests.e2e.test_report import kubesim
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
 SCHEDULER = '[data-part="scheduler"]'
 BARS = """[...document.querySelectorAll('.score-bar')].map((bar) => [

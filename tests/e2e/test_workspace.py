@@ -10,7 +10,7 @@ from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
 from tests.e2e.live_pages import open_details, run_all_parts
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
 SCREEN = "document.querySelector('.screen').innerText"
 

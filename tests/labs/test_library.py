@@ -47,6 +47,7 @@ def test_the_starter_fails_the_first_stage_without_crashing(name: str) -> None:
     assert lab.hints(stage.failure.rule)
 
 
+@pytest.mark.full("searches")
 @pytest.mark.parametrize(("name", "directory"), CORRECT)
 def test_a_correct_solution_passes_every_stage(name: str, directory: Path, tmp_path: Path) -> None:
     solutions = shutil.copytree(SOLUTIONS, tmp_path / "solutions")
@@ -62,6 +63,7 @@ def test_a_correct_solution_passes_every_stage(name: str, directory: Path, tmp_p
     assert bool(result.score) == (lab.definition.score is not None)
 
 
+@pytest.mark.full("searches")
 @pytest.mark.parametrize(("name", "mistake"), WRONG)
 def test_a_wrong_solution_fails_first_at_its_stage(name: str, mistake: dict[str, Any], tmp_path: Path) -> None:
     # All solutions are copied, because one may refer to the files of another lab.

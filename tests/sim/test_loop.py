@@ -33,6 +33,7 @@ async def test_virtual_time_jumps_exactly_to_the_next_timer(sim: Simulation) -> 
     assert wall.perf_counter() - began < 5
 
 
+@pytest.mark.virtual_deadline(days=4000)
 async def test_a_run_of_years_is_still_exact_to_the_nanosecond(sim: Simulation) -> None:
     """Time is an integer. A float cannot represent a year to the nanosecond."""
     await asyncio.sleep(10 * 365 * 86400)

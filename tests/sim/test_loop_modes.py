@@ -58,6 +58,7 @@ async def test_paced_time_follows_the_wall_clock_and_serves_sockets(sim: Simulat
     sim.loop.virtual()
 
 
+@pytest.mark.virtual_deadline(days=30)
 async def test_the_pace_may_change_while_running(sim: Simulation) -> None:
     sim.loop.pace(1000)
     await asyncio.sleep(10)

@@ -9,6 +9,8 @@ import pytest
 
 from tests.seeding import SEEDED_PROFILE
 
+pytestmark = pytest.mark.full("searches")
+
 pytest_plugins = ["pytester"]
 
 EXAMPLES = Path(__file__).parents[2] / "examples"

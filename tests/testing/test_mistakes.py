@@ -14,7 +14,7 @@ from tests.seeding import SEED, scaled
 from tests.testing import mistakes
 from tests.testing.operators import DEFINITION
 
-pytestmark = pytest.mark.timeout(600)
+pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
 
 SITE = crd(DEFINITION)
 RUNS = 150

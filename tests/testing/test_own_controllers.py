@@ -13,6 +13,8 @@ from kubesim.testing import simulate
 from kubesim.testing.workloads import made, selected, template
 from tests.seeding import SEED, scaled
 
+pytestmark = pytest.mark.full("searches")
+
 Life = Callable[[SimCluster], Awaitable[None]]
 
 

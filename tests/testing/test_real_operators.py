@@ -16,7 +16,8 @@ from kubesim.testing import crd, executable, faults, simulate
 from kubesim.testing.final_state import plain
 from tests.testing.operators import DEFINITION, site
 
-pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
+# On a busy machine, a search can exceed the default.
+pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
 
 # The start of a program that needs only the standard library.
 CLIENT = """

@@ -24,7 +24,7 @@ from kubesim.testing.fault_search.side_effects import fingerprint
 from kubesim.testing.worker_pool import WorkerPool
 from tests.testing.operators import DEFINITION, SiteController, site
 
-pytestmark = pytest.mark.timeout(600)
+pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
 
 ROOT = Path(__file__).parents[2]
 KOPF_SITE = crd(ROOT / "examples" / "sites-crd.yaml")

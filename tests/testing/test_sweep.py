@@ -33,6 +33,7 @@ def runner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> CliRunner:
     return CliRunner()
 
 
+@pytest.mark.full("searches")
 def test_a_seed_gives_the_same_result_on_every_worker() -> None:
     runs = list(plan(range(1, 4), {"cluster.nodes": ["3", "4"]}))
     work = partial(play, "node-failure")
@@ -53,6 +54,7 @@ def dies(folder: Path, runs: Sequence[Planned]) -> list[Outcome]:
     return [Outcome(seed=each.seed, settings={}) for each in runs]
 
 
+@pytest.mark.full("searches")
 def test_a_worker_that_dies_loses_no_result(tmp_path: Path) -> None:
     """Its runs are repeated. Only a run that kills every worker counts as failed."""
     chunks = chunks_of(plan(range(25), {}))

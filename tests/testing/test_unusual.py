@@ -22,7 +22,7 @@ from kubesim.testing.workloads import made
 from tests.seeding import SEED, scaled
 from tests.testing.operators import DEFINITION, SITES, SiteController, site
 
-pytestmark = pytest.mark.timeout(600)
+pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
 
 RUNS = 26
 

@@ -16,6 +16,7 @@ from tests.etcd.cluster.trouble import started
 A = RangeRequest(b"a")
 
 
+@pytest.mark.virtual_deadline(days=None)  # A deadline is a timer.
 async def test_a_healthy_cluster_commits_in_zero_virtual_time_and_then_quiesces(sim: Simulation) -> None:
     etcd = started(sim)
     await next_turn()

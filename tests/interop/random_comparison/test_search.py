@@ -26,6 +26,8 @@ from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.schema import Check
 from kubesim.sim import run
 
+pytestmark = pytest.mark.full("searches")
+
 NAMES = ("node-1", "node-2")
 NODES = [{"name": name} for name in NAMES]
 NO_COLLECTOR = ["garbage-collector-controller"]

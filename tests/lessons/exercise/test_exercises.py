@@ -25,6 +25,7 @@ def test_the_initial_state_fails_and_the_solution_passes(name: str) -> None:
     assert len([mistake for mistake in exercise.spec.mistakes if mistake.misses]) >= 2
 
 
+@pytest.mark.full("library")
 @pytest.mark.parametrize("name", BY_THEMSELVES)
 def test_alternative_solutions_pass_and_known_mistakes_fail(name: str) -> None:
     exercise = load_exercise(find_exercise(name))

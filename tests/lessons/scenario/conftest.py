@@ -1,67 +1,10 @@
-"""Runs scenarios from the library with all invariants checked."""
+"""The fixture that runs lessons."""
 
-from __future__ import annotations
-
-import io
 from collections.abc import Callable
-from dataclasses import dataclass
-from functools import cache
-from typing import Any
 
 import pytest
 
-from kubesim.history.recording import decode_lines
-from kubesim.lessons.scenario import Line, RunResult, find_scenario, load_scenario
-from kubesim.lessons.scenario.runner import HEARTBEAT_RUN_SECONDS_MAX, ScenarioRun
-from kubesim.sim import run as run_on_virtual_time
-from kubesim.testing.checks import Violation, Watching, check_settled
-from tests.shared_recordings import shared_recording
-
-QUIET_SECONDS = 25
-
-
-@dataclass(frozen=True)
-class Played:
-    """The result of a finished run."""
-
-    result: RunResult
-    lines: list[Line]
-    trace: bytes
-    violations: list[Violation]
-
-    @property
-    def recording(self) -> list[dict[str, Any]]:
-        return list(decode_lines(self.trace.splitlines()))
-
-    @property
-    def failures(self) -> list[str]:
-        return [f"{entry.text}: {entry.seen}" for entry in self.result.judged if entry.verdict.value != "met"]
-
-
-def play(name: str, seed: int | None = None, permute_seed: int | None = None) -> Played:
-    """Runs a scenario, and caches the result per process and effective seed."""
-    return _play(name, load_scenario(find_scenario(name)).scenario.spec.seed if seed is None else seed, permute_seed)
-
-
-@cache
-def _play(name: str, seed: int, permute_seed: int | None) -> Played:
-    loaded, lines, trace = load_scenario(find_scenario(name)), [], io.BytesIO()
-
-    async def main() -> tuple[RunResult, list[Violation]]:
-        run = ScenarioRun(loaded, lines.append, seed=seed, trace_to=trace)
-        watching = Watching.of(run.cluster)
-        run.cluster.observer.listen(watching.see)
-        async with run.cluster:
-            result = await run.play()
-            await run.cluster.settle(QUIET_SECONDS)
-            return result, [*watching.violations, *await check_settled(run.cluster)]
-
-    result, violations = run_on_virtual_time(main, permute_seed=permute_seed)
-    # In a longer lesson, checking the invariants can change which idle time is skipped.
-    if permute_seed is None and loaded.scenario.spec.until <= HEARTBEAT_RUN_SECONDS_MAX:
-        is_same = shared_recording(name, seed, trace.getvalue) == trace.getvalue()
-        assert is_same, f"an earlier run of {name} with seed {seed} has a different recording"
-    return Played(result, lines, trace.getvalue(), violations)
+from tests.lessons.scenario.playing import Played, play
 
 
 @pytest.fixture(scope="session")

@@ -6,9 +6,7 @@ a component, run this file with `-k narration --write-narrations`. The change mu
 
 from __future__ import annotations
 
-import io
 import re
-from difflib import unified_diff
 from pathlib import Path
 from typing import Any
 
@@ -16,14 +14,13 @@ import pytest
 from click.testing import CliRunner
 
 from kubesim.cli.run import run
-from kubesim.cli.timeline import Timeline
 from kubesim.history.recording import ordered_outcome
 from kubesim.lessons.scenario import library, load_library, load_scenario
 from kubesim.lessons.scenario.questions import Question
+from tests.lessons.scenario.playing import check_lesson
 
 README = Path(__file__).parents[3] / "README.md"
-LESSONS = library()
-NAMES = list(LESSONS)
+NAMES = list(library())
 
 
 def test_the_library_is_read_in_the_order_of_its_numbers() -> None:
@@ -46,6 +43,7 @@ def test_every_question_has_an_answer() -> None:
         assert numbered.findall(questions) == numbered.findall(answers) != [], name
 
 
+@pytest.mark.full("library")
 @pytest.mark.parametrize("name", NAMES)
 def test_other_seeds_and_another_order_of_tasks_give_the_same_outcome(played: Any, name: str) -> None:
     """The third run shuffles the tasks that are ready at the same instant, which finds races between them."""
@@ -77,27 +75,9 @@ def story(recording: list[dict[str, Any]]) -> set[tuple[int, str, str, str]]:
     return {entry.key for entry in entries if entry.kind in kinds and not entry.racy}
 
 
-def narration(name: str, lines: list[Any]) -> str:
-    """What `kubesim run NAME --tell story` writes into a file, except for the last line."""
-    out, scenario = io.StringIO(), load_scenario(LESSONS[name]).scenario
-    timeline = Timeline(out)
-    timeline.title(scenario, scenario.spec.seed)
-    for line in lines:
-        timeline.show_line(line)
-    return out.getvalue()
-
-
 @pytest.mark.parametrize("name", NAMES)
-def test_the_narration_of_a_lesson_matches_the_pinned_text(
-    name: str, played: Any, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.delenv("COLUMNS", raising=False)
-    path, text = LESSONS[name].parent / "narration.txt", narration(name, played(name).lines)
-    if request.config.getoption("--write-narrations"):
-        path.write_text(text, encoding="utf-8")
-    pinned = path.read_text(encoding="utf-8")
-    difference = unified_diff(pinned.splitlines(), text.splitlines(), "narration.txt", "current", lineterm="")
-    assert text == pinned, "\n".join(["", *difference])
+def test_a_lesson_meets_its_expectations_with_the_pinned_narration(name: str, pytestconfig: pytest.Config) -> None:
+    check_lesson(name, pytestconfig)
 
 
 def test_the_readme_shows_the_narration_of_the_first_lesson(

@@ -4,10 +4,13 @@ from functools import cache
 from io import BytesIO
 
 from kubesim.history.recording import decode_lines
+from kubesim.lessons.exercise.course import read_course
 from kubesim.lessons.scenario import find_scenario, load_scenario, run_scenario
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
 from tests.shared_recordings import shared_recording
+
+COURSE = [step.removeprefix("lesson/") for step in read_course("control-plane").steps if step.startswith("lesson/")]
 
 
 def rows_of(path, *overrides, seed=None):

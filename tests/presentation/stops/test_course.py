@@ -5,21 +5,18 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.exercise.course import read_course
 from kubesim.lessons.scenario import find_scenario, load_scenario
 from kubesim.lessons.scenario.library import library
 from kubesim.presentation.figures.catalog import FIGURES
-from tests.presentation.stops.lessons import lesson_stops
-
-COURSE = [step.removeprefix("lesson/") for step in read_course("control-plane").steps if step.startswith("lesson/")]
-
+from tests.presentation.stops.lessons import COURSE, lesson_stops
+from tests.tiers import full_cases
 
 # Its faults are timed to the random election timers of seed 1. With other seeds, the election can come too early.
 NEEDS_ITS_SEED = "etcd-partition"
 RUNS = [(name, seed) for name in library() for seed in ((1,) if name == NEEDS_ITS_SEED else (1, 2, 3))]
 
 
-@pytest.mark.parametrize(("name", "seed"), RUNS)
+@pytest.mark.parametrize(("name", "seed"), full_cases("library", RUNS, in_ci=[(name, 1) for name in COURSE]))
 def test_every_stop_of_every_lesson_resolves(name, seed):
     written = [stop for step in load_scenario(find_scenario(name)).scenario.spec.steps for stop in step.stops]
     stops, warnings = lesson_stops(name, seed=seed)

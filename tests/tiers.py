@@ -1,0 +1,67 @@
+"""Assigns each test to one tier by its directory and its marker. `pytest --tier NAME` runs that tier (ADR 41).
+
+* `core` (`make test`): the directories of the six components and the cluster.
+* `ci` (`.ci/run`, after `make test`): every other test that is not marked `full`.
+* A part of `make full`: the tests with `@pytest.mark.full("PART")`.
+* `release` (only `make release-check`): the soak tests and exhaustive searches with `@pytest.mark.full("release")`.
+  They run only with `--tier release`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterable
+from pathlib import Path
+
+import pytest
+
+CORE_DIRECTORIES = ("apiserver", "cluster", "controllers", "etcd", "kubelet", "proxy", "scheduler", "sim")
+OUTSIDE_CORE = "tests/cluster/test_idle_time.py"  # It also simulates every heartbeat of days.
+PARTS = ("browser", "library", "searches", "programs", "real-time")
+MARKED_TIERS = (*PARTS, "release")
+TIERS = ("core", "ci", *MARKED_TIERS)
+
+
+def tier_of(item: pytest.Item) -> str:
+    """The marker of a test takes precedence over that of its file."""
+    marker = item.get_closest_marker("full")
+    if marker is None:
+        return "core" if is_core_file(item.path, item.config.rootpath) else "ci"
+    if len(marker.args) != 1 or marker.args[0] not in MARKED_TIERS:
+        raise pytest.UsageError(f"{item.nodeid}: the marker `full` takes one of {', '.join(MARKED_TIERS)}")
+    return marker.args[0]
+
+
+def is_core_file(path: Path, root: Path) -> bool:
+    return path != root / OUTSIDE_CORE and any(path.is_relative_to(root / "tests" / name) for name in CORE_DIRECTORIES)
+
+
+def full_cases(part: str, cases: Iterable[object], *, in_ci: Container[object]) -> list[object]:
+    """The values for `parametrize`, of which all but those `in_ci` belong to a part of `make full`."""
+    values = []
+    for case in cases:
+        arguments = case if isinstance(case, tuple) else (case,)
+        values.append(pytest.param(*arguments, marks=() if case in in_ci else pytest.mark.full(part)))
+    return values
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--tier", choices=TIERS, help="run only the tests of this tier")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "full(part): runs in `make full PART=part`, and not in CI; see tests/tiers.py")
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """`make test` does not wait for the other files to be imported."""
+    if config.getoption("--tier") == "core" and collection_path.is_file():
+        return None if is_core_file(collection_path, config.rootpath) else True
+    return None
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    tiers = {item: tier_of(item) for item in items}
+    tier = config.getoption("--tier")
+    selected = [tier] if tier else ["core", "ci", *PARTS]
+    config.hook.pytest_deselected(items=[item for item in items if tiers[item] not in selected])
+    items[:] = [item for item in items if tiers[item] in selected]
