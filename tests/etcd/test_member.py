@@ -101,7 +101,7 @@ async def test_compaction_does_not_end_a_watch_that_is_up_to_date(sim: Simulatio
     assert (late.canceled, late.compact_revision) == (True, 3)
 
 
-@pytest.mark.virtual_deadline(days=None)  # A deadline is a timer.
+@pytest.mark.virtual_deadline(days=None)  # With a timer to wait for, the idle time would be skipped.
 async def test_a_quiet_watch_reports_progress_every_ten_minutes_if_asked(sim: Simulation) -> None:
     member = Member(sim)
     watch = member.watch(WatchRequest(b"quiet", progress_notify=True))
