@@ -120,6 +120,11 @@ def test_a_submodule_moves_with_its_package() -> None:
         importlib.import_module("kubesim.scenario.missing")
 
 
+def test_a_moved_package_keeps_its_exports() -> None:
+    for package, name in (("picture", "Picture"), ("web", "report_of"), ("why", "why")):
+        assert callable(getattr(importlib.import_module(f"kubesim.history.{package}"), name))
+
+
 def test_python_runs_a_module_by_its_old_path() -> None:
     """`kubesim envtest` has written this command into users' scripts."""
     command = [sys.executable, "-m", "kubesim.client.kubectl.process", "version", "--client"]

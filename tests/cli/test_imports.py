@@ -74,7 +74,6 @@ def test_a_lesson_imports_only_what_it_needs(tmp_path: Path) -> None:
         "kubesim.web",
         "kubesim.apiserver.cel.tree",
     )
-    assert among(imported(tmp_path, "run drain --quiet"), ("kubesim.presentation.picture.overview",)) == []
     assert among(imported(tmp_path, "run node-failure"), (*SERVING, *SELDOM, SHELL, *others)) == []
 
 

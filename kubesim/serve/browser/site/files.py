@@ -3,7 +3,7 @@
     index.html, offline.js      stable file names
     manual/                     the manual, which is a separate static site (manual.py)
     kubesim-HASH/               everything else; the name is a content hash, so browsers cache it forever
-        shared/, site/, …       the scripts of kubesim/web/page; live/server.js leads to site/server.js
+        shared/, site/, …       the scripts of kubesim/web/page; live/server.js re-exports site/server.js
         dashboard.html          the dashboard, as `kubesim dashboard` serves it
         film-NAME.html          the stops of a recorded lesson
         shared.html             the stops of a shared link

@@ -1,4 +1,4 @@
-// The sentence on top: the narrator's line, or in a silence what kubesim/presentation/picture.py says of the cluster.
+// The sentence on top: the narrator's line, or in a silence what kubesim/presentation/picture/beats.py says of the cluster.
 
 // Where a running cluster's second 0 is on the day's clock; the time of a recorded run counts from its start.
 const day = { begin: undefined };
