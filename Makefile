@@ -10,7 +10,7 @@ SOURCES := kubesim kubesim_fidelity tests benchmarks examples tools
 LOCKED := --no-deps --require-hashes
 COMPILE := $(BIN)/uv --quiet pip compile --upgrade --no-annotate --custom-compile-command "make lock"
 EVERYWHERE := --universal --generate-hashes --python-version 3.11
-PYTEST := $(BIN)/pytest -q -n 2
+PYTEST := $(BIN)/pytest -q -n 2 $(if $(RECORD),--record-durations)
 # The tests of a file share sites, runs and served clusters, so they stay on one worker. The longest files start first.
 PYTEST_BY_FILE := $(PYTEST) --dist loadfile --no-loadscope-reorder --durations 15
 PARTS := browser library searches programs real-time
@@ -26,14 +26,14 @@ MAKEFLAGS += --no-print-directory
 
 # Makes the targets $(1) one after the other, also after one has failed, and names those that failed.
 define run_steps
-@failed=; for step in $(1); do \
++@failed=; for step in $(1); do \
 	began=$$(date +%s); $(MAKE) $$step || failed="$$failed $$step"; \
 	echo "== $$step took $$(($$(date +%s) - began)) s"; \
 done; \
 [ -z "$$failed" ] || { echo "Failed:$$failed"; exit 1; }
 endef
 
-.PHONY: help demo site manual quick test test-ci full $(FULL_STEPS) budget lint types layers unit slow js e2e long kubelet minikube windows release-check nightly pythons newest bench reference screenshot fmt-js fmt lock clean
+.PHONY: help demo site manual quick test test-ci full $(FULL_STEPS) test-library test-searches fresh-properties budget lint types layers unit slow js e2e long kubelet minikube windows release-check nightly pythons newest bench reference screenshot fmt-js fmt lock clean
 .DEFAULT_GOAL := help
 
 help:  ## Show this list
@@ -84,14 +84,22 @@ $(FULL_STEPS): export KUBESIM_CI := 1
 full-browser full-programs full-real-time: full-%: $(VENV)/.dev
 	$(PYTEST_BY_FILE) --tier $*
 
-full-library: $(VENV)/.dev
-	$(PYTEST) --dist worksteal --tier library
-	$(MAKE) pythons
+full-library:
+	$(call run_steps,test-library pythons)
 
-# tests/seeding.py prints the seed. To repeat a run: make full PART=searches PROPERTY_SEED=NUMBER
-full-searches: $(VENV)/.dev
-	PROPERTY_SEED= $(PYTEST_BY_FILE) --tier searches
-	PROPERTY_SEED=$(or $(PROPERTY_SEED),fresh) $(PYTEST) --dist worksteal --tier core -m property
+full-searches:
+	$(call run_steps,test-searches fresh-properties)
+
+# A few files have most of its cases.
+test-library: $(VENV)/.dev
+	$(PYTEST) --dist worksteal --tier library
+
+test-searches: $(VENV)/.dev
+	$(PYTEST_BY_FILE) --tier searches
+
+# tests/seeding.py prints the seed. To repeat a run: make fresh-properties PROPERTY_SEED=NUMBER
+fresh-properties: $(VENV)/.dev
+	PROPERTY_SEED=$(or $(PROPERTY_SEED),fresh) $(BIN)/pytest -q -n 2 --dist worksteal --tier core -m property
 
 budget: $(VENV)/.dev  ## Check the recorded durations against each tier's budget
 	$(BIN)/pytest -qq --check-budgets
@@ -116,7 +124,8 @@ slow: $(VENV)/.dev
 e2e: $(VENV)/.dev
 	$(PYTEST_BY_FILE) -m e2e tests/e2e
 
-long: slow e2e
+long: $(VENV)/.dev
+	$(PYTEST_BY_FILE) -m 'full or e2e'
 
 $(JS_BIN): tools/js/package-lock.json
 	npm ci --silent --prefix tools/js

@@ -1,6 +1,6 @@
 """Keeps the duration of every test file in durations.txt, for the budgets and to start the longest files first.
 
-pytest --record-durations [--tier NAME] [FILE...]   updates the rows of the files whose tests all pass
+pytest --record-durations [--tier NAME] [FILE...]   updates the rows of the files that ran whole and without a failure
 pytest --check-budgets                              runs no test; see budget.py
 """
 
@@ -91,6 +91,7 @@ class Recorder:
         self._config = config
         self._seconds = Counter[Group]()
         self._passed = Counter[Group]()
+        self._skipped = Counter[Group]()
         self._cases: dict[Group, int] = {}
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
@@ -99,16 +100,19 @@ class Recorder:
         group = Group(*report.group)
         self._cases[group] = report.cases_in_group
         self._seconds[group] += report.duration
-        if report.when == "call" and report.passed:
+        if report.skipped:
+            self._skipped[group] += 1
+        elif report.when == "call" and report.passed:
             self._passed[group] += 1
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
         measured = {}
         for group, cases in self._cases.items():
-            if self._passed[group] == cases:
-                measured[group] = Duration(self._seconds[group], cases)
+            passed = self._passed[group]
+            if passed and passed + self._skipped[group] == cases:
+                measured[group] = Duration(self._seconds[group], passed)  # A skipped case counts as an average one.
             else:
-                terminalreporter.line(f"Not recorded: {group.file} ({self._passed[group]} of {cases} cases passed)")
+                terminalreporter.line(f"Not recorded: {group.file} ({passed} of {cases} cases passed)")
         durations = read_durations(self._config.rootpath)
         # Files that were named have probably changed, so they say nothing about the machine.
         slowdown = 1.0 if self._config.getoption("file_or_dir") else machine_slowdown(measured, durations)

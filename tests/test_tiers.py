@@ -69,6 +69,12 @@ def test_a_file_that_ran_in_part_is_not_recorded(run_pytest, tmp_path):
     assert read_durations(tmp_path) == {}
 
 
+def test_a_skipped_case_is_not_recorded_as_a_fast_one(run_pytest, tmp_path):
+    (tmp_path / "tests/cli/test_b.py").write_text(f"{TESTS}def test_other_system(): pytest.skip()")
+    run_pytest("--record-durations", "--tier", "ci")
+    assert [duration.cases for duration in read_durations(tmp_path).values()] == [1]
+
+
 def test_an_unknown_part_is_an_error(run_pytest, tmp_path):
     (tmp_path / "tests/cli/test_b.py").write_text(TESTS.replace("library", "libary"))
     assert "the marker `full` takes one of browser, library" in run_pytest("--check-budgets").stderr

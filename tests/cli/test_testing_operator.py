@@ -236,6 +236,7 @@ def test_a_child_process_sees_only_the_simulated_cluster(monkeypatch: pytest.Mon
     assert not Path(variables["HOME"]).exists()
 
 
+@pytest.mark.full("real-time")
 def test_paced_time_finds_the_same_bug_and_says_that_it_is_paced(capsys: pytest.CaptureFixture[str]) -> None:
     command = script(f'exec {sys.executable} -S mine.py "$@"')
     assert "runs in paced time, because " in executable(command).notice

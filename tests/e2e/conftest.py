@@ -42,6 +42,7 @@ PROGRAMS = {
     "test_exercise": ("kubectl",),
     "test_explain": ("kubectl",),
     "test_fidelity_timeline": ("kubectl", "bash"),
+    "test_fresh_clone": ("git", "make"),
     "test_fuzz_http": ("kubectl",),
     "test_go_operators": ("go", "gofmt"),
     "test_helm": (),

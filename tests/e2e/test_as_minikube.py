@@ -19,7 +19,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
+pytestmark = pytest.mark.e2e
 
 THEIR_TEST = """
 def test_a_deployment_comes_up(k8s):
@@ -42,6 +42,7 @@ def machine(tmp_path: Path) -> Iterator[Served]:
     found.kubesim("delete", "--all")
 
 
+@pytest.mark.full("programs")
 def test_pytest_kubernetes_works_with_kubesim_as_minikube(machine: Served) -> None:
     test = machine.home / "test_theirs.py"
     test.write_text(THEIR_TEST)

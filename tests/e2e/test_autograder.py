@@ -14,7 +14,7 @@ from tests.cli.conftest import Call, call
 
 __all__ = ["call"]
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600), pytest.mark.full("programs")]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 # CI downloads nothing, so the system's Python and its installers are mocks. They link to the kubesim under test.
 PYTHON = f"""\
@@ -65,6 +65,7 @@ def test_an_autograder_for_a_teachers_exercise_gives_points_for_each_goal(call: 
     ]
 
 
+@pytest.mark.full("programs")
 def test_an_autograder_for_a_lab_succeeds_when_the_submission_fails(call: Call, tmp_path: Path) -> None:
     assert call("new", "autograder", str(tmp_path / "source"), "store").code == 0
 
@@ -74,6 +75,7 @@ def test_an_autograder_for_a_lab_succeeds_when_the_submission_fails(call: Call, 
     assert {test["status"] for test in results["tests"]} == {"failed"}
 
 
+@pytest.mark.full("programs")
 def test_a_missing_wheel_several_wheels_and_an_unknown_name_are_reported(call: Call, tmp_path: Path) -> None:
     assert "no-such-exercise" in call("new", "autograder", str(tmp_path / "source"), "no-such-exercise").err
     call("new", "autograder", str(tmp_path / "source"), "store")

@@ -13,7 +13,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
+pytestmark = pytest.mark.e2e
 
 SECONDS_MAX = 60
 PARTS = {
@@ -69,7 +69,15 @@ def parts(cluster: Served) -> Iterator[Parts]:
 
 
 @pytest.mark.parametrize(
-    "left_out", [("scheduler",), ("controller-manager",), ("kubelet",), tuple(PARTS)], ids="+".join
+    "left_out",
+    [
+        *(
+            pytest.param((name,), marks=pytest.mark.full("programs"))
+            for name in ("scheduler", "controller-manager", "kubelet")
+        ),
+        tuple(PARTS),
+    ],
+    ids="+".join,
 )
 def test_an_omitted_component_can_run_as_a_separate_process(
     left_out: tuple[str, ...], cluster: Served, parts: Parts
@@ -92,6 +100,7 @@ def test_an_omitted_component_can_run_as_a_separate_process(
         assert "Traceback" not in parts.log(name)
 
 
+@pytest.mark.full("programs")
 def test_a_component_reconnects_after_an_apiserver_outage(cluster: Served, parts: Parts) -> None:
     cluster.kubesim("start", "--without", "scheduler")
     parts.start("scheduler")
@@ -109,6 +118,7 @@ def test_a_component_reconnects_after_an_apiserver_outage(cluster: Served, parts
     assert lease["spec"]["holderIdentity"] == "", "who ends in good order gives its lease back"
 
 
+@pytest.mark.full("programs")
 def test_a_component_without_a_cluster_exits_with_a_one_line_error(cluster: Served) -> None:
     cluster.kubesim("start")
     cluster.kubesim("stop")
@@ -119,6 +129,7 @@ def test_a_component_without_a_cluster_exits_with_a_one_line_error(cluster: Serv
     assert line.endswith("connect: connection refused")
 
 
+@pytest.mark.full("programs")
 def test_kubectl_is_refused_while_the_apiserver_is_stopped(served: Served) -> None:
     served.kubesim("component", "stop", "apiserver")
     done = served.try_("kubectl", "get", "nodes")

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import pytest
 
-pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
+pytestmark = pytest.mark.e2e
 
 SECONDS_MAX = 30
 TXN = 'mod("a") > "0"\n\nput a changed\nget a\n\nget missing\n\n'
@@ -191,6 +191,7 @@ def wait_until_healthy(etcd: Etcd) -> None:
     pytest.fail(said)
 
 
+@pytest.mark.full("programs")
 @pytest.mark.parametrize("chapter", CHAPTERS)
 def test_etcdctl_gets_the_same_output_as_from_a_real_etcd(machines: Machines, chapter: str) -> None:
     """The output is identical except for IDs, times and sizes."""

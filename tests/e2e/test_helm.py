@@ -9,12 +9,14 @@ from typing import Any
 
 import pytest
 
+from tests.tiers import full_cases
+
 pytestmark = pytest.mark.e2e
 
 WAIT = ("--wait", "--timeout", "60s")
 
 
-@pytest.mark.parametrize("version", ["1.32", "1.37"], ids=["helm-3", "helm-4"])
+@pytest.mark.parametrize("version", full_cases("programs", ["1.32", "1.37"], in_ci=["1.37"]), ids=["helm-3", "helm-4"])
 def test_the_lifecycle_of_a_helm_release(version: str, programs_of: Callable[[str], Path], served: Any) -> None:
     """helm 3 sends patches, and helm 4 uses server-side apply."""
     folder = programs_of(version)

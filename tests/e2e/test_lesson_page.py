@@ -150,6 +150,7 @@ def test_in_a_frame_the_sentence_the_figure_and_next_are_visible(
     assert browser.out_of_view("#stop-next, .say, #figure") == []
 
 
+@pytest.mark.full("real-time")
 def test_a_practice_shows_the_figure_of_its_live_cluster(unstarted: Served, browser: Browser) -> None:
     unstarted.kubesim("course", "start", "control-plane", "heartbeats")
     browser.resize(1366, 768)

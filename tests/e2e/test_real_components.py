@@ -65,6 +65,7 @@ def test_the_real_components_roll_out_and_clean_up_a_deployment(cluster: Served)
     assert cluster.kubectl("get", "replicasets,pods", "-o", "name") == ""
 
 
+@pytest.mark.full("programs")
 def test_a_namespace_with_custom_resources_is_emptied(cluster: Served) -> None:
     """The namespace controller requests only metadata, which is protobuf even for custom resources."""
     cluster.kubectl("create", "-f", "-", stdin=VASES)

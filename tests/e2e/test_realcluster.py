@@ -48,7 +48,7 @@ def cluster(tmp_path: Path) -> Iterator[Served]:
     ("driver", "commands"),
     [
         ("minikube", ["minikube node stop node-2 -p demo", "minikube node start node-2 -p demo"]),
-        ("kind", ["docker stop -t 0 node-2", "docker start node-2"]),
+        pytest.param("kind", ["docker stop -t 0 node-2", "docker start node-2"], marks=pytest.mark.full("programs")),
     ],
 )
 def test_minikube_and_kind_are_driven_by_their_own_commands(
@@ -107,7 +107,6 @@ def test_ctrl_c_cleans_up_and_leftovers_of_a_killed_run_are_removed_later(cluste
     assert name not in cluster.kubectl("get", "namespaces", "-o", "name")
 
 
-@pytest.mark.full("real-time")
 def test_a_namespace_is_recorded_until_ctrl_c_and_its_draft_runs(cluster: Served) -> None:
     cluster.kubesim("start", "-p", "demo")
     cluster.kubectl("create", "namespace", "shop")

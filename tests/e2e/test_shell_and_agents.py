@@ -100,7 +100,7 @@ def test_an_agent_breaks_a_node_moves_the_clock_and_asks_why(web: Served) -> Non
             assert "heartbeat" in str(await call("why", name="node/node-3"))
             assert "node-9" in await call("fault", fault={"crash": "node-9"})
             assert "exercise" in await call("check")
-            late = await call("bash", command="echo a; sleep 99", timeout_seconds=2)
+            late = await call("bash", command="echo a; sleep 99", timeout_seconds=6)
             assert late == {"stdout": "a\n", "stderr": "", "exit_code": 124}
             await call("clock", action="resume")
 

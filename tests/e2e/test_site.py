@@ -184,7 +184,6 @@ def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(
     )
 
 
-@pytest.mark.full("browser")
 def test_a_shared_lesson_shows_its_stops_embeds_one_and_starts_a_cluster(
     address: str, student: Student, unstarted: Served, tmp_path: Path
 ) -> None:

@@ -121,6 +121,7 @@ def test_modules_in_the_working_directory_are_not_imported(shell: Shell, monkeyp
     shell.run(program, "delete")
 
 
+@pytest.mark.full("programs")
 def test_two_profiles_run_side_by_side(shell: Shell) -> None:
     shell.kubesim("start", "-p", "one", "--nodes", "1")
     shell.kubesim("start", "-p", "two", "--nodes", "2")
@@ -132,6 +133,7 @@ def test_two_profiles_run_side_by_side(shell: Shell) -> None:
     assert len(shell.kubectl("--context", "one", "get", "nodes", "--no-headers").splitlines()) == 1
 
 
+@pytest.mark.full("programs")
 def test_a_paused_cluster_serves_requests_but_does_not_reconcile(shell: Shell) -> None:
     shell.kubesim("start")
     shell.kubesim("pause")
@@ -172,6 +174,7 @@ def test_a_paused_cluster_is_stepped_write_by_write_from_a_deployment_to_a_bound
     assert shell.kubectl("logs", "-n", "shop", "till")
 
 
+@pytest.mark.full("real-time")
 def test_ages_are_correct_when_the_cluster_clock_is_ahead(shell: Shell) -> None:
     """kubectl computes the ages of Events with its own clock, which is an hour behind the cluster's here."""
     shell.kubesim("start", "--nodes", "1")
@@ -297,6 +300,7 @@ def test_a_client_without_a_certificate_is_rejected(shell: Shell) -> None:
     assert json.loads(shell.kubesim("clock", "-o", "json"))["mode"] == "running"
 
 
+@pytest.mark.full("real-time")
 def test_kubectl_works_at_any_simulation_speed(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "1")
     for speed in ("0.1", "100", "10000"):
@@ -307,6 +311,7 @@ def test_kubectl_works_at_any_simulation_speed(shell: Shell) -> None:
         shell.kubectl("delete", "configmap", "x")
 
 
+@pytest.mark.full("real-time")
 def test_a_new_cluster_has_coredns_and_keeps_its_volumes(unstarted: Served) -> None:
     unstarted.kubesim("start", "--speed", "20")
     assert unstarted.kubectl("-n", "kube-system", "get", "deployment/coredns", "-o=jsonpath={.status.readyReplicas}")

@@ -101,7 +101,7 @@ def configuration(url: str, authority: bytes) -> str:
         "name": "guard.example.com",
         "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["configmaps"]}],
         "clientConfig": {"url": url, "caBundle": base64.b64encode(authority).decode()},
-        "sideEffects": "None", "admissionReviewVersions": ["v1"], "timeoutSeconds": 5,
+        "sideEffects": "None", "admissionReviewVersions": ["v1"], "timeoutSeconds": 30,
     }  # fmt: skip
     head = {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration"}
     return json.dumps({**head, "metadata": {"name": "guard"}, "webhooks": [hook]})
@@ -131,9 +131,9 @@ def test_an_external_webhook_admits_and_denies_requests(tmp_path: Path) -> None:
         assert await kubectl("get configmap good -o jsonpath={.metadata.labels.seen}") == "yes"
         denied = 'admission webhook "guard.example.com" denied the request: no bad things'
         assert denied in await kubectl("create configmap bad")
-        assert f'failed to call webhook: Post "{url}?timeout=5s": EOF' in await kubectl("create configmap slow")
+        assert f'failed to call webhook: Post "{url}?timeout=30s": EOF' in await kubectl("create configmap slow")
         assert "configured" in await kubectl("apply -f -", configuration("https://127.0.0.1:1/guard", authority))
-        refused = 'Post "https://127.0.0.1:1/guard?timeout=5s": dial tcp 127.0.0.1:1: connect: connection refused'
+        refused = 'Post "https://127.0.0.1:1/guard?timeout=30s": dial tcp 127.0.0.1:1: connect: connection refused'
         assert refused in await kubectl("create configmap other")
         stranger = make_certificate(tmp_path / "stranger.pem")
         assert "configured" in await kubectl("apply -f -", configuration(url, stranger))

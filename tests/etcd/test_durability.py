@@ -25,7 +25,7 @@ PROGRAM = Path(__file__).parent / "write_until_killed.py"
 async def test_no_acknowledged_write_is_lost(sim: Simulation, tmp_path: Path, fills_up: bool) -> None:
     random, acknowledged, was_full = Random(7 + SEED), dict[str, tuple[int, int]](), 0
     for number in range(KILLS):
-        limit = [str(random.randrange(100_000, 400_000))] if fills_up else []
+        limit = [str(random.randrange(100_000, 400_000) if number else 10_000)] if fills_up else []
         lines = written_until_killed(tmp_path, number, limit, random.uniform(0.0, 0.3))
         was_full += "full" in lines
         for key, count, revision in (line.split() for line in lines if line != "full"):
@@ -49,6 +49,9 @@ def written_until_killed(folder: Path, number: int, limit: list[str], seconds: f
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
         first = process.stdout.readline()
+        # However slow the machine is, each process writes twice, and the first one fills its disk.
+        while first.count("\n") < 2 or (limit and number == 0 and not first.endswith("full\n")):
+            first += next(process.stdout)
         time.sleep(seconds)
         process.send_signal(signal.SIGKILL)
         lines = (first + process.stdout.read()).split("\n")

@@ -21,8 +21,11 @@ from kubesim.labs.library import library
 SOLUTIONS = Path(__file__).with_name("solutions")
 LABS = list(library())
 MISTAKES = {lab: yaml.safe_load((SOLUTIONS / lab / "wrong.yaml").read_text()) for lab in LABS}
+IN_CI = SOLUTIONS / "scheduler" / "reference"
 CORRECT = [
-    pytest.param(lab, directory, id=f"{lab}-{directory.name}")
+    pytest.param(
+        lab, directory, id=f"{lab}-{directory.name}", marks=() if directory == IN_CI else pytest.mark.full("searches")
+    )
     for lab in LABS
     for directory in (SOLUTIONS / lab / "reference", *sorted((SOLUTIONS / lab).glob("other/*/")))
 ]
@@ -47,7 +50,6 @@ def test_the_starter_fails_the_first_stage_without_crashing(name: str) -> None:
     assert lab.hints(stage.failure.rule)
 
 
-@pytest.mark.full("searches")
 @pytest.mark.parametrize(("name", "directory"), CORRECT)
 def test_a_correct_solution_passes_every_stage(name: str, directory: Path, tmp_path: Path) -> None:
     solutions = shutil.copytree(SOLUTIONS, tmp_path / "solutions")

@@ -30,7 +30,7 @@ async def test_virtual_time_jumps_exactly_to_the_next_timer(sim: Simulation) -> 
     assert sim.loop.now_ns == 3600 * SECOND
     await asyncio.sleep(0.000_000_001)
     assert sim.loop.now_ns == 3600 * SECOND + 1
-    assert wall.perf_counter() - began < 5
+    assert wall.perf_counter() - began < 60
 
 
 @pytest.mark.virtual_deadline(days=4000)

@@ -22,6 +22,7 @@ SECOND = 1_000_000_000
 
 async def test_paced_time_follows_the_wall_clock_and_serves_sockets(sim: Simulation) -> None:
     await asyncio.sleep(100)
+    began = wall.perf_counter()
     sim.loop.pace(50)
     assert sim.loop.mode is Mode.PACED
 
@@ -41,7 +42,6 @@ async def test_paced_time_follows_the_wall_clock_and_serves_sockets(sim: Simulat
             answers.append(connection.makefile("rb").readline())
 
     thread = threading.Thread(target=ask)
-    began = wall.perf_counter()
     thread.start()
     for _ in range(10_000):
         await asyncio.sleep(0.1)
@@ -63,8 +63,8 @@ async def test_the_pace_may_change_while_running(sim: Simulation) -> None:
     sim.loop.pace(1000)
     await asyncio.sleep(10)
     first = sim.clock.now()
-    sim.loop.pace(100)
     began = wall.perf_counter()
+    sim.loop.pace(100)
     await asyncio.sleep(2)
     assert wall.perf_counter() - began >= 2 / 100 * 0.9
     second = sim.clock.now()
@@ -171,15 +171,24 @@ class Outside:
     def __init__(self, loop: SimLoop) -> None:
         self.loop = loop
         self.seen: list[float] = []
+        self._timers: list[threading.Timer] = []
+        self._poll = loop._poll
+        loop._poll = self._start_timer_and_poll
+
+    def _start_timer_and_poll(self, seconds: float | None) -> None:
+        """The next timer starts only when the loop blocks, so a slow machine cannot reorder the actions."""
+        if seconds != 0 and self._timers and self._timers[0].ident is None:
+            self._timers[0].start()
+        self._poll(seconds)
 
     def after(self, real_seconds: float, action: object = None) -> None:
         def act() -> None:
             self.seen.append(self.loop.now_ns / SECOND)
             if callable(action):
                 action()
+            self._timers.pop(0)
 
-        timer = threading.Timer(real_seconds, lambda: self.loop.call_soon_threadsafe(act))
-        timer.start()
+        self._timers.append(threading.Timer(real_seconds, lambda: self.loop.call_soon_threadsafe(act)))
 
 
 async def test_a_paused_loop_still_runs_work_that_needs_no_time(sim: Simulation) -> None:
@@ -239,6 +248,7 @@ async def test_a_long_pause_is_no_livelock(sim: Simulation, monkeypatch: pytest.
     assert sim.clock.now() == 1
 
 
+@pytest.mark.full("real-time")
 async def test_a_pause_between_paced_phases_takes_no_virtual_time(sim: Simulation) -> None:
     sim.loop.pace(100)
     await asyncio.sleep(1)

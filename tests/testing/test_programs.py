@@ -143,7 +143,6 @@ def test_threads_of_an_operator_take_no_time_and_end_in_order():
     assert (time.sleep, threading.Lock, open) == before
 
 
-@pytest.mark.full("searches")
 def test_a_handler_that_always_raises_fails_the_test():
     """kopf only logs such errors. A handler that succeeds on its third try passes."""
 

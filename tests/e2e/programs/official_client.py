@@ -11,11 +11,14 @@ core, apps = client.CoreV1Api(), client.AppsV1Api()
 assert [node.metadata.name for node in core.list_node().items] == ["node-1", "node-2", "node-3"]
 spec = client.V1PodSpec(containers=[client.V1Container(name="c", image="nginx")])
 pod = client.V1Pod(metadata=client.V1ObjectMeta(name="one", labels={"app": "one"}), spec=spec)
+version = core.list_namespaced_pod("default").metadata.resource_version
 created = core.create_namespaced_pod("default", pod)
 assert created.metadata.uid
 watching = watch.Watch()
 phases = []
-for event in watching.stream(core.list_namespaced_pod, "default", label_selector="app=one", timeout_seconds=30):
+for event in watching.stream(
+    core.list_namespaced_pod, "default", label_selector="app=one", resource_version=version, timeout_seconds=30
+):
     phases.append(event["object"].status.phase)
     if phases[-1] == "Running":
         watching.stop()

@@ -175,6 +175,7 @@ spec:
 """
 
 
+@pytest.mark.full("real-time")
 def test_a_node_that_rejoins_as_a_new_object_is_restored(tmp_path: Path) -> None:
     """`minikube node start` deletes a VM's Node and joins it again, without its labels and its cordon."""
 

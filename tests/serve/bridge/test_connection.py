@@ -118,6 +118,7 @@ def test_all_lines_arrive_in_order_and_the_bridge_goes_offline_on_close() -> Non
     in_wall_time(main)
 
 
+@pytest.mark.full("real-time")
 def test_a_broker_restart_loses_no_queued_line() -> None:
     async def main(port: int) -> None:
         log = []
@@ -143,6 +144,7 @@ def test_a_broker_restart_loses_no_queued_line() -> None:
     in_wall_time(main)
 
 
+@pytest.mark.full("real-time")
 def test_commands_are_received_and_a_second_cluster_with_the_same_name_is_refused() -> None:
     async def main(port: int) -> None:
         commands: list[tuple[str, bytes]] = []

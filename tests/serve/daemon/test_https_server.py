@@ -18,7 +18,7 @@ from kubesim.serve.profiles import certificates
 @pytest.mark.cluster(nodes=1, apiservers=2)
 async def test_the_port_forwards_to_any_running_apiserver(cluster: SimCluster, tmp_path: Path) -> None:
     authority = certificates.ensure(tmp_path).authority
-    cluster.sim.loop.pace(1.0)
+    cluster.sim.loop.pace(1.0, work_takes_time=False)
     server = HttpsServer(cluster, Control(cluster), certificates.server_context(tmp_path))
     port = await server.start(0)
     try:
@@ -42,7 +42,7 @@ async def test_without_an_apiserver_connections_are_refused_but_the_control_endp
     cluster: SimCluster, tmp_path: Path
 ) -> None:
     certificates.ensure(tmp_path)
-    cluster.sim.loop.pace(1.0)
+    cluster.sim.loop.pace(1.0, work_takes_time=False)
     server = HttpsServer(cluster, Control(cluster), certificates.server_context(tmp_path))
     port = await server.start(0)
     try:
