@@ -7,10 +7,16 @@ from collections.abc import Iterator, Mapping
 from statistics import median
 from typing import NamedTuple
 
-from tests.tiers import PARTS
-
 # Summed over two workers, so 120 seconds are about one minute of a run. Do not raise them: make room instead.
-BUDGET_SECONDS = {"core": 350, "ci": 1950, **dict.fromkeys(PARTS, 2300)}
+BUDGET_SECONDS = {
+    "core": 350,
+    "ci": 1950,
+    "browser": 2300,
+    "library": 1700,  # This part also runs `make pythons`, for five minutes.
+    "searches": 2180,  # This part also runs `make fresh-properties`, for one minute.
+    "programs": 2300,
+    "real-time": 2300,
+}
 LONGEST_FILES = 5
 CALIBRATION_FILES_MIN = 8
 CALIBRATION_SECONDS_MIN = 1.0  # The time of a shorter file is mostly noise.
