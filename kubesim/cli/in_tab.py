@@ -53,12 +53,15 @@ def attempt(
     listed = f"Commands in the browser version: {', '.join(HERE)}. Each has --help.\n"
     if not words or words[0] in ("-h", "--help", "help"):
         return Attempt(out=listed)
-    if not any(line.startswith(f"{each} ") for each in HERE) or any(word.startswith(OF_OTHER_RUNS) for word in words):
+    if not any(line.startswith(f"{each} ") for each in HERE):
         why = ON_THE_PAGE.get(words[0])
         return Attempt(
             err=f"Error: {why}\n" if why else f"Error: this command is not available in the browser. {listed}",
             code=BAD_INPUT,
         )
+    for option in OF_OTHER_RUNS:
+        if any(word.startswith(option) for word in words):
+            return Attempt(err=f"Error: {option} is not available in the browser\n", code=BAD_INPUT)
     left = list(answers)
 
     def ask(method: str, path: str, body: Object) -> Object:

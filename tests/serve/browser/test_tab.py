@@ -140,7 +140,7 @@ def test_the_terminal_supports_the_kubesim_commands_for_a_running_cluster(visit:
     assert page.type("kubesim speed 60").endswith("(60 virtual seconds per second)")
     assert page.type("kubesim node stop node-9; echo $?").endswith("\n2")
     assert "not available in the browser" in page.type("kubesim start")
-    assert "not available in the browser" in page.type("kubesim why --context kubesim")
+    assert "--context is not available in the browser" in page.type("kubesim why --context kubesim")
     assert page.type("kubesim ssh node-2 'hostname; exit 3'; echo $?") == "node-2\n3"
     page.type("kubesim ssh node-3")
     assert page.type("hostname") == "node-3"
