@@ -102,9 +102,10 @@ fresh-properties: $(VENV)/.dev
 	PROPERTY_SEED=$(or $(PROPERTY_SEED),fresh) $(BIN)/pytest -q -n 2 --dist worksteal --tier core -m property
 
 budget: $(VENV)/.dev  ## Check the recorded durations against each tier's budget
+	@echo "Collecting all tests, to count their cases"
 	$(BIN)/pytest -qq --check-budgets
 
-lint: $(VENV)/.dev
+lint: $(VENV)/.dev  ## Check the format and lint with ruff
 	$(BIN)/ruff format --check $(SOURCES)
 	$(BIN)/ruff check $(SOURCES)
 

@@ -61,7 +61,7 @@ def budget_problems(cases: Mapping[Group, int], recorded: Durations) -> Iterator
             longest = "".join(f"\n{each:6.0f} s  {file}" for file, each in seconds.most_common(LONGEST_FILES))
             yield (
                 f"The tier {tier} takes {seconds.total():.0f} s, and its budget is {budget} s. "
-                f"Shorten or move tests, and record their files again. The longest:{longest}"
+                f"Shorten tests or move them to another tier (CONTRIBUTING.md, Tiers). The longest files:{longest}"
             )
 
 

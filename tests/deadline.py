@@ -37,10 +37,18 @@ def _virtual_deadline(request: pytest.FixtureRequest) -> Iterator[None]:
 def with_deadline(test, limit: timedelta):
     @wraps(test)
     async def limited(*arguments, **named):
-        try:
-            async with asyncio.timeout(limit.total_seconds()) as deadline:
+        async with asyncio.timeout(limit.total_seconds()) as deadline:
+            waiting = None
+            try:
                 await test(*arguments, **named)
-        finally:
-            assert not deadline.expired(), f"the test was still running after {limit} of virtual time; see {__name__}"
+            except asyncio.CancelledError as error:
+                if not deadline.expired():
+                    raise
+                waiting = error.__traceback__
+        if deadline.expired():  # Also if the test has suppressed its cancellation.
+            raise AssertionError(
+                f"the test was still running after {limit} of virtual time; "
+                "if it needs longer, use @pytest.mark.virtual_deadline(days=...)"
+            ).with_traceback(waiting)
 
     return limited

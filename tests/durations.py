@@ -111,6 +111,8 @@ class Recorder:
             passed = self._passed[group]
             if passed and passed + self._skipped[group] == cases:
                 measured[group] = Duration(self._seconds[group], passed)  # A skipped case counts as an average one.
+            elif self._skipped[group] == cases:
+                terminalreporter.line(f"Not recorded: {group.file}; record it on a machine that does not skip it")
             else:
                 terminalreporter.line(f"Not recorded: {group.file} ({passed} of {cases} cases passed)")
         durations = read_durations(self._config.rootpath)
@@ -119,4 +121,6 @@ class Recorder:
         for group, (seconds, cases) in measured.items():
             durations[group] = Duration(seconds / slowdown, cases)
         write_durations(self._config.rootpath, durations)
-        terminalreporter.line(f"Rows updated in {FILE}: {len(measured)}. Their times were divided by {slowdown:.2f}.")
+        terminalreporter.line(f"Rows updated in {FILE}: {len(measured)}")
+        if slowdown != 1:
+            terminalreporter.line(f"The times were divided by {slowdown:.2f}, to correct for the machine's speed.")

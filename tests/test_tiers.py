@@ -77,7 +77,7 @@ def test_a_skipped_case_is_not_recorded_as_a_fast_one(run_pytest, tmp_path):
 
 def test_an_unknown_part_is_an_error(run_pytest, tmp_path):
     (tmp_path / "tests/cli/test_b.py").write_text(TESTS.replace("library", "libary"))
-    assert "the marker `full` takes one of browser, library" in run_pytest("--check-budgets").stderr
+    assert "takes one positional argument: browser, library" in run_pytest("--check-budgets").stderr
 
 
 def test_new_cases_count_against_the_budget():

@@ -27,7 +27,9 @@ def tier_of(item: pytest.Item) -> str:
     if marker is None:
         return "core" if is_core_file(item.path, item.config.rootpath) else "ci"
     if len(marker.args) != 1 or marker.args[0] not in MARKED_TIERS:
-        raise pytest.UsageError(f"{item.nodeid}: the marker `full` takes one of {', '.join(MARKED_TIERS)}")
+        raise pytest.UsageError(
+            f"{item.nodeid}: the marker `full` takes one positional argument: {', '.join(MARKED_TIERS)}"
+        )
     return marker.args[0]
 
 
