@@ -365,6 +365,7 @@ def test_findings_without_a_disruption_are_replayed(tmp_path: Path) -> None:
     ]
 
 
+@pytest.mark.full("searches")
 def test_a_pdb_that_selects_a_cron_job_blocks_the_drain_of_the_other_nodes(tmp_path: Path) -> None:
     (finding,) = search(tmp_path, [deployment(replicas=3), budget(), cron_job()]).findings
     assert (finding.kind, finding.fix.object) == ("blocked-drain", "PodDisruptionBudget default/shop")
@@ -372,6 +373,7 @@ def test_a_pdb_that_selects_a_cron_job_blocks_the_drain_of_the_other_nodes(tmp_p
     assert "PodDisruptionBudget shop also selects the Pods of CronJob default/report." in finding.cause
 
 
+@pytest.mark.full("searches")
 def test_a_hook_that_helm_deletes_does_not_block_a_drain(tmp_path: Path) -> None:
     deleted = job(
         **{"helm.sh/hook": "pre-install", "helm.sh/hook-delete-policy": "before-hook-creation,hook-succeeded"}
@@ -392,6 +394,7 @@ def test_the_only_node_is_not_drained(tmp_path: Path) -> None:
     assert search(tmp_path, [deployment(), service(8080)], nodes=1).findings == []
 
 
+@pytest.mark.full("searches")
 def test_a_port_with_a_single_replica_counts_although_the_other_ports_answer(tmp_path: Path) -> None:
     api = deployment(WEB | {"ports": [HTTP | {"name": "grpc"}]}, name="api")
     objects = [deployment(replicas=3), api, service("http", "grpc")]

@@ -234,6 +234,7 @@ def test_probes_are_not_skipped_if_the_responses_of_an_image_change(image, port)
     assert any(b'"restartCount":1' in value for _, _, value in writes)
 
 
+@pytest.mark.full("library")
 @pytest.mark.parametrize(
     ("behavior", "metric", "skipped_min"),
     [
@@ -262,6 +263,7 @@ def test_an_autoscaler_sees_usage_that_changes_without_a_timer(behavior, metric,
     assert skipped >= skipped_min
 
 
+@pytest.mark.full("library")
 @pytest.mark.parametrize(
     "behavior",
     [
@@ -415,6 +417,7 @@ def test_a_scenario_can_span_a_week_and_its_recording_has_only_real_gaps(tmp_pat
     assert [line.nodes for line in lines if line.type == "heartbeat_missed"] == [("node-2",)]
 
 
+@pytest.mark.full("library")
 def test_the_example_of_a_week_with_daily_load_is_mostly_skipped():
     async def main():
         lesson = ScenarioRun(load_scenario(Path(__file__).parents[2] / "examples/week/scenario.yaml"), lambda _: None)

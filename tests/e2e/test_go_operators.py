@@ -23,7 +23,7 @@ from kubesim.system.sockets import reserved_port
 from kubesim.testing import crd, executable, faults, simulate
 from kubesim.testing.hosting import lockstep
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(3600)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(3600), pytest.mark.full("searches")]
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "go-operators"
 UNUSUAL = Path(__file__).parent / "go_program"
@@ -72,13 +72,11 @@ async def create_and_change(cluster: SimCluster) -> None:
         await cluster.run_for(20)
 
 
-@pytest.mark.full("searches")
 def test_the_go_sources_are_formatted_and_vetted() -> None:
     assert go(EXAMPLES, "gofmt", "-l", ".", str(UNUSUAL), str(WEBHOOKS)) == ""
     go(EXAMPLES, "go", "vet", ".")
 
 
-@pytest.mark.full("searches")
 @pytest.mark.parametrize(("name", "family", "finding"), BUGS, ids=[bug[0] for bug in BUGS])
 def test_a_bug_is_found_and_the_fixed_operator_passes_the_same_faults(
     binaries: Path, name: str, family: faults.Exploration, finding: str
@@ -115,7 +113,6 @@ def test_a_finding_of_the_command_can_be_replayed(binaries: Path) -> None:
     assert finding["reason"] in replayed.stdout
 
 
-@pytest.mark.full("searches")
 async def test_a_go_program_sleeps_in_virtual_time(binaries: Path, cluster: SimCluster) -> None:
     began = cluster.sim.clock.timestamp()
     cluster.add("mine", executable([binaries / "program", "clock"]))
@@ -124,7 +121,6 @@ async def test_a_go_program_sleeps_in_virtual_time(binaries: Path, cluster: SimC
     assert printed == [f"2024-01-13 09:0{minute}{began[16:19]}" for minute in range(3)]
 
 
-@pytest.mark.full("searches")
 def test_a_crash_loop_shows_the_message_of_the_panic(binaries: Path) -> None:
     result = invoke("test", "operator", *OPTIONS, "--", binaries / "program", "panic")
     assert result.exit_code == 1
@@ -132,14 +128,12 @@ def test_a_crash_loop_shows_the_message_of_the_panic(binaries: Path) -> None:
     assert "panic: the cache is nil" in result.stdout.partition("last events:")[2]
 
 
-@pytest.mark.full("searches")
 def test_a_failure_that_does_not_repeat_is_reported_as_such(binaries: Path, tmp_path: Path) -> None:
     result = invoke("test", "operator", *OPTIONS, "--", binaries / "program", "flaky", tmp_path / "starts")
     assert result.exit_code == 1
     assert "not reproducible: 0 of 2 replays failed this way" in result.stdout
 
 
-@pytest.mark.full("searches")
 def test_a_busy_loop_is_a_finding(binaries: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Virtual time waits for the program, so it would never advance."""
     monkeypatch.setattr(lockstep, "BUSY_SECONDS_MAX", 0.3)
@@ -147,7 +141,6 @@ def test_a_busy_loop_is_a_finding(binaries: Path, monkeypatch: pytest.MonkeyPatc
     assert (result.exit_code, "program is in a busy loop" in result.stdout) == (1, True)
 
 
-@pytest.mark.full("searches")
 def test_polling_without_sleeping_is_reported_without_a_traceback_or_advice_for_python(binaries, monkeypatch):
     monkeypatch.setattr("kubesim.client.throttle.OPERATOR_REPEATS_PER_SECOND_MAX", 20)
     result = invoke("test", "operator", *OPTIONS, "--", binaries / "program", "polling")
@@ -156,7 +149,6 @@ def test_polling_without_sleeping_is_reported_without_a_traceback_or_advice_for_
     assert "waits: add a sleep to the loop, or use a watch\n" in result.stdout
 
 
-@pytest.mark.full("searches")
 def test_a_program_that_waits_for_a_short_timer_is_not_in_a_busy_loop(binaries, monkeypatch):
     """Its poller wakes every millisecond of real time. On a busy machine, that is during every idleness check."""
     is_idle = child_clock.ChildClock.is_idle
@@ -173,7 +165,6 @@ def test_a_program_that_waits_for_a_short_timer_is_not_in_a_busy_loop(binaries, 
     simulate(operator=f"{binaries / 'program'} short-sleep", runs=1)(wait)()
 
 
-@pytest.mark.full("searches")
 def test_a_go_binary_runs_in_paced_time_where_ptrace_is_refused(
     binaries: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -207,7 +198,6 @@ async def use_all_webhooks(cluster: SimCluster) -> None:
         await cluster.apply(website("v2", replicas=3, heading="Sale"))
 
 
-@pytest.mark.full("searches")
 @pytest.mark.parametrize(
     ("policy", "flag", "family"),
     [
@@ -229,7 +219,6 @@ def test_the_operators_webhooks_handle_every_write_of_the_test(
     )()
 
 
-@pytest.mark.full("searches")
 def test_webhooks_are_called_in_paced_time(binaries: Path) -> None:
     async def test(cluster: SimCluster) -> None:
         await cluster.apply(website("v2"))
@@ -240,7 +229,6 @@ def test_webhooks_are_called_in_paced_time(binaries: Path) -> None:
     simulate(operator=operator, kinds=[kind], webhooks=WEBHOOKS / "webhooks.yaml")(test)()
 
 
-@pytest.mark.full("searches")
 def test_a_fixed_webhook_port_allows_only_one_worker_and_one_replica(
     binaries: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -260,7 +248,6 @@ def test_a_fixed_webhook_port_allows_only_one_worker_and_one_replica(
     assert "the operator's webhook port is fixed; pass it {webhook-port}" in summary
 
 
-@pytest.mark.full("searches")
 def test_a_webhook_port_of_another_process_is_not_called(binaries: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
@@ -271,7 +258,6 @@ def test_a_webhook_port_of_another_process_is_not_called(binaries: Path) -> None
     assert f"Error: webhook port {port}: address already in use" in result.stderr
 
 
-@pytest.mark.full("searches")
 def test_a_mistake_in_the_webhook_setup_is_no_finding(binaries: Path, tmp_path: Path) -> None:
     operator = [binaries / "webhooks", OWN_PORT]
     for size in (1, 2):

@@ -177,6 +177,7 @@ def test_a_practice_shows_the_figure_of_its_live_cluster(unstarted: Served, brow
     assert browser.complaints == []
 
 
+@pytest.mark.full("browser")
 def test_a_practice_draws_the_list_and_the_watch_of_the_student(unstarted: Served, browser: Browser) -> None:
     unstarted.kubesim("course", "start", "control-plane", "watch-events")
     browser.resize(1366, 768)
