@@ -38,6 +38,7 @@ from kubesim.api.views import Endpoint, EndpointSlice, Service
 from kubesim.client.client import Client
 from kubesim.client.informer import Informers
 from kubesim.proxy.kernel import Kernel
+from kubesim.proxy.packet import in_cidr
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, Simulation
 
 # -- zone ----------------------------------------------------------------------------------------------
@@ -383,7 +384,7 @@ class ClusterResolver:
     ) -> tuple[str, Answer, tuple[Hop, ...]]:
         """Sends one query; returns a failure reason ("" on success), the answer, and the traced hops."""
         server = question.server or (ADDRESS if question.asks_cluster else "")
-        if not server or not (kernel.table.has_address(server) or kernel.routes.node_of(server)):
+        if not server or not is_in_cluster(server, kernel):
             return "", outside(full, question.type), ()  # The node's DNS server, or a public one.
         packet = Connection(
             question.source, server, PORT, UDP, full.encode(), trace=question.trace, probing=question.trace
@@ -407,6 +408,13 @@ class ClusterResolver:
         reason = f"no DNS server answers at {server} ({reply.reason})" if reply.reason else "timeout"
         lost = Hop("dns", kernel.name, reason)
         return "timeout", Answer(NXDOMAIN), (*hops, lost) if question.trace else ()
+
+
+def is_in_cluster(address: str, kernel: Kernel) -> bool:
+    """Whether an address is in one of the cluster's networks, even if no Service or Pod has it."""
+    if in_cidr(address, kernel.config.service_cidr):
+        return True
+    return kernel.table.has_address(address) or bool(kernel.routes.node_of(address))
 
 
 def candidates(question: Name) -> list[str]:

@@ -131,6 +131,17 @@ async def test_no_name_resolves_without_coredns_pods(cluster: SimCluster) -> Non
     assert (answer.addresses, answer.reason) == ((), "timeout")
 
 
+async def test_a_lookup_times_out_without_the_service_kube_dns(cluster: SimCluster) -> None:
+    await with_dns(cluster, service("web"))
+    await cluster.kubectl.run("delete service kube-dns -n kube-system")
+    await cluster.run_for(2)
+    for name in ("web", "example.com"):
+        began_ns = cluster.sim.clock.now_ns()
+        answer = await ask(cluster, name)
+        assert (answer.addresses, answer.reason) == ((), "timeout")
+        assert cluster.sim.clock.now_ns() - began_ns == 10_000_000_000
+
+
 async def change_corefile(cluster: SimCluster, text: str) -> None:
     stored = cluster.get(CONFIG_MAPS, "kube-system/coredns")
     assert stored is not None
