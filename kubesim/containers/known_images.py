@@ -167,16 +167,22 @@ def user_id(user: str) -> int:
     return int(name) if name.isdecimal() else USERS.get(name, FIRST_USER)
 
 
+def key_of(repository: str) -> str:
+    """The key of the row that describes a repository; "" if there is none."""
+    path = repository
+    while path and path not in table():
+        path = path.partition("/")[2]
+    return path
+
+
 @lru_cache(maxsize=4096)
 def known_image(image: str) -> KnownImage | None:
     """Looks up an image, and applies the variant and version of its tag."""
     repository = repository_of(image)
     tag = split_image(image.partition("@")[0])[2]
-    path = repository
-    while path not in table():
-        _, slash, path = path.partition("/")
-        if not slash:
-            return None
+    path = key_of(repository)
+    if not path:
+        return None
     found = _variant(row(path + tag if path + tag in table() else path), tag)
     is_that = "/" in path or repository.startswith(LIBRARY)  # Other images of this name may differ.
     return msgspec.structs.replace(

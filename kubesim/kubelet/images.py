@@ -30,6 +30,8 @@ from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import REGISTRY_UNAVAILABLE, Credentials, CriError, Image
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Effect, Rule, Simulation
 
+ASSUMED_IMAGE = "kubesim: this image is assumed to exist. A real cluster can pull it only if it was pushed."
+
 
 class StartError(Exception):
     """A container cannot be started now. `reason` and `message` become its `waiting` state."""
@@ -138,13 +140,13 @@ class ImageManager:
             raise StartError(reason, status_message, self._back_off_decision(key, part, image, missing)) from None
         took = format_duration(took_ns)
         waited = format_duration(self._clock.now_ns() - began_ns)
-        self._events.normal(
-            pod,
-            container.name,
-            "Pulled",
+        message = (
             f'Successfully pulled image "{image}" in {took} ({waited} including waiting). '
-            f"Image size: {pulled.size_bytes} bytes.",
+            f"Image size: {pulled.size_bytes} bytes."
         )
+        if self._runtime.registries.is_assumed(image):
+            message += f" {ASSUMED_IMAGE}"
+        self._events.normal(pod, container.name, "Pulled", message)
 
     def _back_off_decision(self, key: str, part: str, image: str, missing_secrets: list[str]) -> Decision:
         rule = PULL_SECRET_MISSING if missing_secrets else PULL_BACK_OFF

@@ -19,7 +19,7 @@ from kubesim.api.image_names import DEFAULT_REGISTRY, covers, normalised, reposi
 from kubesim.containers.behaviour import Behaviour
 from kubesim.runtime.cri import Credentials
 from kubesim.runtime.layers import Layer, Manifest, library_manifest, published_layers
-from kubesim.runtime.well_known_tags import absence_of, is_local_image, realistic_absence
+from kubesim.runtime.well_known_tags import absence_of, is_known_repository, is_local_image, realistic_absence
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
 BYTES_PER_SECOND = 80_000_000
@@ -61,6 +61,7 @@ class Registries:
         self.is_lifelike = False  # Whether other names are checked too, and nodes have local images preloaded.
         self.refused: dict[str, None] = {}  # The requested images that these checks rejected.
         self._missing: dict[str, None] = dict.fromkeys(missing)
+        self._local: set[str] = set()  # The full names of the images that the user has loaded, but not pushed.
         self._published: dict[str, Manifest] = {}  # By full name with its tag.
         self._digests: dict[str, Manifest] = {}
         self._private: dict[str, Credentials] = {}  # By registry, repository or repository prefix.
@@ -74,6 +75,7 @@ class Registries:
         self.is_strict = other.is_strict
         self.is_lifelike = other.is_lifelike
         self._missing = dict(other._missing)
+        self._local = set(other._local)
         self._published = dict(other._published)
         self._digests = dict(other._digests)
         self._private = dict(other._private)
@@ -120,6 +122,11 @@ class Registries:
         self._published.pop(normalised(image), None)
         self._missing[image] = None
 
+    def mark_local(self, image: str) -> None:
+        """Stops assuming that an image was pushed, because the user has built or loaded it."""
+        if self.is_assumed(image):
+            self._local.add(normalised(image))
+
     def down(self, registry: str, how: str = "refused") -> None:
         """Makes a registry unreachable: connections are refused or time out, DNS fails, or it returns 503."""
         assert how in DOWN_KINDS, "the schema knows the kinds"
@@ -164,6 +171,12 @@ class Registries:
             raise Refusal(absence)
         return library_manifest(image)
 
+    def is_assumed(self, image: str) -> bool:
+        """Whether image names are checked, but this image is neither published nor well-known."""
+        name = normalised(image)
+        is_published = name in self._published or name in self._digests
+        return self.is_lifelike and not is_published and not is_known_repository(image)
+
     def was_loaded(self, image: str) -> bool:
         """Whether a local image was loaded onto every node instead of being published."""
         is_kept = normalised(image) not in self._published and self._deleted(image) is None
@@ -197,7 +210,13 @@ class Registries:
         """The reason why an image does not exist; None if it exists."""
         if (deleted := self._deleted(image)) is not None:
             return deleted
-        absence = realistic_absence(image) if self.is_lifelike else absence_of(image) if self.is_strict else None
+        absence = None
+        if normalised(image) in self._local:
+            absence = "no-repository"
+        elif self.is_lifelike:
+            absence = realistic_absence(image)
+        elif self.is_strict:
+            absence = absence_of(image)
         if absence is not None:
             self.refused[image] = None
         return absence

@@ -6,7 +6,7 @@ image. Versions slightly above the latest known one are accepted, so that future
 In new clusters (`realistic_absence`), names such as `non-existent-image`, `nginx-wrong` and `fake/app` do not exist
 either, and docker.io/library has only its real repositories. A short custom name (`my-app:1.0`) is treated as loaded
 onto the nodes, as with `minikube image load`, and cannot be pulled. `my-app` and `my-app:latest` can, because their
-default pull policy is Always.
+default pull policy is Always, unless the user has loaded them (`Registries.mark_local`).
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ from __future__ import annotations
 import re
 from functools import lru_cache
 
-from kubesim.api.image_names import DEFAULT_REGISTRY, DEFAULT_TAG, split_image
+from kubesim.api.image_names import DEFAULT_REGISTRY, DEFAULT_TAG, repository_of, split_image
 from kubesim.containers.image_programs import words
-from kubesim.containers.known_images import known_image
+from kubesim.containers.known_images import LIBRARY, key_of, known_image
 
 PATCH_MAX = 99
 # The repositories of docker.io/library whose tags are validated word by word, and whose names are often misspelt.
@@ -129,6 +129,17 @@ def is_local_image(image: str) -> bool:
         return False
     is_slip = name not in NO_SLIPS and (intended_image(name) or collapse_repeats(name) in SQUEEZED)
     return not (is_slip or tag == NO_TAG or name_implies_absence(name) or name_implies_absence(tag))
+
+
+def is_known_repository(image: str) -> bool:
+    """Whether an image's repository is known to be public. `team/nginx` only shares the name of one that is."""
+    repository = repository_of(image)
+    if repository.startswith(LIBRARY):
+        name = repository.rpartition("/")[2]
+        return name in NAMES or name in OFFICIAL
+    if repository.partition("/")[0] in PUBLISHERS:
+        return bool(key_of(repository))
+    return key_of(repository) not in ("", *NAMES)
 
 
 def name_implies_absence(name: str) -> bool:

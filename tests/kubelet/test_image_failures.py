@@ -118,3 +118,17 @@ async def test_a_locally_built_image_is_on_the_nodes_but_not_in_a_registry(
     assert world.reasons("latest")[:2] == ["Pulling", "Pulled"]
     assert world.container("always")["state"]["waiting"]["reason"] == "ImagePullBackOff"
     assert "pull access denied, repository does not exist" in world.container("always")["state"]["waiting"]["message"]
+
+
+async def test_the_pulled_event_says_when_an_image_is_assumed_to_exist(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.runtime.registries.is_lifelike = True
+    world.runtime.registries.publish("team/pushed:1")
+    assumed = ["shop", "team/shop:1", "private-registry/nginx:latest"]
+    images = [*assumed, "nginx", "bitnami/nginx", "traefik/whoami", "team/pushed:1"]
+    for number, image in enumerate(images):
+        world.bind(f"pod-{number}", [{"name": "c", "image": image}])
+    await world.run_until(20)
+    for number, image in enumerate(images):
+        (message,) = [message for *_, message in world.events(f"pod-{number}") if "Successfully pulled" in message]
+        assert ("assumed to exist" in message) == (image in assumed), image

@@ -72,3 +72,24 @@ def test_a_deleted_tag_is_gone_until_it_is_published() -> None:
     assert refusal(registries, "example.com/app:1") == "no-tag"
     registries.publish("example.com/app:1")
     assert refusal(registries, "example.com/app:1") == ""
+
+
+def test_a_loaded_image_cannot_be_pulled_until_it_is_published() -> None:
+    registries = Registries()
+    registries.is_lifelike = True
+    for image in ("shop", "hello-node:latest", "team/shop:1", "localhost/shop:latest"):
+        assert not refusal(registries, image)
+        registries.mark_local(image)
+        copy = Registries()
+        copy.copy_from(registries)
+        assert refusal(registries, image) == refusal(copy, image) == "no-repository"
+        registries.publish(image)
+        assert not refusal(registries, image)
+
+
+def test_a_well_known_image_can_still_be_pulled_after_it_is_loaded() -> None:
+    registries = Registries()
+    registries.is_lifelike = True
+    for image in ("nginx", "grafana/grafana", "registry.k8s.io/busybox"):
+        registries.mark_local(image)
+        assert not refusal(registries, image)

@@ -29,7 +29,7 @@ def list_images(cluster: SimCluster) -> dict[str, Any]:
 
 
 def load_image(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
-    """Loads a published or well-known image onto every node, like `ctr images import`."""
+    """Loads an image onto every node, like `ctr images import`. That does not push it to a registry."""
     name = str(body.get("name") or "")
     if not is_valid_image(name):
         raise BadRequestError(f'"{name}" is not a valid image name')
@@ -37,6 +37,7 @@ def load_image(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
         manifest = cluster.registries.look_up(name)
     except Refusal:
         manifest = library_manifest(name)
+    cluster.registries.mark_local(name)
     for node in cluster.nodes:
         runtime = cluster.runtimes[node.name]
         assert isinstance(runtime, ImageService), "simulated runtimes keep images"
