@@ -198,7 +198,7 @@ class JobController(Controller):
         scope = self.decide(state.job, plan.decision)
         if plan.decision.wait_seconds is not None:
             self.queue.add_after(state.job.key, plan.decision.wait_seconds)
-            return 0, None
+            return active, None
         if plan.delete:
             result = await self._job_pods.delete(state.job, plan.delete, release=True)
             state.ready -= result.ready

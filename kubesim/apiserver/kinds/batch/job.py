@@ -30,6 +30,7 @@ from kubesim.apiserver.kinds.batch.job_rules import (
     validate_job,
     validate_job_spec_update,
 )
+from kubesim.apiserver.kinds.batch.job_status import validate_job_status_update
 from kubesim.apiserver.kinds.columns import (
     AGE,
     CONTAINERS,
@@ -133,6 +134,10 @@ class JobStrategy(Strategy):
         return validate_job(obj, old) + validate_job_spec_update(
             obj.get("spec") or {}, old.get("spec") or {}, suspended=is_suspended_and_inactive(old)
         )
+
+    def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The conditions, times and counters must be consistent, and a finished Job stays finished."""
+        return validate_job_status_update(obj, old)
 
 
 def is_suspended_and_inactive(job: Object) -> bool:

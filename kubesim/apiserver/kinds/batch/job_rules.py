@@ -259,7 +259,7 @@ def _validate_success_rule(rule: Object, path: str, completions: int) -> list[Fi
         if len(indexes) > INDEXES_BYTES_MAX:
             problems.append(too_long(at, INDEXES_BYTES_MAX))
         try:
-            total = _count_indexes(indexes, completions)
+            total = sum(last - first + 1 for first, last in parse_indexes(indexes, completions))
         except ValueError as error:
             problems.append(invalid(at, indexes, f"error parsing succeededIndexes: {error}"))
         limits["indexes in the specified succeededIndexes field"] = total
@@ -272,9 +272,9 @@ def _validate_success_rule(rule: Object, path: str, completions: int) -> list[Fi
     ]
 
 
-def _count_indexes(text: str, completions: int) -> int:
-    """Counts the indexes in a list such as `1,3-5`. Raises ValueError if it is invalid."""
-    total = 0
+def parse_indexes(text: str, completions: int) -> list[tuple[int, int]]:
+    """The first and the last index of each interval in a list such as `1,3-5`. Raises ValueError if it is invalid."""
+    intervals = []
     previous = -1
     for interval in text.split(",") if text else ():
         if interval.count("-") > 1:
@@ -284,9 +284,9 @@ def _count_indexes(text: str, completions: int) -> int:
         for before, after in (*pairwise(bounds), (previous, bounds[0])):
             if before >= after:
                 raise ValueError(f"non-increasing order, previous: {before}, current: {after}")
-        total += bounds[-1] - bounds[0] + 1
+        intervals.append((bounds[0], bounds[-1]))
         previous = bounds[-1]
-    return total
+    return intervals
 
 
 def _parse_index(text: str, completions: int) -> int:

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from kubesim.apiserver.kinds.batch.job import is_suspended_and_inactive
+from kubesim.api.resources import JOBS, PODS
+from kubesim.apiserver.kinds.batch.job import JobStrategy, is_suspended_and_inactive
 from kubesim.apiserver.kinds.batch.job_rules import validate_job_spec, validate_job_spec_update
 
 POD: dict[str, Any] = {
@@ -91,3 +92,43 @@ def test_most_fields_of_a_job_are_immutable() -> None:
         "spec.completionMode",
         'Invalid value: "NonIndexed": field is immutable',
     )
+
+
+def conditions(*types: str) -> dict[str, Any]:
+    return {"conditions": [{"type": each, "status": "True"} for each in types]}
+
+
+STARTED = {"startTime": "2026-01-01T00:00:00Z"}
+COMPLETED = STARTED | conditions("SuccessCriteriaMet", "Complete") | {"completionTime": "2026-01-01T00:01:00Z"}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "fields"),
+    [
+        ({}, COMPLETED, ""),
+        ({}, conditions("Complete"), "completionTime conditions startTime"),
+        ({}, STARTED | conditions("Failed"), "conditions"),
+        ({}, COMPLETED | {"active": 1, "terminating": 1}, "active terminating"),
+        (COMPLETED, STARTED, "conditions conditions"),
+        (STARTED | {"failed": 1}, {}, "failed startTime"),
+        ({}, {"ready": 1}, "ready"),
+        ({"ready": 1}, {"ready": 1, "failed": 1}, ""),
+        ({}, {"completedIndexes": "4"}, "completedIndexes"),
+        ({}, {"completedIndexes": "0-2", "failedIndexes": "1"}, "failedIndexes"),
+    ],
+)
+def test_a_status_update_must_be_consistent(old: dict[str, Any], new: dict[str, Any], fields: str) -> None:
+    spec = {"completionMode": "Indexed", "completions": 4, "backoffLimitPerIndex": 1}
+    found = JobStrategy(JOBS).validate_status_update({"spec": spec, "status": new}, {"spec": spec, "status": old})
+    assert [each.field.removeprefix("status.") for each in found] == fields.split()
+
+
+async def test_the_job_controller_writes_a_valid_status_during_a_backoff(cluster) -> None:
+    pod = {"restartPolicy": "Never", "containers": [{"name": "c", "image": "busybox", "command": ["sleep", "999"]}]}
+    spec = {"parallelism": 2, "template": {"spec": pod}}
+    await cluster.apply({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "work"}, "spec": spec})
+    await cluster.run_for(30)
+    await cluster.client.delete(PODS, cluster.all(PODS)[0].name, "default")
+    await cluster.run_for(5)
+    status = cluster.get(JOBS, "default/work").object["status"]
+    assert (status["active"], status["ready"], status["failed"]) == (1, 1, 1)
