@@ -421,15 +421,25 @@ class PersistentVolumeBinder(Controller):
         while True:
             await self.sim.loop.sleep_period(RESYNC_SECONDS, self._is_everything_bound)
             for claim in self.claims.list():
-                if claim.view(PersistentVolumeClaim).status.phase != "Bound":
+                if not self._is_claim_bound(claim):
                     self._enqueue_claim(claim)
             for volume in self.volumes.list():
                 if self._is_binding_incomplete(volume):
                     self._enqueue_volume(volume)
 
     def _is_everything_bound(self) -> bool:
-        claims_are_bound = all(each.view(PersistentVolumeClaim).status.phase == "Bound" for each in self.claims.list())
+        claims_are_bound = all(map(self._is_claim_bound, self.claims.list()))
         return claims_are_bound and not any(map(self._is_binding_incomplete, self.volumes.list()))
+
+    def _is_claim_bound(self, claim: Stored) -> bool:
+        """Whether a PVC is Bound and still agrees with its PV. No event about that PV would sync the PVC."""
+        view = claim.view(PersistentVolumeClaim)
+        volume = self.volumes.get(view.spec.volume_name)
+        if view.status.phase != "Bound" or volume is None:
+            return False
+        spec = volume.view(PersistentVolume).spec
+        refers_to_claim = spec.claim_ref is not None and spec.claim_ref.uid == claim.uid
+        return refers_to_claim and claim.object["status"].get("accessModes") == list(spec.access_modes)
 
     def _is_binding_incomplete(self, volume: Stored) -> bool:
         """Whether a PV is assigned to a PVC that does not name it. No event about that PVC would sync the PV."""

@@ -1,5 +1,7 @@
 """Which PV a PVC is bound to, incomplete bindings, and the finalizers that protect both."""
 
+import asyncio
+
 import pytest
 
 from kubesim.api.meta import owner_reference
@@ -214,3 +216,16 @@ async def test_each_larger_request_is_handed_to_the_resizer(sim, plane):
         assert [count for *_, count in await cluster.events("ExternalExpanding")] == [2]
         annotations = (await cluster.get(CLAIMS, "data"))["metadata"]["annotations"]
         assert annotations["volume.kubernetes.io/storage-resizer"] == "disk.example"
+
+
+@pytest.mark.parametrize(
+    ("reference", "phases"), [(None, ["Bound", "Pending"]), ({"name": "second", "uid": None}, ["Lost", "Bound"])]
+)
+async def test_two_pvcs_are_never_left_bound_to_a_pv_whose_claim_ref_was_edited(sim, plane, reference, phases):
+    async with plane(sim, BINDER) as cluster:
+        await create(cluster, VOLUMES, "disk", spec=VOLUME)
+        await create(cluster, CLAIMS, "first", spec=CLAIM)
+        await patch(cluster, VOLUMES, "disk", {"spec": {"claimRef": reference}})
+        await asyncio.sleep(binder.RESYNC_SECONDS)
+        await create(cluster, CLAIMS, "second", spec=CLAIM)
+        assert [await phase(cluster, CLAIMS, name) for name in ("first", "second")] == phases
