@@ -138,7 +138,7 @@ def _new_list_cost(name: str, operands: Sequence[Operand], *, has_text: bool) ->
         size = max(_number(operands[2], size) - _number(operands[1], 0), 0)
     elif name == "flatten":
         item_cost = _number(operands[1], UNBOUNDED) if len(operands) > 1 else 1
-    elif name in ("distinct", "sort"):  # These compare every pair of items.
+    elif name in ("distinct", "sort", "@sortByAssociatedKeys"):  # These compare every pair of items.
         size *= size
         item_cost = 2 + CHARACTER_COST if name == "sort" and has_text else 2
     elif name != "reverse":

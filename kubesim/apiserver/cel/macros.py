@@ -3,7 +3,7 @@
 Generated nodes have the position of the call's opening parenthesis, so errors point there. Two-variable macros remain
 calls (names.py).
 
-Upstream: cel-go parser/macro.go, cel/library.go (optMap, optFlatMap).
+Upstream: cel-go parser/macro.go, cel/library.go (optMap, optFlatMap), ext/lists.go (sortBy).
 """
 
 from __future__ import annotations
@@ -107,10 +107,14 @@ def _optional(at: int, target: Node, present: Node) -> Node:
 
 
 def _bind_value(macro: str, at: int, target: Node, variable: Node, value: Node) -> Node:
-    """Evaluates `value` with the variable bound to the optional's value, using a loop with no iterations."""
+    """Evaluates `value` with the variable bound to the optional's value."""
     if not isinstance(variable, Ident):
         raise MacroError(variable.at, f"{macro}() variable name must be a simple identifier")
-    start = Call(at, target, "value", ())
+    return _bind(at, variable, Call(at, target, "value", ()), value)
+
+
+def _bind(at: int, variable: Ident, start: Node, value: Node) -> Node:
+    """Evaluates `value` with the variable bound to `start`, using a loop with no iterations."""
     name = variable.name
     return Fold(at, "#unused", ListNode(at, (), frozenset()), name, start, Constant(at, False), variable, value)
 
@@ -123,7 +127,13 @@ def _opt_flat_map(at: int, target: Node, variable: Node, value: Node) -> Node:
     return _optional(at, target, _bind_value("optFlatMap", at, target, variable, value))
 
 
+def _sort_by(at: int, target: Node, variable: Node, key: Node) -> Node:
+    items = Ident(at, "@sortBy")
+    keys = _map(at, items, variable, key)
+    return _bind(at, items, target, Call(at, items, "@sortByAssociatedKeys", (keys,)))
+
+
 _MACROS: dict[str, Callable[[int, Node, Node, Node], Node]] = {
     "all": _all, "exists": _exists, "exists_one": _exists_one, "existsOne": _exists_one, "map": _map,
-    "filter": _filter, "optMap": _opt_map, "optFlatMap": _opt_flat_map,
+    "filter": _filter, "optMap": _opt_map, "optFlatMap": _opt_flat_map, "sortBy": _sort_by,
 }  # fmt: skip

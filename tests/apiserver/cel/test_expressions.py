@@ -45,6 +45,11 @@ def value(expression: str) -> Any:
         ("object[?'ports'][5].orValue(7)", 7),  # An index after an optional one is optional too.
         ("'%d of %s'.format([self.size, self.tags[0]])", "3 of x"),
         ("object.spec.nothing == 1 || true", True),  # One side decides although the other fails.
+        ("[object.spec.ratio, object.spec.ratio].sum()", 3.0),
+        ("dyn([1u]).sum() == 1u && [duration('1s')].sum() == duration('1s')", True),
+        ("object.ports.sortBy(p, -p)", [443, 80]),
+        ("[object.ports.first(), [].first(), object.ports.last()].unwrapOpt()", [80, 443]),
+        ("sign(quantity('-1Gi'))", -1),
         ("[1, 2, 3].sum() + [4, 5].max()", 11),
         ("quantity('1Gi').isGreaterThan(quantity('1000Mi'))", True),
         ("cidr('10.0.0.0/8').containsIP(ip('10.1.2.3'))", True),

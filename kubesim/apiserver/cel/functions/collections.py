@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import timedelta
-from functools import cmp_to_key, reduce
+from functools import cmp_to_key, partial, reduce
 from itertools import pairwise
 from typing import Any
 
@@ -19,6 +19,15 @@ from kubesim.apiserver.cel.values import UInt, equal, less
 RANGE_MAX = 100_000
 _ORDERED = ("bool", "int", "uint", "double", "string", "bytes", "timestamp", "duration")
 _ZEROS = {"int": 0, "uint": UInt(0), "double": 0.0, "duration": timedelta()}
+
+
+def _sum(elements: Sequence[Any], zero: Any) -> Any:
+    """The elements decide the type of the result, because a list of dyn values matches every overload."""
+    if not elements:
+        return zero
+    if type(elements[0]) not in map(type, _ZEROS.values()):
+        raise EvaluationError("no such overload: sum(list)")
+    return reduce(add, elements)
 
 
 def _extreme(name: str, sign: int) -> Implementation:
@@ -92,10 +101,7 @@ def _range(size: int) -> list[int]:
 
 
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
-    *(
-        (f"list({one})::sum(): {one}", lambda list_, zero=zero: reduce(add, list_, zero))
-        for one, zero in _ZEROS.items()
-    ),
+    *((f"list({one})::sum(): {one}", partial(_sum, zero=zero)) for one, zero in _ZEROS.items()),
     *((f"list({one})::min(): {one}", _extreme("min", -1)) for one in _ORDERED),
     *((f"list({one})::max(): {one}", _extreme("max", 1)) for one in _ORDERED),
     *((f"list({one})::isSorted(): bool", _is_sorted) for one in _ORDERED),
@@ -110,5 +116,6 @@ FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("list(A)::distinct(): list(A)", _distinct),
     ("list(A)::reverse(): list(A)", lambda elements: list(reversed(elements))),
     ("list(A)::sort(): list(A)", sort),
+    *((f"list(A)::@sortByAssociatedKeys(list({one})): list(A)", sort) for one in _ORDERED),
     ("lists.range(int): list(int)", _range),
 )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any
 
@@ -34,6 +34,12 @@ def _of_non_zero(value: Any) -> Optional:
     return Optional() if is_zero else Optional(True, value)
 
 
+def _unwrap(optionals: Sequence[Any]) -> list[Any]:
+    if not all(isinstance(each, Optional) for each in optionals):
+        raise EvaluationError("no such overload: optional.unwrap")
+    return [each.value for each in optionals if each.present]
+
+
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("_[?_](list(A), int): optional_type(A)", optional_index),
     ("_[?_](map(A, B), A): optional_type(B)", optional_index),
@@ -41,6 +47,10 @@ FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("_[?_](optional_type(map(A, B)), A): optional_type(B)", optional_index),
     ("optional.of(A): optional_type(A)", lambda value: Optional(True, value)),
     ("optional.ofNonZeroValue(A): optional_type(A)", _of_non_zero),
+    ("list(A)::first(): optional_type(A)", lambda items: Optional(True, items[0]) if items else Optional()),
+    ("list(A)::last(): optional_type(A)", lambda items: Optional(True, items[-1]) if items else Optional()),
+    ("list(optional_type(A))::unwrapOpt(): list(A)", _unwrap),
+    ("optional.unwrap(list(optional_type(A))): list(A)", _unwrap),
     ("optional.none(): optional_type(A)", Optional),
     ("optional_type(A)::hasValue(): bool", lambda optional: optional.present),
     ("optional_type(A)::value(): A", _value),

@@ -50,10 +50,15 @@ def _arithmetic(count: Callable[[int, int], int]) -> Implementation:
     return lambda one, other: Opaque(KIND, count(one.value, _nano(other)))
 
 
+def _sign(quantity: Opaque) -> int:
+    return int(quantity.value > 0) - int(quantity.value < 0)
+
+
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("quantity(string): kubernetes.Quantity", _quantity),
     ("isQuantity(string): bool", _is_quantity),
-    ("kubernetes.Quantity::sign(): int", lambda quantity: (quantity.value > 0) - (quantity.value < 0)),
+    ("kubernetes.Quantity::sign(): int", _sign),
+    ("sign(kubernetes.Quantity): int", _sign),
     ("kubernetes.Quantity::isInteger(): bool", _is_integer),
     ("kubernetes.Quantity::asInteger(): int", _as_integer),
     ("kubernetes.Quantity::asApproximateFloat(): double", lambda quantity: quantity.value / NANO),
