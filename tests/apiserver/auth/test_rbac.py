@@ -171,3 +171,9 @@ async def test_the_bootstrap_policy_applies_whether_it_is_stored_or_not(
             await asyncio.sleep(0.001)
             with pytest.raises(ForbiddenError, match=r'clusterrole.rbac.authorization.k8s.io "view" not found$'):
                 await api.call("list", PODS, credential=ClientCertificate("joe"))
+
+
+@pytest.mark.parametrize("component", ["kube-scheduler", "kube-controller-manager"])
+async def test_a_leader_locking_role_grants_leases(cluster, component) -> None:
+    account = f"system:serviceaccount:kube-system:{component}"
+    assert (await cluster.kubectl(f"auth can-i update leases -n kube-system --as={account}")).strip() == "yes"

@@ -91,8 +91,8 @@ system:kube-dns
 system:kube-scheduler
  create,update,patch @ core,events.k8s.io : events
  create @ coordination.k8s.io : leases
- get,list,watch @ coordination.k8s.io : leasecandidates
- get,update @ coordination.k8s.io : leases ; kube-scheduler
+ get,update,list,watch @ coordination.k8s.io : leases ; kube-scheduler
+ get,list,watch,create,update,patch,delete,deletecollection @ coordination.k8s.io : leasecandidates
  R @ core : nodes
  get,list,watch,delete @ core : pods
  create @ core : pods/binding,bindings
@@ -112,6 +112,7 @@ system:kube-scheduler
  R @ resource.k8s.io : deviceclasses
  U @ resource.k8s.io : resourceclaims
  U @ resource.k8s.io : resourceclaims/status
+ update @ core : pods/finalizers
  R @ resource.k8s.io : resourceslices
 system:kubelet-api-admin
  R @ core : nodes
@@ -119,6 +120,7 @@ system:kubelet-api-admin
  * @ core : nodes/proxy,nodes/metrics,nodes/stats,nodes/log,nodes/pods,nodes/healthz,nodes/configz
 system:monitoring
  get @ /metrics,/metrics/slis,/livez,/readyz,/healthz,/livez/*,/readyz/*,/healthz/*
+ get @ core : nodes/metrics
 system:node
  create @ authentication.k8s.io : tokenreviews
  create @ authorization.k8s.io : subjectaccessreviews,localsubjectaccessreviews
@@ -165,7 +167,7 @@ system:persistent-volume-provisioner
 system:public-info-viewer
  get @ /livez,/readyz,/healthz,/version,/version/
 system:service-account-issuer-discovery
- get @ /.well-known/openid-configuration,/openid/v1/jwks
+ get @ /.well-known/openid-configuration,/.well-known/openid-configuration/,/openid/v1/jwks,/openid/v1/jwks/
 system:volume-scheduler
  U @ core : persistentvolumes
  R @ storage.k8s.io : storageclasses

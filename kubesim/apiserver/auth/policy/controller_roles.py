@@ -229,11 +229,11 @@ system:controller:token-cleaner
  get,list,watch,delete @ core : secrets
  E
 system::leader-locking-kube-controller-manager
- watch @ core : configmaps
- get,update @ core : configmaps ; kube-controller-manager
+ get,watch,list,create,update @ coordination.k8s.io : leases
+ get,watch,list,create,update @ coordination.k8s.io : leasecandidates
 system::leader-locking-kube-scheduler
- watch @ core : configmaps
- get,update @ core : configmaps ; kube-scheduler
+ get,watch,list,create,update @ coordination.k8s.io : leases
+ get,watch,list,create,update @ coordination.k8s.io : leasecandidates
 """,
     "kube-public": """
 system:controller:bootstrap-signer
