@@ -29,6 +29,7 @@ from kubesim.api.errors import (
     UnauthorizedError,
     conflict,
 )
+from kubesim.api.meta import with_fields
 from kubesim.api.resources import (
     BINDINGS,
     LIMIT_RANGES,
@@ -50,7 +51,7 @@ from kubesim.api.wire import ASSUMED_OPERATOR, BearerToken, Credential, Request,
 from kubesim.apiserver.access import API_SERVER_NAME, Authenticator, Authorizer, RequestContext
 from kubesim.apiserver.admission import DEFAULT_PLUGINS, MakePlugin, PluginContext
 from kubesim.apiserver.admission.chain import AdmissionChain
-from kubesim.apiserver.admission.review import options_kind
+from kubesim.apiserver.admission.review import connect_options
 from kubesim.apiserver.aggregation import Aggregation
 from kubesim.apiserver.auth.attributes import attributes_of
 from kubesim.apiserver.auth.guards import authorizing_plugins
@@ -75,6 +76,7 @@ from kubesim.apiserver.kinds.builtin import kind_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.kubectl_tracer import KubectlTracer
 from kubesim.apiserver.kubelet_client import KubeletClient
+from kubesim.apiserver.omissions.unstored import empty_list_warnings
 from kubesim.apiserver.registry.get import wait_until_fresh
 from kubesim.apiserver.registry.registry import CustomKind, Handler, Registry
 from kubesim.apiserver.registry.strategy import Strategy
@@ -222,6 +224,9 @@ class ApiServer:
             self._record_failure(request, context, error)
             raise
         self._record_success(request, context, response)
+        if request.verb == "list" and not response.items:
+            warnings = empty_list_warnings(context, writes_policy=self._writes_policy)
+            return msgspec.structs.replace(response, warnings=response.warnings + warnings)
         return response
 
     def _record_failure(self, request: Request, context: RequestContext, error: ApiError) -> None:
@@ -269,9 +274,7 @@ class ApiServer:
         elif request.subresource == "log" and request.verb != "get":
             raise MethodNotSupportedError(UNKNOWN_METHOD)
         if request.subresource != "log":
-            kind = options_kind(request.resource, request.subresource)
-            options = {"kind": kind, "apiVersion": request.resource.api_version, **(request.body or {})}
-            await registry.admission.connect(RequestContext(self.sim, request, user), options)
+            request = await _admit_connection(registry, RequestContext(self.sim, request, user))
         return await connector(ConnectRequest(self.sim, request, registry, self.kubelets, self.latest, self.all_latest))
 
     def check_access(self, request: Request) -> User:
@@ -430,6 +433,15 @@ class ApiServer:
         if any(key[:3] == (resource.group, resource.plural, subresource) for key in self._routes):
             return MethodNotSupportedError(UNKNOWN_METHOD)
         return NotFoundError(UNKNOWN_RESOURCE)
+
+
+async def _admit_connection(registry: Registry, context: RequestContext) -> Request:
+    """Runs admission for a CONNECT operation, and returns the request with the mutated options."""
+    request = context.request
+    options = connect_options(request)
+    admitted = await registry.admission.connect(context, options)
+    changes = {name: admitted.get(name) for name in options | admitted if admitted.get(name) != options.get(name)}
+    return msgspec.structs.replace(request, body=with_fields(request.body or {}, changes))
 
 
 async def _handle_custom_resource(

@@ -102,3 +102,10 @@ def test_the_shipped_manifests_have_no_omissions() -> None:
 
 def test_the_manual_has_the_current_table() -> None:
     assert manual.PAGE.read_text(encoding="utf-8") == manual.page(), "run `make reference`"
+
+
+async def test_an_empty_list_warns_if_a_real_cluster_has_such_objects(cluster: SimCluster) -> None:
+    for kind in ("IPAddress", "CSINode", "ClusterRole"):
+        (warning,) = await warnings(cluster, f"get {kind.lower()}")
+        assert warning.startswith(f"the built-in {kind} objects are not ")
+    assert await warnings(cluster, "get pods") == []

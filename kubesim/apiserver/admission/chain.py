@@ -17,6 +17,7 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.access import RequestContext, WebhookResult
 from kubesim.apiserver.admission.plugin import CREATE, DELETE, UPDATE, AdmissionPlugin, Attributes, Target
+from kubesim.apiserver.admission.policy import PolicyPlugin
 from kubesim.apiserver.admission.webhooks import MutatingWebhooks, ValidatingWebhooks, WebhooksNeededError
 from kubesim.apiserver.explanation import Explanation, Rejection
 from kubesim.apiserver.request_progress import Stage
@@ -165,11 +166,26 @@ class AdmissionChain:
         for plugin in self._validating_webhooks:
             await _reserve(Step(plugin.name, plugin.reserve), attributes)
 
-    async def connect(self, context: RequestContext, options: Object) -> None:
-        """Calls the validating webhooks for a CONNECT operation, such as exec."""
+    async def admit_unstored(self, context: RequestContext, obj: Object) -> Object:
+        """Runs all phases for the creation of a Binding or an Eviction, and returns the mutated object."""
+        obj = await self.call_mutating_webhooks(context, self.mutate(context, obj, None), None)
+        self.validate(context, obj, None)
+        await self.reserve(context, obj, None)
+        return obj
+
+    async def connect(self, context: RequestContext, options: Object) -> Object:
+        """Runs the policies and webhooks for a CONNECT operation, such as exec. Returns the mutated options."""
         attributes = Attributes(context, options, None, is_connection=True)
+        policies = [plugin for plugin in self._plugins if isinstance(plugin, PolicyPlugin)]
+        _run_mutating_steps(attributes, [Step(plugin.name, plugin.mutate) for plugin in policies])
+        attributes.is_reinvocation = False
+        if self._mutating_webhooks is not None and await _dispatch(self._mutating_webhooks, attributes):
+            attributes.is_reinvocation = True
+            await _dispatch(self._mutating_webhooks, attributes)
+        _validate(attributes, [Step(plugin.name, plugin.validate) for plugin in policies])
         for plugin in self._validating_webhooks:
             await _reserve(Step(plugin.name, plugin.reserve), attributes)
+        return attributes.obj
 
     def _build_phase(self, method: str, is_create: bool, subresource: str) -> Phase[Any]:
         """Selects the plugins that handle the operation and override `method`."""

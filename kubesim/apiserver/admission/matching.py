@@ -15,7 +15,7 @@ from kubesim.api.errors import not_found
 from kubesim.api.resources import NAMESPACES, RESOURCES, Resource
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
-from kubesim.apiserver.admission.plugin import Attributes, Lookup
+from kubesim.apiserver.admission.plugin import CREATE, UNSTORED_KINDS, Attributes, Lookup
 
 ANY = "*"
 EQUIVALENT = "Equivalent"
@@ -61,6 +61,8 @@ def _is_equivalent(resource: Resource, other: tuple[str, str]) -> bool:
 
 def _matches(attributes: Attributes, rule: Rule, group: str, version: str) -> bool:
     request = attributes.context.request
+    if request.subresource in UNSTORED_KINDS and attributes.operation != CREATE:
+        return False  # The resulting update or deletion of the Pod is not a separate request.
     scope = rule.get("scope") or ANY
     if scope != ANY and (scope == "Namespaced") != request.resource.namespaced:
         return False
@@ -108,6 +110,8 @@ def matches_selectors(attributes: Attributes, match: Object, lookup: Lookup) -> 
 
 
 def _labels(attributes: Attributes) -> list[dict[str, str]]:
+    if attributes.is_connection:  # The options cannot have labels, so not even a negative selector matches them.
+        return []
     objects = [attributes.new, attributes.old]
     return [(obj.get("metadata") or {}).get("labels") or {} for obj in objects if obj]
 

@@ -157,6 +157,8 @@ def _apply_mutation(attributes: Attributes, found: Any, schema: Schema, kind: Ki
         patch = as_json(found)
         node = schema.kind(*resource.gvk)
         patched = merge_configuration(attributes.obj, patch, node)
+    if attributes.has_other_kind:
+        return patched
     patched = kind.with_defaults({**patched, "metadata": dict(patched.get("metadata") or {})})
     return {**patched, "kind": resource.kind, "apiVersion": resource.api_version}
 

@@ -28,6 +28,8 @@ CREATE = "CREATE"
 UPDATE = "UPDATE"
 DELETE = "DELETE"
 CONNECT = "CONNECT"
+# Subresource → the group, version and kind of the object that a client creates there.
+UNSTORED_KINDS = {"binding": ("", "v1", "Binding"), "eviction": ("policy", "v1", "Eviction")}
 
 
 class Target(NamedTuple):
@@ -56,6 +58,11 @@ class Attributes(msgspec.Struct, eq=False):
         if self.is_deletion or self.is_connection:
             return DELETE if self.is_deletion else CONNECT
         return CREATE if self.old is None else UPDATE
+
+    @property
+    def has_other_kind(self) -> bool:
+        """Whether `obj` is of a kind such as PodExecOptions or Eviction, so the resource's defaults do not apply."""
+        return self.is_connection or self.context.request.subresource in UNSTORED_KINDS
 
     @property
     def new(self) -> Object | None:

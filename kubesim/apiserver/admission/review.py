@@ -11,11 +11,13 @@ from typing import Any
 
 from kubesim.api.resources import NAMESPACES, Resource
 from kubesim.api.stored import Object
-from kubesim.apiserver.admission.plugin import CONNECT, CREATE, DELETE, Attributes
+from kubesim.api.wire import Request
+from kubesim.apiserver.admission.plugin import CONNECT, CREATE, DELETE, UNSTORED_KINDS, Attributes
 from kubesim.apiserver.auth.users import user_info
 
 SCALE = ("autoscaling", "v1", "Scale")
 _OPTIONS = {CREATE: "CreateOptions", DELETE: "DeleteOptions"}
+_CONNECT_FIELDS = ("stdin", "stdout", "stderr", "tty", "container", "command")
 _COPIED = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp")
 
 
@@ -25,6 +27,7 @@ def admission_request(attributes: Attributes, uid: str = "") -> Object:
     resource = attributes.context.request.resource
     subresource = request.subresource
     kind = SCALE if subresource == "scale" else (resource.group, resource.version, resource.kind)
+    kind = UNSTORED_KINDS.get(subresource, kind)
     if attributes.operation == CONNECT:
         kind = (resource.group, resource.version, options_kind(resource, subresource))
     kinds = dict(zip(("group", "version", "kind"), kind, strict=True))
@@ -66,6 +69,16 @@ async def in_version(attributes: Attributes, obj: Object, api_version: str) -> O
     if versions is None or obj.get("apiVersion") == api_version:
         return obj
     return (await versions.convert([obj], api_version))[0]
+
+
+def connect_options(request: Request) -> Object:
+    """The object of a CONNECT operation, such as PodExecOptions. It lacks the headers and body of a proxied request."""
+    body = request.body or {}
+    options = {name: body[name] for name in _CONNECT_FIELDS if body.get(name)}
+    if path := body.get("path"):
+        options["path"] = path.partition("?")[0]
+    kind = options_kind(request.resource, request.subresource)
+    return {"kind": kind, "apiVersion": request.resource.api_version, **options}
 
 
 def options_kind(resource: Resource, subresource: str) -> str:

@@ -202,7 +202,8 @@ async def _apply_patch(attributes: Attributes, operations: list[Any], resource: 
         patched = Schema.load().decode(*gvk, patched, IGNORE).object
     except (ApiError, DecodeError) as error:
         raise _internal_error(str(error.__cause__ or error)) from None
-    patched = kind.with_defaults({**patched, "metadata": dict(patched.get("metadata") or {})})
+    if not attributes.has_other_kind:
+        patched = kind.with_defaults({**patched, "metadata": dict(patched.get("metadata") or {})})
     if patched == seen:
         return False
     attributes.obj = await in_version(attributes, patched, attributes.obj.get("apiVersion", ""))

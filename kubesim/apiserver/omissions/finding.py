@@ -80,10 +80,14 @@ def find_omissions(obj: Object) -> list[Finding]:
     return found
 
 
+def is_from_component(context: RequestContext) -> bool:
+    """Whether a built-in or a real component of Kubernetes has sent the request."""
+    return context.request.is_from_built_in or context.user.name.startswith(COMPONENTS)
+
+
 def omission_warnings(context: RequestContext, obj: Object, old: Object | None) -> list[str]:
     """Returns the warnings of a create or an update. An update that keeps the spec does not repeat earlier ones."""
-    request = context.request
-    if request.is_from_built_in or request.subresource or context.user.name.startswith(COMPONENTS):
+    if context.request.subresource or is_from_component(context):
         return []
     found = find_omissions(obj)
     if found and old is not None and all(old.get(name) == obj.get(name) for name in ("spec", "data")):

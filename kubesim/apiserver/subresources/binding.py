@@ -39,7 +39,7 @@ async def bind_named_pod(registry: Registry, context: RequestContext) -> Respons
 async def bind(registry: Registry, context: RequestContext) -> Response:
     """Assigns the Pod to the node of the Binding."""
     body, warnings = decode_unstored(BINDINGS, context.request)
-    binding = registry.admission.mutate(context, body, None)
+    binding = await registry.admission.admit_unstored(context, body)
     target = binding.get("target") or {}
     name = context.request.name
     if target.get("kind", "Node") not in ("Node", ""):
@@ -49,8 +49,6 @@ async def bind(registry: Registry, context: RequestContext) -> Response:
     metadata = binding.get("metadata") or {}
     if metadata.get("name", name) != name:
         raise BadRequestError("name in URL does not match name in Binding object")
-    if context.progress is not None:
-        context.progress.is_validated = True
 
     def compute(current: Stored) -> Object:
         return assign_pod(registry, context, current, target["name"], metadata)

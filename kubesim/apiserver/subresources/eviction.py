@@ -43,7 +43,7 @@ async def evict(registry: Registry, context: RequestContext) -> Response:
         raise BadRequestError("name in URL does not match name in Eviction object")
     options: Object = dict(eviction.get("deleteOptions") or {})
     is_dry = _is_dry_run(options, context)
-    registry.admission.mutate(context, eviction, None)
+    await registry.admission.admit_unstored(context, eviction)
     for tries_left in reversed(range(TRIES_MAX)):
         pod = await registry.storage.get(registry.key(context))
         if pod is None:

@@ -14,13 +14,16 @@ from kubesim.api.resources import (
     MUTATING_POLICIES,
     MUTATING_POLICY_BINDINGS,
     NAMESPACES,
+    NODES,
+    PODS,
     ROLE_BINDINGS,
     SERVICE_ACCOUNTS,
+    SERVICES,
     VALIDATING_POLICIES,
     VALIDATING_POLICY_BINDINGS,
 )
 from kubesim.api.stored import Object
-from kubesim.api.wire import BearerToken
+from kubesim.api.wire import BearerToken, Request
 from kubesim.sim import Simulation
 
 DEPLOYMENT_RULE = {
@@ -337,3 +340,27 @@ async def test_a_policy_sees_the_uid_and_extra_of_the_user(sim: Simulation, boot
         # Admission runs before the check that a new object has no resourceVersion.
         other = {"metadata": {"name": "n2", "resourceVersion": "1"}}
         assert (await refusal(api.create(CONFIG_MAPS, other, credential=token))).message.endswith("denied request: no")
+
+
+@pytest.mark.parametrize(
+    ("resource", "subresource", "operation", "kind"),
+    [
+        (PODS, "exec", "CONNECT", "PodExecOptions"),
+        (PODS, "attach", "CONNECT", "PodAttachOptions"),
+        (PODS, "portforward", "CONNECT", "PodPortForwardOptions"),
+        (PODS, "proxy", "CONNECT", "PodProxyOptions"),
+        (SERVICES, "proxy", "CONNECT", "ServiceProxyOptions"),
+        (NODES, "proxy", "CONNECT", "NodeProxyOptions"),
+        (PODS, "eviction", "CREATE", "Eviction"),
+        (PODS, "binding", "CREATE", "Binding"),
+    ],
+)
+async def test_a_policy_denies_requests_that_store_no_object(sim, boot, resource, subresource, operation, kind) -> None:
+    async with boot(sim) as api:
+        match = {**MAP_RULE, "operations": [operation], "resources": [f"{resource.plural}/{subresource}"]}
+        await rule(api, {"expression": "false", "messageExpression": "request.kind.kind"}, rules=[match])
+        await bind(api, "p")
+        namespace = "default" if resource.namespaced else ""
+        request = Request("create", resource, namespace, "web", subresource, {}, credential=api.credential)
+        send = api.server.connect if operation == "CONNECT" else api.server.handle
+        assert (await refusal(send(request))).message.endswith(f"denied request: {kind}")

@@ -231,3 +231,21 @@ async def test_what_a_webhook_adds_to_a_custom_object_is_pruned(sim: Simulation,
         await configure(api, MUTATING_WEBHOOKS, hook("a.b.c", rules=[rule]))
         made = await api.create(api.server.catalogue.find("example.com/v1", "vases"), {"metadata": {"name": "a"}})
         assert {name for name in made.object if name.endswith("known")} == {"known"}
+
+
+async def test_a_mutating_webhook_changes_the_options_of_exec(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        listen(sim, "a.b.c", lambda _: patch({"op": "add", "path": "/container", "value": "other"}))
+        await configure(api, MUTATING_WEBHOOKS, hook("a.b.c", rules=[{**RULE, "resources": ["pods/exec"]}]))
+        await api.pod()
+        request = Request("create", PODS, "default", "web", "exec", {"command": ["ls"]}, credential=api.credential)
+        assert str(await refusal(api.server.connect(request))) == "container other is not valid for pod web"
+
+
+async def test_a_webhook_receives_an_eviction_once(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        heard = listen(sim, "a.b.c", lambda _: {})
+        await api.pod()
+        await configure(api, VALIDATING_WEBHOOKS, hook("a.b.c", rules=[{**RULE, "resources": ["pods/*"]}]))
+        await api.server.handle(Request("create", PODS, "default", "web", "eviction", {}, credential=api.credential))
+        assert [(each["operation"], each["kind"]["kind"]) for each in heard] == [("CREATE", "Eviction")]
