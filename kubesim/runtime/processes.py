@@ -85,18 +85,13 @@ class Processes:
         container.state = ContainerState.RUNNING
         container.started_at = clock.timestamp()
         container.started_ns = clock.now_ns()
-        too_much = self._seconds_until_oom(container)
-        if behaviour.exits_by_itself(container.attempt) and (
-            too_much is None or (behaviour.run_seconds or 0) <= too_much
-        ):
+        if behaviour.exits_by_itself(container.attempt):
             if not behaviour.run_seconds:
                 self._exit_by_itself(container)  # It exits immediately and is never reported as running.
                 return
             timer = loop.call_later(behaviour.run_seconds, self._exit_by_itself, container)
             self._processes[container.id] = Process(timer)
-        elif too_much is not None:
-            timer = loop.call_later(max(too_much, OOM_SECONDS_MIN), self._out_of_memory, container)
-            self._processes[container.id] = Process(oom_timer=timer)
+        self.limits_changed(container)
         if CONTAINER_MEMORY in self._sim.trace.details:
             self._record_memory(container)
         self._tell(container)
@@ -116,16 +111,20 @@ class Processes:
         )
 
     def limits_changed(self, container: Container) -> None:
-        """Reschedules the OOM kill after the memory limit has changed."""
-        process = self._processes.setdefault(container.id, Process())
-        if process.oom_timer is not None:
+        """Schedules the OOM kill for the current memory limit, unless the container exits first."""
+        process = self._processes.get(container.id)
+        if process is not None and process.oom_timer is not None:
             process.oom_timer.cancel()
-            process.oom_timer = None
         age_seconds = (self._sim.clock.now_ns() - container.started_ns) / NANOSECONDS_PER_SECOND
         seconds = self._seconds_until_oom(container, age_seconds)
-        if seconds is not None:
-            left = max(seconds - age_seconds, OOM_SECONDS_MIN)
-            process.oom_timer = self._sim.loop.call_later(left, self._out_of_memory, container)
+        if seconds is None:
+            return
+        behaviour = container.behaviour
+        if behaviour.exits_by_itself(container.attempt) and (behaviour.run_seconds or 0) <= seconds:
+            return
+        left = max(seconds - age_seconds, OOM_SECONDS_MIN)
+        process = self._processes.setdefault(container.id, Process())
+        process.oom_timer = self._sim.loop.call_later(left, self._out_of_memory, container)
 
     async def stop(self, container: Container, timeout_seconds: float, trap: Callable[[Container], None]) -> None:
         """Sends SIGTERM, then SIGKILL after `timeout_seconds`. Returns when the container has exited."""

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from kubesim.api.resources import PODS
+from kubesim.runtime import Behaviour
 from kubesim.sim import Simulation
 
 NewWorld = Callable[..., Any]
@@ -136,3 +137,19 @@ async def test_a_resize_to_a_limit_below_the_current_usage_waits(sim: Simulation
     told = [(round(second, 1), reason) for second, _, reason, _ in world.events("web") if reason.startswith("Resize")]
     assert told == [(5.0, "ResizeStarted"), (5.1, "ResizeError"), (15.3, "ResizeCompleted")]
     assert "PodResizeInProgress" not in [each["type"] for each in world.status("web")["conditions"]]
+
+
+async def test_a_container_still_exits_after_a_higher_limit_prevents_its_oom_kill(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    leaking = Behaviour(run_seconds=120, memory_bytes=20 * MI, leak_bytes_per_second=MI)
+    world.runtime.images.add(world.runtime.registries.publish("nginx:1.27", leaking))
+    limits = {"enough": "500Mi", "too-low": "110Mi"}
+    for name in limits:
+        world.bind(name, asking("100m"), restartPolicy="Never")
+    await world.run_until(20)
+    for name, limit in limits.items():
+        resize(world, name, asking("100m", limit))
+    await world.run_until(130)
+    assert [world.container(name)["state"]["terminated"]["reason"] for name in limits] == ["Completed", "OOMKilled"]
