@@ -21,7 +21,7 @@ from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container, ContainerState
-from kubesim.sim import Effect, Rule, Simulation
+from kubesim.sim import NANOSECONDS_PER_SECOND, Effect, Rule, Simulation
 
 MINIMUM_GRACE_SECONDS = 2.0  # Even a forced deletion gives the containers this long.
 Waiter = Callable[[], Awaitable[object]]
@@ -90,13 +90,13 @@ class ContainerKiller:
 
     async def _within(self, seconds: float, work: Waiter) -> int:
         """Awaits `work` for at most `seconds`, and returns the elapsed whole seconds."""
-        began = self._clock.now()
+        began_ns = self._clock.now_ns()
         try:
             async with asyncio.timeout(seconds):
                 await work()
         except TimeoutError:
             pass
-        return int(self._clock.now() - began)
+        return (self._clock.now_ns() - began_ns) // NANOSECONDS_PER_SECOND
 
 
 def pre_stop_of(pod: PodState, name: str) -> tuple[ContainerSpec, LifecycleHandler] | None:

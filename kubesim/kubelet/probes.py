@@ -21,6 +21,7 @@ import msgspec
 
 from kubesim.api.views import ContainerPort, HTTPGetAction, Probe
 from kubesim.kubelet import probe_rules
+from kubesim.kubelet.container_environment import expand_variables
 from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.http_probe import HttpProbeResult, do_http_probe
 from kubesim.kubelet.pod_events import PodEvents
@@ -142,7 +143,8 @@ class ProbeManager:
                 self._explain(
                     worker, probe_rules.STARTUP_PENDING(part=spec.name, delay=delay, period=worker.period_seconds)
                 )
-            if kind == READINESS and not any(self._run_probe(worker)) and not worker.error:
+            is_due = not probe.initial_delay_seconds and pod.started.get(spec.name, True)
+            if kind == READINESS and is_due and not any(self._run_probe(worker)) and not worker.error:
                 self._do_probe(worker)  # The container is ready in the same status update that shows it running.
             else:
                 self._set_timer(worker, self._first_probe_ns(worker))
@@ -279,7 +281,9 @@ class ProbeManager:
         probe = worker.probe
         container = worker.container
         if probe.exec is not None:
-            return self._runtime.probe_exec(container, probe.exec.command)
+            return self._runtime.probe_exec(
+                container, expand_container_command_only_static(probe.exec.command, container)
+            )
         if probe.grpc is not None:
             return self._runtime.probe_tcp(container, probe.grpc.port)
         if not port.isdigit():
@@ -495,6 +499,13 @@ def failure_message(
     if len(command) == 2 and command[0].rsplit("/", 1)[-1] == "cat":
         return f"cat: can't open '{command[1]}': No such file or directory\n"
     return ""
+
+
+def expand_container_command_only_static(command: Sequence[str], container: Container) -> tuple[str, ...]:
+    """Expands `$(NAME)` with the literal values in `env`. As upstream, a variable with `valueFrom` is empty."""
+    env = container.spec.env if container.spec is not None else ()
+    values = {variable.name: variable.value or "" for variable in env}
+    return tuple(expand_variables(word, values) if "$" in word else word for word in command)
 
 
 def run_http_probe(

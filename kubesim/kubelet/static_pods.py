@@ -5,7 +5,7 @@ recreated immediately, and the containers are not affected. The static Pod's UID
 Pod has a different UID and shows the same status. The Pod terminates when its manifest is removed.
 
 Upstream: pkg/kubelet/config/file.go and common.go, pkg/kubelet/pod/mirror_client.go, and `tryReconcileMirrorPods`. Left
-out: manifests from a URL.
+out: manifests from a URL, and the defaults of Pod-level resources.
 """
 
 from __future__ import annotations
@@ -153,7 +153,7 @@ class StaticPods:
 def static_pod(manifest: Mapping[str, Any], node: str, now: str) -> Stored:
     """Builds the Pod for a manifest on a node."""
     metadata = manifest["metadata"]
-    spec = manifest["spec"]
+    spec = with_defaults(manifest["spec"])
     uid = hashlib.md5(json_codec.dumps([node, manifest], sort_keys=True), usedforsecurity=False).hexdigest()
     annotations = {**(metadata.get("annotations") or {}), HASH: uid, SEEN: now, STATIC_SOURCE: "file"}
     obj: Object = {
@@ -162,7 +162,7 @@ def static_pod(manifest: Mapping[str, Any], node: str, now: str) -> Stored:
         "metadata": {
             **metadata,
             "name": f"{metadata['name']}-{node}",
-            "namespace": metadata.get("namespace", "default"),
+            "namespace": metadata.get("namespace") or "default",
             "uid": uid,
             "annotations": annotations,
         },
@@ -171,6 +171,26 @@ def static_pod(manifest: Mapping[str, Any], node: str, now: str) -> Stored:
     }
     obj["status"]["qosClass"] = qos_class(Stored(0, obj).view(Pod).spec)
     return Stored(0, obj)
+
+
+def with_defaults(spec: Object) -> Object:
+    """Sets the defaults that the kubelet relies on, because a static Pod does not pass the API server."""
+    spec = {**spec, "restartPolicy": spec.get("restartPolicy") or "Always"}
+    uses_host_network = bool(spec.get("hostNetwork"))
+    for name in ("initContainers", "containers"):
+        if spec.get(name):
+            spec[name] = [_container_with_defaults(each, uses_host_network=uses_host_network) for each in spec[name]]
+    return spec
+
+
+def _container_with_defaults(container: Object, *, uses_host_network: bool) -> Object:
+    container = dict(container)
+    resources = container.get("resources") or {}
+    if limits := resources.get("limits"):
+        container["resources"] = {**resources, "requests": {**limits, **(resources.get("requests") or {})}}
+    if uses_host_network and (ports := container.get("ports")):
+        container["ports"] = [{"hostPort": port.get("containerPort", 0), **port} for port in ports]
+    return container
 
 
 def mirror_of(pod: Object, node: str, node_uid: str) -> Object:

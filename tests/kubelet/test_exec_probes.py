@@ -117,3 +117,25 @@ async def test_programs_of_an_unknown_image_also_succeed_in_a_shell_probe(sim: S
         world.bind(name, [{"name": "c", "image": image, "readinessProbe": probe}])
     await world.run_until(20)
     assert [world.container(name)["ready"] for name in images] == [True, False]
+
+
+async def test_an_exec_probe_expands_only_literal_variables(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    (probed,) = container("sleep 600", "readinessProbe", ["test", "$(LITERAL)-$(POD)", "=", "a-"])
+    from_field = {"name": "POD", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}
+    world.bind(containers=[{**probed, "env": [{"name": "LITERAL", "value": "a"}, from_field]}])
+    await world.run_until(10)
+    assert world.container()["ready"] is True
+
+
+async def test_a_readiness_probe_waits_for_its_delay_and_the_startup_probe(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    passes_once = ["mkdir", "/tmp/probed"]
+    world.bind("delayed", container("sleep 600", "readinessProbe", passes_once, initialDelaySeconds=10))
+    (probed,) = container("sleep 600", "readinessProbe", passes_once)
+    startup = {"exec": {"command": ["true"]}, "initialDelaySeconds": 10, "periodSeconds": 1}
+    world.bind("starting", [{**probed, "startupProbe": startup}])
+    await world.run_until(15)
+    assert [world.container(name)["ready"] for name in ("delayed", "starting")] == [True, True]

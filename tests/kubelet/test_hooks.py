@@ -152,3 +152,13 @@ async def test_stop_signal_replaces_sigterm(sim: Simulation, new_world: NewWorld
     await world.delete()
     await world.run_until(20)
     assert ended(world) == (137, 10.0)
+
+
+async def test_rounding_does_not_extend_the_grace_period(sim: Simulation, new_world: NewWorld) -> None:
+    """As floats, 32.3 - 12.3 is less than 20."""
+    world = new_world(sim)
+    world.bind(containers=sleeper(preStop={"sleep": {"seconds": 20}}))
+    await world.run_until(12.3)
+    await world.delete()
+    await world.run_until(50)
+    assert ended(world) == (137, 42.3)

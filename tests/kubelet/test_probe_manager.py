@@ -74,11 +74,11 @@ class Probed:
         self.manager.stop()
 
 
-async def test_only_readiness_is_probed_as_soon_as_the_container_has_started(sim):
+async def test_only_readiness_is_probed_as_soon_as_the_startup_probe_has_passed(sim):
     await asyncio.sleep(1)
     probed = Probed(sim, startup={"periodSeconds": 4}, readiness={}, liveness={})
     await probed.run_until(15)
-    assert probed.runs == [("readiness", 1), ("startup", 4), ("readiness", 4), ("liveness", 10), ("readiness", 14)]
+    assert probed.runs == [("startup", 4), ("readiness", 4), ("liveness", 10), ("readiness", 14)]
     assert probed.changes == ["readiness", "sync", "readiness"]
     assert probed.rules == [rules.STARTUP_PENDING, rules.PROBE_PASSED]
 

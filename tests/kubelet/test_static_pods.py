@@ -11,7 +11,7 @@ from kubesim.api.resources import PODS
 from kubesim.api.views import PodSpec
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import Kubelet, KubeletConfiguration, default_nodes
-from kubesim.kubelet.static_pods import api_reference
+from kubesim.kubelet.static_pods import api_reference, static_pod
 
 MANIFEST: dict[str, Any] = {
     "apiVersion": "v1",
@@ -117,3 +117,13 @@ async def test_a_static_pod_stops_when_its_manifest_is_removed() -> None:
         after = own.get(PODS, KEY)
         assert after is not None
         assert after.object["status"]["phase"] == "Running"
+
+
+def test_a_static_pod_gets_the_defaults_of_a_pod() -> None:
+    limits = {"cpu": "8", "memory": "1Gi"}
+    container = {"name": "c", "image": "nginx", "resources": {"limits": limits}, "ports": [{"containerPort": 80}]}
+    spec = {"hostNetwork": True, "containers": [container], "initContainers": [{**container, "name": "init"}]}
+    pod = static_pod({"metadata": {"name": "web", "namespace": ""}, "spec": spec}, "node-1", "")
+    assert (pod.key, pod.object["status"]["qosClass"]) == ("default/web-node-1", "Guaranteed")
+    for each in (*pod.object["spec"]["containers"], *pod.object["spec"]["initContainers"]):
+        assert (each["resources"]["requests"], each["ports"][0]["hostPort"]) == (limits, 80)
