@@ -17,6 +17,11 @@ class HttpRequest(NamedTuple):
     client: str = "127.0.0.1"
     body: bytes = b""
 
+    @property
+    def accepts_html(self) -> bool:
+        """Whether the client asks for HTML, as a browser does."""
+        return "text/html" in self.headers.get("accept", "")
+
 
 class HttpAnswer(NamedTuple):
     """An HTTP response."""
@@ -25,3 +30,10 @@ class HttpAnswer(NamedTuple):
     headers: dict[str, str]
     body: bytes
     upstream: str = ""  # The URL to which the request is proxied instead.
+
+    def with_notice(self, notice: str, *, is_in_body: bool) -> HttpAnswer:
+        """Adds a notice as a header, and optionally as the last line of the body."""
+        body = self.body
+        if is_in_body and self.code != 204:  # No Content.
+            body = body.removesuffix(b"\n") + f"\n{notice}\n".encode()
+        return self._replace(headers={**self.headers, NOTICE_HEADER: notice}, body=body)

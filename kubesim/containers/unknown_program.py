@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 
 from kubesim.api import json_codec
-from kubesim.containers.http_message import NOTICE_HEADER, HttpAnswer, HttpRequest
+from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.web_servers import Page, quiet, text_page
 
 REVIEWS = (b'"AdmissionReview"', b'"ConversionReview"')
@@ -61,9 +61,8 @@ def with_notice(image: str) -> Page:
         if found.body != f"{hostname}\n".encode():
             return found
         # A browser does not show the header, and a write must not look as if it had succeeded.
-        is_in_body = "text/html" in request.headers.get("accept", "") or request.method not in ("GET", "HEAD")
-        body = found.body + f"{notice}\n".encode() * is_in_body
-        return found._replace(headers={**found.headers, NOTICE_HEADER: notice}, body=body)
+        is_in_body = request.accepts_html or request.method not in ("GET", "HEAD")
+        return found.with_notice(notice, is_in_body=is_in_body)
 
     return Page(marked, quiet)
 

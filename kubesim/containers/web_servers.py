@@ -15,7 +15,7 @@ from typing import NamedTuple, Protocol
 from urllib.parse import unquote
 
 from kubesim.containers.behaviour import Answer
-from kubesim.containers.http_message import NOTICE_HEADER, HttpAnswer, HttpRequest
+from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import HttpHandling
 from kubesim.sim.clock import date_of
@@ -30,6 +30,7 @@ ERROR = (
     "<h1>{reason}</h1>\n<p>{text}</p>\n</body></html>\n"
 )
 PLACEHOLDER = re.compile(r"\{(\w+)(?:=([^{}]*))?\}")  # {hostname}, or a variable with its default: {TARGET=World}.
+INVISIBLE = re.compile(r"<title>[^<]*|<[^>]*>")  # The parts of an HTML page that a browser does not show.
 LISTING = (
     '<!DOCTYPE HTML>\n<html lang="en">\n<head>\n<meta charset="utf-8">\n<title>Directory listing for {path}</title>\n'
     "</head>\n<body>\n<h1>Directory listing for {path}</h1>\n<hr>\n<ul>\n{names}</ul>\n"
@@ -180,9 +181,13 @@ def page_of_image(
 
     def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
         found = answer_of(known.http, request.path, port, seconds, number())
-        notice = {} if _is_listed(found, request) else {NOTICE_HEADER: _placeholder_notice(known)}
+        response = render(found, request, hostname)
+        notice = _notice(known, found, request)
+        return response.with_notice(notice, is_in_body=request.accepts_html) if notice else response
+
+    def render(found: Answer | None, request: HttpRequest, hostname: str) -> HttpAnswer:
         if found is None:
-            return HttpAnswer(404, {"Content-Type": "text/plain; charset=utf-8", **notice}, b"404 page not found\n")
+            return HttpAnswer(404, {"Content-Type": "text/plain; charset=utf-8"}, b"404 page not found\n")
         asked = "".join(f"{name.title()}: {value}\n" for name, value in request.headers.items())
         values = {
             "hostname": hostname, "version": known.version, "path": request.path, "method": request.method,
@@ -191,15 +196,31 @@ def page_of_image(
         body = PLACEHOLDER.sub(
             lambda match: values.get(match[1], variables.get(match[1], match[2] or match[0])), found.body
         )
-        return HttpAnswer(found.code, {"Content-Type": found.content_type, **notice}, body.encode())
+        return HttpAnswer(found.code, {"Content-Type": found.content_type}, body.encode())
 
     return Page(answer, combined if known.logs_requests else quiet)
 
 
-def _is_listed(answer: Answer | None, request: HttpRequest) -> bool:
+def _notice(known: KnownImage, answer: Answer | None, request: HttpRequest) -> str:
+    """The notice for a response that the real server may not give; "" if there is none."""
+    if answer is None or not _is_listed(answer, request):
+        return _placeholder_notice(known)
+    if known.name and _is_placeholder(answer):  # A row without a name has the user's responses.
+        return f"kubesim: {known.name}: this page is not simulated. The response is a placeholder."
+    return ""
+
+
+def _is_placeholder(answer: Answer) -> bool:
+    """Whether a listed response is a blank page, a redirect without a target, or a login that no password passes."""
+    if 300 <= answer.code < 400 or answer.code == 401:
+        return True
+    if answer.content_type.startswith("text/html"):
+        return not INVISIBLE.sub("", answer.body).strip()
+    return answer.path == "/" and answer.code == 200 and answer.body in ("", "{}")
+
+
+def _is_listed(answer: Answer, request: HttpRequest) -> bool:
     """Whether an image's row describes the response to this request. A sample that shows its Pod serves any path."""
-    if answer is None:
-        return False
     is_exact = request.path.partition("?")[0].rstrip("/") == answer.path.rstrip("/")
     return (is_exact and request.method in ("GET", "HEAD")) or "{hostname}" in answer.body or "{path}" in answer.body
 

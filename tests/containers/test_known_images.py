@@ -8,9 +8,10 @@ import re
 import msgspec
 import pytest
 
+from kubesim.containers.http_message import NOTICE_HEADER, HttpAnswer, HttpRequest
 from kubesim.containers.known_images import FOLDER, KnownImage, fields_of, known_image, row, table
 from kubesim.containers.listening import READERS
-from kubesim.containers.web_servers import SERVERS
+from kubesim.containers.web_servers import SERVERS, page_of_image
 from kubesim.runtime.well_known_tags import versions_of
 from tests.rows import assert_for_each
 
@@ -58,3 +59,23 @@ def test_an_image_is_matched_by_the_longest_suffix_of_its_repository() -> None:
     copy = known_image("registry.example.com:5000/mirror/nginx:1.27.1")
     assert copy == msgspec.structs.replace(nginx, is_complete=False, demands=()), "it may be built otherwise"
     assert known_image("example.com/nginx-app") is None
+
+
+def home_page(image: str, accept: str = "text/html") -> HttpAnswer:
+    known = known_image(image)
+    assert known is not None
+    page = page_of_image(known, {}, known.ports[0], 100.0, lambda: 1)
+    assert page is not None
+    response = page.answer(HttpRequest("GET", "/", {"accept": accept}), "web")
+    assert isinstance(response, HttpAnswer)
+    return response
+
+
+def test_a_blank_page_a_login_and_a_redirect_have_a_notice() -> None:
+    for image in ("examplevotingapp_vote", "examples-bookinfo-productpage-v1", "mongo-express", "jenkins", "jellyfin"):
+        assert b"is not simulated" in home_page(image).body, image
+        for_curl = home_page(image, "*/*")
+        assert NOTICE_HEADER in for_curl.headers, image
+        assert b"kubesim" not in for_curl.body, image
+    for image in ("hello-app", "bitnami/nginx", "elasticsearch"):
+        assert NOTICE_HEADER not in home_page(image).headers, image

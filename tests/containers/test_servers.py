@@ -173,7 +173,7 @@ async def test_a_server_reports_unread_files_and_placeholder_responses(pods: Pod
     mounts = [{"name": "v", "mountPath": "/etc/caddy"}]
     await pods.run("web", "caddy", volumeMounts=mounts, pod={"volumes": [{"name": "v", "emptyDir": {}}]})
     assert "kubesim: caddy: reading /etc/caddy is not simulated" in await pods.log("web")
-    assert "kubesim:" not in await pods.sh("web", "curl -s localhost")
+    assert "kubesim: caddy: this page is not simulated" in await pods.sh("web", "curl -s localhost")
     assert "kubesim: caddy: this request is not simulated" in await pods.sh("web", "curl -s localhost/api")
 
 
