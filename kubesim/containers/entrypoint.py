@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.commands import ASKED_ONLY, INSTANT, NETWORK_TOOLS, SHELLS
+from kubesim.containers.daemons import has_daemon_arguments
 from kubesim.containers.image_programs import FOLDERS, has_program
 from kubesim.containers.known_images import KnownImage
 
@@ -68,9 +69,9 @@ def main_process(known: KnownImage | None, command: Words, arguments: Words) -> 
 
 
 def _with_program(known: KnownImage, program: Words, arguments: Words) -> MainProcess:
-    """The image's program with arguments. A server keeps running unless it only prints its version."""
+    """The image's program with arguments. A server keeps running unless it prints its version or daemonizes."""
     only_asks = bool(program) and len(arguments) == 1 and arguments[0] in ASKED_ONLY
-    if known.is_base or only_asks:
+    if known.is_base or only_asks or has_daemon_arguments((*program, *arguments)):
         return MainProcess(known, (*program, *arguments), is_own=False)
     return MainProcess(known, arguments)
 

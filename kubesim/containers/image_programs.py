@@ -32,7 +32,7 @@ BUSYBOX = words(
 )
 DEBIAN = words(
     """apt apt-get bash dash debconf dpkg getent hostnamectl ldconfig lsblk mawk nsenter pathchk perl runuser script
-    setpriv su tic unshare useradd"""
+    service setpriv su tic unshare useradd"""
 )
 REDHAT = words("bash curl dnf getent kill microdnf rpm su useradd yum")
 OF_BASE = {"alpine": BUSYBOX | {"apk", "getent"}, "busybox": BUSYBOX, "debian": DEBIAN | {"pidof"}, "redhat": REDHAT}

@@ -162,14 +162,21 @@ def listens_at(container: Container, port: int, protocol: str = "TCP") -> bool:
             is_wanted or port in named or (of_image is not None and not listener.words[1:] and port in of_image.ports)
         )
     options = options_of(listener.words)
-    sources = (options.get(name.lstrip("-")) or variables.get(name, "") for name in known.port_from.split())
-    moved = numbers_in([text for text in (*sources, options.get("port", "")) if "://" not in text])
+    moved = moved_ports(container, known, listener.words)
     if port in moved or port in known.ports[bool(moved) :]:
         return True
     if port in numbers_in([text for name, text in options.items() if OF_PORT.search(name)]):
         return True
     is_configured = _mounts_volumes(spec) and (known.name in CONFIGURED or not known.is_complete)
     return is_wanted and (is_configured or port in named or bool(spec.env_from))
+
+
+def moved_ports(container: Container, known: KnownImage, words: Words) -> frozenset[int]:
+    """The ports with which an option or a variable replaces the default port of a well-known server."""
+    options = options_of(words)
+    variables = container.environment or {}
+    sources = (options.get(name.lstrip("-")) or variables.get(name, "") for name in known.port_from.split())
+    return numbers_in([text for text in (*sources, options.get("port", "")) if "://" not in text])
 
 
 def follows_services(container: Container) -> bool:

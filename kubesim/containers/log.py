@@ -164,3 +164,20 @@ def _text(line: LogLine, unix_ns: int) -> str:
 def no_output() -> Source:
     """The source of an empty log."""
     return iter(())
+
+
+class ReplayClock:
+    """The clock of a lazily computed program, which shows the time at which each effect happened."""
+
+    def __init__(self, started_unix_ns: int) -> None:
+        self._now_ns = self._started_ns = started_unix_ns
+
+    def unix_ns(self) -> int:
+        """The time of the latest entry."""
+        return self._now_ns
+
+    def follow(self, source: Source) -> Source:
+        """Yields the entries of `source`, and advances the clock to each."""
+        for entry in source:
+            self._now_ns = self._started_ns + entry[0]
+            yield entry

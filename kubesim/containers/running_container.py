@@ -37,7 +37,7 @@ from kubesim.containers.listening import (
     starts_listener,
     waits_for_script,
 )
-from kubesim.containers.log import ContainerLog, Source, behaviour_output, no_output, program_output
+from kubesim.containers.log import ContainerLog, ReplayClock, Source, behaviour_output, no_output, program_output
 from kubesim.containers.nginx import LOG_DIRECTORY, MAIN_CONFIG, SITES_DIRECTORY, TEMPLATES_DIRECTORY, Nginx
 from kubesim.containers.nginx_config import ConfigurationError
 from kubesim.containers.nginx_proxy import proxy
@@ -142,7 +142,8 @@ class RunningContainer:
         self._reloads = 0
         self.awaits_server = waits_for_script(container)  # Until its script starts the server.
         self.on_server_start: Callable[[], None] = lambda: None
-        self._server_words: tuple[str, ...] = ()  # The command with which a script started it, expanded.
+        self.server_words: tuple[str, ...] = ()  # The command with which a script started it, expanded.
+        self.ends_with_server = False  # Whether that is the last command of the script.
 
     def log(self, environment: ContainerEnvironment) -> ContainerLog:
         """The log up to now, or up to the container's exit. Callers that need all of it wait while it `is_behind`."""
@@ -299,7 +300,7 @@ class RunningContainer:
             clock = self._clock.unix_ns
             if listener.serves == "redis":
                 words = listener.words or (listener.known.cmd if listener.known is not None else ())
-                self._redis = Redis(self.files, environment, self._server_words or words, clock)
+                self._redis = Redis(self.files, environment, self.server_words or words, clock)
                 self._database = ServeBytes(0, self._redis.answer, TCP)
             else:
                 self._database = ServeBytes(0, SqlServer(listener.serves, self.files, environment, clock).answer, TCP)
@@ -314,7 +315,7 @@ class RunningContainer:
         server = self._servers.get((TCP, port))
         if isinstance(server, ServeHttp):
             return page_of(server, lambda: self._runtime.count_request(container))
-        if not self._has_started_server():
+        if not self.has_started_server():
             return None
         listener = listener_of(container.main)
         told = container.behaviour.http
@@ -352,7 +353,8 @@ class RunningContainer:
             self._nginx = Nginx(self.files, listener.known.version, options_of(listener.words).get("c") or MAIN_CONFIG)
         return self._nginx
 
-    def _working_site(self) -> Nginx | None:
+    def working_nginx(self) -> Nginx | None:
+        """Like `nginx`, but None if the configuration is invalid."""
         try:
             return self.nginx()
         except ConfigurationError:
@@ -380,7 +382,7 @@ class RunningContainer:
             return None
         if not self.container.main.is_own:
             self.log(self.bare)  # A script may have written its pages.
-        if (site := self._working_site()) is not None:
+        if (site := self.working_nginx()) is not None:
             return self._nginx_page(site, port)
         if listener.words and (asked := self._asked_page(listener)) is not None:
             return asked[0] if port == asked[1] else None
@@ -415,18 +417,22 @@ class RunningContainer:
             return False
         if (protocol, port) in self._servers:
             return True
-        if not self._has_started_server():
+        if not self.has_started_server():
             return False
         if self.container.behaviour.http and (port, protocol) in declared_ports(spec):
             return True
         if serves_files(self.container) and self.environment is None:
             return True  # Its mounted configuration is still being loaded.
-        if (site := self._working_site()) is not None:
+        if (site := self.working_nginx()) is not None:
             return port in site.ports and protocol == "TCP"
         listener = listener_of(self.container.main)
         if listener is not None and listener.words and (asked := self._asked_page(listener)) is not None:
             return port == asked[1]
         return self._is_expected_at(port) or listens_at(self.container, port, protocol)
+
+    def opened_ports(self) -> set[int]:
+        """The TCP ports that simulated programs have opened."""
+        return {port for protocol, port in self._servers if protocol == TCP}
 
     def bound_ports(self) -> set[int]:
         """The ports that its programs have opened or its configuration names, so far."""
@@ -446,7 +452,7 @@ class RunningContainer:
         if listener.serves == "redis" and self._start_database() and self._redis is not None:
             return self._redis.binds_to_loopback
         variables = (self.environment or self.bare).variables
-        words = self._server_words or [expand_variables(word, variables) for word in listener.words]
+        words = self.server_words or [expand_variables(word, variables) for word in listener.words]
         return bool(words) and binds_to_loopback(listener.known.name if listener.known else "", words, port)
 
     @property
@@ -457,7 +463,8 @@ class RunningContainer:
             return False
         return (container.is_live and self.awaits_server) or configures_nginx(container.main, container.spec)
 
-    def _has_started_server(self) -> bool:
+    def has_started_server(self) -> bool:
+        """False while a script has not reached the command that starts its server."""
         if self.awaits_server:
             self.log(self.bare)  # Runs a lazy script up to now.
         return not self.awaits_server
@@ -465,7 +472,8 @@ class RunningContainer:
     def _on_program(self, words: tuple[str, ...], is_last: bool) -> None:
         if self.awaits_server and starts_listener(self.container.main, words, is_last=is_last):
             self.awaits_server = False
-            self._server_words = words
+            self.server_words = words
+            self.ends_with_server = is_last
             self._nginx = None  # The script may have written the configuration.
             self.on_server_start()
 
@@ -540,7 +548,7 @@ class RunningContainer:
         if container.is_live or container.behaviour.start_error:
             return no_output()
         if self.simulates_entrypoint():
-            elapsed = _ReplayClock(self._started_unix_ns)
+            elapsed = ReplayClock(self._started_unix_ns)
             self._main_shell = self._interpreter(environment, elapsed.unix_ns, unknown=self._as_main())
             return elapsed.follow(program_output(self._main_shell.command(container.main.words)))
         known = container.main.known if container.main.is_own or listener_of(container.main) else None
@@ -582,18 +590,3 @@ def page_of(server: ServeHttp, answered: Callable[[], None]) -> Page:
     """The HTTP handler of a listening program."""
     tls = Tls(lambda _: server.certificates, GO_WANTS_TLS) if server.tls else None
     return Page(lambda request, _: server.answer(request), quiet, answered, tls)
-
-
-class _ReplayClock:
-    """The clock of a lazily computed program, which shows the time at which each effect happened."""
-
-    def __init__(self, started_unix_ns: int) -> None:
-        self._now_ns = self._started_ns = started_unix_ns
-
-    def unix_ns(self) -> int:
-        return self._now_ns
-
-    def follow(self, source: Source) -> Source:
-        for entry in source:
-            self._now_ns = self._started_ns + entry[0]
-            yield entry

@@ -2,6 +2,7 @@
 
 Other programs run lazily when their log is read (ADR 6). Live programs use the network, read volumes or run for
 long, and their container terminates when they exit. They belong to the node and survive a kubelet crash.
+A server whose start depends on its volumes or on the ports of other containers is also started here.
 """
 
 from __future__ import annotations
@@ -11,13 +12,16 @@ from collections.abc import Awaitable, Callable
 from contextvars import Context
 from functools import partial
 
+from kubesim.containers.commands import SHELLS
+from kubesim.containers.daemons import NGINX, redis_config_daemonizes
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.listening import configures_nginx, serves_files
+from kubesim.containers.listening import configures_nginx, listener_of, serves_files
 from kubesim.containers.program import ERR
 from kubesim.containers.server_notices import unread_files_notice
 from kubesim.containers.sockets import Sockets
 from kubesim.runtime.cri import Container, ContainerState, EnvironmentOf
 from kubesim.runtime.exec_sync import is_probed_with_volumes
+from kubesim.runtime.port_conflicts import bind_error, other_servers
 from kubesim.runtime.program_runner import run_program
 from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.sim import Simulation
@@ -48,12 +52,17 @@ class LivePrograms:
             for key in (container.id, f"{container.id}/trap", f"{container.id}/server"):
                 if (task := self._tasks.pop(key, None)) is not None:
                     task.cancel()
-        elif container.is_live or container.is_operator or reads_volumes(container):
+        elif self._needs_task(container):
             # An empty context keeps the task alive when the kubelet that started it crashes.
             work = self._run(pod_uid, container)
             task = asyncio.get_running_loop().create_task(work, name=f"process/{container.name}", context=Context())
             self._tasks[container.id] = task
             task.add_done_callback(partial(self._report_bug, container))
+
+    def _needs_task(self, container: Container) -> bool:
+        if container.is_live or container.is_operator or reads_volumes(container):
+            return True
+        return bool(other_servers(self._runtime, container))
 
     def _report_bug(self, container: Container, task: asyncio.Task[None]) -> None:
         """Reports an internal error in the container's log instead of stopping the cluster."""
@@ -86,6 +95,7 @@ class LivePrograms:
         environment.pod_ip = (sandbox.ip if sandbox is not None else "") or environment.pod_ip
         if not container.is_live:
             await self._start_server(container, environment)
+            self._check_server(container)
             if container.is_operator:
                 await run_program(
                     self._sim.clock, self._runtime, container, inside.operator(environment), self._sockets
@@ -95,15 +105,34 @@ class LivePrograms:
         if sandbox is not None:
             TIMER_SUBJECT.set(f"the program in container {container.name} of pod/{sandbox.name}")
         inside.log(environment)
+        if container.main.name in NGINX:
+            await self._start_server(container, environment)
         inside.on_server_start = partial(self._on_server_start, container)
         program = inside.entrypoint(environment)
         code = await run_program(
             self._sim.clock, self._runtime, container, program, self._sockets,
             after_pause=lambda: self._refresh(pod_uid),
         )  # fmt: skip
+        if code is None:
+            if (loading := self._tasks.get(f"{container.id}/server")) is not None:
+                await loading
+            self._check_server(container)
         self._tasks.pop(container.id, None)
         if code is not None and container.state is ContainerState.RUNNING:
             self._runtime.exit(container, code)
+
+    def _check_server(self, container: Container) -> None:
+        """Terminates a container whose port is in use, or whose Redis is configured to daemonize."""
+        if container.state is not ContainerState.RUNNING or not container.explains_empty_log:
+            return
+        inside = self._runtime.running_container(container)
+        listener = listener_of(container.main)
+        is_redis = listener is not None and listener.serves == "redis" and container.main.name not in SHELLS
+        if is_redis and redis_config_daemonizes(container.main.words, inside.files):
+            self._runtime.exit(container, 0)
+        elif error := bind_error(self._runtime, container):
+            inside.log(inside.bare).append(self._sim.clock.unix_ns(), ERR, f"{error}\n".encode())
+            self._runtime.exit(container, 1)
 
     def _on_server_start(self, container: Container) -> None:
         """Reads the configuration of a server that a script has started."""

@@ -12,6 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache, partial
 
 from kubesim.containers.commands import ASKED_ONLY
+from kubesim.containers.daemons import FOREGROUND_ARGUMENTS, daemonizes
 from kubesim.containers.entrypoint import is_long_running, server_names
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.image_programs import EVERYWHERE, has_program, missing_program_error
@@ -73,7 +74,6 @@ SERVERS = words_of(
 )
 SHEBANG_LENGTH_MAX = 256
 VERSION_OPTIONS = ("-v", "-V", "--version", "-version", "version")
-FOREGROUND = re.compile(r"-\w*f|-D")  # Otherwise httpd daemonizes, and its container exits.
 LANGUAGES = frozenset(("go", "java", "node", "npm", "perl", "php", "python", "python3", "ruby"))
 STARTERS = ("busybox", "docker-entrypoint.sh", "dumb-init", "tini")  # They run their arguments as a command.
 ENDING = words_of(  # The programs of well-known images that run to completion.
@@ -144,6 +144,8 @@ def _run(tool: Tool | None, word: str, shell: Shell, words: Sequence[str]) -> Pr
     shell.environment.on_program((word, *words), shell.is_last)
     if shell.unknown and (does := unknown_program(known, [word, *words], shell.unknown, is_last=shell.is_last)):
         shell.files.has_unknown_writer = True
+        if _daemonizes(shell, (word, *words)):
+            does = _ending(0.0)
         _report_assumption(shell, word)
         return (yield from does)
     if tool is None and is_node(shell.environment):
@@ -153,6 +155,14 @@ def _run(tool: Tool | None, word: str, shell: Shell, words: Sequence[str]) -> Pr
         shell.processes.notice(f"{word} may exist in this image but is not simulated; assuming exit code 0")
         return 0
     return (yield from tool(shell, words))
+
+
+def _daemonizes(shell: Shell, words: Sequence[str]) -> bool:
+    """Whether a server moves to the background. If its configuration is unknown, the script is assumed to work."""
+    found = daemonizes(shell.environment.known, words, shell.files)
+    if found is None and shell.is_last and shell.environment.explains_empty_log:
+        shell.notice("the nginx configuration of this image", "assuming that it has `daemon off;`")
+    return not shell.is_last if found is None else found
 
 
 def _report_assumption(shell: Shell, word: str) -> None:
@@ -215,10 +225,9 @@ def unknown_program(known: KnownImage | None, words: Sequence[str], how: str, *,
     only_asks = len(words) > 1 and (words[1] in ASKED_ONLY or is_simulated_script(known, words))
     if find_program(words[0]) is not None:
         return None
-    is_server = name in SERVERS or (name == "httpd" and any(FOREGROUND.match(word) for word in words[1:]))
+    is_server = name in SERVERS or (name == "httpd" and re.search(FOREGROUND_ARGUMENTS[name], " ".join(words)))
     if is_server and not only_asks and how != SUCCEEDS:
-        goes_aside = name == "nginx" and len(words) == 1 and not is_last  # It daemonizes.
-        return _ending(0.0) if goes_aside else _serving()
+        return _serving()
     is_own = name in SERVERS or name in LANGUAGES or (known is not None and name in server_names(known))
     if name not in APPS and is_own and len(words) == 2 and words[1] in VERSION_OPTIONS:
         return _ending(0.0)
