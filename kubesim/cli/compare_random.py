@@ -17,6 +17,7 @@ from kubesim.interop.comparison.random_scenarios import compare_seeds
 from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.random_comparison.search import Verdict
 from kubesim.sim.clock import wall_now
+from kubesim.system.processes import quote_path
 
 SHOWN_MAX = 5
 
@@ -47,7 +48,7 @@ def print_summary(results: list[dict[str, Any]], counts: Counter[str]) -> None:
             click.echo(f"  ✘ {difference['text']}")
         if (more := len(result["differences"]) - SHOWN_MAX) > 0:
             click.echo(f"  and {more} more")
-        click.echo(f"  reproduce it: kubesim run {Path(result['file']).parent}")
+        click.echo(f"  reproduce it: kubesim run {quote_path(Path(result['file']).parent)}")
     steps = sum(len(result["steps"]) for result in results)
     if counts[Verdict.DIFFERENT]:
         click.echo(f"\n✘ {counts[Verdict.DIFFERENT]} of {len(results)} scenarios differ")

@@ -15,6 +15,7 @@ from kubesim.cli.main import FAILED, INTERRUPTED
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
 from kubesim.serve.control.client import ask
 from kubesim.serve.profiles.profile import existing_profile
+from kubesim.system.processes import quote_path
 
 # -- etcd snapshot -------------------------------------------------------------------------------------
 # `kubesim etcd snapshot`: saves and restores snapshots in the file format of a real etcd.
@@ -133,7 +134,7 @@ def restore(file: Path, folder: Path) -> None:
         raise no_snapshot(file, error) from None
     except (OSError, EtcdError) as error:
         raise click.ClickException(f"{folder} cannot be written ({error})") from None
-    click.echo(f"Revision {revision} is restored; `kubesim etcd serve --data-dir {folder}` serves it")
+    click.echo(f"Revision {revision} is restored; `kubesim etcd serve --data-dir {quote_path(folder)}` serves it")
 
 
 SNAPSHOT_BYTES_MAX = 8 << 30  # The largest database size that etcd recommends.

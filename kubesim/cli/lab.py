@@ -13,6 +13,7 @@ import click
 from kubesim.cli.output import output_option, print_json
 from kubesim.cli.visible import visible
 from kubesim.grading.labs.launcher import SpareWorker
+from kubesim.system.processes import quote_path
 
 # The commands import `kubesim.labs` themselves, so that `check` can start its worker before that slow import.
 if TYPE_CHECKING:
@@ -87,7 +88,7 @@ def start(name: str, directory: Path | None) -> int:
         workspace.create_workspace(loaded, directory)
         first_stage = workspace.write_stage_text(loaded, directory, 1)
     click.echo(visible(f"Created {directory}. Read README.md and {first_stage.name} there, then run:\n"))
-    click.echo(visible(f"  cd {directory}\n  kubesim lab check --watch"))
+    click.echo(visible(f"  cd {quote_path(directory)}\n  kubesim lab check --watch"))
     return 0
 
 

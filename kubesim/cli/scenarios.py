@@ -12,6 +12,7 @@ from kubesim.cli.service_options import profile_options
 from kubesim.cli.trust import consent_for
 from kubesim.cli.visible import visible
 from kubesim.lessons.scenario import ScenarioError, find_scenario, load_library, load_scenario
+from kubesim.system.processes import quote_path
 
 
 @click.group(short_help="List, show and save scenarios.", context_settings={"help_option_names": ["-h", "--help"]})
@@ -108,5 +109,6 @@ def save(folder: Path, profile_name: str, home: Path) -> None:
     except OSError as error:
         raise click.ClickException(f"{folder} cannot be written ({error.strerror})") from None
     click.echo(
-        f"{folder / 'scenario.yaml'}: the actions since the cluster started; `kubesim run {folder}` repeats them"
+        f"{folder / 'scenario.yaml'}: the actions since the cluster started; "
+        f"`kubesim run {quote_path(folder)}` repeats them"
     )

@@ -166,3 +166,12 @@ def split_command(line: str) -> list[str]:
     if IS_WINDOWS:
         lexer.escape = ""
     return list(lexer)
+
+
+def quote_path(path: Path) -> str:
+    """A path as one argument of a command that the user copies into a shell."""
+    text = f".{os.sep}{path}" if str(path).startswith("-") else str(path)
+    if not IS_WINDOWS:
+        return shlex.quote(text)
+    is_plain = all(character.isalnum() or character in "\\/:._-" for character in text)
+    return text if is_plain else f'"{text}"'  # cmd.exe has no single quotes.

@@ -204,3 +204,8 @@ def test_a_stage_that_passes_lists_the_crashes_after_its_faults(call: Call, lab_
     Path("main.py").write_text("from api import create\ncreate('one')\n{}['key']")
     code, out, _ = call("lab", "check", "--stage=1")
     assert (code, "Your program crashed with KeyError: 'key' [main.py:3]" in out) == (0, True)
+
+
+def test_start_prints_a_cd_that_works(call: Call) -> None:
+    assert "  cd 'my lab'\n" in call("lab", "start", "store", "my lab").out
+    assert "  cd ./-lab\n" in call("lab", "start", "store", "./-lab").out
