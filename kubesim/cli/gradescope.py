@@ -46,6 +46,9 @@ def write_results(directory: Path, reports: Sequence[Report]) -> None:
     results = {
         "score": sum(each.grade.points for each in reports),
         "output": "\n".join(remarks_on([each.grade for each in reports])),
+        "output_format": "text",  # By default, Gradescope renders HTML, and the output quotes the student's files.
+        "test_output_format": "text",
+        "test_name_format": "text",
         "tests": [test for each in reports for test in each.tests],
     }
     try:

@@ -12,6 +12,7 @@ import click
 
 from kubesim.cli.schema import with_schema
 from kubesim.cli.service_options import Command
+from kubesim.system.processes import quote_path
 
 NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
 HEAD = """\
@@ -135,6 +136,7 @@ Created {file}. Edit it, and then:
 
 `kubesim manual writing-lessons` shows the tutorial."""
 AUTOGRADER = Path(__file__).with_name("autograder")
+AUTOGRADER_MEGABYTES = 500  # Gradescope's default container has 768 MB, and kubesim's own processes need a part.
 AUTOGRADER_STEPS = """\
 Created setup.sh and run_autograder in {directory}. Next:
 
@@ -195,7 +197,7 @@ def exercise(folder: Path) -> None:
     """
     name = name_of(folder)
     write(folder, {**with_schema("exercise", HEAD.format(kind="Exercise", name=name) + EXERCISE), "start.yaml": START})
-    click.echo(f"{folder / 'exercise.yaml'}: edit it; `kubesim exercise test {folder}` tests it")
+    click.echo(f"{folder / 'exercise.yaml'}: edit it; `kubesim exercise test {quote_path(folder)}` tests it")
 
 
 @new.command()
@@ -210,7 +212,7 @@ def scenario(folder: Path) -> None:
     name = name_of(folder)
     write(folder, {**with_schema("scenario", HEAD.format(kind="Scenario", name=name) + SCENARIO), "start.yaml": START})
     write(folder, {"lesson.md": LESSON.format(name=name), "answers.md": ANSWERS, "narration.txt": narration(folder)})
-    click.echo(NEXT_COMMANDS.format(file=folder / "scenario.yaml", directory=shlex.quote(str(folder)), name=name))
+    click.echo(NEXT_COMMANDS.format(file=folder / "scenario.yaml", directory=quote_path(folder), name=name))
 
 
 @new.command()
@@ -228,15 +230,16 @@ def autograder(folder: Path, names: tuple[str, ...]) -> None:
     from kubesim.cli.grade import exercises_named, labs_named
 
     check_is_empty(folder)
-    if not labs_named(names):
+    is_for_labs = bool(labs_named(names))
+    if not is_for_labs:
         exercises_named(names)
     own = {name: Path(name).resolve() for name in names if Path(name).exists()}
     for name, path in own.items():
         if not path.is_dir() or folder.resolve().is_relative_to(path):
             raise click.UsageError(f"{name} must be a directory that does not contain {folder}")
     listed = shlex.join(f"./{own[name].name}" if name in own else name for name in names)
-    scripts = {name: (AUTOGRADER / name).read_text(encoding="utf-8") for name in ("setup.sh", "run_autograder")}
-    write(folder, {name: text.replace("@NAMES@", listed) for name, text in scripts.items()})
+    scripts = autograder_scripts(listed, is_for_labs=is_for_labs)
+    write(folder, scripts)
     try:
         for name in scripts:
             (folder / name).chmod(0o755)
@@ -245,6 +248,18 @@ def autograder(folder: Path, names: tuple[str, ...]) -> None:
     except OSError as error:
         raise click.ClickException(f"{folder} cannot be written ({error})") from None
     click.echo(AUTOGRADER_STEPS.format(directory=folder))
+
+
+def autograder_scripts(names: str, *, is_for_labs: bool) -> dict[str, str]:
+    """The scripts by file name. Only labs need Go and accept a memory limit."""
+    setup = (AUTOGRADER / "setup.sh").read_text(encoding="utf-8")
+    run = (AUTOGRADER / "run_autograder").read_text(encoding="utf-8")
+    packages = ', "go-nocgo"' if is_for_labs else ""
+    options = f" --memory {AUTOGRADER_MEGABYTES}" if is_for_labs else ""
+    return {
+        "setup.sh": setup.replace("@PACKAGES@", packages),
+        "run_autograder": run.replace("@OPTIONS@", options).replace("@NAMES@", names),
+    }
 
 
 def check_is_empty(folder: Path) -> None:

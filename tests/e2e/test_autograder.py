@@ -58,7 +58,7 @@ def test_an_autograder_for_a_teachers_exercise_gives_points_for_each_goal(call: 
 
     results = results_for(tmp_path, {"fix.yaml": manifest})
 
-    assert results["score"] == 2
+    assert (results["score"], results["output_format"]) == (2, "text")
     assert [(test["name"][:17], test["score"]) for test in results["tests"]] == [
         ("too-few: Four web", 1),
         ("too-few: At least", 1),
@@ -85,3 +85,10 @@ def test_a_missing_wheel_several_wheels_and_an_unknown_name_are_reported(call: C
         (tmp_path / f"source/kubesim-{version}-py3-none-any.whl").touch()
     ended = run_script(tmp_path, "setup.sh")
     assert (ended.returncode, "keep only one: kubesim-1-py3-none-any.whl kubesim-2" in ended.stderr) == (1, True)
+
+
+def test_only_an_autograder_for_labs_installs_go_and_limits_the_memory(call: Call, tmp_path: Path) -> None:
+    for name, is_lab in (("scheduler", True), ("over-the-quota", False)):
+        call("new", "autograder", str(tmp_path / name), name)
+        assert ("go-nocgo" in (tmp_path / name / "setup.sh").read_text()) == is_lab
+        assert ("--memory 500" in (tmp_path / name / "run_autograder").read_text()) == is_lab

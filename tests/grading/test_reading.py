@@ -284,3 +284,9 @@ def test_no_file_name_in_an_archive_prevents_grading_the_other_students(
     found = read(directory, {"ana/solve.sh": SCRIPT, "bo.zip": archive})
     assert [work_of(each) for each in found if each.student == "ana"] == [[SCRIPT]]
     assert sorted(path.name for path in directory.iterdir()) == ["class", "scratch"]
+
+
+@pytest.mark.parametrize("group", ["team_a", "team_1", "the_2_of_us"])
+def test_the_name_of_a_canvas_group_can_have_underscores(tmp_path: Path, group: str) -> None:
+    files = {f"{group}_1234_56789_a.yaml": MANIFEST, f"{group}_LATE_1234_56790_b_1_2025_c.yaml": MANIFEST}
+    assert [each.student for each in read(tmp_path, zipped(files))] == [group]

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Gradescope runs this once to build the autograder's image. It installs the wheel of kubesim that is next to this file.
 # The image's Python 3.10 is too old for kubesim, so a newer one comes from conda-forge, together with kubectl.
+# An autograder for labs also gets Go.
 set -euo pipefail
 root=${AUTOGRADER_ROOT:-/autograder}
 
@@ -30,7 +31,7 @@ import rattler
 
 
 async def install(prefix):
-    wanted = ["python 3.13.*", "pip", "kubernetes-client"]
+    wanted = ["python 3.13.*", "pip", "kubernetes-client"@PACKAGES@]
     packages = await rattler.solve(["conda-forge"], wanted, virtual_packages=rattler.VirtualPackage.detect())
     await rattler.install(packages, prefix, show_progress=False)
 
