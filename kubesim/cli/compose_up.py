@@ -6,17 +6,20 @@ import asyncio
 
 import click
 
+from kubesim.api.conditions import condition
 from kubesim.api.errors import ApiError
-from kubesim.api.resources import resource_of
+from kubesim.api.resources import JOBS, PODS, resource_of
 from kubesim.api.stored import Object
+from kubesim.api.views import Pod
+from kubesim.api.wire import APPLY_PATCH, Options
 from kubesim.cli.kubectl import own_kubeconfig
 from kubesim.cli.main import FAILED
 from kubesim.cli.real_options import until_interrupted
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import access_of, load
-from kubesim.cluster.reader import is_ready
 from kubesim.interop.compose import Conversion
+from kubesim.interop.compose.objects.project_files import needs_server_side_apply
 from kubesim.kubectl import Kubectl
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
@@ -26,6 +29,12 @@ NAMESPACE = "default"
 WORKLOADS = ("Deployment", "DaemonSet", "Job")
 WAIT_SECONDS_MAX = 120
 POLL_SECONDS = 0.5
+STABLE_SECONDS = 5
+STABLE_AFTER_RESTART_SECONDS = 30
+POD_COUNTS = {
+    "Deployment": ("replicas", "updatedReplicas", "readyReplicas"),
+    "DaemonSet": ("updatedNumberScheduled", "numberReady"),
+}
 
 
 def run(profile: Profile, conversion: Conversion) -> int:
@@ -45,27 +54,65 @@ def run(profile: Profile, conversion: Conversion) -> int:
 
 async def bring_up(client: Client, conversion: Conversion) -> int:
     """Applies the objects, waits until they are ready and prints how to reach them."""
-    kubectl = Kubectl(client, namespace=NAMESPACE)
     for each in conversion.objects:
-        click.echo(await kubectl.apply(each))
-    waiting = [each for each in conversion.objects if each["kind"] in WORKLOADS]
+        click.echo(await apply(client, each))
+    workloads = [Readiness(each) for each in conversion.objects if each["kind"] in WORKLOADS]
+    click.echo(f"waiting up to {WAIT_SECONDS_MAX} s for the services to become ready", err=True)
     for _ in range(round(WAIT_SECONDS_MAX / POLL_SECONDS)):
-        waiting = [each for each in waiting if not await report_readiness(client, each)]
-        if not waiting:
+        for workload in workloads:
+            await workload.poll(client)
+        if all(each.is_ready for each in workloads):
             break
         await asyncio.sleep(POLL_SECONDS)
-    for each in waiting:
-        name = each["metadata"]["name"]
-        click.echo(f"{name} is not ready; `kubesim why {name}` explains why", err=True)
+    for workload in workloads:
+        if workload.is_ready:
+            click.echo(f"{workload.name} is {'complete' if workload.resource == JOBS else 'ready'}")
+        else:
+            click.echo(f"{workload.name} is not ready; `kubesim why {workload.name}` explains why", err=True)
     for service, command in conversion.port_forwards:
         click.echo(f"to reach {service}: {command}")
-    return FAILED if waiting else 0
+    return 0 if all(each.is_ready for each in workloads) else FAILED
 
 
-async def report_readiness(client: Client, workload: Object) -> bool:
-    """Whether a workload is ready; prints a line about it."""
-    name = workload["metadata"]["name"]
-    if not is_ready((await client.get(resource_of(workload), name, NAMESPACE)).object):
+async def apply(client: Client, obj: Object) -> str:
+    """Applies one object, and returns kubectl's line about it."""
+    if not needs_server_side_apply(obj):
+        return await Kubectl(client, namespace=NAMESPACE).apply(obj)
+    name = obj["metadata"]["name"]
+    options = Options(field_manager="kubectl", force=True)
+    await client.patch(resource_of(obj), name, obj, NAMESPACE, patch_type=APPLY_PATCH, options=options)
+    return f"{obj['kind'].lower()}/{name} serverside-applied"
+
+
+class Readiness:
+    """Whether a workload stays ready. Without a probe, a container is Ready from its start until it crashes."""
+
+    def __init__(self, workload: Object) -> None:
+        self.name: str = workload["metadata"]["name"]
+        self.resource = resource_of(workload)
+        self.is_ready = False
+        self._ready_seconds = 0.0
+        self._restarts = 0
+
+    async def poll(self, client: Client) -> None:
+        """Updates `is_ready`. It is called every POLL_SECONDS."""
+        current = (await client.get(self.resource, self.name, NAMESPACE)).object
+        if self.resource == JOBS:
+            self.is_ready = condition(current, "Complete").get("status") == "True"
+            return
+        listed = await client.list(PODS, NAMESPACE, Options(label_selector=f"app={self.name}"))
+        pods = [pod.view(Pod) for pod in listed.items if not pod.metadata.deletion_timestamp]
+        restarts = sum(each.restart_count for pod in pods for each in pod.status.container_statuses)
+        is_stable = is_rolled_out(current) and restarts == self._restarts
+        self._ready_seconds = self._ready_seconds + POLL_SECONDS if is_stable else 0
+        self._restarts = restarts
+        self.is_ready = self._ready_seconds > (STABLE_AFTER_RESTART_SECONDS if restarts else STABLE_SECONDS)
+
+
+def is_rolled_out(workload: Object) -> bool:
+    """Whether all Pods of a Deployment or a DaemonSet are Ready and have its current template."""
+    status = workload.get("status") or {}
+    if status.get("observedGeneration") != workload["metadata"]["generation"]:
         return False
-    click.echo(f"{name} is {'complete' if workload['kind'] == 'Job' else 'ready'}")
-    return True
+    desired = workload["spec"].get("replicas", status.get("desiredNumberScheduled"))
+    return all(status.get(name, 0) == desired for name in POD_COUNTS[workload["kind"]])

@@ -6,6 +6,7 @@ import pytest
 
 from kubesim.addons import Addons
 from kubesim.api.resources import DEPLOYMENTS, PODS
+from kubesim.cli.compose_up import bring_up
 from kubesim.interop.compose import convert, load_project
 
 FILE = Path(__file__).parents[3] / "examples" / "compose" / "docker-compose.yml"
@@ -30,3 +31,21 @@ async def test_the_class_file_comes_up_and_answers(cluster):
     [frontend] = cluster.pods("frontend")
     answer = await cluster.client.execute(frontend.name, ["wget", "-qO-", "http://backend:5000"])
     assert answer.stdout.startswith("backend-")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_source_directory_is_mounted_with_its_subdirectories(cluster, load, tmp_path):
+    (tmp_path / "src/a").mkdir(parents=True)
+    for name, content in {"a/b": b"1", "a_b": b"2", "a b": b"3", "logo": b"\xff", "large": b"x" * 300_000}.items():
+        (tmp_path / "src" / name).write_bytes(content)
+    assert await bring_up(cluster.client, convert(load("services: {web: {image: nginx, volumes: ['./src:/s']}}"))) == 0
+    assert await cluster.kubectl("exec deployment/web -- cat /s/a/b /s/a_b '/s/a b'") == "123"
+
+
+@pytest.mark.cluster(nodes=1)
+@pytest.mark.parametrize("mode", ["replicated", "global"])
+async def test_up_does_not_report_a_crashing_update_as_ready(cluster, load, capsys, mode):
+    text = "services: {web: {image: busybox, command: sleep %d, deploy: {mode: %s}}}"
+    for seconds, code in ((9999, 0), (2, 1)):
+        assert await bring_up(cluster.client, convert(load(text % (seconds, mode)))) == code
+        assert ("web is ready" in capsys.readouterr().out) == (code == 0)

@@ -223,3 +223,18 @@ def test_settings_lost_in_the_conversion_are_reported(converted):
         'network_mode "service:x" is lost: every Pod has its own IP address',
         'the user "app" is lost: Kubernetes needs a numeric user ID',
     ]
+
+
+@pytest.mark.parametrize("rest", [":$$PORT/", "/$$PAGE", ":99999", ":http", ".example.com", "/|cat", "/ -u$$LOGIN"])
+def test_a_health_check_that_is_no_plain_request_runs_as_a_command(converted, rest):
+    objects, _ = converted(web(healthcheck={"test": f"curl -f http://localhost{rest} || exit 1"}))
+    assert "exec" in container(objects)["readinessProbe"]
+
+
+@pytest.mark.parametrize(("size", "reason"), [(1, "only binary files"), (2**20 + 1, "too large")])
+def test_the_note_says_why_a_directory_is_no_config_map(converted, tmp_path, size, reason):
+    (tmp_path / "db").mkdir()
+    (tmp_path / "db/pages").write_bytes(b"\xff" * size)
+    objects, notes = converted(web(volumes=["./db:/db"]))
+    assert "PersistentVolumeClaim/web-db" in objects
+    assert reason in notes["web"][0]

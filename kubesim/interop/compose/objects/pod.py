@@ -7,7 +7,6 @@ import posixpath
 import re
 from pathlib import Path
 from typing import Any
-from urllib.parse import urlsplit
 
 import msgspec
 
@@ -18,6 +17,11 @@ from kubesim.interop.compose.interpolation import read_env_file, read_raw_env_fi
 from kubesim.interop.compose.objects.context import Context, add_once, dns_name, literal, manifest, non_empty
 from kubesim.interop.compose.objects.losses import NO_NEW_PRIVILEGES, PULL_POLICIES
 from kubesim.interop.compose.objects.placement import placement_of, resources_of
+from kubesim.interop.compose.objects.project_files import (
+    UnsuitableFilesError,
+    needs_server_side_apply,
+    read_project_files,
+)
 from kubesim.interop.compose.schema.service import FileMount, Healthcheck, Hook, Mount, Service
 
 WAITING_IMAGE = "busybox:1.37"
@@ -274,11 +278,13 @@ def _with_new_names(context: Context, service: str, key: str, value: str) -> str
 # Docker does not restart an unhealthy container; other services only wait for it (`service_healthy`). Readiness works
 # the same way: a Service has an endpoint as soon as its Pod is ready.
 
+# A request with a variable, a pipe or another command does not match, because it needs the shell.
 REQUEST = re.compile(
-    r"""(?:curl|wget)(?:\s+-\S+)*\s+["']?(?P<url>(?:http://)?(?:localhost|127\.0\.0\.1)[^\s"']*)["']?"""
-    r"""(?:\s+-\S+)*(?:\s*\|\|\s*exit\s+1)?\s*"""
+    r"""(?:curl|wget)(?:\s+-[-\w=/.]+)*\s+["']?(?:http://)?(?:localhost|127\.0\.0\.1)(?::(?P<port>[1-9]\d{0,4}))?"""
+    r"""(?P<path>[/?](?:[-\w/.~%?=:,+@]|&(?=\w+=))*)?["']?(?:\s+-[-\w=/.]+)*(?:\s*\|\|\s*exit\s+1)?\s*"""
 )
 HTTP_PORT = 80
+PORT_MAX = 65535
 
 
 def readiness_probe(service: Service) -> Object | None:
@@ -301,10 +307,10 @@ def _action(check: Healthcheck, service: Service) -> Object:
     """The probe action. The kubelet itself sends a request to the container; any other check runs as a command."""
     how, *words = check.test
     line = words[0] if how == "CMD-SHELL" and words else " ".join(words)
-    if found := REQUEST.fullmatch(line):
-        url = urlsplit(found["url"] if "://" in found["url"] else f"http://{found['url']}")
-        path = f"{url.path or '/'}{'?' if url.query else ''}{url.query}"
-        return {"httpGet": {"path": path, "port": url.port or HTTP_PORT}}
+    found = REQUEST.fullmatch(line)
+    if found and (port := int(found["port"] or HTTP_PORT)) <= PORT_MAX:
+        path = (found["path"] or "").removeprefix("/")
+        return {"httpGet": {"path": f"/{path}", "port": port}}
     command = ["sh", "-c", line] if how == "CMD-SHELL" else words if how == "CMD" else check.test
     return {"exec": {"command": [literal(word, service.environment) for word in command]}}
 
@@ -312,13 +318,12 @@ def _action(check: Healthcheck, service: Service) -> Object:
 # Mounts: PVCs, project files, configs, secrets and in-memory volumes.
 #
 # A named volume becomes a PersistentVolumeClaim. A directory on the user's machine does not exist on the nodes, so its
-# text files become a ConfigMap, an empty or missing directory becomes a PVC, and the code that an image is built from
+# files become a ConfigMap, an empty or missing directory becomes a PVC, and the code that an image is built from
 # stays in the image.
 
 CLAIM_SIZE = "1Gi"
-CONFIG_MAP_BYTES_MAX = 1 << 20
+PRIVATE_FILE = re.compile(r"\.(env|key|pem)$|secret|password", re.I)
 MACHINE_FOLDERS = ("/dev", "/etc", "/lib", "/proc", "/run", "/sys", "/usr", "/var/lib/docker", "/var/log", "/var/run")
-KEY = re.compile(r"[-\w.]+", re.ASCII)
 
 
 class Mounts(msgspec.Struct, frozen=True):
@@ -418,19 +423,38 @@ def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: 
         found.add(_volume_name(mount.target), {"hostPath": {"path": mount.source}}, mount.target, **kept)
         context.say(service, f"{mount.target}: {mount.source} is a path on the node, not on your machine")
         return True
-    files = _text_files(path) if is_own else {}
-    if files is None or not files:
-        claim, first = _claim_of_folder(context, service, mount)
-        _claim(context, claim, objects)
-        found.add(claim, {"persistentVolumeClaim": {"claimName": claim}}, mount.target, readOnly=mount.read_only)
-        if files is None and service == first:
-            context.say(
-                service, f"{mount.target}: copy {path.name} there with `kubectl cp`; it is too large for a ConfigMap"
-            )
-        return True
+    problem = ""
+    try:
+        if is_own and _mount_project_files(context, service, mount, found, objects):
+            return True
+    except UnsuitableFilesError as error:
+        problem = str(error)
+    claim, first = _claim_of_folder(context, service, mount)
+    _claim(context, claim, objects)
+    found.add(claim, {"persistentVolumeClaim": {"claimName": claim}}, mount.target, readOnly=mount.read_only)
+    if problem and service == first:
+        advice = "Build code into the image, and copy data into the running container with `kubectl cp`"
+        context.say(service, f"{mount.target}: an empty volume replaces {path.name}, because {problem}. {advice}")
+    return True
+
+
+def _mount_project_files(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
+    """Mounts a file or a directory as a ConfigMap; False if there are no files. Raises UnsuitableFilesError."""
+    path = Path(mount.source)
+    files = read_project_files(path, context.found.folder, is_read_only=mount.read_only)
+    if not files.items:
+        return False
     name = context.file_name(path, f"{context.names[service]}-{dns_name(path.name) or 'files'}")
-    add_once(objects, manifest("v1", "ConfigMap", name, data=files))
-    found.add(name, {"configMap": {"name": name}}, mount.target, subPath="" if path.is_dir() else path.name)
+    config_map = manifest("v1", "ConfigMap", name, data=files.data, binaryData=files.binary_data)
+    add_once(objects, config_map)
+    source = {"name": name, "items": files.items} if files.needs_items else {"name": name}
+    found.add(name, {"configMap": source}, mount.target, subPath="" if path.is_dir() else path.name)
+    if path.is_dir() and not mount.read_only:
+        context.say(service, f"{mount.target}: {path.name}/ becomes a read-only ConfigMap; use a named volume for data")
+    if private := [item["path"] for item in files.items if PRIVATE_FILE.search(item["path"])]:
+        context.say(service, f'the ConfigMap "{name}" contains {", ".join(private)}; move credentials into `secrets`')
+    if needs_server_side_apply(config_map):
+        context.say("", f'the ConfigMap "{name}" is so large that it needs `kubectl apply --server-side`')
     return True
 
 
@@ -444,22 +468,6 @@ def _claim_of_folder(context: Context, service: str, mount: Mount) -> tuple[str,
     shared = f'{", ".join(users)} share {context.shown(mount.source)} as the PersistentVolumeClaim "{claim}"'
     context.say("", f"{shared}; to run on different nodes they need ReadWriteMany instead of ReadWriteOnce")
     return claim, users[0]
-
-
-def _text_files(path: Path) -> dict[str, str] | None:
-    """The files of a directory, or the single file, by name; None if a ConfigMap cannot hold them."""
-    try:
-        files = sorted(path.iterdir()) if path.is_dir() else [path] if path.exists() else []
-    except OSError:
-        return None
-    if not all(file.is_file() and KEY.fullmatch(file.name) for file in files):
-        return None
-    if sum(file.stat().st_size for file in files) > CONFIG_MAP_BYTES_MAX:
-        return None
-    try:
-        return {file.name: file.read_text(encoding="utf-8") for file in files}
-    except (OSError, UnicodeDecodeError):
-        return None
 
 
 def _volume_name(target: str) -> str:

@@ -1,0 +1,91 @@
+"""Reads a mounted file or directory of a project as the content of a ConfigMap."""
+
+from __future__ import annotations
+
+import base64
+import re
+import stat
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+from kubesim.api import json_codec
+from kubesim.api.stored import Object
+
+CONFIG_MAP_BYTES_MAX = 1 << 20
+ANNOTATION_BYTES_MAX = 250_000  # A little below the limit for all annotations of an object.
+FILES_MAX = 1000
+KEY_LENGTH_MAX = 240
+NOT_IN_KEY = re.compile(r"^\.\.|[^-\w.]", re.ASCII)
+EXECUTABLE_MODE = 0o755
+IGNORED = (".git", ".gitignore", ".gitkeep", ".keep", ".venv", ".DS_Store", "__pycache__")
+
+
+class UnsuitableFilesError(Exception):
+    """A ConfigMap cannot replace the mount. The message is the reason."""
+
+
+class ProjectFiles(NamedTuple):
+    """The fields of a ConfigMap, and the `items` that give its keys their paths in a volume."""
+
+    data: dict[str, str]
+    binary_data: dict[str, str]
+    items: list[Object]
+
+    @property
+    def needs_items(self) -> bool:
+        """Without `items`, each key becomes a file of that name that is not executable."""
+        return any(item["key"] != item["path"] or "mode" in item for item in self.items)
+
+    def add(self, file: Path, path: str) -> None:
+        """Adds a file that has this path in the volume."""
+        key = NOT_IN_KEY.sub("_", path[-KEY_LENGTH_MAX:])
+        while key in self.data or key in self.binary_data:
+            key += f"-{len(self.items)}"
+        content = file.read_bytes()
+        try:
+            self.data[key] = content.decode()
+        except UnicodeDecodeError:
+            self.binary_data[key] = base64.b64encode(content).decode()
+        mode = {"mode": EXECUTABLE_MODE} if file.stat().st_mode & stat.S_IXUSR else {}
+        self.items.append({"key": key, "path": path, **mode})
+
+
+def read_project_files(source: Path, project: Path, *, is_read_only: bool) -> ProjectFiles:
+    """The result has no items if `source` is empty or missing. Raises UnsuitableFilesError."""
+    found = ProjectFiles({}, {}, [])
+    size = 0
+    try:
+        root = source if source.is_dir() else source.parent
+        for file in _files_in(source, project.resolve()):
+            size += file.stat().st_size
+            if size > CONFIG_MAP_BYTES_MAX or len(found.items) == FILES_MAX:
+                raise UnsuitableFilesError("it is too large for a ConfigMap")
+            found.add(file, file.relative_to(root).as_posix())
+    except OSError as error:
+        raise UnsuitableFilesError(f"it cannot be read ({error.strerror})") from None
+    if found.binary_data and not any(found.data.values()) and source.is_dir() and not is_read_only:
+        raise UnsuitableFilesError("it has only binary files, which the program probably changes")
+    return found
+
+
+def needs_server_side_apply(obj: Object) -> bool:
+    """Whether an object is too large for the annotation in which client-side apply stores a copy of it."""
+    encoded = re.sub(rb"[<>&]", rb"\\u0000", json_codec.dumps(obj))  # kubectl escapes these characters.
+    return len(encoded) > ANNOTATION_BYTES_MAX
+
+
+def _files_in(path: Path, project: Path) -> Iterator[Path]:
+    if not path.exists():
+        return
+    if not path.resolve().is_relative_to(project):
+        raise UnsuitableFilesError(f"{path.name} links to a path outside the project")
+    if path.is_file():
+        yield path
+        return
+    if not path.is_dir():
+        raise UnsuitableFilesError(f"{path.name} is not a regular file")
+    for child in sorted(each for each in path.iterdir() if each.name not in IGNORED):
+        if child.is_symlink() and child.is_dir():
+            raise UnsuitableFilesError(f"{child.name} links to a directory")
+        yield from _files_in(child, project)
