@@ -1,4 +1,7 @@
-"""Adapts workloads that depend on programs which do not run in the simulation, such as KEDA or a second scheduler."""
+"""Adapts workloads that depend on programs which do not run in the simulation, such as KEDA or a second scheduler.
+
+`dry_run.py` checks that the API server would also accept the original.
+"""
 
 from __future__ import annotations
 
@@ -6,9 +9,11 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
 
+from kubesim.api import json_codec
 from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
 from kubesim.availability.demands import MALFORMED
+from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
 from kubesim.availability.selection import listing
 from kubesim.interop.importing.world import pod_specs
 from kubesim.kubelet.admission import SAFE_SYSCTLS
@@ -21,6 +26,15 @@ SYSTEMS = "Pods for these operating systems behave like Linux Pods: {}."
 SYSCTLS = "The kubelets allow these sysctls: {}."
 APP_ARMOR = "Every node has these AppArmor profiles: {}."
 KEDA = "The load is low, so these ScaledObjects keep their minReplicaCount, or one replica if that is 0: {}."
+# A kubelet can allow only the sysctls that the kernel isolates for each Pod, so never one such as vm.max_map_count.
+NAMESPACED_SYSCTLS = ("kernel.shm", "kernel.msg", "kernel.sem", "fs.mqueue.", "net.")
+# Pod Security Admission requires these fields only of Linux containers.
+RESTRICTED_LINUX = {
+    "allowPrivilegeEscalation": False,
+    "capabilities": {"drop": ["ALL"]},
+    "seccompProfile": {"type": "RuntimeDefault"},
+}
+REPLACED = "kubesim.dev/replaced-fields"  # This annotation lets an upgrade of such a field change the Pod template.
 SCALED_BY = "kubesim.dev/scaled-object"  # The annotation that names the ScaledObject, which is not installed.
 
 
@@ -37,9 +51,15 @@ def adapt_workloads(
         with suppress(*MALFORMED):
             for spec in pod_specs(obj):
                 path = _path_of_pod_spec(obj)
+                replaced: Object = {}
                 for sentence, found, fields in _changes(spec, schedulers):
                     names += [(sentence, name) for name in found]
                     result = with_fields(result, fields, *path)
+                    replaced |= {name: spec[name] for name in fields}
+                if replaced:
+                    annotation = {REPLACED: json_codec.dumps(replaced, sort_keys=True, default=str).decode()}
+                    result = with_fields(result, annotation, *path[:-1], "metadata", "annotations")
+                result = _as_linux(result, path) if "os" in replaced else result
                 result = _without_device_claims(result, path) if spec.get("resourceClaims") else result
                 result = _without_local_app_armor(result, path, names)
             for scaler in _scaled_objects_of(obj, scalers):
@@ -50,6 +70,23 @@ def adapt_workloads(
         for sentence, name in names:
             assumed.setdefault(sentence, []).append(str(name))
     return adapted, [sentence.format(listing(names)) for sentence, names in assumed.items()]
+
+
+def sysctl_mistakes(objects: Sequence[Object]) -> Iterator[Mistake]:
+    """The workloads that no kubelet admits. In the simulation, their controllers would create Pods without end."""
+    for obj in objects:
+        unsafe = (name for spec in pod_specs(obj) for name in _unsafe_sysctls(spec))
+        if names := listing(name for name in unsafe if not name.startswith(NAMESPACED_SYSCTLS)):
+            subject = subject_of(obj)
+            cause = f"Every kubelet rejects them with SysctlForbidden, because these sysctls affect the node: {names}."
+            path = ".".join((*_path_of_pod_spec(obj), "securityContext.sysctls"))
+            fix = Fix(subject, path, "Set them on the nodes, or in a privileged init container.")
+            yield Mistake(FindingKind.NOT_STARTED, subject, f"Pods of {subject} cannot start", cause, fix)
+
+
+def _unsafe_sysctls(spec: Object) -> list[str]:
+    names = [each["name"].replace("/", ".") for each in field(spec, "securityContext.sysctls") or ()]
+    return [name for name in names if not any(fnmatchcase(name, each) for each in SAFE_SYSCTLS)]
 
 
 def _path_of_pod_spec(obj: Object) -> list[str]:
@@ -70,13 +107,20 @@ def _changes(spec: Object, schedulers: Collection[str]) -> Iterator[tuple[str, l
         yield SCHEDULERS, [spec["schedulerName"]], {"schedulerName": None}
     if field(spec, "os.name") == "windows":
         yield SYSTEMS, [spec["os"]["name"]], {"os": None}
-    sysctls = field(spec, "securityContext.sysctls") or ()
-    if unsafe := [each["name"] for each in sysctls if not any(fnmatchcase(each["name"], one) for one in SAFE_SYSCTLS)]:
+    if unsafe := _unsafe_sysctls(spec):
         yield SYSCTLS, unsafe, {"securityContext": with_fields(spec["securityContext"], {"sysctls": None})}
 
 
 def _containers(spec: Object) -> Iterator[tuple[str, list[Object]]]:
     return ((name, spec[name]) for name in ("initContainers", "containers") if spec.get(name))
+
+
+def _as_linux(obj: Object, path: Sequence[str]) -> Object:
+    changes = {
+        name: [with_fields(each, RESTRICTED_LINUX, "securityContext") for each in containers]
+        for name, containers in _containers(field(obj, ".".join(path)))
+    }
+    return with_fields(obj, changes, *path)
 
 
 def _without_device_claims(obj: Object, path: Sequence[str]) -> Object:

@@ -20,8 +20,9 @@ from kubesim.addons.network_disk import DRIVER
 from kubesim.api import resources
 from kubesim.api.stored import Object
 from kubesim.availability import webhooks
-from kubesim.availability.adaptations import adapt_workloads
+from kubesim.availability.adaptations import adapt_workloads, sysctl_mistakes
 from kubesim.availability.demands import MALFORMED
+from kubesim.availability.dry_run import hides_rejection
 from kubesim.availability.findings import Mistake, Untested
 from kubesim.availability.helm_hooks import without_hook_copies
 from kubesim.availability.hook_order import installation_mistakes
@@ -74,6 +75,7 @@ class Installation(msgspec.Struct, frozen=True):
     mistakes: tuple[Mistake, ...] = ()  # Those that the installed objects cannot show.
     notes: tuple[str, ...] = ()
     manifests: tuple[Object, ...] = ()  # What Helm creates, with each copy of an object and the hooks of an upgrade.
+    originals: tuple[Object, ...] = ()  # The adapted workloads, as they were written.
 
 
 async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installation:
@@ -94,15 +96,25 @@ async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installatio
     for addon in installation.addons:
         await Addons(cluster).enable(addon)
     applied = []
-    for obj in installation.objects:
-        if not await _is_served(cluster, webhooks.called_services(obj)):
+    for planned in installation.objects:
+        if not await _is_served(cluster, webhooks.called_services(planned)):
             continue
+        obj = await _original_if_rejected(cluster, planned, installation.originals)
         try:
             await cluster.apply(obj)
         except FAILURES as error:
             raise RejectedError(f"{obj['kind']} {obj['metadata']['name']} cannot be installed: {error}") from None
         applied.append(obj)
     return msgspec.structs.replace(installation, objects=tuple(applied))
+
+
+async def _original_if_rejected(cluster: SimCluster, obj: Object, originals: Sequence[Object]) -> Object:
+    """A workload that the API server would reject is installed as it was written, so that the search reports it."""
+    original = next((each for each in originals if key_of(each) == key_of(obj)), None)
+    if original is None:
+        return obj
+    await cluster.run_for(1)  # Admission needs the default ServiceAccount of a new namespace.
+    return original if await hides_rejection(cluster.client, original, obj) else obj
 
 
 async def _is_served(cluster: SimCluster, services: Sequence[str]) -> bool:
@@ -130,14 +142,18 @@ def plan_installation(
     Raises ManifestError if the application exceeds a limit.
     """
     selection = select_objects(objects)
-    selected, adaptations = adapt_workloads(without_hook_copies(selection.installed), selection.custom, schedulers)
+    written = without_hook_copies(selection.installed)
+    selected, adaptations = adapt_workloads(written, selection.custom, schedulers)
     check_limits(selected)
     # A malformed object needs nothing: the API server will reject it with an exact message.
     well_formed = [obj for obj in selected if _is_well_formed(obj)]
     prerequisites = supply_prerequisites(well_formed, existing, selection.custom)
     own = {key_of(obj): obj for obj in selected}
     added = {key_of(obj): obj for each in prerequisites for obj in each.objects}
-    ordered = sorted((own | added).values(), key=_install_rank)
+    originals = {key_of(obj): obj for obj, adapted in zip(written, selected, strict=True) if obj != adapted}
+    has_policies = any(obj["kind"].endswith("AdmissionPolicy") for obj in selected)
+    late = originals if has_policies else {}  # Their dry runs need the policies.
+    ordered = sorted((own | added).values(), key=lambda obj: (_install_rank(obj), key_of(obj) in late))
     assumptions = [*PROGRAMS_WORK, *_undeclared_ports(well_formed), *_constant_load(ordered), *adaptations]
     assumptions += [*(each.assumption for each in prerequisites), *selection.assumptions]
     if foreign := foreign_storage_classes(well_formed, existing):
@@ -154,6 +170,7 @@ def plan_installation(
         mistakes=tuple(_unsimulated_mistakes(manifests, well_formed, selection.policies)),
         notes=tuple(_typo_notes(well_formed, existing, selection.custom)),
         manifests=tuple(manifests),
+        originals=tuple(originals.values()),
     )
 
 
@@ -173,6 +190,8 @@ def _unsimulated_mistakes(
         yield from installation_mistakes(manifests)
     with suppress(*MALFORMED):
         yield from blocked_ports(objects, policies)
+    with suppress(*MALFORMED):
+        yield from sysctl_mistakes(manifests)
 
 
 def _is_well_formed(obj: Object) -> bool:

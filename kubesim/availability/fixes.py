@@ -140,6 +140,8 @@ def _from_rule(workload: Workload, decision: DecisionRecord, name: str, remedy: 
     """A field that the rule names. It belongs to the Pod template unless the rule is about another object."""
     owner, _, path = name.rpartition(" ")
     is_about_pod = decision.subject.startswith("Pod ") or decision.rule.topic == "admission"
+    if owner == "Namespace label":
+        return Fix(f"Namespace {workload.namespace}", f"metadata.labels[{path}]", remedy)
     if owner:
         return Fix(owner, path, remedy)
     if is_about_pod and path.startswith("spec."):

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from xml.etree import ElementTree
 
 from kubesim.availability.findings import Report
-from kubesim.availability.report import Saved, describe_acceptance, details, name_of, remarks
+from kubesim.availability.report import Saved, describe_acceptance, details, name_of, remarks, unique_names
 
 # XML 1.0 cannot contain these characters, not even as references.
 NOT_IN_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
@@ -17,8 +17,8 @@ def as_junit(report: Report, saved: Sequence[Saved]) -> str:
     """A finding is a failed test case, and what is accepted or untested a skipped one. The other subjects pass."""
     root = ElementTree.Element("testsuites")
     suite = ElementTree.SubElement(root, "testsuite", name="kubesim test app", errors="0")
-    for finding, path in saved:
-        case = ElementTree.SubElement(suite, "testcase", classname=finding.subject, name=path.name)
+    for (finding, path), name in zip(saved, unique_names(report.findings), strict=True):
+        case = ElementTree.SubElement(suite, "testcase", classname=finding.subject, name=name)
         failure = ElementTree.SubElement(case, "failure", type=finding.kind.value, message=finding.summary)
         failure.text = "\n".join(details(finding, path))
     skipped = [

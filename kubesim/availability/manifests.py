@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from pathlib import Path
 
 from kubesim.api.stored import Object
 from kubesim.kubectl.manifests import ManifestError, parse_manifests, read_text
+from kubesim.system.processes import quote_path
 
 SUFFIXES = (".yaml", ".yml", ".json")
 # A directory with one of these files has to be rendered first, by this command.
@@ -15,7 +17,14 @@ RENDERERS = {
     "kustomization.yaml": "kubectl kustomize",
     "kustomization.yml": "kubectl kustomize",
 }
-HELM_PULL_LINES = ("Pulled: ", "Digest: ")  # Helm prints these before the manifests of a chart from an OCI registry.
+# Helm prints its progress to standard output when it adds a repository, pulls a chart or fetches dependencies.
+HELM_PROGRESS = re.compile(
+    r"^(?:Pulled: |Digest: |Saving \d+ charts|Deleting outdated charts|(?:Downloading|Already downloaded) \S+ from repo"
+    r"|Hang tight while |Getting updates for |\.\.\.Successfully got |\.\.\.Unable to get an update .*\n\t"
+    r"|Update Complete\.|Dependency \S+ did not declare |Login Succeeded"
+    r'|"\S+" (?:has been added to your repositories|already exists with the same configuration)).*',
+    re.MULTILINE,
+)
 
 
 def read_application(paths: Sequence[Path], ignored: Path | None = None) -> list[Object]:
@@ -47,16 +56,15 @@ def _manifest_files(path: Path) -> list[Path]:
         files = [file for file in found if not any(part.startswith(".") for part in file.relative_to(path).parts)]
     for file in files:
         if renderer := RENDERERS.get(file.name):
-            command = f"{renderer} {file.parent} | kubesim test app -"
+            command = f"{renderer} {quote_path(file.parent)} | kubesim test app -"
             raise ManifestError(f"{file.parent} has a {file.name} and must be rendered first: {command}")
     return files
 
 
 def _read_file(file: Path) -> list[Object]:
     source = "standard input" if str(file) == "-" else str(file)
-    lines = read_text(file).split("\n")
-    head = [f"# {line}" if line.startswith(HELM_PULL_LINES) else line for line in lines[: len(HELM_PULL_LINES)]]
-    manifests = parse_manifests("\n".join([*head, *lines[len(head) :]]), source)
+    text = HELM_PROGRESS.sub(lambda found: "\n" * found[0].count("\n"), read_text(file))  # It keeps the line numbers.
+    manifests = parse_manifests(text, source)
     for manifest in manifests:
         metadata = manifest.object["metadata"]
         for field, expected, description in METADATA_TYPES:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 import textwrap
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
@@ -21,11 +20,12 @@ from kubesim.availability.findings import (
 )
 from kubesim.history.decision_text import format_seconds
 from kubesim.plurals import pluralize
+from kubesim.system.processes import quote_path
 
 WIDTH = 100
 LABEL_WIDTH = 12
 NAME_LENGTH_MAX = 100
-Saved = tuple[Finding, Path]  # A finding and the directory of its scenario.
+Saved = tuple[Finding, Path | None]  # A finding and the directory of its scenario, if that could be written.
 ACCEPTED_BY = {
     "annotation": "accepted by an annotation",
     "baseline": "accepted by the baseline",
@@ -39,17 +39,25 @@ OBSOLETE = {
 
 def save_findings(report: Report, save: Callable[[Finding, Path], None], directory: Path) -> list[Saved]:
     """Calls `save` with a subdirectory for each finding."""
-    saved: dict[str, Saved] = {}
-    for finding in report.findings:
+    saved: list[Saved] = []
+    for finding, name in zip(report.findings, unique_names(report.findings), strict=True):
+        save(finding, directory / name)
+        saved.append((finding, directory / name))
+    return saved
+
+
+def unique_names(findings: Sequence[Finding]) -> list[str]:
+    """The name of each finding, with a number if an earlier one has the same name."""
+    names: list[str] = []
+    for finding in findings:
         stem = name_of(finding.kind, finding.subject)
         name = stem
         number = 1
-        while name in saved:
+        while name in names:
             number += 1
             name = f"{stem}-{number}"
-        save(finding, directory / name)
-        saved[name] = finding, directory / name
-    return list(saved.values())
+        names.append(name)
+    return names
 
 
 def name_of(kind: str, subject: str) -> str:
@@ -72,7 +80,7 @@ def as_text(report: Report, saved: Sequence[Saved], *, is_verbose: bool) -> Iter
     yield _verdict(report)
 
 
-def details(finding: Finding, path: Path) -> Iterator[str]:
+def details(finding: Finding, path: Path | None) -> Iterator[str]:
     """The lines below a finding's summary."""
     yield _wrap(describe_sequence(finding.sequence), "  Sequence:")
     if finding.worse_than:
@@ -86,8 +94,8 @@ def details(finding: Finding, path: Path) -> Iterator[str]:
 
 def _replay(saved: Sequence[Saved]) -> list[str]:
     """The line for the first replay that shows its finding. Any other replay would look like a false alarm."""
-    paths = [path for finding, path in saved if finding.replay.shows_finding]
-    return [f"{'  Replay:':{LABEL_WIDTH}}kubesim run {shlex.quote(str(path))}" for path in paths[:1]]
+    paths = [path for finding, path in saved if path and finding.replay.shows_finding]
+    return [f"{'  Replay:':{LABEL_WIDTH}}kubesim run {quote_path(path)}" for path in paths[:1]]
 
 
 def remarks(report: Report, *, is_verbose: bool) -> Iterator[str]:
@@ -199,7 +207,7 @@ def as_data(report: Report, saved: Sequence[Saved]) -> Object:
             "cause": finding.cause,
             "fix": msgspec.to_builtins(finding.fix),
             "worse_than": finding.worse_than,
-            "scenario": str(path),
+            "scenario": str(path) if path else None,
         }
         for finding, path in saved
     ]

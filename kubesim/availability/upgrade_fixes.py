@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
 from kubesim.api.errors import ApiError
@@ -14,6 +15,11 @@ from kubesim.availability.upgrade_plan import UpgradePlan
 from kubesim.availability.workloads import Workload
 
 SERVER_SIDE_ONLY = "Client-side apply accepts the change. Helm 4 and Flux use server-side apply, and Argo CD can."
+FIRST_REVISION = re.compile(r"(?<!\d)(?<!\d[-.])0*1(?:$|-\D)")  # As in migrate-1 or r1-migrate, but not migrate-2.0.1.
+NAMED_AFTER_REVISION = (
+    "If the 1 in its name is .Release.Revision, `helm upgrade` creates a new object and succeeds. `helm template` "
+    "always renders revision 1, so the finding then holds only for tools that apply its output, such as Argo CD."
+)
 VALUE_LENGTH_MAX = 60
 RECREATE = "Keep the old value, or give the object a new name, so that the upgrade replaces it."
 # (Kind, the beginning of the rejected field) → the advice.
@@ -71,7 +77,10 @@ def for_rejection(subject: str, plan: UpgradePlan, error: ApiError) -> tuple[str
         advice = EXPANSION
     if not advice and any(each in reason for each in CONFLICTS):
         advice = "A new installation works, but the existing object keeps a field that conflicts. Set that to null."
-    return f"The API server answers: {reason.rstrip('.')}.", Fix(subject, path, advice or RECREATE)
+    explanation = f"The API server answers: {reason.rstrip('.')}."
+    if subject in plan.old and FIRST_REVISION.search(obj["metadata"]["name"]):
+        explanation += f" {NAMED_AFTER_REVISION}"
+    return explanation, Fix(subject, path, advice or RECREATE)
 
 
 def _for_sizes(old: Object, new: Object) -> str:

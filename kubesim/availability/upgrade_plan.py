@@ -8,7 +8,6 @@ from contextlib import suppress
 
 import msgspec
 
-from kubesim.api import json_codec
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.availability.assumptions import Installation
@@ -23,6 +22,7 @@ from kubesim.availability.helm_hooks import (
     runs_to_completion,
 )
 from kubesim.availability.hook_order import dependencies, upgrade_mistakes
+from kubesim.availability.providers import is_provided_by
 from kubesim.availability.secret_names import is_typo, names_outside_pods, required_secrets
 from kubesim.availability.untested import may_cause_pods
 from kubesim.availability.workloads import RESOURCES
@@ -67,7 +67,7 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
     """Compares two releases. `custom` are the custom resources of the new one.
 
     What kubesim supplies stands for the cluster, so it is created but never changed. It does not replace an object that
-    the upgrade deletes, unless a custom resource such as an ExternalSecret names that object.
+    the upgrade deletes, unless a custom resource such as an ExternalSecret creates that object.
     """
     old = {subject_of(obj): obj for obj in previous.objects}
     new = {subject_of(obj): obj for obj in release.objects}
@@ -79,7 +79,7 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
     own = [name for name in old if old[name] not in previous.supplied and not _is_kept(old[name])]
     defined = set(map(subject_of, release.manifests))  # Also as a hook that is left out.
     external = [name for name in own if name not in defined and new.get(name) in release.supplied]
-    lost = [name for name in external if not _is_named_by(old[name], custom)]
+    lost = [name for name in external if not is_provided_by(old[name], custom)]
     deleted = [name for name in own if name not in new or name in lost]
     created = names_outside_pods([obj for obj in release.objects if obj["kind"] == "Ingress"], custom)
     secrets = (obj for obj in release.supplied if obj["kind"] == "Secret" and obj["metadata"]["name"] not in created)
@@ -88,6 +88,10 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
     hook_mistakes = []
     with suppress(*MALFORMED):
         hook_mistakes = upgrade_mistakes(previous.manifests, release.manifests)
+    gone = [name for name in deleted if name not in defined and not is_provided_by(old[name], custom)]
+    for hook in release.manifests:
+        if runs_in(hook, ("post-upgrade",)) and subject_of(hook) not in new:
+            hook_mistakes += _deleted_dependency(hook, gone)
     return UpgradePlan(
         old=old,
         new=new,
@@ -104,16 +108,8 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
 def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
     """The Pods that cannot start, because the upgrade deletes an object that they need, or creates it too late."""
     yield from plan.hook_mistakes
-    for subject, obj in plan.new.items():
-        if lost := [each for each in dependencies(obj) if each in plan.deleted]:
-            advice = f"Keep {lost[0]} in the release, or refer to its replacement."
-            yield Mistake(
-                FindingKind.NOT_STARTED,
-                subject,
-                f"New Pods of {subject} cannot start after the upgrade",
-                f"They need {lost[0]}, which only the previous release has, so the upgrade deletes it.",
-                Fix(subject, "spec", advice),
-            )
+    for obj in plan.new.values():
+        yield from _deleted_dependency(obj, plan.deleted)
     for subject, secret, previous in uses_of_new_secrets(plan):
         if previous:
             yield Mistake(
@@ -123,6 +119,18 @@ def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
                 f"They need {secret}, which neither release has. In the previous release, they used {previous}.",
                 Fix(subject, "spec", f"Refer to {previous}. If your cluster has {secret}, pass it in another file."),
             )
+
+
+def _deleted_dependency(obj: Object, deleted: Sequence[str]) -> Iterator[Mistake]:
+    subject = subject_of(obj)
+    if lost := [each for each in dependencies(obj) if each in deleted]:
+        yield Mistake(
+            FindingKind.NOT_STARTED,
+            subject,
+            f"New Pods of {subject} cannot start after the upgrade",
+            f"They need {lost[0]}, which only the previous release has, so the upgrade deletes it.",
+            Fix(subject, "spec", f"Keep {lost[0]} in the release, or refer to its replacement."),
+        )
 
 
 def uses_of_new_secrets(plan: UpgradePlan) -> Iterator[tuple[str, str, str]]:
@@ -156,10 +164,6 @@ def _deletes(hook: Object, name: str) -> bool:
     commands = (" ".join(map(str, [*(each.get("command") or ()), *(each.get("args") or ())])) for each in containers)
     lines = (line for each in commands for line in each.replace("\\\n", " ").splitlines())
     return any(name in re.split(r"[^\w.-]+", line.partition("delete")[2]) for line in lines)
-
-
-def _is_named_by(obj: Object, custom: Sequence[Object]) -> bool:
-    return json_codec.dumps(obj["metadata"]["name"]) in json_codec.dumps(custom, default=str)
 
 
 def _is_kept(obj: Object) -> bool:

@@ -22,6 +22,7 @@ from kubesim.cli.visible import visible
 if TYPE_CHECKING:
     from kubesim.availability.findings import Report
     from kubesim.availability.nodes import ClusterShape
+    from kubesim.availability.releases import Release
     from kubesim.availability.report import Saved
     from kubesim.lessons.scenario import Loaded
 
@@ -148,7 +149,6 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
     from kubesim.availability.baseline import describe_additions, read_baseline, write_baseline
     from kubesim.availability.manifests import read_application
     from kubesim.availability.releases import Release
-    from kubesim.availability.report import save_findings
     from kubesim.availability.search import SearchOptions
 
     check_usage(files, on, options)
@@ -176,8 +176,20 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
             click.echo(visible("\n".join((heading, *describe_additions(written, baseline)))), err=True)
             baseline = written
         report = Review(annotations, baseline, release.previous).apply(report)
-        print_report(report, save_findings(report, release.save, save_to), options)
+        print_report(report, save_or_warn(report, release, save_to), options)
     return FAILED if report.findings else 0
+
+
+def save_or_warn(report: Report, release: Release, directory: Path) -> list[Saved]:
+    """Saves the findings. If that fails, they are still reported."""
+    from kubesim.availability.report import save_findings
+
+    try:
+        return save_findings(report, release.save, directory)
+    except OSError as error:
+        problem = f"the findings cannot be saved in {directory}: {error.strerror}"
+        click.echo(visible(f"Warning: {problem}. To replay them, choose another directory with --save."), err=True)
+        return [(finding, None) for finding in report.findings]
 
 
 def check_usage(files: Sequence[Path], on: str | None, options: dict[str, Any]) -> None:
@@ -256,9 +268,6 @@ def print_report(report: Report, saved: Sequence[Saved], options: dict[str, Any]
     from kubesim.availability.report import as_data, as_text
 
     output = options["output"]
-    if (junit := options["junit"]) is not None:
-        junit.parent.mkdir(parents=True, exist_ok=True)
-        junit.write_text(as_junit(report, saved), encoding="utf-8")
     if output == "text":
         click.echo(visible("\n".join(as_text(report, saved, is_verbose=options["verbose"]))))
     elif output == "junit":
@@ -266,3 +275,6 @@ def print_report(report: Report, saved: Sequence[Saved], options: dict[str, Any]
     else:
         click.get_current_context().meta[FORM] = output
         print_json(as_data(report, saved))
+    if (junit := options["junit"]) is not None:
+        junit.parent.mkdir(parents=True, exist_ok=True)
+        junit.write_text(as_junit(report, saved), encoding="utf-8")

@@ -16,9 +16,46 @@ if [ -n "$BASELINE" ]; then options+=(--baseline "$BASELINE"); fi
 
 render() { bash -eo pipefail -c "$RENDER"; }
 
+is_committed() { git ls-files --error-unmatch -- "$1" > /dev/null 2>&1; }
+
+fail() {
+  echo "The upgrade cannot be tested: $*" | tee -a "$GITHUB_STEP_SUMMARY" | sed 's/^/::error::/'
+  exit 2
+}
+
+# Whether the directory $1 has none of the sources that RENDER names: its charts and directories, or else its YAML files.
+lacks_render_sources() {
+  local charts=() directories=() files=() sources word
+  if [ ! -d "$1" ]; then return 0; fi
+  for word in ${RENDER//[\"\'=;&|()]/ }; do
+    word=${word#"$PWD"/}
+    if ! is_committed "$word"; then continue; fi
+    if [ -f "$word/Chart.yaml" ]; then
+      charts+=("$word/Chart.yaml")
+    elif [ -d "$word" ]; then
+      directories+=("$word")
+    elif [[ "$word" = *.y*ml ]]; then
+      files+=("$word")
+    fi
+  done
+  sources=${charts[*]:-${directories[*]:-${files[*]}}}
+  for word in $sources; do
+    if [ -e "$1$word" ]; then return 1; fi
+  done
+  [ -n "$sources" ]
+}
+
+# Renders in the directory $2 of the checkout $1. Absolute paths must not lead back to the new release.
+render_previous() (
+  root=$(git rev-parse --show-toplevel)
+  RENDER=${RENDER//"$root"/$1}
+  if [ "$GITHUB_WORKSPACE" = "$root" ]; then export GITHUB_WORKSPACE=$1; fi
+  cd "$2" && render
+)
+
 # Adds --from for the manifests of COMPARE_WITH. An application that is new there has no previous release.
 add_previous_release() {
-  local checkout="$results/previous" previous=() shallow=() directory path
+  local checkout="$results/previous" previous=() shallow=() generated="" directory path
   if [ "$(git rev-parse --is-shallow-repository)" = true ]; then shallow=(--depth=1); fi
   git fetch --quiet --no-tags "${shallow[@]}" -- origin "$COMPARE_WITH"
   git worktree add --quiet --detach "$checkout" FETCH_HEAD
@@ -26,17 +63,25 @@ add_previous_release() {
   directory="$checkout/$(git rev-parse --show-prefix)"
   for path in "${paths[@]}"; do
     path=${path#"$PWD"/}
-    if [ -e "$directory$path" ]; then previous+=(--from "$directory$path"); fi
+    if [ -e "$directory$path" ]; then
+      previous+=(--from "$directory$path")
+    elif ! is_committed "$path"; then
+      generated=$path
+    fi
   done
   if [ -n "$RENDER" ]; then
-    if (cd "$directory" && render) > "$results/previous.yaml"; then
+    if render_previous "$checkout" "$directory" > "$results/previous.yaml"; then
       previous+=(--from "$results/previous.yaml")
-    else
-      previous=()
+    elif ! lacks_render_sources "$directory"; then
+      fail "\`render\` fails in a new checkout of $COMPARE_WITH. It has to fetch a chart's dependencies itself, as" \
+        "\`helm template --dependency-update\` does. To test the new release alone, leave \`compare-with\` empty."
     fi
   fi
   if [ ${#previous[@]} = 0 ]; then
-    echo "The upgrade is not tested: the manifests do not exist in $COMPARE_WITH, or cannot be rendered there." |
+    if [ -n "$generated" ] && [ -z "$RENDER" ]; then
+      fail "$generated is not committed, so $COMPARE_WITH does not have it. Pass the command that prints it as \`render\`."
+    fi
+    echo "The upgrade is not tested: the application does not exist in $COMPARE_WITH." |
       tee "$results/report.txt" | sed 's/^/::warning::/'
   fi
   options+=("${previous[@]}")

@@ -9,7 +9,7 @@ jobs:
       - id: kubesim
         uses: OWNER/kubesim@main
         with:
-          render: helm template shop ./chart --namespace shop
+          render: helm template shop ./chart --namespace shop --dependency-update
           compare-with: ${{ github.base_ref }}
           baseline: kubesim-baseline.yaml
       - if: always() && steps.kubesim.outputs.junit

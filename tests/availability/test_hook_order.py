@@ -147,3 +147,21 @@ def test_a_job_that_a_hook_deletes_is_created_again(command, is_deleted) -> None
     cleanup["spec"]["template"]["spec"]["containers"] = [container]
     old, new = (plan_installation([job("", key=key), cleanup]) for key in "ab")
     assert plan_upgrade(old, new, ()).recreated == ("Job default/migrate",) * is_deleted
+
+
+@pytest.mark.parametrize(
+    ("phases", "kind", "spec", "is_lost"),
+    [
+        ("", "ServiceMonitor", {"selector": {"app": "db"}}, True),
+        ("", "SecretStore", {}, True),
+        ("", "ExternalSecret", {"target": {"name": "other"}}, True),
+        ("", "SealedSecret", {}, False),
+        ("", "Certificate", {"secretName": "db"}, False),
+        ("post-upgrade", "ServiceMonitor", {}, True),
+        ("post-upgrade", "SealedSecret", {}, False),
+    ],
+)
+def test_a_deleted_secret_is_lost_unless_a_custom_resource_creates_it(phases, kind, spec, is_lost) -> None:
+    custom = {"apiVersion": "example.com/v1", "kind": kind, "metadata": {"name": "db"}, "spec": spec}
+    plan = plan_upgrade(plan_installation([secret()]), plan_installation([job(phases), custom]), [custom])
+    assert [each.subject for each in missing_prerequisites(plan)] == ["Job default/migrate"] * is_lost

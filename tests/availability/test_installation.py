@@ -230,3 +230,60 @@ def test_unusable_input_gets_an_error_that_says_what_to_do(tmp_path, name, text,
     (tmp_path / name).write_text(text)
     with pytest.raises(ManifestError, match=message):
         read_application([tmp_path])
+
+
+def test_the_progress_messages_of_helm_are_ignored(tmp_path):
+    progress = '"a" has been added to your repositories\nSaving 1 charts\nDeleting outdated charts\n---\n'
+    (tmp_path / "a.yaml").write_text(progress + CONFIG_MAP % "a" + progress + CONFIG_MAP % "b")
+    assert [obj["metadata"]["name"] for obj in read_application([tmp_path])] == ["a", "b"]
+
+
+GUARDED = """
+{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {pod-security.kubernetes.io/enforce: %s}}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: shop}
+spec:
+  selector: {matchLabels: {app: web}}
+  template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}], %s}}
+"""
+SYSCTL = "securityContext: {sysctls: [{name: net.core.somaxconn, value: '9'}]}"
+
+
+@pytest.mark.cluster(nodes=1, behavior=BEHAVIOR)
+@pytest.mark.parametrize(
+    ("level", "fields", "pods"),
+    [
+        ("privileged", SYSCTL, 1),
+        ("baseline", SYSCTL, 0),
+        ("restricted", "os: {name: windows}, securityContext: {runAsNonRoot: true}", 1),
+    ],
+)
+async def test_an_adaptation_does_not_change_what_pod_security_allows(cluster, level, fields, pods):
+    await install(cluster, [each.object for each in parse_manifests(GUARDED % (level, fields))])
+    await cluster.run_for(10)
+    assert cluster.count(PODS) == pods
+
+
+@pytest.mark.cluster(nodes=1, behavior=BEHAVIOR)
+@pytest.mark.parametrize(
+    "fields",
+    [
+        f"hostNetwork: true, {SYSCTL}",
+        "readinessGates: [{conditionType: not valid}]",
+        "schedulingGates: [{name: a}, {name: a}]",
+        "resourceClaims: [{name: gpu}]",
+        "os: {name: windows}, securityContext: {runAsUser: 1}",
+        "securityContext: {appArmorProfile: {type: Localhost, localhostProfile: ''}}",
+    ],
+)
+async def test_an_adaptation_hides_nothing_from_validation(cluster, fields):
+    with pytest.raises(RejectedError):
+        await install(cluster, [each.object for each in parse_manifests(GUARDED % ("privileged", fields))])
+
+
+@pytest.mark.parametrize(("name", "mistakes"), [("net/core/somaxconn", 0), ("vm.max_map_count", 1)])
+def test_a_sysctl_of_the_whole_node_is_a_mistake(name, mistakes):
+    text = GUARDED % ("privileged", SYSCTL.replace("net.core.somaxconn", name))
+    assert len(plan_installation([each.object for each in parse_manifests(text)]).mistakes) == mistakes

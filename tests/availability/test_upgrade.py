@@ -294,3 +294,17 @@ def test_a_chart_that_begins_to_name_its_namespace_is_upgraded_in_place(tmp_path
     old = (WEB + JOB).replace("{name: web}", "{name: web, labels: {helm.sh/chart: shop}}")
     report = compare(tmp_path, old, old.replace("{name: shop}", "{name: shop, namespace: prod}"), "--nodes=1")
     assert changes(report) == [("upgrade-rejected", "Job prod/migrate", "spec.template")]
+
+
+def test_a_job_that_may_be_named_after_the_revision_is_rejected_with_a_caveat(tmp_path) -> None:
+    """The only change is in a field that is not installed."""
+    job = JOB.replace("migrate}", "migrate-1}").replace("web:1", "job").replace("Never", "Never, schedulerName: %s")
+    (finding,) = compare(tmp_path, WEB + job % "a", WEB + job % "b")["findings"]
+    assert ".Release.Revision" in finding["cause"][0]
+
+
+def test_findings_that_cannot_be_saved_are_still_printed(tmp_path) -> None:
+    (tmp_path / "upgrade-rejected-migrate").touch()
+    result = command(tmp_path, WEB + JOB, WEB + JOB, f"--junit={tmp_path / 'junit.xml'}")
+    assert (result.return_value, "--save" in result.stderr) == (1, True)
+    assert ("is rejected" in result.stdout, "Replay" in result.stdout) == (True, False)

@@ -129,3 +129,32 @@ def test_a_hook_fails_when_a_lesson_does(tmp_path: Path, monkeypatch: pytest.Mon
     met, unmet = {"scenario": ("[Available]", "[ReplicaFailure]"), "exercise": (".available", ".unavailable")}[kind]
     file.write_text(file.read_text().replace(met, unmet))
     assert author.try_(*hook).code == 1
+
+
+@pytest.mark.parametrize(
+    ("inputs", "code", "words"),
+    [
+        ("RENDER='helm template old --dependency-update'", 0, "--from"),
+        ("RENDER='helm template old'", 2, "`render` fails in a new checkout of main"),
+        ('RENDER="helm template $PWD/old"', 2, "`render` fails"),
+        ("RENDER='helm template old --dependency-update -f new/values.yaml'", 2, "`render` fails"),
+        ("RENDER='helm template ./new -f old/values.yaml'", 0, "the application does not exist in main"),
+        ("MANIFESTS=new", 0, "the application does not exist in main"),
+        ("MANIFESTS=rendered.yaml", 2, "rendered.yaml is not committed"),
+    ],
+)
+def test_the_action_skips_the_upgrade_only_for_a_new_application(
+    unstarted: Served, inputs: str, code: int, words: str
+) -> None:
+    """`echo` replaces kubesim. A function replaces Helm, and needs the chart's dependencies and its values."""
+    script = f"""
+        cd {shlex.quote(str(unstarted.home))}; git init -q -b main work; cd work; git remote add origin .
+        commit="git -c user.name=a -c user.email=a@b commit"
+        add() {{ mkdir $1; touch $1/{{Chart,values}}.yaml; git add .; $commit -qm $1; }}
+        add old; git checkout -qb change; add new; touch {{old,new}}/charts rendered.yaml
+        helm() {{ [[ -e $2/charts || $3 = --dependency-update ]] && [ -e "${{5:-$2}}" ]; }}; export -f helm
+        export GITHUB_OUTPUT=../output GITHUB_STEP_SUMMARY=../summary COMPARE_WITH=main {inputs}
+        bash {shlex.quote(str(ROOT / "packaging/github/test-app.sh"))} echo "$(dirname "$PWD")"
+    """
+    done = unstarted.try_("bash", "-ec", script)
+    assert (done.code, words in done.output) == (code, True), done.output

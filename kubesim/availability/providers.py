@@ -1,0 +1,58 @@
+"""Tells whether an operator creates an object for a custom resource, as it creates a Secret for an ExternalSecret.
+
+A shared name is no evidence, because a chart gives most of its objects the same name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubesim.api.stored import Object
+
+# The fields of a custom resource's spec that name the Secret to create. A list stands for each of its items.
+SECRET_TARGETS = (
+    "secretName",  # cert-manager
+    "target.name",  # External Secrets
+    "externalSecretSpec.target.name",
+    "destination.name",  # Vault Secrets Operator
+    "secretObjects.secretName",  # Secrets Store CSI Driver
+    "secretTemplates.name",  # SOPS
+    "writeConnectionSecretToRef.name",  # Crossplane
+    "managedSecret.name",  # Doppler
+    "managedSecretReference.secretName",  # Infisical
+    "output.secret.name",  # Azure Key Vault
+)
+# Kind → the custom kinds that cause such an object of their own name, besides those that end in the kind.
+NAMESAKES = {"Secret": ("OnePasswordItem", "KafkaUser", "ObjectBucketClaim"), "ConfigMap": ("Bundle",)}
+CLUSTER_SCOPED = ("Bundle", "ClusterExternalSecret", "ClusterSecret")
+CONSUMERS = ("PushSecret", "ClusterPushSecret")
+
+
+def is_provided_by(obj: Object, custom: Sequence[Object]) -> bool:
+    """Whether one of the custom resources causes the object."""
+    namespace = obj["metadata"].get("namespace")
+    return any(
+        obj["metadata"]["name"] in _created_names(each, obj["kind"])
+        for each in custom
+        if each["kind"] in CLUSTER_SCOPED or (each["metadata"].get("namespace") or namespace) == namespace
+    )
+
+
+def _created_names(custom: Object, kind: str) -> list[object]:
+    if custom["kind"] in CONSUMERS:
+        return []
+    paths = SECRET_TARGETS if kind == "Secret" else ()
+    if targets := [name for path in paths for name in _values_at(custom.get("spec"), path.split("."))]:
+        return targets
+    has_namesake = custom["kind"].endswith(kind) or custom["kind"] in NAMESAKES.get(kind, ())
+    return [custom["metadata"].get("name")] if has_namesake else []
+
+
+def _values_at(value: object, path: Sequence[str]) -> Iterator[object]:
+    if isinstance(value, list):
+        for item in value:
+            yield from _values_at(item, path)
+    elif not path:
+        yield value
+    elif isinstance(value, dict) and value.get(path[0]):
+        yield from _values_at(value[path[0]], path[1:])
