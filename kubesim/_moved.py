@@ -92,6 +92,7 @@ MOVED = {
     "serve.daemon.request_body": "serve.control.request_body",
     "serve.daemon.saved_nodes": "serve.control.saved_nodes",
     "serve.daemon.saved_scenario": "serve.control.saved_scenario",
+    "serve.daemon.saved_volumes": "serve.checkpoint.files",
     "serve.daemon.scenario_player": "serve.control.scenario_player",
     "serve.daemon.script_place": "serve.courses.script_environment",
     "serve.daemon.task_run": "serve.courses.task_run",

@@ -195,9 +195,9 @@ class Addons:
         self._enabled = cluster.enabled_addons
 
     async def restore(self, names: tuple[str, ...], *, as_they_are: bool = False) -> None:
-        """Starts the addons that were enabled when the cluster was stopped. Unknown names are ignored.
+        """Enables the addons of a profile. Unknown names are ignored.
 
-        With `as_they_are`, their objects are not reapplied, since an exercise may have broken them on purpose.
+        With `as_they_are`, only their components start: a user or an exercise may have changed their objects.
         """
         for name in names:
             if name in ADDONS and as_they_are:
@@ -216,12 +216,20 @@ class Addons:
         """Applies the addon's objects and starts its component."""
         addon = self._known(name)
         for obj in addon.objects:
-            placed = on_first_node(self._cluster, obj) if obj["kind"] == "Pod" else obj
-            await self._cluster.apply(placed, obj["metadata"].get("namespace", ""))
+            await self._apply(obj)
         if name not in self._enabled:
             self._start(addon)
             self._keep(tuple(self._enabled))
         return {"name": name, "enabled": True}
+
+    async def create_missing_objects(self, name: str) -> None:
+        """Creates those of the addon's objects that do not exist, and leaves the others unchanged."""
+        for obj in self._known(name).objects:
+            metadata = obj["metadata"]
+            try:
+                await self._cluster.client.get(resource_of(obj), metadata["name"], metadata.get("namespace", ""))
+            except NotFoundError:
+                await self._apply(obj)
 
     async def disable(self, name: str) -> Object:
         """Stops the addon and deletes its objects in reverse order, ignoring those that are already deleted."""
@@ -242,6 +250,10 @@ class Addons:
             except NotFoundError:
                 continue
         return {"name": name, "enabled": False}
+
+    async def _apply(self, obj: Object) -> None:
+        placed = on_first_node(self._cluster, obj) if obj["kind"] == "Pod" else obj
+        await self._cluster.apply(placed, obj["metadata"].get("namespace", ""))
 
     def _known(self, name: str) -> Addon:
         if name not in ADDONS:

@@ -91,7 +91,7 @@ def show(name: str, home: Path, output: str) -> None:
 @course.command()
 @click.argument("name", metavar="NAME", shell_complete=course_names)
 @click.argument("step", metavar="[STEP]", default="")
-@click.option("--replace", is_flag=True, help="Replace an unfinished exercise without asking.")
+@click.option("--replace", is_flag=True, help="Replace an unfinished exercise or a sandbox without asking.")
 @click.option("--dashboard", "in_dashboard", is_flag=True, help="Take the course in the browser, lessons included.")
 @classroom_options
 @exercise.exercise_options
@@ -193,7 +193,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
         start_step(profile, learned, replace=True)
         return 0
     if step := learned.next_step():
-        if not skip and loaded != learned.at:
+        if not skip and (loaded != learned.at or not profile.settings().exercise):
             protect_work(profile, step, "--skip")
         elif skip and loaded == learned.at and step.startswith("lesson/"):
             mark_skipped(profile)
@@ -206,11 +206,12 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
 
 
 def protect_work(profile: Profile, step: str, override: str) -> None:
-    """Asks before a step replaces an unfinished exercise that was not skipped. A lesson replaces nothing."""
+    """Asks before a step replaces unfinished work that was not skipped. A lesson replaces nothing."""
     from kubesim.cli.exercise_cluster import ask_before_replacing
     from kubesim.serve.courses.course import is_skipped
 
-    if not step.startswith("lesson/") and profile.settings().exercise and not is_skipped(profile):
+    if not step.startswith("lesson/") and profile.exists() and not is_skipped(profile):
+        exercise.refuse_other_clusters(profile)
         ask_before_replacing(profile, override)
 
 

@@ -71,7 +71,7 @@ def list_(topic: str, search: str, home: Path, output: str) -> None:
 
 @exercise.command()
 @click.argument("name", metavar="FILE_OR_NAME", shell_complete=exercise_names)
-@click.option("--replace", is_flag=True, help="Replace a running exercise without asking.")
+@click.option("--replace", is_flag=True, help="Replace an unfinished exercise or a sandbox without asking.")
 @click.option("--allow-scripts", is_flag=True, help="Run the exercise's scripts without asking.")
 @classroom_options
 @exercise_options
@@ -131,7 +131,7 @@ def confirm_replacement(profile: Profile, *, replace: bool) -> None:
     from kubesim.cli.exercise_cluster import ask_before_replacing
 
     refuse_other_clusters(profile)
-    if profile.exists() and profile.settings().exercise and not replace:
+    if profile.exists() and not replace:
         ask_before_replacing(profile)
 
 

@@ -75,6 +75,8 @@ def resume_cluster(profile: Profile) -> None:
     profile.save(msgspec.structs.replace(settings, port=chosen_port(None, settings.port)))
     ready = daemon.launch(profile, lock, lambda: None, show_progress)
     hide_progress()
+    for note in ready["found"]:
+        click.echo(note, err=True)
     write_kubeconfig(profile, ready["port"], kubeconfig.target(None))
 
 
@@ -93,19 +95,25 @@ def confirm_scripts(told: str, scripts: list[str]) -> None:
 
 
 def ask_before_replacing(profile: Profile, override: str = "--replace") -> None:
-    """Asks before replacing an unfinished exercise. Raises ServiceError if declined.
+    """Asks before replacing an unfinished exercise or a sandbox. Raises ServiceError if declined.
 
-    Without a terminal, a stopped exercise is replaced, and a running one is not: the error recommends `override`.
+    Without a terminal, a stopped exercise is replaced, and anything else is not: the error recommends `override`.
     """
     is_stopped = profile.pid() is None
-    if (is_stopped and not sys.stdin.isatty()) or not is_unfinished(profile):
+    settings = profile.settings()
+    if (settings.exercise and is_stopped and not sys.stdin.isatty()) or not is_unfinished(profile):
         return
-    file = Path(profile.settings().exercise)
-    name = file.stem if file.parent.name == "practice" else NUMBER.sub("", file.parent.name)
-    told = f'"{name}" is in progress, and your work in it would be lost'
+    told = f"{name_of_work(settings)} is in progress, and your work in it would be lost"
     if is_stopped:
         told += f" (`kubesim start -p {profile.name}` restores it)"
     if not sys.stdin.isatty():
         raise ServiceError(f"{told}; use {override} to replace it, or -p NAME to start a second exercise")
     if not click.confirm(visible(f"{told}. Replace it?")):
         raise ServiceError("nothing was started")
+
+
+def name_of_work(settings: Settings) -> str:
+    """The quoted name of a cluster's exercise or lesson, or of the sandbox."""
+    file = Path(settings.exercise or settings.scenario)
+    name = file.stem if file.parent.name == "practice" else NUMBER.sub("", file.parent.name)
+    return f'"{name or "sandbox"}"'

@@ -69,8 +69,10 @@ def stop(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim node stop node-2
     """
-    ask(existing_profile(home, profile_name), "POST", f"nodes/{name}/stop")
+    stopped = ask(existing_profile(home, profile_name), "POST", f"nodes/{name}/stop")
     click.echo(f"node {name} is stopped")
+    if "note" in stopped:
+        click.echo(stopped["note"], err=True)
 
 
 @node.command("start")

@@ -471,12 +471,17 @@ def prepare(profile: Profile) -> None:
 
 
 def already_running(profile: Profile, pid: int, kubeconfig_file: Path | None) -> int:
-    """A second start changes nothing, but points kubectl at the cluster again."""
+    """A second start keeps the cluster, and points kubectl at it again."""
     settings = profile.settings()
     path = (
         kubeconfig.target(kubeconfig_file) if kubeconfig_file or not settings.kubeconfig else Path(settings.kubeconfig)
     )
     click.echo(f'Profile "{profile.name}" is already running (process {pid}).')
+    if settings.minikube_node in settings.off:  # As in minikube, `start` restores the control plane.
+        from kubesim.serve.control.client import ask
+
+        ask(profile, "POST", f"nodes/{settings.minikube_node}/start")
+        click.echo(f"node {settings.minikube_node} is started")
     if settings.port:
         write_kubeconfig(profile, settings.port, path)
         profile.save(msgspec.structs.replace(settings, kubeconfig=str(path)))

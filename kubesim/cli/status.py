@@ -63,9 +63,16 @@ def minikube_statuses(state: dict[str, Any], names: tuple[str, ...]) -> list[dic
         if is_up and node.get("machine", "running").lower() == "running":
             server = "Paused" if state["clock"]["mode"] == "paused" else "Running"
             kubelet = "Stopped" if server == "Paused" or node.get("ready") == "Unknown" else "Running"
+            if not has_api_server(state):
+                server = "Stopped"
             parts = ["Running", kubelet, *(["Irrelevant"] * 2 if place else [server, "Configured"])]
         told.append({"Name": node["name"], **dict(zip(PARTS, parts, strict=True)), "Worker": place > 0})
     return told
+
+
+def has_api_server(state: dict[str, Any]) -> bool:
+    """Whether at least one API server runs."""
+    return any(each["name"].startswith("apiserver") and each["state"] == "running" for each in state["components"])
 
 
 def show_as_minikube(nodes: list[dict[str, Any]], output: str, template: str | None) -> int:
@@ -84,7 +91,7 @@ def show_as_minikube(nodes: list[dict[str, Any]], output: str, template: str | N
             click.echo("".join(f"{part.lower()}: {node[part]}\n" for part in parts))
     if any(node["Host"] == "Stopped" for node in nodes):
         return HOST_DOWN + CLUSTER_DOWN + KUBECONFIG_WRONG
-    return CLUSTER_DOWN if any(node["Kubelet"] == "Stopped" for node in nodes) else 0
+    return CLUSTER_DOWN if any("Stopped" in (node["Kubelet"], node["APIServer"]) for node in nodes) else 0
 
 
 def show(state: dict[str, Any]) -> None:

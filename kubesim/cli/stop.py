@@ -12,7 +12,7 @@ from kubesim.serve.profiles.profile import Profile
 @click.command(short_help="Stop a cluster and keep its state.")
 @each_profile
 def stop(profile: Profile) -> None:
-    """Stop a cluster. Its objects are kept in the profile's directory, and `kubesim start` restores them.
+    """Stop a cluster. `kubesim start` restores its objects, its volumes, and the files and images of its nodes.
 
     The nodes are powered off, so all containers restart on the next start. Older revisions of objects are not kept.
 
@@ -26,6 +26,6 @@ def stop(profile: Profile) -> None:
     if stopped and any(profile.etcd_folder.glob("*.wal")):  # A clean shutdown leaves only a snapshot.
         click.echo(
             f"Its snapshot was not written; is the disk of {profile.etcd_folder} full? "
-            "Nothing is lost: the next start reads its log instead.",
+            "No object is lost: the next start reads its log instead.",
             err=True,
         )

@@ -2,7 +2,8 @@
 
 kubeadm and minikube run etcd, the API server, the controller manager and the scheduler from manifests in
 /etc/kubernetes/manifests. Here they run on a separate host, and these Pods only represent them: each exists while its
-component is running, and logs the component's events. Powering off the first node does not stop the components.
+component is running, and logs the component's events. Powering off the first node stops the components only in a
+cluster with minikube's nodes.
 
 Once a manifest has been edited on the node, the dependency is reversed: the component runs only while its container
 does, and etcd starts from the snapshot that was restored into its data directory. Flags other than --data-dir are
@@ -27,7 +28,7 @@ from kubesim.api.session import STDERR
 from kubesim.api.stored import Object
 from kubesim.apiserver.boot import SECURE_PORT
 from kubesim.client.observer import Change
-from kubesim.cluster.sim_cluster import SimCluster
+from kubesim.cluster.sim_cluster import CONTROL_PLANE, SimCluster
 from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.environment import ContainerEnvironment, File, Programs
 from kubesim.etcd.balancer import Balancer
@@ -35,8 +36,10 @@ from kubesim.kubelet import Kubelet, NodeConfig
 from kubesim.kubelet.node_files import MANIFEST_ERRORS, PKI, parse_manifest, static_manifests, written_manifests
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.simulated_runtime import SimulatedRuntime
+from kubesim.sim import Process
 
 NAMESPACE = "kube-system"
+PROCESSES = ("apiserver", "controller-manager", "scheduler")
 ETCD_VERSION = "3.6.8-0"
 REVISIONS_BUMPED = 1_000_000_000  # Like `etcdutl snapshot restore --bump-revision`, this restarts every watch.
 ETCD_DATA = "/var/lib/etcd"
@@ -147,16 +150,20 @@ def _manifest(name: str, version: str, requests: Mapping[str, str], flags: str) 
 
 
 class ControlPlanePods:
-    """The static Pods of a cluster's first node. Their directory belongs to `node`, so it survives kubelet restarts."""
+    """The static Pods of a cluster's first node. Their directory belongs to `node`, so it survives kubelet restarts.
 
-    def __init__(self, node: NodeConfig) -> None:
+    With `needs_node`, the components stop and start with that node.
+    """
+
+    def __init__(self, node: NodeConfig, *, needs_node: bool = False) -> None:
+        self._needs_node = needs_node
         self._manifests = manifests(node)
         self._folder = list(self._manifests.values())
         images = [each["spec"]["containers"][0]["image"] for each in self._folder]
         configuration = msgspec.structs.replace(node.configuration, static_pods=self._folder)
         self.node = msgspec.structs.replace(node, configuration=configuration, images=(*node.images, *images))
         self._cluster: SimCluster | None = None
-        self._data_directory = ""  # The directory that etcd was last restored from.
+        self.restored_directory = ""  # The directory that etcd was last restored from.
         self._noticed: dict[str, str] = {}  # By component: the last container whose log got a notice.
         self._restoring: asyncio.Task[None] | None = None
 
@@ -168,6 +175,54 @@ class ControlPlanePods:
         runtime.subscribe(self._container_changed)
         for uid in runtime.pods():
             self._connect_etcd_programs(cluster, uid)
+        if self._needs_node:
+            host = cluster.faults.hosts[self.node.name]
+            host.on_shutdown.append(partial(self._shut_down, cluster))
+            host.on_power_off.append(partial(self._power_off, cluster))
+            host.on_power_on.append(partial(self._power_on, cluster))
+
+    def runs_on(self, node_name: str) -> bool:
+        """Whether the control plane stops with this node."""
+        return self._needs_node and node_name == self.node.name
+
+    def removed(self) -> tuple[str, ...]:
+        """The components whose manifest `switch` has removed."""
+        return tuple(component for component, manifest in self._manifests.items() if manifest not in self._folder)
+
+    def edited(self) -> list[str]:
+        """The processes whose manifest was edited or moved on the node. Each runs only while its container does."""
+        assert self._cluster is not None, "it is followed"
+        written = written_manifests(self._cluster.runtimes[self.node.name])
+        return [process for process in PROCESSES if f"kube-{process}.yaml" in written]
+
+    def stop_components_without_containers(self) -> None:
+        """After a boot, stops the components whose edited manifest has not started a container."""
+        cluster = self._cluster
+        assert cluster is not None, "it is followed"
+        runtime = cluster.runtimes[self.node.name]
+        running = {each.name for uid in runtime.pods() for each in runtime.pod_status(uid).running()}
+        for process in self.edited():
+            if f"kube-{process}" not in running and process in cluster.faults.targets():
+                cluster.faults.crash(process)
+
+    async def _shut_down(self, cluster: SimCluster) -> None:
+        for process in reversed(_processes(cluster)):
+            if process.is_running:
+                await cluster.faults.stop(process.name)
+
+    def _power_off(self, cluster: SimCluster) -> None:
+        for process in _processes(cluster):
+            if process.is_running:
+                cluster.faults.crash(process.name)
+        cluster.sim.network.take_down(cluster.etcd.name)
+
+    def _power_on(self, cluster: SimCluster) -> None:
+        stay_off = (*self.removed(), *self.edited())
+        if "etcd" not in stay_off:
+            cluster.sim.network.bring_up(cluster.etcd.name)
+        for process in _processes(cluster):
+            if not process.is_running and process.name not in stay_off:
+                cluster.faults.restart(process.name)
 
     def _connect_etcd_programs(self, cluster: SimCluster, uid: str) -> None:
         pod = cluster.runtimes[self.node.name].pod_status(uid)
@@ -203,7 +258,7 @@ class ControlPlanePods:
         if process == "etcd":
             if runs:
                 self._restore_etcd(cluster)
-        elif process in cluster.faults.targets() and runs != (cluster.running(process) is not None):
+        elif process in cluster.faults.targets() and runs == cluster.sim.network.is_down(process):
             (cluster.faults.restart if runs else cluster.faults.crash)(process)
 
     def _log_flag_notice(self, cluster: SimCluster, container: Container) -> None:
@@ -221,9 +276,9 @@ class ControlPlanePods:
         pods = (each for each in static_manifests(self.node, runtime) if each["metadata"]["name"] == "etcd")
         directory = next(map(data_directory, pods), "")
         file = _database(runtime, directory)
-        state = None if file is None or directory == self._data_directory else snapshot_in(file.data)
+        state = None if file is None or directory == self.restored_directory else snapshot_in(file.data)
         if state is not None and isinstance(cluster.etcd, Balancer):
-            self._data_directory = directory
+            self.restored_directory = directory
             bump = cluster.etcd.cluster.store.revision + REVISIONS_BUMPED  # Also exceeds an earlier restore's bump.
             self._restoring = cluster.sim.loop.create_task(cluster.etcd.cluster.restore(state, bump), name="restore")
 
@@ -248,6 +303,10 @@ class ControlPlanePods:
         for container in runtime.pod_status(uid).running():
             log = runtime.running_container(container).log(ContainerEnvironment())
             log.append(now_ns, STDERR, event_line(event, now_ns).encode())
+
+
+def _processes(cluster: SimCluster) -> list[Process]:
+    return [each for name, each in cluster.faults.hosts[CONTROL_PLANE].processes.items() if name in PROCESSES]
 
 
 def _etcd_programs(cluster: SimCluster) -> Programs:

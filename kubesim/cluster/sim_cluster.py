@@ -496,12 +496,13 @@ class SimCluster(ClusterReader):
             listener()
 
     def _is_booted(self) -> bool:
-        """Whether the Node of every powered-on host is Ready. Nodes without a host or a kubelet are ignored."""
+        """Whether the Node of every powered-on host is Ready. Nodes without a running kubelet are ignored."""
         nodes = self.observer.latest.get(NODES.kind, {})
         # Called on every change during boot. The last node is usually the last to be Ready, so check it first.
         return all(
             (node.name in nodes and is_ready(nodes[node.name].object))
             or not self.faults.hosts[node.name].is_on
+            or self.sim.network.is_down(f"kubelet/{node.name}")
             or not self._has_kubelet(node.name)
             for node in reversed(self.nodes)
         )

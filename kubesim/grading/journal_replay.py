@@ -6,7 +6,7 @@ depends only on the replay; comparing its final state with the browser's shows h
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
@@ -16,7 +16,6 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.grading.attempts import LOOKS_MAX, WAIT_SECONDS
 from kubesim.lessons.exercise.files import decode_text
-from kubesim.lessons.exercise.schema import Goal
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Journal, OpeningError, Segment
@@ -113,7 +112,8 @@ def replay_segments(journal: Journal, exercise_file: Path | None, values: Genera
             if digest != segment.digest:
                 differing.append(segment)
             terminal = "".join(each.get("out", "") for each in shown)
-            sheet = judge_segment(running, sheet, is_last=segment is journal.segments[-1])
+            if segment is journal.segments[-1]:
+                sheet = judge(running)
             running.close()
             shown[:] = [{"out": terminal}]
     return ReplayResult(
@@ -129,27 +129,14 @@ def replay_segments(journal: Journal, exercise_file: Path | None, values: Genera
     )
 
 
-def judge_segment(running: TabCluster, earlier: Object, *, is_last: bool) -> Object:
-    """The exercise's status. After the last segment, the goals get as much time as after a script."""
-    exercise = running.described.exercise
-    if exercise is None:
+def judge(running: TabCluster) -> Object:
+    """The exercise's status. The goals get as much time as after a script."""
+    if running.described.exercise is None:
         return {}
     running.fast_forward()
     for _ in range(LOOKS_MAX):
         sheet = running.loop.run_until_complete(running.ask("POST", "exercise", {}))
-        goals = merge_goals(exercise.goals(), earlier.get("goals"), sheet["goals"])
-        if not is_last or all(goal["holds"] or goal["lost"] for goal in goals):
+        if all(goal["holds"] or goal["lost"] for goal in sheet["goals"]):
             break
         running.loop.run_until_complete(running.cluster.run_for(WAIT_SECONDS))
-    return {**sheet, "goals": goals, "solved": all(goal["holds"] for goal in goals)}
-
-
-def merge_goals(goals: Sequence[Goal], earlier: Sequence[Object] | None, later: list[Object]) -> list[Object]:
-    """Merges the goal results of two segments: a restart from a snapshot does not reset decided goals."""
-    if earlier is None:
-        return later
-    merged = []
-    for goal, before, after in zip(goals, earlier, later, strict=True):
-        is_decided = before["lost"] or (goal.kind == "eventually" and before["holds"])
-        merged.append(before if is_decided else {**after, "given": before["given"]})
-    return merged
+    return sheet

@@ -24,7 +24,13 @@ COMMANDS = (
     "why", "explain-schedule", "trace-packet", "etcd get", "node stop", "node start", "component stop",
     "component start", "pause", "resume", "step", "speed", "clock",
 )  # fmt: skip
-ARGUMENT = re.compile(r"[\w/][\w./:-]*|-n|-o|--(namespace|node|prefix|keys-only|event|help)")
+# The options of these commands, except those that name a file, a context or a profile.
+OPTIONS = (
+    "-n", "--namespace", "-o", "--output", "-v", "--verbose", "-h", "--help", "--node", "--from", "--at", "--attempt",
+    "--prefix", "--keys-only", "--rev", "--limit", "--event",
+)  # fmt: skip
+VALUE = r"[\w/][\w./:?&=%-]*"
+ARGUMENT = re.compile(rf"{VALUE}|({'|'.join(OPTIONS)})(={VALUE})?")
 
 
 class ProfileShell:

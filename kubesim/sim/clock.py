@@ -63,6 +63,11 @@ class Clock:
         clock._epoch_ns = self._epoch_ns
         return clock
 
+    @property
+    def skew_seconds(self) -> float:
+        """How far this clock is ahead of the true time."""
+        return self._skew_ns / NANOSECONDS_PER_SECOND
+
     def set_skew(self, seconds: float) -> None:
         """Sets this clock `seconds` ahead of the true time, or behind it if negative."""
         self._skew_ns = round(seconds * NANOSECONDS_PER_SECOND)

@@ -112,6 +112,10 @@ class Network(msgspec.Struct):
         self.is_free = False
         return self._links.setdefault((source, target), Link())
 
+    def links(self) -> dict[tuple[str, str], Link]:
+        """The links that have rules, by source and target."""
+        return dict(self._links)
+
     def tidy(self) -> None:
         """Removes links that have no rules left, and notifies the observers."""
         for key in [key for key, link in self._links.items() if link.is_plain()]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -11,8 +10,7 @@ from kubesim.addons import Addons
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.containers.environment import File, large_file, size_of
-from kubesim.serve.daemon.saved_volumes import load_volumes, save_volumes
-from kubesim.serve.errors import ServiceError
+from kubesim.serve.checkpoint.files import load_folder, save_folder
 from tests.addons.test_storage import claim, enabled
 from tests.explained import ask
 from tests.serve.control.test_ssh import ssh
@@ -125,14 +123,8 @@ async def test_a_directory_that_was_created_on_the_node_passes_the_type_check(cl
     assert await output(cluster, "cat /v/a", volume={"hostPath": {"path": "/mnt/site", "type": "Directory"}}) == "hello"
 
 
-def test_saved_volumes_are_loaded_with_their_owners_and_sizes(tmp_path: Path) -> None:
-    file = tmp_path / "volumes"
-    assert load_volumes(file) == {}
+def test_saved_volumes_are_loaded_with_their_owners_and_sizes() -> None:
     folder = {"/": File(mode=0o2775, group=2), "a": File(b"x", 0o600, 1), "big": large_file(1 << 30, File(), b"y")}
-    save_volumes(file, {"disk": {**folder, "removed": None}})
-    loaded = load_volumes(file)
-    assert loaded == {"disk": folder}
-    assert size_of(loaded["disk"]["big"]) == 1 << 30
-    file.write_bytes(b"damaged")
-    with pytest.raises(ServiceError, match="remove it to start with empty volumes"):
-        load_volumes(file)
+    loaded = load_folder(save_folder(folder))
+    assert loaded == folder
+    assert size_of(loaded["big"]) == 1 << 30

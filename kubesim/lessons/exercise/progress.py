@@ -7,7 +7,7 @@ batch. Active checks (a request, a permission) run on demand.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -32,6 +32,8 @@ from kubesim.lessons.scenario.check import MISSING, ParsedCheck, World, parse_ch
 from kubesim.sim import Clock
 
 COMMAND_SECONDS = 10
+RECOVERY_SECONDS_MAX = 300
+RECOVERY_POLL_SECONDS = 10
 HISTORY = ("always", "never", "eventually")
 KINDS_OF_GOALS = {"isolated": (PODS, NAMESPACES, NETWORK_POLICIES)}
 SEEN_BY_SENDER = {REFUSED: "connection refused", "unresolved": "the DNS name does not resolve"}
@@ -62,6 +64,17 @@ def points_of(results: Sequence[Result]) -> int:
     return sum(each.points for each in held) if has_worked else 0
 
 
+class GoalHistory(NamedTuple):
+    """What is known about a goal, and cannot be read from the cluster after a restart."""
+
+    is_given: bool
+    holds: bool  # The last result of its check.
+    has_held: bool
+    has_failed: bool
+    seen: str
+    found: str
+
+
 class TrackedGoal:
     """A goal, and whether its check is true now, has ever been true, and has ever been false."""
 
@@ -78,6 +91,16 @@ class TrackedGoal:
         self.keeps_failure = False
         self._holds = self._has_held = self._has_failed = False
         self._seen = self._found = ""
+        self.has_passed = False  # The last result, if it is an active check.
+
+    def history(self) -> GoalHistory:
+        """The state to store for a restart."""
+        holds = self.has_passed if self.check is None else self._holds
+        return GoalHistory(self.is_given, holds, self._has_held, self._has_failed, self._seen, self._found)
+
+    def restore(self, history: GoalHistory) -> None:
+        """Continues from an earlier run."""
+        self.is_given, self._holds, self._has_held, self._has_failed, self._seen, self._found = history
 
     def look(self, world: World) -> None:
         """Evaluates the check against the current objects."""
@@ -121,7 +144,7 @@ class TrackedGoal:
 class Progress:
     """Evaluates one exercise on one cluster after `begin`. `files` is the student's working directory.
 
-    After a restart, pass the `initial` state of the earlier run.
+    After a restart, pass the `initial` state of the earlier run, and its `history` to `begin`.
     """
 
     def __init__(
@@ -139,16 +162,43 @@ class Progress:
         self.was_solved = False  # Whether all goals have held at once. Active checks only count when they run.
         self.on_solved: Callable[[], object] = lambda: None  # Called whenever all goals hold.
 
-    async def begin(self) -> list[Result]:
+    async def begin(self, history: Mapping[str, GoalHistory] | None = None) -> list[Result]:
         """Evaluates the goals for the first time, and starts to watch the kinds that they need."""
         observer = self._cluster.observer
         await observer.follow_all(kind for watched in self._goals for kind in watched.kinds)
         self._complete_initial_state()
+        earlier = {watched: history[key] for key, watched in self._by_key().items() if history and key in history}
+        await self._wait_for_recovery(earlier)
+        for watched, each in earlier.items():
+            watched.restore(each)
         results = await self.results()
         for watched, result in zip(self._goals, results, strict=True):
-            watched.is_given = result.holds
+            if watched not in earlier:
+                watched.is_given = result.holds
         observer.listen(self._changed, needs_heartbeats=self._is_timed or LEASES.kind in self._kinds)
         return results
+
+    def history(self) -> dict[str, GoalHistory]:
+        """The state of each goal, for `begin` after a restart."""
+        return {key: watched.history() for key, watched in self._by_key().items()}
+
+    def _by_key(self) -> dict[str, TrackedGoal]:
+        """The goals by their number and text, so that an edited exercise does not get the history of another goal."""
+        return {f"{number} {watched.goal.say}": watched for number, watched in enumerate(self._goals, 1)}
+
+    async def _wait_for_recovery(self, earlier: Mapping[TrackedGoal, GoalHistory]) -> None:
+        """Waits until the checks give their earlier results. Starting containers must not reach or fail a goal."""
+        for _ in range(RECOVERY_SECONDS_MAX // RECOVERY_POLL_SECONDS):
+            self._cluster.observer.flush()
+            if all([await self._has_recovered(watched, each) for watched, each in earlier.items()]):
+                return
+            await self._cluster.run_for(RECOVERY_POLL_SECONDS)
+
+    async def _has_recovered(self, watched: TrackedGoal, earlier: GoalHistory) -> bool:
+        if watched.check is not None:
+            return watched.check.holds(self._cluster.observer.latest) == earlier.holds
+        needs_containers = watched.goal.kind in ("request", "command")
+        return not (needs_containers and earlier.holds) or (await self._result(watched)).holds
 
     def _complete_initial_state(self) -> None:
         observer = self._cluster.observer
@@ -173,6 +223,8 @@ class Progress:
         self._cluster.observer.flush()
         self._look()
         results = [await self._result(watched) for watched in self._goals]
+        for watched, result in zip(self._goals, results, strict=True):
+            watched.has_passed = result.holds
         self._note_if_solved(results)
         return results
 

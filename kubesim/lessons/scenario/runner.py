@@ -170,6 +170,7 @@ class StagedRun:
         # Called with the number of a step that is due, and before the end. Its duration delays all later steps.
         self.before_step: Callable[[int], Awaitable[None]] | None = None
         self._delay_seconds = 0.0
+        self.step_lock = asyncio.Lock()  # Held during a step, so that the run can be cancelled between two steps.
 
     async def play(self) -> RunResult:
         """Runs all steps and returns the verdicts."""
@@ -238,7 +239,8 @@ class StagedRun:
                 self.narrator.say("", f"✘ {in_vain}", "failed")
                 return f"{self.loaded.locate('spec', 'steps', number, 'when')}: steps.{number}.when: {in_vain}"
             started = self.now
-            await self._take(number, step, tasks)
+            async with self.step_lock:
+                await self._take(number, step, tasks)
         await self._wait_until(self.scenario.spec.until + self._delay_seconds, len(self.scenario.spec.steps))
         return ""
 

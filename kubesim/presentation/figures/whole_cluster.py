@@ -16,7 +16,7 @@ from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.charts import Chart, MemoryHistory, ReplicaHistory
 from kubesim.presentation.figures.client_requests import Client, ClientRequests
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, PodView, View, kind_of, node_of
-from kubesim.presentation.figures.control_plane import CONNECTION_EVENTS, ControlPlane, Server
+from kubesim.presentation.figures.control_plane import CONTROL_PLANE_EVENTS, ControlPlane, Server
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.node_views import (
     POWERED_OFF,
@@ -117,7 +117,7 @@ class ClusterFigure(Figure):
     """The default figure, for everything that no other figure draws."""
 
     name = "cluster"
-    events = (REQUEST, CLIENT_REQUEST, CONTAINER_MEMORY, *CONNECTION_EVENTS)
+    events = (REQUEST, CLIENT_REQUEST, CONTAINER_MEMORY, *CONTROL_PLANE_EVENTS)
     marks = (*COMPONENTS, "unscheduled", *PANELS)
 
     def __init__(self, cluster: ClusterState) -> None:
@@ -174,7 +174,7 @@ class ClusterFigure(Figure):
         objects, hidden_workloads = self._choose_objects(focus)
         unscheduled = by_node.get("", [])
         return WholeCluster(
-            [name for name in COMPONENTS if cluster.stopped & {name, "control-plane"} and name != CLIENTS],
+            [name for name in COMPONENTS if self._control_plane.is_stopped(name) and name != CLIENTS],
             [self._object_card(key, focus) if key else None for key in objects],
             hidden_workloads,
             self._unscheduled.assign("", list(map(cluster.pod_view, unscheduled)), focus.objects),

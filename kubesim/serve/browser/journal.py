@@ -13,6 +13,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.etcd.snapshot import StoreState
+from kubesim.serve.checkpoint.state import Checkpoint, SavedExercise
 from kubesim.serve.profiles.profile import Settings
 from kubesim.sim.idle import Skip
 
@@ -27,6 +28,7 @@ class Start(msgspec.Struct, frozen=True):
     step: str = ""  # A step in the library: "lesson/node-failure".
     shared: str = ""  # A teacher's directory, as encoded by `links.pack_directory`.
     seconds: float = 0  # For a lesson: the time in its recording at which the user took over.
+    ends_lesson: bool = msgspec.field(default=False, name="endsLesson")  # Whether its steps end at that time.
 
 
 class Input(msgspec.Struct, frozen=True, array_like=True):
@@ -74,7 +76,12 @@ class Snapshot(msgspec.Struct, frozen=True):
     shell: Object  # The student's files and history.
     hints: int
     is_paused: bool
-    initial_state: bytes = b""  # What the goals of an exercise compare with.
+    checkpoint: Checkpoint | None = None
+    initial_state: bytes = b""  # Release 0.3.0 stored this part of the checkpoint, and earlier releases none.
+
+    def to_checkpoint(self) -> Checkpoint:
+        """The state outside etcd, as far as it was stored."""
+        return self.checkpoint or Checkpoint(exercise=SavedExercise(self.initial_state))
 
 
 class StoredState(msgspec.Struct, frozen=True):

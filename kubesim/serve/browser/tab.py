@@ -26,6 +26,7 @@ from kubesim.serve.browser.lesson_text import lesson_text
 from kubesim.serve.browser.problems import problems_in
 from kubesim.serve.browser.tab_cluster import TabCluster
 from kubesim.serve.browser.terminal import CommandLine, Post, describe_error
+from kubesim.serve.checkpoint.state import encode
 from kubesim.serve.control.dashboard_actions import encode_yaml
 from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.serve.dashboard.feed_buffer import FeedPosition
@@ -39,7 +40,7 @@ PASSED_SECONDS_MAX = 2.0  # Per turn: time slows in a hidden tab, and stops whil
 SHOWN_LETTERS_MAX = 200_000  # Per turn; the rest would scroll out of the terminal.
 REQUESTS_MAX = 8  # Network requests that are drawn per turn.
 SHEET_SECONDS = 5
-RESTARTED = "The cluster was restarted from its snapshot: objects and your files are unchanged; containers restart."
+RESTARTED = "The cluster was restarted from its snapshot: objects, volumes and files are unchanged; containers restart."
 WELCOME = """This cluster runs in your browser, and sends no data anywhere. Type in the terminal, or click a command.
 
 ```sh
@@ -117,7 +118,7 @@ class Tab:
 
     def kept(self) -> bytes:
         """The state for the browser to store."""
-        return msgspec.msgpack.encode(StoredState(self.journal(), self.running.first, self.running.snapshot()))
+        return encode(StoredState(self.journal(), self.running.first, self.running.snapshot()))
 
     def close(self) -> None:
         """Stops the cluster."""

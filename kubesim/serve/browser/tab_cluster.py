@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Iterable
-from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from hashlib import sha256
@@ -28,17 +27,18 @@ from kubesim.etcd.balancer import current_state, load_state
 from kubesim.lessons.exercise.course import file_of
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.load import load_scenario, node_names
-from kubesim.lessons.scenario.runner import ADDONS_SECONDS
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Input, OpeningError, Segment, Snapshot, Start
 from kubesim.serve.browser.links import unpack
 from kubesim.serve.browser.terminal import Post, Workspace, describe_error
+from kubesim.serve.checkpoint.restart import Restart, take_checkpoint
 from kubesim.serve.control.saved_nodes import save_nodes_on_change
+from kubesim.serve.control.scenario_player import seconds_to_reach
 from kubesim.serve.courses.exercise import read_exercise
 from kubesim.serve.courses.exercise_cluster import settings_of
 from kubesim.serve.courses.hints import give_hint, hints_given
 from kubesim.serve.daemon.control_api import PREFIX, Control
-from kubesim.serve.daemon.description import TAKE_OVER_SECONDS, Description
+from kubesim.serve.daemon.description import Description
 from kubesim.serve.daemon.history_limit import enforce_history_limit
 from kubesim.serve.daemon.log import Log
 from kubesim.serve.daemon.supervisor import Supervisor
@@ -123,7 +123,7 @@ class TabCluster:
             self.workspace.shell.save(),
             hints_given(self._profile),
             is_paused=self.loop.mode is Mode.PAUSED,
-            initial_state=self.described.exercise.initial_state if self.described.exercise else b"",
+            checkpoint=take_checkpoint(self.cluster, self.described),
         )
 
     def fast_forward(self) -> None:
@@ -180,8 +180,8 @@ class TabCluster:
             self.loop.pace(self._settings.speed)
             if self.first is not None and self.first.is_paused:
                 await self.ask("POST", "pause", {})
-            if self.first is None and described.scenario is not None and described.exercise is None:
-                await self._play(described.scenario, start.seconds)
+            if described.scenario is not None and described.exercise is None:
+                await self._play(described.scenario, start)
             await self.loop.create_future()
 
     def _make_cluster(self) -> SimCluster:
@@ -197,20 +197,19 @@ class TabCluster:
     async def _boot(self) -> None:
         cluster = self.cluster
         exercise = self.described.exercise
+        cluster.registries.subscribe(lambda new: self._keep(registry_changes=(*self._settings.registry_changes, new)))
+        addons = Addons(cluster, lambda names: self._keep(addons=names))
         if self.first is not None:
             await self._restart(self.first)
         else:
             await cluster.start()
             if exercise is not None:
                 await exercise.play_start(cluster)
+            if not self._settings.scenario:  # A lesson enables its addons itself.
+                await addons.restore(self._settings.addons, as_they_are=bool(exercise and exercise.start))
+            if exercise is not None:
+                await exercise.begin(cluster, self.workspace.text_of)
         save_nodes_on_change(cluster, self.described.nodes, self._keep)
-        cluster.registries.subscribe(lambda new: self._keep(registry_changes=(*self._settings.registry_changes, new)))
-        addons = Addons(cluster, lambda names: self._keep(addons=names))
-        if self.first is not None or not self._settings.scenario:  # A lesson enables its addons itself.
-            await addons.restore(self._settings.addons, as_they_are=bool(exercise and exercise.start))
-        if exercise is not None:
-            exercise.initial_state = self.first.initial_state if self.first is not None else b""
-            await exercise.begin(cluster, self.workspace.text_of)
         self.control = Control(
             cluster, addons=addons, name="tab", exercise=exercise, control_plane=self.described.control_plane,
             made_of=lambda: self.described.made_of(self._settings),
@@ -221,15 +220,21 @@ class TabCluster:
         self.workspace.restore(snapshot.shell)
         for _ in range(snapshot.hints):
             give_hint(self._profile, snapshot.hints)
-        with suppress(NotReachedError):  # The student may have broken a node.
-            await self.cluster.start(off=self._settings.off)
-        await asyncio.sleep(TAKE_OVER_SECONDS - self.loop.time())
+        saved = snapshot.to_checkpoint()
+        restart = Restart(self.cluster, self.described, saved)
+        await restart.boot()
+        if self.described.exercise is not None:
+            await self.described.exercise.begin(self.cluster, self.workspace.text_of, saved.exercise)
+        await restart.finish()
 
-    async def _play(self, lesson: Loaded, from_seconds: float) -> None:
-        spec = lesson.scenario.spec
-        seconds = min(max(from_seconds, 0), spec.until) + (ADDONS_SECONDS if spec.cluster.addons else 0)
+    async def _play(self, lesson: Loaded, start: Start) -> None:
+        player = self.control.player
+        if self.first is not None:
+            player.hand_over(lesson)
+            return
+        seconds = seconds_to_reach(lesson, start.seconds)
         self._begins_ns = self.loop.now_ns + round(seconds * NANOSECONDS_PER_SECOND)
-        await self.control.player.play_first(lesson)
+        await (player.play_for(lesson, seconds) if start.ends_lesson else player.play_first(lesson))
 
     def _note_failure(self, supervisor: Supervisor, loop: asyncio.AbstractEventLoop, context: Object) -> None:
         supervisor.note(loop, context)

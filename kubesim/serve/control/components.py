@@ -18,6 +18,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.etcd.balancer import Balancer
+from kubesim.serve.control.nodes import machine_named
 from kubesim.sim import State
 
 CENTRAL = ("apiserver", "controller-manager", "etcd", "scheduler")
@@ -44,6 +45,8 @@ async def switch(
     known = cluster.faults.targets()
     if missing := [process for process in processes if process not in known]:
         raise NotFoundError(f'this cluster has no "{missing[0]}"')
+    if verb == "start" and name in CENTRAL and pods is not None and pods.runs_on(pods.node.name):
+        machine_named(cluster, pods.node.name)  # Raises an error if that node is off.
     if not processes:  # A single-member etcd has no process that could be stopped.
         network = cluster.sim.network
         etcd = cluster.etcd.name

@@ -15,6 +15,7 @@ from kubesim.api.errors import BadRequestError, ConflictError, NotFoundError
 from kubesim.api.resources import NODES
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
+from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.kubelet import NodeConfig
 from kubesim.serve.profiles.minikube_nodes import is_named, node_labels, node_name
 from kubesim.sim import Host, State
@@ -43,13 +44,14 @@ def add_node(cluster: SimCluster, body: Object, minikube_node: str = "") -> Obje
     return _row(cluster, node)
 
 
-async def switch_node(cluster: SimCluster, name: str, verb: str) -> Object:
+async def switch_node(cluster: SimCluster, name: str, verb: str, pods: ControlPlanePods | None = None) -> Object:
     """Powers a node off or on, or crashes or restarts only its container runtime."""
     node = node_named(cluster, name)
     name = node.name
     if verb == "stop":
         await cluster.faults.stop(name)
-    elif verb == "start":
+        return _row(cluster, node) | _control_plane_note(cluster, name, pods)
+    if verb == "start":
         cluster.faults.restart(name)
     elif verb == "crash-runtime":
         cluster.faults.crash(f"runtime/{name}")
@@ -60,9 +62,21 @@ async def switch_node(cluster: SimCluster, name: str, verb: str) -> Object:
     return _row(cluster, node)
 
 
-async def delete_node(cluster: SimCluster, name: str) -> Object:
+def _control_plane_note(cluster: SimCluster, name: str, pods: ControlPlanePods | None) -> Object:
+    """What stopping a node means for the control plane, if a user would expect it on that node."""
+    if pods is not None and pods.runs_on(name):
+        return {"note": "The control plane has stopped with it, so kubectl cannot connect until you start this node."}
+    if name == cluster.nodes[0].name:
+        separate = "In this cluster, the control plane runs separately from the nodes, and is not affected."
+        return {"note": f"{separate} `kubesim component stop` stops its components."}
+    return {}
+
+
+async def delete_node(cluster: SimCluster, name: str, pods: ControlPlanePods | None = None) -> Object:
     """Removes the machine before its Node object, because a running kubelet would register the Node again."""
     name = node_named(cluster, name).name
+    if pods is not None and pods.runs_on(name):
+        raise ConflictError(f"{name} runs the control plane, so it can only be deleted with the whole cluster")
     await cluster.remove_node(name)
     with suppress(NotFoundError):
         await cluster.client.delete(NODES, name)

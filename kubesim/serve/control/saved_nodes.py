@@ -48,7 +48,7 @@ def default_node(settings: Settings, name: str, others: tuple[NodeConfig, ...] =
 
 
 def save_nodes_on_change(cluster: SimCluster, described: Described, keep: Callable[..., None]) -> None:
-    """Calls `keep` with the changed `Settings` fields whenever a node is added, removed, or powered on or off."""
+    """Calls `keep` with the nodes' `Settings` now, and whenever a node is added, removed, or powered on or off."""
 
     def note() -> None:
         hosts = cluster.faults.hosts
@@ -58,6 +58,7 @@ def save_nodes_on_change(cluster: SimCluster, described: Described, keep: Callab
             machines={node.name: peculiar for node in cluster.nodes if (peculiar := node_overrides(node, described))},
         )
 
+    note()  # The boot may have changed them.
     cluster.on_machines.append(note)
 
 

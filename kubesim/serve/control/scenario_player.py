@@ -13,15 +13,34 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from kubesim.api.errors import ConflictError
+from kubesim.api.resources import DEPLOYMENTS
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError
 from kubesim.lessons.scenario.questions import Question
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.lessons.scenario.runner import ADDONS_SECONDS, ScenarioRun
 from kubesim.presentation.picture.layout import announce_figure
-from kubesim.sim import SimulationError
+from kubesim.sim import SimulationError, Tasks
 from kubesim.web.markdown import render, render_line, render_question
 
 LINES_MAX = 200
+ROUNDING_SECONDS = 0.001  # A stop's time is rounded, so its own step may begin a moment later.
+INVITATION = """The lesson's steps and its traffic have ended, so only you change this cluster. Look at its Pods:
+
+```sh
+kubectl get pods -o wide
+```
+
+Change something, and watch the figure:
+
+```sh
+{change}
+```
+
+Then let kubesim explain what happened:
+
+```sh
+kubesim why {subject}
+```"""
 OF_THE_AUTHOR = ("say", "step", "output", "met", "failed")  # The dashboard's narration shows the other styles.
 
 
@@ -36,11 +55,13 @@ class Player:
         self._log = log
         self._playing = ""
         self._sheet: dict[str, Any] = {}
+        self._invitation: dict[str, Any] = {}  # Replaces the sheet once the student has the cluster.
+        self._step_lock = asyncio.Lock()
 
     def sheet(self) -> dict[str, Any]:
         """The last scenario for the dashboard: its title, description, lines, pending question and final message."""
         self._was_shown = bool(self._sheet)
-        return self._sheet
+        return self._invitation or self._sheet
 
     async def play(self, loaded: Loaded) -> dict[str, Any]:
         """Runs a scenario and returns each expectation's result. Raises ConflictError while another is running."""
@@ -48,21 +69,13 @@ class Player:
         if self._playing:
             raise ConflictError(f'the scenario "{self._playing}" is still running; only one can run at a time')
         self._playing = name
-        spec = loaded.scenario.spec
-        began = self._cluster.sim.clock.timestamp()
-        self._sheet = {
-            "began": began,
-            "title": spec.title,
-            "about": spec.about,
-            "prose": {"about": render(spec.about)},
-            "lines": [],
-            "question": None,
-            "end": "",
-        }
+        self._invitation = {}
+        self._sheet = self._new_sheet(loaded)
         try:
             self._log("scenario_begins", scenario=name)
             run = ScenarioRun(loaded, self._log_line, cluster=self._cluster)
             run.wait_for_answer = self._wait_for_answer
+            run.step_lock = self._step_lock
             result = await run.play()
             self._log("scenario_ends", scenario=name, ok=result.ok)
         finally:
@@ -80,8 +93,36 @@ class Player:
             self._sheet["end"] = f"The lesson stopped: {error}"
             self._log("scenario_failed", scenario=loaded.scenario.metadata.name, error=str(error))
 
+    async def play_for(self, loaded: Loaded, seconds: float) -> None:
+        """Runs the first `seconds` of a lesson, and then hands the cluster over. A step that has begun is finished."""
+        async with Tasks("lesson") as tasks:
+            tasks.spawn(self.play_first(loaded), "steps")
+            await asyncio.sleep(seconds)
+            self.hand_over(loaded)
+            await asyncio.sleep(ROUNDING_SECONDS)
+            async with self._step_lock:
+                await tasks.stop()
+
+    def hand_over(self, loaded: Loaded) -> None:
+        """Replaces the lesson's lines with suggestions for the student."""
+        self._cluster.observer.flush()
+        self._invitation = self._new_sheet(loaded)
+        self._invitation["prose"]["invitation"] = render(invitation(self._cluster))
+
+    def _new_sheet(self, loaded: Loaded) -> dict[str, Any]:
+        spec = loaded.scenario.spec
+        return {
+            "began": self._cluster.sim.clock.timestamp(),
+            "title": spec.title,
+            "about": spec.about,
+            "prose": {"about": render(spec.about)},
+            "lines": [],
+            "question": None,
+            "end": "",
+        }
+
     async def _wait_for_answer(self, question: Question) -> None:
-        if self.is_watched():
+        if self.is_watched() and not self._invitation:
             self._sheet["question"] = render_question(question.as_data())
             await self._pause()
             await asyncio.sleep(1e-6)  # Returns once the clock runs again.
@@ -92,3 +133,19 @@ class Player:
             shown = render_line({"style": line.style, "text": line.text})
             self._sheet["lines"] = [*self._sheet["lines"][-LINES_MAX:], shown]
         self._log("scenario", seconds=round(line.seconds, 3), who=line.actor or "-", text=line.text)
+
+
+def seconds_to_reach(loaded: Loaded, seconds: float) -> float:
+    """How long a booted cluster has to run a lesson until its recording's time is `seconds`."""
+    spec = loaded.scenario.spec
+    return min(max(seconds, 0), spec.until) + (ADDONS_SECONDS if spec.cluster.addons else 0)
+
+
+def invitation(cluster: SimCluster) -> str:
+    """Markdown with commands to try in a lesson's cluster."""
+    change = "kubectl create deployment hello --image=nginx --replicas=2"
+    subject = "deployment/hello"
+    if deployment := next((each for each in cluster.all(DEPLOYMENTS) if each.namespace == "default"), None):
+        subject = f"deployment/{deployment.name}"
+        change = f"kubectl scale {subject} --replicas={deployment.object['spec']['replicas'] + 2}"
+    return INVITATION.format(change=change, subject=subject)

@@ -63,7 +63,7 @@ class CourseCluster:
             is_running = self.profile.pid() is not None
             is_requested = (loaded_step(self.profile), before.scenario_seconds) == (request.step, seconds)
             is_own_exercise = bool(before.exercise) and not loaded_step(self.profile)
-            has_state = is_running or bool(before.exercise)  # Of the stopped clusters, only exercises are kept.
+            has_state = is_running or self.profile.has_state()
             if request.is_new or not has_state or not is_requested or is_own_exercise:
                 if has_state and not request.replace:
                     self._check_no_work_is_lost(before)
@@ -95,11 +95,7 @@ class CourseCluster:
         return msgspec.structs.replace(settings, scenario_seconds=seconds, speed=1)
 
     def _check_no_work_is_lost(self, current: Settings) -> None:
-        if self._left == self.identifier():
-            return
-        if current.exercise and not is_unfinished(self.profile):
-            return
-        if current.scenario and current.scenario_seconds is None:  # The lesson has run by itself.
+        if self._left == self.identifier() or not is_unfinished(self.profile):
             return
         step = loaded_step(self.profile)
         unnamed = "another exercise" if current.exercise else "the sandbox"

@@ -53,8 +53,12 @@ def loaded_step(profile: Profile) -> str:
 
 
 def is_unfinished(profile: Profile) -> bool:
-    """Whether a profile's exercise has open goals. For a stopped cluster, only the stored progress can tell."""
-    if profile.pid() is None:
+    """Whether replacing a course's cluster would lose work. A sandbox and "Try it yourself" are never finished."""
+    settings = profile.settings()
+    if not settings.exercise:
+        has_run_by_itself = bool(settings.scenario) and settings.scenario_seconds is None
+        return profile.has_state() and not has_run_by_itself
+    if profile.pid() is None:  # Only the stored progress is available.
         return loaded_step(profile) not in load_progress(profile.home).done
     return not all(goal["holds"] for goal in ask(profile, "GET", "exercise")["goals"])
 

@@ -12,7 +12,10 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
+import msgspec
+
 from kubesim.api.consent import TRUSTED, Consent
+from kubesim.api.errors import BadRequestError
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.kubectl.shell import StudentShell
 from kubesim.lessons.exercise import Exercise, Progress, Result, Task, load_exercise, read_task
@@ -21,14 +24,16 @@ from kubesim.lessons.exercise.durability import DurabilityCheck
 from kubesim.lessons.exercise.files import Workspace
 from kubesim.lessons.exercise.initial_state import InitialState
 from kubesim.lessons.exercise.parts import Part
-from kubesim.lessons.exercise.schema import SHELL_BLOCK, Goal
+from kubesim.lessons.exercise.progress import GoalHistory
+from kubesim.lessons.exercise.schema import SHELL_BLOCK
 from kubesim.lessons.exercise.trial import play_start
 from kubesim.lessons.scenario import Loaded, ScenarioError
+from kubesim.serve.checkpoint.state import Position, SavedExercise
 from kubesim.serve.courses.hints import give_hint, hints_given, with_profile_flag
 from kubesim.serve.courses.task_run import TaskProgress
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import mark_step_done
-from kubesim.serve.profiles.profile import Profile, write_atomically
+from kubesim.serve.profiles.profile import Profile
 from kubesim.web.markdown import render, render_inline, render_question
 
 
@@ -48,7 +53,9 @@ class ServedExercise:
         self._profile = profile
         self._progress: Progress | None = None
         self._durability: DurabilityCheck | None = None
-        self.initial_state = b""  # An encoded InitialState. After a restart, set it before `begin`.
+        self._initial_state = b""
+        self._position = Position()
+        self._shell: StudentShell | None = None
         self._began = ""
         self._is_ticked = False
         self._handed_in: dict[str, str] = {}  # Files submitted by shells in other processes.
@@ -67,10 +74,6 @@ class ServedExercise:
         """The files that the exercise provides to the student."""
         return {} if isinstance(self._exercise, Task) else self._exercise.spec.gives
 
-    def goals(self) -> Sequence[Goal]:
-        """The goals as the exercise's file defines them; a task in another format has none."""
-        return () if isinstance(self._exercise, Task) else self._exercise.spec.expect
-
     def needs(self) -> Sequence[str]:
         """The programs that it needs in addition to kubectl."""
         return () if isinstance(self._exercise, Task) else self._exercise.spec.needs
@@ -84,24 +87,38 @@ class ServedExercise:
         except (ScenarioError, NotReachedError) as error:
             raise ServiceError(f"the exercise cannot be started: {error}") from None
 
-    async def begin(self, cluster: SimCluster, files: Workspace | None = None) -> None:
-        """Starts evaluating the goals. `files` are the student's, by default those in the profile's settings."""
+    async def begin(
+        self, cluster: SimCluster, files: Workspace | None = None, saved: SavedExercise | None = None
+    ) -> None:
+        """Starts evaluating the goals. `files` are the student's, by default those in the profile's settings.
+
+        After a restart, it continues from `saved`, and lets virtual time pass until the containers have started.
+        """
+        saved = saved or SavedExercise()
         self._began = cluster.sim.clock.timestamp()
+        self._position = saved.position
+        self._handed_in = dict(saved.handed_in)
         if isinstance(self._exercise, Exercise):
             files = files or Path(self._profile.settings().exercise_files)
-            self._progress = Progress(cluster, self._exercise, files, InitialState.decode(self.initial_state))
-            self._progress.other_files = self._handed_in.get
+            self._progress = Progress(cluster, self._exercise, files, InitialState.decode(saved.initial_state))
+            self._progress.other_files = self._answer_in_shell
             self._durability = DurabilityCheck(cluster, self._exercise)
-            await self._progress.begin()
-            self.initial_state = self._progress.initial.encode()
+            await self._progress.begin({key: GoalHistory(**fields) for key, fields in saved.goals.items()})
+            self._initial_state = self._progress.initial.encode()
 
-    async def begin_in_profile(self, cluster: SimCluster) -> None:
-        """Like `begin`, with the initial state that is stored in the profile. The first start stores it."""
-        file = self._profile.initial_state_file
-        with suppress(FileNotFoundError):
-            self.initial_state = file.read_bytes()
-        await self.begin(cluster)
-        write_atomically(file, self.initial_state)
+    def save(self) -> SavedExercise:
+        """The student's progress, for `begin` after a restart."""
+        history = self._progress.history() if self._progress is not None else {}
+        goals = {key: each._asdict() for key, each in history.items()}
+        return SavedExercise(self._initial_state, goals, dict(self._handed_in), self._position)
+
+    def move_to(self, body: dict[str, Any]) -> dict[str, Any]:
+        """Stores the student's `Position` in a practice."""
+        try:
+            self._position = msgspec.convert(body, Position)
+        except msgspec.ValidationError as error:
+            raise BadRequestError(f"invalid position: {error}") from None
+        return {}
 
     async def sheet(self) -> dict[str, Any]:
         """The student's view: the question, the hints so far, and the result of every goal."""
@@ -143,6 +160,7 @@ class ServedExercise:
         prose: dict[str, Any] = {"question": question, "because": because, "hints": hints, "goals": goals}
         if isinstance(self._exercise, Exercise) and self._exercise.parts:
             prose["parts"] = [self._rendered(part) for part in self._exercise.parts]
+            sheet["position"] = msgspec.to_builtins(self._position)
         return sheet | {"prose": prose, "ask": [render_question(each) for each in sheet["ask"]]}
 
     def _rendered(self, part: Part) -> dict[str, Any]:
@@ -173,20 +191,15 @@ class ServedExercise:
             f"```sh\n{part}```" if number % 2 else unwrap_paragraphs(part) for number, part in parts
         ).strip()
 
-    def share_files(self, shell: StudentShell) -> None:
-        """Copies the exercise's files into the dashboard's shell, and accepts answers that are written there."""
-        if isinstance(self._exercise, Exercise) and self._progress is not None:
-            gives = self._exercise.spec.gives
-            for path, text in gives.items():
-                shell.write(path, text)
+    def accept_answers_from(self, shell: StudentShell) -> None:
+        """Accepts the answer files that are written in the dashboard's shell."""
+        self._shell = shell
 
-            def written(path: str) -> str | None:
-                with suppress(OSError):
-                    if (text := shell.read(path)) != gives.get(path):
-                        return text
-                return self._handed_in.get(path)
-
-            self._progress.other_files = written
+    def _answer_in_shell(self, path: str) -> str | None:
+        with suppress(OSError):
+            if self._shell is not None and (text := self._shell.read(path)) != self.given_files().get(path):
+                return text
+        return self._handed_in.get(path)
 
     def take_files(self, body: dict[str, Any]) -> dict[str, str | None]:
         """Stores {"files": {PATH: TEXT}} as answers. Returns the provided files, and None for each expected one."""

@@ -28,7 +28,7 @@ class Description:
     """The loaded files of a profile. It builds the cluster for the background process or the browser version."""
 
     def __init__(self, settings: Settings, profile: Profile) -> None:
-        self._settings = settings
+        self.settings = settings
         self.exercise = served_exercise(settings.exercise, profile)
         self.scenario = self.exercise.start if self.exercise else loaded_scenario(settings.scenario)
         self.nodes = described_nodes(self.scenario)
@@ -48,7 +48,7 @@ class Description:
 
     def cluster(self, seed: int, **chosen: Any) -> SimCluster:
         """Creates the cluster without booting it. `chosen` is passed on to SimCluster."""
-        settings = self._settings
+        settings = self.settings
         # `--without kubelet` only means that the cluster starts without nodes. One that is added later has a kubelet.
         without = [name for name in settings.without if name != "kubelet"]
         chosen |= {"nodes": machines_of(settings, self.nodes), "without": without}
@@ -95,7 +95,8 @@ def control_plane_pods(settings: Settings) -> ControlPlanePods | None:
         return None
     from kubesim.cluster.control_plane_pods import ControlPlanePods
 
-    return ControlPlanePods(default_node(settings, settings.nodes[0]))
+    first = settings.nodes[0]
+    return ControlPlanePods(default_node(settings, first), needs_node=first == settings.minikube_node)
 
 
 def loaded_scenario(name: str) -> Loaded | None:

@@ -3,7 +3,8 @@
 It boots in virtual time, so the ten-second boot takes only a moment, and then runs at the user's speed. The epoch is
 chosen so that virtual time equals wall-clock time at the end of the boot, because kubectl computes some ages from the
 local clock. SIGTERM, or Ctrl-C in the foreground, shuts it down gracefully. SIGHUP replaces the cluster of an exercise
-(`kubesim.serve.profiles.daemon`). Acknowledged writes survive any kind of exit (`kubesim.serve.daemon.state`).
+(`kubesim.serve.profiles.daemon`). Acknowledged writes survive any kind of exit (`kubesim.serve.daemon.state`), and
+files are stored every second (`kubesim.serve.daemon.checkpoint_file`).
 
 The command line runs `python -m kubesim.serve.daemon.serve HOME PROFILE REPORT`, where REPORT is an inherited file
 descriptor, or calls `run_service` in the foreground.
@@ -21,45 +22,49 @@ import errno
 import json
 import os
 import sys
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from datetime import timedelta
-from functools import cache, partial
+from functools import partial
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any, TextIO
 
 import msgspec
 
-from kubesim.addons import Addons, host_path
+from kubesim.addons import Addons
 from kubesim.addons.dns.manifests import SERVICE_WITHOUT_COREDNS
-from kubesim.api.services import SHARED_STORAGE
 from kubesim.api.session import Session
 from kubesim.api.wire import KubeletCall
 from kubesim.apiserver import ApiServer
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.serve.checkpoint.nodes import save_node
+from kubesim.serve.checkpoint.restart import Restart, take_checkpoint
+from kubesim.serve.checkpoint.state import Checkpoint
 from kubesim.serve.control.saved_nodes import save_nodes_on_change
+from kubesim.serve.daemon.checkpoint_file import CheckpointWriter, read_checkpoint
 from kubesim.serve.daemon.control_api import Control
 from kubesim.serve.daemon.description import TAKE_OVER_SECONDS, Description
 from kubesim.serve.daemon.history_limit import enforce_history_limit
 from kubesim.serve.daemon.host_webhooks import IN_AN_EXERCISE, HostWebhooks
 from kubesim.serve.daemon.https_server import HOST, HttpsServer
 from kubesim.serve.daemon.log import Log
-from kubesim.serve.daemon.readiness import check_ready, coredns, follow_boot, wait_for_dns
-from kubesim.serve.daemon.saved_volumes import load_volumes, save_volumes
+from kubesim.serve.daemon.readiness import check_ready, follow_boot, wait_for_dns
+from kubesim.serve.daemon.restart_notes import restart_notes
 from kubesim.serve.daemon.signing import served_trust
 from kubesim.serve.daemon.state import State
 from kubesim.serve.daemon.supervisor import Supervisor
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.serve.profiles.tls import admin_digest, server_context
-from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop, Tasks, run
+from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop, Tasks, next_turn, run
 from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
 from kubesim.system.processes import Signal, open_inherited
 from kubesim.system.streams import prepare_streams
 
 DNS = "dns"
+NODES_PER_TURN = 20  # A checkpoint of a large cluster must not delay its requests.
 BOOT_SECONDS_MAX = 300  # In virtual time. Every boot ends, whatever the initial state.
 BOOT_SECONDS = 10  # How long a boot takes in virtual time, however many nodes there are.
 
@@ -67,6 +72,7 @@ if TYPE_CHECKING:  # Only some clusters use MQTT or a served or external etcd; t
     from kubesim.serve.daemon.bus import Bus
     from kubesim.serve.daemon.etcd_ports import EtcdPorts
     from kubesim.serve.daemon.remote_state import RemoteState
+    from kubesim.serve.dashboard.terminal import PageTerminal
 
     AnyState = State | RemoteState
 
@@ -87,6 +93,8 @@ class Service:
         self._exercise = self._described.exercise
         self._scenario = self._described.scenario
         self._control_plane = self._described.control_plane
+        self._saved = Checkpoint()
+        self._terminal: PageTerminal | None = None
 
     async def run(self) -> int:
         """Boots, serves until a signal arrives, shuts down, and returns the signal."""
@@ -98,9 +106,10 @@ class Service:
             loop.add_signal_handler(number, self._end, number)
         state = await self._state()
         cluster = self._make_cluster(state)
+        restart = None if state.is_new else self._prepare_restart(cluster)
         webhooks = self._limit_host_calls(cluster)
         loop.set_exception_handler(Supervisor(cluster.sim, self._log).note)
-        self._booting = loop.create_task(self._boot(cluster, state), name="boot")
+        self._booting = loop.create_task(self._boot(cluster, state, restart), name="boot")
         try:
             await self._booting
         except asyncio.CancelledError:
@@ -109,22 +118,27 @@ class Service:
             return self._ending.result()
         webhooks.restore(is_new=state.is_new)
         save_nodes_on_change(cluster, self._described.nodes, self._keep)
-        cluster.registries.subscribe(self._keep_registry_change)
         loop.pace(self._settings.speed)
-        control = await self._make_control(cluster)
-        lesson = await self._advance_lesson(loop, control) if state.is_new else None
+        control = await self._make_control(cluster, is_new=state.is_new)
+        lesson = await self._advance_lesson(loop, control, is_new=state.is_new)
         await control.reopen_dashboard()
         etcd = await self._serve_etcd(cluster)
-        http_server = await self._serve(cluster, control, webhooks, state.found)
+        http_server = await self._serve(cluster, control, webhooks)
+        notes = list(state.found)
+        if restart is not None:
+            await restart.finish()
+            notes += restart_notes(cluster, self._profile, self._described, self._saved)
+        checkpoints = CheckpointWriter(self._profile, partial(self._take_checkpoint, cluster), self._log.write)
+        await checkpoints.save()
+        self._report_ready(cluster, notes)
         bus = self._bus(cluster, control)
         async with Tasks("service") as tasks:
             self._reach_real_kubelets(cluster, tasks)
             tasks.spawn(enforce_history_limit(cluster, self._settings.history_bytes), "history")
             tasks.spawn(state.keep_log_short(cluster.etcd), "log")
-            if self._scenario is not None and self._exercise is None and state.is_new:
-                if self._profile.exercise_file.exists():  # A course page has requested it and is about to connect.
-                    control.player.is_watched = lambda: True
-                tasks.spawn(adopt(lesson) if lesson else control.player.play_first(self._scenario), "scenario")
+            tasks.spawn(checkpoints.run(), "checkpoints")
+            if state.is_new:
+                tasks.spawn(self._play_scenario(control, lesson), "scenario")
             ended_by = await self._ending
         self._log.write("service_ends", signal=Signal(ended_by).name)
         loop.pace(1.0)  # `kubesim stop` waits in real seconds.
@@ -134,28 +148,58 @@ class Service:
             await etcd.stop()
         await control.stop()
         await http_server.stop()
-        await cluster.stop()
-        if ended_by == Signal.SIGHUP:
-            await cluster.etcd.end()  # The next cluster reuses none of this state.
-            return ended_by
-        await state.end(cluster)
-        self._keep_volumes(cluster)
-        await self._keep_story(cluster)
+        await checkpoints.save(is_final=True)
+        await self._stop_cluster(cluster, state, is_replaced=ended_by == Signal.SIGHUP)
         return ended_by
 
-    async def _advance_lesson(self, loop: SimLoop, control: Control) -> asyncio.Task[None] | None:
-        """Runs the scenario up to `scenario_seconds` in virtual time. Returns the task that runs the rest."""
-        seconds = self._settings.scenario_seconds
-        if self._scenario is None or seconds is None:
-            return None
-        from kubesim.lessons.scenario.runner import ADDONS_SECONDS
+    async def _stop_cluster(self, cluster: SimCluster, state: AnyState, *, is_replaced: bool) -> None:
+        await cluster.stop()
+        if is_replaced:
+            await cluster.etcd.end()
+        else:
+            await state.end(cluster)
+            await self._keep_story(cluster)
 
-        spec = self._scenario.scenario.spec
+    def _prepare_restart(self, cluster: SimCluster) -> Restart:
+        self._saved = read_checkpoint(self._profile)
+        if not self._profile.exercise_file.exists():  # In a user's own cluster, a restart ends faults as a reboot does.
+            self._saved = msgspec.structs.replace(self._saved, faults=(), removed_manifests=())
+        return Restart(cluster, self._described, self._saved)
+
+    async def _take_checkpoint(self, cluster: SimCluster) -> Checkpoint:
+        nodes = {}
+        for number, node in enumerate(cluster.nodes, 1):
+            nodes[node.name] = save_node(cluster.runtimes[node.name])
+            if number % NODES_PER_TURN == 0:
+                await next_turn()
+        if self._exercise is not None:
+            cluster.observer.flush()  # Its goals have to see the latest changes.
+        shell = self._terminal.shell.save() if self._terminal is not None else None
+        return msgspec.structs.replace(take_checkpoint(cluster, self._described, nodes), shell=shell)
+
+    async def _advance_lesson(self, loop: SimLoop, control: Control, *, is_new: bool) -> asyncio.Task[None] | None:
+        """Runs the scenario up to `scenario_seconds` in virtual time. Returns the task that finishes its last step."""
+        if self._scenario is None or self._settings.scenario_seconds is None:
+            return None
+        if not is_new:
+            control.player.hand_over(self._scenario)
+            return None
+        from kubesim.serve.control.scenario_player import seconds_to_reach
+
+        seconds = seconds_to_reach(self._scenario, self._settings.scenario_seconds)
         loop.virtual()
-        lesson = loop.create_task(control.player.play_first(self._scenario), name="scenario")
-        await asyncio.sleep(min(seconds, spec.until) + (ADDONS_SECONDS if spec.cluster.addons else 0))
+        lesson = loop.create_task(control.player.play_for(self._scenario, seconds), name="scenario")
+        await asyncio.sleep(seconds)
         loop.pace(self._settings.speed)
         return lesson
+
+    async def _play_scenario(self, control: Control, begun: asyncio.Task[None] | None) -> None:
+        if begun is not None:
+            await begun
+        elif self._scenario is not None and self._exercise is None:
+            if self._profile.exercise_file.exists():  # A course page has requested it and is about to connect.
+                control.player.is_watched = lambda: True
+            await control.player.play_first(self._scenario)
 
     def _limit_host_calls(self, cluster: SimCluster) -> HostWebhooks:
         webhooks = HostWebhooks(cluster, self._profile, self._log.write)
@@ -186,16 +230,6 @@ class Service:
         except OSError as error:
             self._log.write("story_not_kept", error=str(error))
 
-    def _keep_volumes(self, cluster: SimCluster) -> None:
-        """Stores the data in shared volumes. The cluster's state is already saved, so a failure is only logged."""
-        try:
-            if SHARED_STORAGE in self._settings.addons:
-                save_volumes(self._profile.volumes_file, cluster.network_disks)
-            else:
-                self._profile.volumes_file.unlink(missing_ok=True)
-        except OSError as error:
-            self._log.write("volumes_not_kept", error=str(error))
-
     async def _state(self) -> AnyState:
         if not self._settings.etcd_servers:
             return State(self._profile, self._log)
@@ -205,12 +239,17 @@ class Service:
         await state.reach()
         return state
 
-    async def _boot(self, cluster: SimCluster, state: AnyState) -> None:
+    async def _boot(self, cluster: SimCluster, state: AnyState, restart: Restart | None) -> None:
         await state.install(cluster.etcd, survives_power_loss=self._settings.durability == "power-loss")
-        first = self._exercise.play_start if self._exercise is not None and state.is_new else None
-        is_plain = state.is_new and self._exercise is None and not self._settings.scenario
+        if restart is not None:
+            await boot(cluster, self._tell, restart.boot)
+            if self._exercise is not None:
+                await self._exercise.begin(cluster, saved=self._saved.exercise)
+            return
+        first = self._exercise.play_start if self._exercise is not None else None
+        is_plain = self._exercise is None and not self._settings.scenario
         prepare = partial(self._install_addons, cluster) if is_plain and DNS in self._settings.addons else None
-        await boot(cluster, self._tell, off=self._settings.off, goes_on=not state.is_new, first=first, prepare=prepare)
+        await boot(cluster, self._tell, partial(cluster.start, off=self._settings.off, prepare=prepare), first)
         if is_plain and self._settings.control_plane_pods and prepare is None:
             await cluster.apply(SERVICE_WITHOUT_COREDNS)  # Every Pod's resolv.conf names its address.
 
@@ -230,23 +269,18 @@ class Service:
         )  # A new seed at every start, so that names and UIDs do not repeat.
         trust = served_trust(self._profile.folder)
         cluster = self._described.cluster(seed, epoch=epoch, writes_policy=True, trust=trust, etcd=state.make_etcd)
-        if SHARED_STORAGE in self._settings.addons and not state.is_new:
-            cluster.network_disks.update({host_path.FOLDER: {}} | load_volumes(self._profile.volumes_file))
+        cluster.registries.subscribe(self._keep_registry_change)
         cluster.sim.trace.subscribe(self._log.record(cluster.sim.clock))
         self._log.write("service_starts", nodes=len(cluster.nodes), seed=seed, restored=not state.is_new)
         for found in state.found:
             self._log.write("state_is_restored", found=found)
         return cluster
 
-    async def _make_control(self, cluster: SimCluster) -> Control:
+    async def _make_control(self, cluster: SimCluster, *, is_new: bool) -> Control:
         addons = Addons(cluster, lambda names: self._keep(addons=names))
-        is_exercise = bool(self._exercise and self._exercise.start)
-        for name in self._settings.addons:
-            # A restart keeps the user's changes to CoreDNS, such as an edited Corefile.
-            is_installed = name in cluster.enabled_addons or (name == DNS and coredns(cluster) is not None)
-            await addons.restore((name,), as_they_are=is_exercise or is_installed)
-        if self._exercise is not None:
-            await self._exercise.begin_in_profile(cluster)
+        await addons.restore(tuple(name for name in self._settings.addons if name not in cluster.enabled_addons))
+        if self._exercise is not None and is_new:
+            await self._exercise.begin(cluster)
         control = Control(
             cluster,
             addons=addons,
@@ -259,9 +293,11 @@ class Service:
             browsers=self._profile.browsers_file,
             log=self._log.write,
         )
-        page_terminal = "kubesim.serve.dashboard.terminal:PageTerminal"
-        files = {} if self._settings.scenario_seconds is None else await off_loop(self._described.given_files)
-        terminal = cache(lambda: resolve_name(page_terminal)(cluster, self._profile, self._exercise, files))
+        has_files = self._exercise is not None or self._settings.scenario_seconds is not None
+        files = await off_loop(self._described.given_files) if has_files else {}
+        terminal = partial(self._page_terminal, cluster, files)
+        if self._saved.shell is not None:
+            terminal()  # The goals read its files, also if no page is open.
         control.commands |= {  # These act on the profile, not its cluster, and are imported on first use.
             "POST course": lambda body: resolve_name("kubesim.serve.courses.course:course_overview")(
                 self._profile, body
@@ -271,6 +307,13 @@ class Service:
             "POST terminal/edited": lambda body: terminal().end_edit(body),
         }
         return control
+
+    def _page_terminal(self, cluster: SimCluster, files: dict[str, str]) -> PageTerminal:
+        if self._terminal is None:
+            from kubesim.serve.dashboard.terminal import PageTerminal
+
+            self._terminal = PageTerminal(cluster, self._profile, self._exercise, files, self._saved.shell)
+        return self._terminal
 
     def _earlier_story(self) -> list[dict[str, Any]]:
         from kubesim.serve.daemon.story import earlier_story
@@ -297,9 +340,7 @@ class Service:
         bus.start()
         return bus
 
-    async def _serve(
-        self, cluster: SimCluster, control: Control, webhooks: HostWebhooks, found: list[str]
-    ) -> HttpsServer:
+    async def _serve(self, cluster: SimCluster, control: Control, webhooks: HostWebhooks) -> HttpsServer:
         folder = self._profile.folder
         owner = "" if self._exercise is None else admin_digest(folder)
         server = HttpsServer(cluster, control, server_context(folder), self._audit(), webhooks=webhooks, owner=owner)
@@ -311,11 +352,14 @@ class Service:
             raise ServiceError(port_in_use(self._settings.port)) from None
         await check_ready(HOST, port, self._profile.folder / "ca.crt")
         self._keep(port=port, control_port=server.control_port)
+        return server
+
+    def _report_ready(self, cluster: SimCluster, notes: list[str]) -> None:
+        port = self._settings.port
         self._log.write("service_is_ready", url=f"https://{HOST}:{port}")
         if self._profile.is_starting() or self._profile.is_ending():
             self._profile.mark_running()
-        self._tell({"ready": {"port": port, "nodes": len(cluster.nodes), "found": found}})
-        return server
+        self._tell({"ready": {"port": port, "nodes": len(cluster.nodes), "found": notes}})
 
     async def _serve_etcd(self, cluster: SimCluster) -> EtcdPorts | None:
         """Serves the cluster's etcd to external clients, if the profile enables that."""
@@ -361,36 +405,23 @@ class Service:
 async def boot(
     cluster: SimCluster,
     tell: Tell,
-    *,
-    off: Sequence[str] = (),
-    goes_on: bool = False,
+    start: Callable[[], Awaitable[None]],
     first: Callable[[SimCluster], Awaitable[None]] | None = None,
-    prepare: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
-    """Boots the cluster, and runs it until virtual time has caught up with real time.
-
-    `goes_on` is true for a restart from stored state. `prepare` is part of the boot, and `first` follows it.
-    """
+    """Boots the cluster with `start`, runs `first`, and continues until virtual time has caught up with real time."""
     try:
         with follow_boot(cluster, tell):
             async with asyncio.timeout(BOOT_SECONDS_MAX):
-                await cluster.start(off=off, prepare=prepare)
+                await start()
     except NotReachedError as error:
-        if not goes_on:
-            raise ServiceError(f"the cluster failed to start: {error}") from None
+        raise ServiceError(f"the cluster failed to start: {error}") from None
     except TimeoutError:
         raise ServiceError(f"the cluster did not start within {BOOT_SECONDS_MAX} virtual seconds") from None
     if first is not None:
         await first(cluster)
     wall_ns = (wall_now() - UNIX_EPOCH) // timedelta(microseconds=1) * 1000
     behind_seconds = (wall_ns - cluster.sim.clock.unix_ns()) / NANOSECONDS_PER_SECOND
-    taking_over_seconds = TAKE_OVER_SECONDS - cluster.sim.clock.now() if goes_on else 0
-    await asyncio.sleep(max(0, behind_seconds, taking_over_seconds))
-
-
-async def adopt(task: asyncio.Task[None]) -> None:
-    """Waits for a task, and cancels it if the caller is cancelled."""
-    await task
+    await asyncio.sleep(max(0, behind_seconds))
 
 
 def port_in_use(port: int) -> str:

@@ -37,8 +37,11 @@ from kubesim.sim.blocking_work import off_loop
 from kubesim.web import live_page, part_of
 from kubesim.web.rule_sources import all_rule_sources
 
-ASKED = "course(/go)?|why|events|explain-schedule|trace-packet|lesson|logs|scale|yaml|terminal(/edited)?"
-ACTIONS = re.compile(rf"do/(pause|resume|step|skip|speed|fault|nodes/[^/]+/(stop|start)|exercise(/hint)?|{ASKED})")
+ASKED = (
+    "course(/go)?|exercise(/hint|/position)?|terminal(/edited)?"
+    "|why|events|explain-schedule|trace-packet|lesson|logs|scale|yaml"
+)
+ACTIONS = re.compile(rf"do/(pause|resume|step|skip|speed|fault|nodes/[^/]+/(stop|start)|{ASKED})")
 EDITOR_FILES = {"others/codemirror.js": "text/javascript", "others/codemirror.css": "text/css"}
 BODY_BYTES_MAX = 4096
 TYPED_BYTES_MAX = 1 << 20  # A manifest that is pasted or edited.

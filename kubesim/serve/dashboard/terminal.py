@@ -38,11 +38,11 @@ PLAIN_SERVICE = frozenset({
     "image", "command", "entrypoint", "environment", "ports", "expose", "volumes", "networks", "depends_on",
     "healthcheck", "deploy", "restart", "container_name", "labels", "user", "working_dir",
 })  # fmt: skip
-WELCOME = "A simulated shell with kubectl. Its files last as long as the cluster runs.\r\n"
+WELCOME = "A simulated shell with kubectl. The files in its home directory are stored with the cluster.\r\n"
 
 
 class PageTerminal:
-    """The shell, its output, and the file that is being edited."""
+    """The shell, its output, and the file that is being edited. `saved` is the shell of an earlier run."""
 
     def __init__(
         self,
@@ -50,15 +50,19 @@ class PageTerminal:
         profile: Profile,
         exercise: ServedExercise | None = None,
         files: Mapping[str, str] | None = None,
+        saved: Object | None = None,
     ) -> None:
         self.shell = StudentShell(
             Kubectl(cluster.client), editor=self._edit, programs={"kubesim": self._kubesim},
             clock=cluster.sim.clock.unix_ns,
         )  # fmt: skip
-        for path, text in (files or {}).items():
-            self.shell.write(path, text)
+        if saved is not None:
+            self.shell.restore(saved)
+        else:
+            for path, text in (files or {}).items():
+                self.shell.write(path, text)
         if exercise is not None:
-            exercise.share_files(self.shell)
+            exercise.accept_answers_from(self.shell)
         self._cluster = cluster
         self._profile = profile
         self._name = new_secret()  # Identifies this shell, so that a page resets its offset after a restart.

@@ -8,7 +8,7 @@
     HOME/NAME/webhooks.json  the webhooks whose URLs the API server may call on the host's network
     HOME/NAME/browsers.json  the port of the dashboard, and the cookies of the authorized browsers
     HOME/NAME/etcd/          the store: a snapshot and a log, written continuously
-    HOME/NAME/volumes        the data in shared volumes at the last clean stop
+    HOME/NAME/checkpoint     the nodes' disks, the volumes and an exercise's progress (`kubesim.serve.checkpoint`)
     HOME/NAME/state          the store in the format of version 0.1.0, kept until the next clean stop
     HOME/NAME/*.crt, *.key   certificates
 
@@ -107,11 +107,12 @@ class Profile:
         self.folder = home / name
         self.settings_file = self.folder / "profile.json"
         self.exercise_file = self.folder / "exercise.json"
-        self.initial_state_file = self.folder / "exercise-initial-state.json"
         self.pid_file = self.folder / "pid"
         self.log_file = self.folder / "service.log"
         self.state_file = self.folder / "state"
-        self.volumes_file = self.folder / "volumes"
+        self.checkpoint_file = self.folder / "checkpoint"
+        self.volumes_file = self.folder / "volumes"  # This file and the next are the checkpoint of release 0.3.0.
+        self.initial_state_file = self.folder / "exercise-initial-state.json"
         self.story_file = self.folder / "story.json"
         self.browsers_file = self.folder / "browsers.json"
         self.webhooks_file = self.folder / "webhooks.json"
@@ -158,10 +159,14 @@ class Profile:
     def begin_exercise(self) -> None:
         """Deletes the cluster's state and restores the exercise's initial settings. Keeps the port and certificates."""
         shutil.rmtree(self.etcd_folder, ignore_errors=True)
-        self.state_file.unlink(missing_ok=True)
-        self.volumes_file.unlink(missing_ok=True)
-        self.story_file.unlink(missing_ok=True)
-        self.initial_state_file.unlink(missing_ok=True)
+        for file in (
+            self.state_file,
+            self.checkpoint_file,
+            self.volumes_file,
+            self.initial_state_file,
+            self.story_file,
+        ):
+            file.unlink(missing_ok=True)
         first = msgspec.json.decode(self.exercise_file.read_bytes(), type=Settings)
         self.save(msgspec.structs.replace(first, port=self.settings().port))
 
@@ -256,14 +261,20 @@ def overwrite(path: Path, content: bytes) -> None:
         file.truncate()
 
 
-def write_atomically(path: Path, content: bytes, mode: int = 0o600) -> None:
-    """Replaces a file atomically: a reader sees the old or the new content, never a partial write."""
+def write_atomically(path: Path, content: bytes, mode: int = 0o600, *, syncs: bool = False) -> None:
+    """Replaces a file atomically: a reader sees the old or the new content, never a partial write.
+
+    With `syncs`, that also holds after a power failure.
+    """
     temporary = path.with_name(f".{path.name}.{os.getpid()}")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | O_BINARY, mode)
     try:
         with os.fdopen(descriptor, "wb") as file:
             temporary.chmod(mode)
             file.write(content)
+            if syncs:
+                file.flush()
+                os.fsync(descriptor)
         replace_file(temporary, path)
     except OSError:
         temporary.unlink(missing_ok=True)

@@ -95,6 +95,8 @@ def test_a_restart_from_a_snapshot_keeps_the_initial_state_of_the_exercise(
     page = visit(kept=msgspec.msgpack.encode(stored))
     assert page.screen.startswith(RESTARTED)
     assert page.ask("do/exercise")["goals"][-1]["seen"].endswith("image, which was example.com/report:2.1")
+    stored["last"]["initial_state"] = stored["last"].pop("checkpoint")["exercise"]["initial_state"]  # As in 0.3.0.
+    assert not visit(kept=msgspec.msgpack.encode(stored)).ask("do/exercise")["goals"][-1]["holds"]
     del stored["last"]["initial_state"]  # As an earlier release stored it.
     assert visit(kept=msgspec.msgpack.encode(stored)).ask("do/exercise")["goals"][-1]["holds"]
 

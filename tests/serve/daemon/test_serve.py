@@ -12,16 +12,21 @@ import pytest
 from kubesim.api.resources import LEASES, NODES
 from kubesim.cluster import SimCluster
 from kubesim.etcd.storage import Storage
+from kubesim.serve.checkpoint.restart import Restart
+from kubesim.serve.checkpoint.state import Checkpoint
 from kubesim.serve.daemon import serve
+from kubesim.serve.daemon.description import Description
 from kubesim.serve.daemon.serve import Tell, boot
 from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
 
 
 @asynccontextmanager
 async def booted(cluster: SimCluster, tell: Tell = lambda _: None, *, goes_on: bool = False) -> AsyncIterator[None]:
     try:
-        await boot(cluster, tell, goes_on=goes_on)
+        restart = Restart(cluster, Description(Settings(), Profile(Path())), Checkpoint())
+        await boot(cluster, tell, restart.boot if goes_on else cluster.start)
         yield
     finally:
         await cluster.stop()
@@ -64,7 +69,7 @@ async def test_a_new_cluster_that_is_not_ready_times_out_but_a_restored_one_is_s
     without_kubelets = SimCluster(1, epoch=wall_now())
     without_kubelets.sim.faults.hosts["node-1"].processes.clear()
     with pytest.raises(ServiceError, match="failed to start: timed out after 120 virtual seconds"):
-        await boot(without_kubelets, lambda _: None)
+        await boot(without_kubelets, lambda _: None, without_kubelets.start)
     await without_kubelets.stop()
     again = SimCluster(1, epoch=wall_now())
     again.sim.faults.hosts["node-1"].processes.clear()

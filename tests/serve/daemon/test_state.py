@@ -15,7 +15,10 @@ from kubesim.api.conditions import condition
 from kubesim.api.resources import CONFIG_MAPS, NODES, PODS
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import NodeConfig
+from kubesim.serve.checkpoint.restart import Restart
+from kubesim.serve.checkpoint.state import Checkpoint
 from kubesim.serve.control.saved_nodes import machines_of, save_nodes_on_change
+from kubesim.serve.daemon.description import Description
 from kubesim.serve.daemon.log import Log
 from kubesim.serve.daemon.serve import boot
 from kubesim.serve.daemon.state import State
@@ -36,7 +39,8 @@ async def started(profile: Profile, settings: Settings, **options: Any) -> tuple
     state = state_of(profile)
     cluster = SimCluster(machines_of(settings, {}), seed=state.unix_ns % 1000, epoch=wall_now())
     await state.install(cluster.etcd, survives_power_loss=False)
-    await boot(cluster, lambda _: None, off=settings.off, goes_on=not state.is_new)
+    restart = Restart(cluster, Description(settings, profile), Checkpoint())
+    await boot(cluster, lambda _: None, cluster.start if state.is_new else restart.boot)
     return cluster, state
 
 

@@ -1,7 +1,6 @@
 // The page's end of the worker in which the cluster runs.
 
 import { $ } from "../shared/dom.js";
-import { saveProgress } from "../workspace/practice.js";
 import { KEY, SITE, link, listed, note } from "./link.js";
 import { tell } from "./panels.js";
 import { storage } from "./storage.js";
@@ -65,7 +64,6 @@ function isOnlyTab() {
 // was removed here, so the list "reset" makes the next page ignore what is stored.
 async function startAgain() {
   if (!confirm("Delete this cluster and your files, and start over?")) return;
-  saveProgress(null);
   worker.onmessage = null;
   worker.terminate();
   if (keeps) {

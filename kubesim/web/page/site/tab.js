@@ -56,7 +56,7 @@ async function goLive(start, isNew = false) {
   try {
     if (LOCAL) return await (await import("./local_cluster.js")).showLocalCluster(start, isNew);
     const [{ open }, { furnish }] = await Promise.all([import("./cluster.js").then(connect), import("./workspace.js")]);
-    await furnish(open({ step: link.step, shared: link.shared, ...start }));
+    await furnish(open({ step: link.step, shared: link.shared, endsLesson: isNew || Boolean(link.stop && link.cluster), ...start }));
   } catch (error) {
     tell(`The cluster could not be started: ${error.message}`);
   }

@@ -19,6 +19,7 @@ export async function showPath(place, ask, firstTitle = "") {
   const rendered = (text = "") => proseElements(prose[text] ?? text);
   const say = (...parts) => note.replaceChildren(...parts);
   const go = (name, step) => {
+    if (canGo && !hasPages && !loaded && !confirm("Replace this cluster? Your changes to it are lost.")) return undefined;
     if (canGo) return goTo(ask, { course: name, step: step.id }).then(() => say(`Preparing “${step.title}” …`), (error) => say(error.message));
     const command = { lesson: `run ${step.name}`, exercise: `exercise start ${step.name}` }[step.kind] ?? `course start ${name || courses[0].name}`;
     note.scrollIntoView({ block: "center" });

@@ -37,7 +37,7 @@ export async function showExercise(place, ask) {
       pane.redraw = () => draw(pane, sheet, refresh);
       pane.redraw();
     };
-    if (first.prose.parts) pane.showParts(`${first.title} ${first.began}`, first.prose.parts);
+    if (first.prose.parts) pane.showParts(first.prose.parts, first.position, ask);
     show(first);
     setInterval(() => document.hidden || refresh(), POLL_SECONDS * 1000);
     return first;
@@ -76,9 +76,17 @@ class TaskPane {
     );
   }
 
-  /** @param {string} id @param {import("./practice.js").Part[]} parts */
-  showParts(id, parts) {
-    this.practice = new Practice(id, parts, () => this.redraw());
+  /**
+   * @param {import("./practice.js").Part[]} parts
+   * @param {import("./practice.js").Position} saved
+   * @param {Ask} ask
+   */
+  showParts(parts, saved, ask) {
+    let saving = Promise.resolve(); // One request at a time, so that the last position is the one that is stored.
+    this.practice = new Practice(parts, saved, (position) => {
+      saving = saving.then(() => ask("do/exercise/position", position)).catch(() => undefined);
+      this.redraw();
+    });
     this.parts.prose.replaceWith(this.practice.list);
     this.parts.help.before(this.practice.back);
     this.parts.help.after(this.practice.forward);
@@ -204,7 +212,10 @@ function drawLesson(pane, { title, lines, question, end, prose }, refresh) {
   const drawSummary = () => make("details", {}, make("summary", {}, "Summary"), ...proseElements(prose.about));
   pane.next.classList.toggle("is-main", Boolean(end));
   pane.put("title", title, () => [title]);
-  pane.put("prose", prose.about, () => (prose.about.length ? [drawSummary()] : []));
+  pane.put("prose", prose, () => [
+    ...proseElements(prose.invitation ?? []),
+    ...(prose.about.length ? [drawSummary()] : []),
+  ]);
   if (pane.put("told", lines, () => lines.map(lessonLine)) && !question)
     pane.scrollTo(pane.parts.told.lastElementChild);
   if (pane.put("ending", [question, end], drawEnding)) pane.scrollTo(pane.parts.ending.firstElementChild);

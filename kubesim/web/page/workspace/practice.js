@@ -8,12 +8,11 @@ import { make } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
 import { predictionCard, verdictOn } from "../shared/question.js";
 
-const STORAGE_KEY = "kubesim practice";
-
+/** @typedef {{current: number, reached: number, answers: Record<number, number>}} Position */
 /** @typedef {{title: string, before: ProseNode[], prediction: Question | null, after: ProseNode[]}} Part */
 
 export class Practice {
-  /** @type {{id: string, current: number, reached: number, answers: Record<number, number>}} */ #progress;
+  /** @type {Position} */ #progress;
   #parts;
   #onChange;
   list = make("ol", { class: "parts", "aria-label": "Parts" });
@@ -24,11 +23,10 @@ export class Practice {
     "Continue",
   );
 
-  /** @param {string} id Identifies the cluster, so that a reload keeps the progress. @param {Part[]} parts @param {() => void} onChange */
-  constructor(id, parts, onChange) {
-    const saved = loadProgress();
-    const fits = saved?.id === id && saved.reached < parts.length;
-    this.#progress = fits ? saved : { id, current: 0, reached: 0, answers: {} };
+  /** @param {Part[]} parts @param {Position} saved @param {(position: Position) => void} onChange */
+  constructor(parts, saved, onChange) {
+    const fits = saved.current <= saved.reached && saved.reached < parts.length; // The text may have been edited.
+    this.#progress = fits ? saved : { current: 0, reached: 0, answers: {} };
     this.#parts = parts;
     this.#onChange = onChange;
     this.#draw();
@@ -51,9 +49,8 @@ export class Practice {
 
   /** @param {string} focused The selector of the element in the current part that gets the focus. */
   #update(focused) {
-    saveProgress(this.#progress);
     this.#draw();
-    this.#onChange();
+    this.#onChange(this.#progress);
     /** @type {HTMLElement | null} */ (this.list.querySelector(`[aria-current] ${focused}`))?.focus();
     this.list.querySelector("[aria-current] pre")?.scrollIntoView({ block: "nearest" });
     if (focused === "h4") this.list.querySelector("h4")?.scrollIntoView({ block: "nearest" });
@@ -96,22 +93,5 @@ export class Practice {
     }
     const count = make("span", { class: "count" }, `${this.current + 1} of ${this.#parts.length}`);
     return make("li", { "aria-current": "step" }, make("h4", { tabindex: -1 }, title, " ", count), text);
-  }
-}
-
-function loadProgress() {
-  try {
-    return JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");
-  } catch {
-    return null; // Storage can be disabled, for example in a third-party frame.
-  }
-}
-
-/** @param {object | null} progress Null makes the next page begin with the first part. */
-export function saveProgress(progress) {
-  try {
-    sessionStorage.setItem(STORAGE_KEY, JSON.stringify(progress));
-  } catch {
-    // The progress then lasts until the page is closed.
   }
 }

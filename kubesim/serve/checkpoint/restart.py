@@ -1,0 +1,106 @@
+"""Takes the checkpoint of a cluster, and boots a new cluster from it."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+
+from kubesim.addons import Addons
+from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.serve.checkpoint.faults import active_faults, inject_again, may_prevent_boot, stops_its_target, targets_of
+from kubesim.serve.checkpoint.files import load_folder, save_folder
+from kubesim.serve.checkpoint.nodes import SavedNode, load_node, save_node
+from kubesim.serve.checkpoint.state import Checkpoint, SavedExercise
+from kubesim.serve.daemon.description import TAKE_OVER_SECONDS, Description
+
+
+def take_checkpoint(
+    cluster: SimCluster, described: Description, nodes: dict[str, SavedNode] | None = None
+) -> Checkpoint:
+    """Returns the current state, without changing the run. Pass `nodes` if they have already been saved."""
+    if nodes is None:
+        nodes = {node.name: save_node(cluster.runtimes[node.name]) for node in cluster.nodes}
+    pods = described.control_plane
+    return Checkpoint(
+        epoch_ns=_epoch_ns(cluster),
+        nodes=nodes,
+        disks={name: save_folder(files) for name, files in cluster.network_disks.items()},
+        addons=tuple(cluster.enabled_addons),
+        faults=tuple(active_faults(cluster)),
+        removed_manifests=pods.removed() if pods else (),
+        etcd_directory=pods.restored_directory if pods else "",
+        exercise=described.exercise.save() if described.exercise else SavedExercise(),
+    )
+
+
+class Restart:
+    """Restores a checkpoint in a new cluster, whose etcd already has the stored objects.
+
+    A fault applies from the first moment, because a healthy cluster could repair its effects. Only faults of the API
+    servers and of etcd wait for `finish`.
+    """
+
+    def __init__(self, cluster: SimCluster, described: Description, saved: Checkpoint) -> None:
+        self._cluster = cluster
+        self._described = described
+        self._saved = saved
+        self._late_faults = [fault for fault in saved.faults if may_prevent_boot(cluster, fault)]
+
+    async def boot(self) -> None:
+        """Starts the cluster, and returns when it has new leaders. Its nodes need not become Ready."""
+        cluster = self._cluster
+        self._load_disks()
+        addons = Addons(cluster)
+        await addons.restore(self._described.settings.addons, as_they_are=True)
+        early = [fault for fault in self._saved.faults if fault not in self._late_faults]
+        stops = [fault for fault in early if stops_its_target(fault)]
+        for fault in early:
+            if fault not in stops:
+                await inject_again(cluster, fault)
+        with suppress(NotReachedError):
+            await cluster.start(off=[*self._stays_off(), *(targets_of(fault)[0] for fault in stops)])
+        for fault in stops:  # Their targets are already off; `why` and the figures read the trace.
+            await inject_again(cluster, fault)
+        for name in self._new_addons():
+            await addons.create_missing_objects(name)
+        await asyncio.sleep(max(0, TAKE_OVER_SECONDS - cluster.sim.clock.now()))
+
+    async def finish(self) -> None:
+        """Restores the faults with which the cluster could not have booted."""
+        for fault in self._late_faults:
+            await inject_again(self._cluster, fault)
+        if self._described.control_plane is not None:
+            self._described.control_plane.stop_components_without_containers()
+
+    def _load_disks(self) -> None:
+        cluster = self._cluster
+        saved = self._saved
+        cluster.network_disks.update({name: load_folder(files) for name, files in saved.disks.items()})
+        for name, runtime in cluster.runtimes.items():
+            if name in saved.nodes:
+                load_node(runtime, saved.nodes[name], saved.epoch_ns - _epoch_ns(cluster))
+        if (pods := self._described.control_plane) is not None:
+            pods.restored_directory = saved.etcd_directory
+            for component in saved.removed_manifests:
+                pods.switch(component, is_on=False)
+
+    def _stays_off(self) -> list[str]:
+        """The powered-off nodes, and the components that wait for the container of their edited manifest."""
+        off = self._described.settings.off
+        pods = self._described.control_plane
+        if pods is None:
+            return list(off)
+        nodes = [name for name in off if not pods.runs_on(name)]
+        return [*nodes, *(component for component in pods.edited() if component != "apiserver")]
+
+    def _new_addons(self) -> list[str]:
+        """The addons that `kubesim start --addons` has added, or all if an earlier release stored the cluster."""
+        exercise = self._described.exercise
+        installed = self._saved.addons
+        if exercise is not None and exercise.start is not None:  # It may have deleted their objects on purpose.
+            installed += tuple(exercise.start.scenario.spec.cluster.addons)
+        return [name for name in self._cluster.enabled_addons if name not in installed]
+
+
+def _epoch_ns(cluster: SimCluster) -> int:
+    return cluster.sim.clock.unix_ns() - cluster.sim.clock.now_ns()

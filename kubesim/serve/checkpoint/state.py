@@ -1,0 +1,51 @@
+"""The content of a checkpoint. It is a stored format: a new field needs a default."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+import msgspec
+
+from kubesim.api.stored import Object
+from kubesim.serve.checkpoint.files import SavedFolder
+from kubesim.serve.checkpoint.nodes import SavedNode
+
+Index = Annotated[int, msgspec.Meta(ge=0, le=1000)]
+
+
+class Position(msgspec.Struct, frozen=True):
+    """The part of a practice that is shown, the last part that was shown, and the choice for each prediction."""
+
+    current: Index = 0
+    reached: Index = 0
+    answers: dict[str, Index] = {}  # By the number of the part.
+
+
+class SavedExercise(msgspec.Struct, frozen=True):
+    """A student's progress in an exercise."""
+
+    initial_state: bytes = b""  # An encoded `InitialState`.
+    goals: dict[str, Object] = {}  # The fields of each `GoalHistory`.
+    handed_in: dict[str, str] = {}  # The answer files that `kubesim shell` has sent.
+    position: Position = Position()
+
+
+class Checkpoint(msgspec.Struct, frozen=True):
+    """The state of a cluster outside etcd. The defaults describe a cluster of a release that stored none of it."""
+
+    format: Literal[1] = 1
+    epoch_ns: int = 0  # The Unix time at virtual time 0.
+    nodes: dict[str, SavedNode] = {}
+    disks: dict[str, SavedFolder] = {}  # Network disks and shared file systems.
+    addons: tuple[str, ...] = ()  # Those whose objects have been created. They belong to the user from then on.
+    faults: tuple[Object, ...] = ()
+    removed_manifests: tuple[str, ...] = ()  # The components that `kubesim component stop` has stopped.
+    etcd_directory: str = ""  # The directory on the first node from which etcd has already been restored.
+    exercise: SavedExercise = SavedExercise()
+    shell: Object | None = None  # The home directory and the history of the dashboard's terminal.
+    is_final: bool = False  # Whether it was taken during a clean shutdown.
+
+
+def encode(value: object) -> bytes:
+    """Encodes a checkpoint, or a value that contains one, as MessagePack."""
+    return msgspec.msgpack.encode(value, enc_hook=dict)  # Read-only mappings are not dicts.

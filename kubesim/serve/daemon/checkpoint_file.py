@@ -1,0 +1,98 @@
+"""Reads a profile's checkpoint, and rewrites it while the cluster runs.
+
+Release 0.3.0 stored only the shared volumes and the initial state of an exercise, in two other files. They are read if
+there is no checkpoint, and removed once there is one.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from pathlib import Path
+from threading import Lock
+from typing import TypeVar
+
+import msgspec
+
+from kubesim.serve.checkpoint.files import SavedFolder
+from kubesim.serve.checkpoint.state import Checkpoint, SavedExercise, encode
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile, write_atomically
+from kubesim.sim.blocking_work import off_loop
+from kubesim.sim.wall_timers import WallTimers, wall_time
+
+# In real time, because files also change while the clock is paused.
+PERIOD_SECONDS_MIN = 1.0
+PERIOD_SECONDS_MAX = 30.0
+PERIOD_PER_DURATION = 20  # A large cluster spends at most about 5 % of its time on checkpoints.
+Content = TypeVar("Content")
+
+
+def read_checkpoint(profile: Profile) -> Checkpoint:
+    """The profile's last checkpoint. Raises ServiceError if it is corrupted."""
+    if (found := _read(profile.checkpoint_file, Checkpoint)) is not None:
+        return found
+    initial_state = b""
+    with suppress(FileNotFoundError):
+        initial_state = profile.initial_state_file.read_bytes()
+    disks = _read(profile.volumes_file, dict[str, SavedFolder]) or {}
+    return Checkpoint(disks=disks, exercise=SavedExercise(initial_state))
+
+
+def _read(path: Path, kind: type[Content]) -> Content | None:
+    try:
+        return msgspec.msgpack.decode(path.read_bytes(), type=kind)
+    except FileNotFoundError:
+        return None
+    except (OSError, ValueError, msgspec.MsgspecError) as error:
+        raise ServiceError(
+            f"{path} cannot be read ({error}); remove it to start with empty volumes and nodes, and the same objects"
+        ) from None
+
+
+class CheckpointWriter:
+    """Stores the result of `take` whenever it has changed. A failed write is logged, and keeps the previous file."""
+
+    def __init__(self, profile: Profile, take: Callable[[], Awaitable[Checkpoint]], log: Callable[..., None]) -> None:
+        self._profile = profile
+        self._take = take
+        self._log = log
+        self._written = Checkpoint()
+        self._last_error = ""
+        self._lock = Lock()  # The thread of a cancelled write may still run.
+
+    async def run(self) -> None:
+        """Saves periodically, until it is cancelled."""
+        timers = WallTimers(asyncio.get_running_loop())
+        period = PERIOD_SECONDS_MIN
+        try:
+            while True:
+                await timers.sleep(period)
+                began = wall_time()
+                await self.save()
+                period = min(max(PERIOD_SECONDS_MIN, (wall_time() - began) * PERIOD_PER_DURATION), PERIOD_SECONDS_MAX)
+        finally:
+            timers.stop()
+
+    async def save(self, *, is_final: bool = False) -> None:
+        """Saves the current state."""
+        checkpoint = msgspec.structs.replace(await self._take(), is_final=is_final)
+        if checkpoint == self._written:
+            return
+        try:
+            await off_loop(lambda: self._write(checkpoint))
+        except (OSError, UnicodeEncodeError) as error:
+            if str(error) != self._last_error:
+                self._log("checkpoint_failed", error=str(error))
+            self._last_error = str(error)
+
+    def _write(self, checkpoint: Checkpoint) -> None:
+        profile = self._profile
+        with self._lock:
+            if self._written.is_final:
+                return
+            write_atomically(profile.checkpoint_file, encode(checkpoint), syncs=True)
+            self._written = checkpoint
+            profile.volumes_file.unlink(missing_ok=True)
+            profile.initial_state_file.unlink(missing_ok=True)
