@@ -14,7 +14,8 @@ from kubesim.serve.profiles.profile import Profile
 def stop(profile: Profile) -> None:
     """Stop a cluster. `kubesim start` restores its objects, its volumes, and the files and images of its nodes.
 
-    The nodes are powered off, so all containers restart on the next start. Older revisions of objects are not kept.
+    The nodes are powered off, so all containers restart on the next start. The cluster of an exercise or a course is
+    suspended instead: its containers, its faults and its clock continue. Older revisions of objects are not kept.
 
     \b
     Example:

@@ -79,7 +79,7 @@ class Kubelet:
         events = PodEvents(self._recorder, enabled=not self.runtime.is_hollow)
         self._decisions = KubeletDecisions(sim.decisions, client.name, node.name)
         self._statuses = StatusManager(sim, client, self._tasks)
-        files = MountedFiles(sim.clock)
+        files = MountedFiles(sim.clock, self.runtime.sub_path_data)
         environments = ContainerEnvironments(client, node, VolumeFiles(client, node, files, self.runtime), self.runtime)
         sources = VolumeSources(client, self.runtime, files)
         self._volumes = VolumeManager(sim, sources, events, self._decisions)
@@ -210,6 +210,7 @@ class Kubelet:
             self._sim.network.attach(f"kubelet/{name}", name, self._server.handle)
             self._static.create_mirror_pods()
             self._workers.remove_orphans(self.runtime)
+            self.runtime.start_stored_programs()
             await self._sim.loop.create_future()
         finally:
             self.runtime.journal.switch(is_active=False)

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from kubesim.api.stored import Object
+from kubesim.runtime.cri import SubPathData
 from kubesim.sim import Clock
 
 Values = Mapping[str, bytes]
@@ -22,10 +23,10 @@ Key = tuple[str, str, str]  # Pod UID, kind and name.
 class MountedFiles:
     """The ConfigMap and Secret data that the Pods of one node have mounted."""
 
-    def __init__(self, clock: Clock) -> None:
+    def __init__(self, clock: Clock, sub_path_data: SubPathData) -> None:
         self._clock = clock
         self._known: dict[Key, tuple[Values, float]] = {}  # The current data, and the time of the first mount.
-        self._kept: dict[tuple[str, str], dict[Key, Values]] = {}  # The data of `subPath` mounts, by Pod and container.
+        self._kept = sub_path_data
 
     def record_initial(self, key: Key, values: Values) -> None:
         """Records that an object's files were written for the first time, now."""
@@ -37,12 +38,13 @@ class MountedFiles:
 
     def current(self, key: Key, obj: Object | None, values: Values, sub_path_user: str = "") -> Values:
         """The data as of the last sync. `sub_path_user` is the container, if it mounts it with `subPath`."""
+        if key in (kept := self._kept.get((key[0], sub_path_user), {})):
+            return kept[key]
         found = self._known.get(key)
         if found is None:
             return values
         old, mounted = found
         if sub_path_user:
-            # After a kubelet restart there is no record of the container's creation.
             return self._kept.setdefault((key[0], sub_path_user), {}).setdefault(key, old)
         if obj is None:
             return old

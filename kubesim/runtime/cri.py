@@ -150,6 +150,8 @@ class Sandbox(msgspec.Struct):
     has_own_account: bool = False
 
 
+# The data of `subPath` mounts: by Pod UID and container, and then by the Pod UID, kind and name of their source.
+SubPathData = dict[tuple[str, str], dict[tuple[str, str, str], Mapping[str, bytes]]]
 WORLD_WRITABLE = File(mode=0o777)
 # The permission bits that `fsGroup` adds.
 WRITE_BITS = 0o660

@@ -30,6 +30,10 @@ class PodNetwork:
                 return address
         raise AssertionError("a node has no more Pods than addresses")
 
+    def reserve(self, address: str) -> None:
+        """Marks an address as allocated."""
+        self._taken[address] = None
+
     def release(self, address: str) -> None:
         """Releases an address; "" (a host-network Pod) is ignored."""
         self._taken.pop(address, None)

@@ -61,7 +61,7 @@ class Registries:
         self.is_lifelike = False  # Whether other names are checked too, and nodes have local images preloaded.
         self.refused: dict[str, None] = {}  # The requested images that these checks rejected.
         self._missing: dict[str, None] = dict.fromkeys(missing)
-        self._local: set[str] = set()  # The full names of the images that the user has loaded, but not pushed.
+        self.local_images: set[str] = set()  # The full names of the images that the user has loaded, but not pushed.
         self._published: dict[str, Manifest] = {}  # By full name with its tag.
         self._digests: dict[str, Manifest] = {}
         self._private: dict[str, Credentials] = {}  # By registry, repository or repository prefix.
@@ -75,7 +75,7 @@ class Registries:
         self.is_strict = other.is_strict
         self.is_lifelike = other.is_lifelike
         self._missing = dict(other._missing)
-        self._local = set(other._local)
+        self.local_images = set(other.local_images)
         self._published = dict(other._published)
         self._digests = dict(other._digests)
         self._private = dict(other._private)
@@ -125,7 +125,7 @@ class Registries:
     def mark_local(self, image: str) -> None:
         """Stops assuming that an image was pushed, because the user has built or loaded it."""
         if self.is_assumed(image):
-            self._local.add(normalised(image))
+            self.local_images.add(normalised(image))
 
     def down(self, registry: str, how: str = "refused") -> None:
         """Makes a registry unreachable: connections are refused or time out, DNS fails, or it returns 503."""
@@ -211,7 +211,7 @@ class Registries:
         if (deleted := self._deleted(image)) is not None:
             return deleted
         absence = None
-        if normalised(image) in self._local:
+        if normalised(image) in self.local_images:
             absence = "no-repository"
         elif self.is_lifelike:
             absence = realistic_absence(image)

@@ -39,6 +39,7 @@ from kubesim.runtime.cri import (
     ExecResult,
     ProbeResponse,
     RuntimePod,
+    SubPathData,
 )
 from kubesim.runtime.disks import Disks
 from kubesim.runtime.exec_sync import exec_sync, run_exec_probe
@@ -84,6 +85,8 @@ class SimulatedRuntime(RuntimeService):
         self._environment_of: EnvironmentOf | None = None
         self._streaming = StreamingServer(sim.clock, self, self._sockets)
         self.journal = Journal(sim.clock, node)
+        self.sub_path_data: SubPathData = {}  # The kubelet's bind mounts, which outlive its process.
+        self._resumed: list[Container] = []
 
     # -- probes ---------------------------------------------------------------------------------------
 
@@ -292,6 +295,32 @@ class SimulatedRuntime(RuntimeService):
         self.pull_records.update(snapshot.pull_records)
         self._pods.update({uid: pod.copy() for uid, pod in snapshot.finished_pods.items()})
         self._running_containers.update(snapshot.recorded_logs)
+
+    @property
+    def pod_cidr(self) -> str:
+        """The CIDR from which new sandboxes get their IPs."""
+        return self._pod_cidr
+
+    def used_container(self, container: Container) -> RunningContainer | None:
+        """A container's internal state; None if nothing has needed it yet."""
+        return self._running_containers.get(container.id)
+
+    def add_stored_pod(self, pod_uid: str, pod: RuntimePod) -> None:
+        """Adds a Pod of an earlier simulation to a runtime that has not started. Its running containers continue."""
+        self._pods[pod_uid] = pod
+        for sandbox in pod.sandboxes:
+            if sandbox.ready:
+                self._network.reserve(sandbox.ip)
+        for container in pod.running():
+            self._processes.resume(container)
+            self._resumed.append(container)
+
+    def start_stored_programs(self) -> None:
+        """Starts the programs of those containers. They get their environment from a kubelet that knows its Pods."""
+        resumed, self._resumed = self._resumed, []
+        for container in resumed:
+            if container.state is ContainerState.RUNNING:
+                self._tell(container)
 
     # -- ports ----------------------------------------------------------------------------------------
 

@@ -151,6 +151,11 @@ class Files:
         self.process_count = 0  # In all sessions of the container, which share nothing but its files.
 
     @property
+    def layer(self) -> Folder:
+        """The changes outside the volumes."""
+        return self._written
+
+    @property
     def version(self) -> int | None:
         """Counts the calls of `show`. None once a program has written a file, because writes are not counted."""
         return None if self._written or any(volume.folder for volume in self._volumes) else self._shows

@@ -187,7 +187,7 @@ class Progress:
         return {f"{number} {watched.goal.say}": watched for number, watched in enumerate(self._goals, 1)}
 
     async def _wait_for_recovery(self, earlier: Mapping[TrackedGoal, GoalHistory]) -> None:
-        """Waits until the checks give their earlier results. Starting containers must not reach or fail a goal."""
+        """Waits until the checks give their earlier results. A new kubelet first reports its Pods as not ready."""
         for _ in range(RECOVERY_SECONDS_MAX // RECOVERY_POLL_SECONDS):
             self._cluster.observer.flush()
             if all([await self._has_recovered(watched, each) for watched, each in earlier.items()]):

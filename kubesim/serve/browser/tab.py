@@ -40,7 +40,7 @@ PASSED_SECONDS_MAX = 2.0  # Per turn: time slows in a hidden tab, and stops whil
 SHOWN_LETTERS_MAX = 200_000  # Per turn; the rest would scroll out of the terminal.
 REQUESTS_MAX = 8  # Network requests that are drawn per turn.
 SHEET_SECONDS = 5
-RESTARTED = "The cluster was restarted from its snapshot: objects, volumes and files are unchanged; containers restart."
+RESTARTED = "The cluster continues from its snapshot. Objects and files are unchanged; running commands have ended."
 WELCOME = """This cluster runs in your browser, and sends no data anywhere. Type in the terminal, or click a command.
 
 ```sh

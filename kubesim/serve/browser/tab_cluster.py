@@ -123,7 +123,7 @@ class TabCluster:
             self.workspace.shell.save(),
             hints_given(self._profile),
             is_paused=self.loop.mode is Mode.PAUSED,
-            checkpoint=take_checkpoint(self.cluster, self.described),
+            checkpoint=take_checkpoint(self.cluster, self.described, suspends=True),
         )
 
     def fast_forward(self) -> None:

@@ -15,19 +15,23 @@ from kubesim.serve.daemon.description import TAKE_OVER_SECONDS, Description
 
 
 def take_checkpoint(
-    cluster: SimCluster, described: Description, nodes: dict[str, SavedNode] | None = None
+    cluster: SimCluster, described: Description, nodes: dict[str, SavedNode] | None = None, *, suspends: bool
 ) -> Checkpoint:
-    """Returns the current state, without changing the run. Pass `nodes` if they have already been saved."""
+    """Returns the current state, without changing the run. Pass `nodes` if they have already been saved.
+
+    If it `suspends`, containers and faults continue after the restart. Otherwise the restart is like a reboot.
+    """
     if nodes is None:
-        nodes = {node.name: save_node(cluster.runtimes[node.name]) for node in cluster.nodes}
+        nodes = {node.name: save_node(cluster.runtimes[node.name], suspends=suspends) for node in cluster.nodes}
     pods = described.control_plane
     return Checkpoint(
         epoch_ns=_epoch_ns(cluster),
         nodes=nodes,
         disks={name: save_folder(files) for name, files in cluster.network_disks.items()},
+        local_images=tuple(sorted(cluster.registries.local_images)),
         addons=tuple(cluster.enabled_addons),
-        faults=tuple(active_faults(cluster)),
-        removed_manifests=pods.removed() if pods else (),
+        faults=tuple(active_faults(cluster)) if suspends else (),
+        removed_manifests=pods.removed() if pods and suspends else (),
         etcd_directory=pods.restored_directory if pods else "",
         exercise=described.exercise.save() if described.exercise else SavedExercise(),
     )
@@ -76,6 +80,7 @@ class Restart:
         cluster = self._cluster
         saved = self._saved
         cluster.network_disks.update({name: load_folder(files) for name, files in saved.disks.items()})
+        cluster.registries.local_images.update(saved.local_images)
         for name, runtime in cluster.runtimes.items():
             if name in saved.nodes:
                 load_node(runtime, saved.nodes[name], saved.epoch_ns - _epoch_ns(cluster))

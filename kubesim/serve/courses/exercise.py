@@ -92,7 +92,7 @@ class ServedExercise:
     ) -> None:
         """Starts evaluating the goals. `files` are the student's, by default those in the profile's settings.
 
-        After a restart, it continues from `saved`, and lets virtual time pass until the containers have started.
+        After a restart, it continues from `saved`, and lets virtual time pass until the cluster has recovered.
         """
         saved = saved or SavedExercise()
         self._began = cluster.sim.clock.timestamp()

@@ -93,6 +93,7 @@ class Service:
         self._exercise = self._described.exercise
         self._scenario = self._described.scenario
         self._control_plane = self._described.control_plane
+        self._is_of_course = profile.exercise_file.exists()  # Then a stop suspends it, including its clock.
         self._saved = Checkpoint()
         self._terminal: PageTerminal | None = None
 
@@ -101,7 +102,7 @@ class Service:
         loop = asyncio.get_running_loop()
         assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
         self._ending = loop.create_future()
-        can_begin_anew = self._exercise is not None or self._profile.exercise_file.exists()
+        can_begin_anew = self._exercise is not None or self._is_of_course
         for number in (Signal.SIGTERM, Signal.SIGINT, *([Signal.SIGHUP] if can_begin_anew else ())):
             loop.add_signal_handler(number, self._end, number)
         state = await self._state()
@@ -162,20 +163,19 @@ class Service:
 
     def _prepare_restart(self, cluster: SimCluster) -> Restart:
         self._saved = read_checkpoint(self._profile)
-        if not self._profile.exercise_file.exists():  # In a user's own cluster, a restart ends faults as a reboot does.
-            self._saved = msgspec.structs.replace(self._saved, faults=(), removed_manifests=())
         return Restart(cluster, self._described, self._saved)
 
     async def _take_checkpoint(self, cluster: SimCluster) -> Checkpoint:
         nodes = {}
         for number, node in enumerate(cluster.nodes, 1):
-            nodes[node.name] = save_node(cluster.runtimes[node.name])
+            nodes[node.name] = save_node(cluster.runtimes[node.name], suspends=self._is_of_course)
             if number % NODES_PER_TURN == 0:
                 await next_turn()
         if self._exercise is not None:
             cluster.observer.flush()  # Its goals have to see the latest changes.
         shell = self._terminal.shell.save() if self._terminal is not None else None
-        return msgspec.structs.replace(take_checkpoint(cluster, self._described, nodes), shell=shell)
+        checkpoint = take_checkpoint(cluster, self._described, nodes, suspends=self._is_of_course)
+        return msgspec.structs.replace(checkpoint, shell=shell)
 
     async def _advance_lesson(self, loop: SimLoop, control: Control, *, is_new: bool) -> asyncio.Task[None] | None:
         """Runs the scenario up to `scenario_seconds` in virtual time. Returns the task that finishes its last step."""
@@ -197,7 +197,7 @@ class Service:
         if begun is not None:
             await begun
         elif self._scenario is not None and self._exercise is None:
-            if self._profile.exercise_file.exists():  # A course page has requested it and is about to connect.
+            if self._is_of_course:  # A course page has requested it and is about to connect.
                 control.player.is_watched = lambda: True
             await control.player.play_first(self._scenario)
 
@@ -242,7 +242,7 @@ class Service:
     async def _boot(self, cluster: SimCluster, state: AnyState, restart: Restart | None) -> None:
         await state.install(cluster.etcd, survives_power_loss=self._settings.durability == "power-loss")
         if restart is not None:
-            await boot(cluster, self._tell, restart.boot)
+            await boot(cluster, self._tell, restart.boot, catches_up=not self._is_of_course)
             if self._exercise is not None:
                 await self._exercise.begin(cluster, saved=self._saved.exercise)
             return
@@ -263,10 +263,9 @@ class Service:
         epoch = wall_now() - timedelta(seconds=BOOT_SECONDS) - (self._exercise.age if self._exercise else timedelta())
         if not state.is_new:
             kept = UNIX_EPOCH + timedelta(seconds=state.unix_ns // NANOSECONDS_PER_SECOND + 1)
-            epoch = max(wall_now() - timedelta(seconds=TAKE_OVER_SECONDS), kept)
-        seed = self._settings.seed or int(
-            epoch.timestamp()
-        )  # A new seed at every start, so that names and UIDs do not repeat.
+            epoch = kept if self._is_of_course else max(wall_now() - timedelta(seconds=TAKE_OVER_SECONDS), kept)
+        # A new seed at every restart, so that names and UIDs do not repeat.
+        seed = (self._settings.seed if state.is_new else 0) or int(epoch.timestamp())
         trust = served_trust(self._profile.folder)
         cluster = self._described.cluster(seed, epoch=epoch, writes_policy=True, trust=trust, etcd=state.make_etcd)
         cluster.registries.subscribe(self._keep_registry_change)
@@ -407,8 +406,10 @@ async def boot(
     tell: Tell,
     start: Callable[[], Awaitable[None]],
     first: Callable[[SimCluster], Awaitable[None]] | None = None,
+    *,
+    catches_up: bool = True,
 ) -> None:
-    """Boots the cluster with `start`, runs `first`, and continues until virtual time has caught up with real time."""
+    """Boots the cluster with `start`, and runs `first`. If it `catches_up`, it then runs up to the real time."""
     try:
         with follow_boot(cluster, tell):
             async with asyncio.timeout(BOOT_SECONDS_MAX):
@@ -421,7 +422,8 @@ async def boot(
         await first(cluster)
     wall_ns = (wall_now() - UNIX_EPOCH) // timedelta(microseconds=1) * 1000
     behind_seconds = (wall_ns - cluster.sim.clock.unix_ns()) / NANOSECONDS_PER_SECOND
-    await asyncio.sleep(max(0, behind_seconds))
+    if catches_up:
+        await asyncio.sleep(max(0, behind_seconds))
 
 
 def port_in_use(port: int) -> str:

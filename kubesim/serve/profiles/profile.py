@@ -81,7 +81,7 @@ class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
     exercise: str = ""  # The file of the exercise that the cluster was created for; "" for none.
     exercise_files: str = ""  # The student's working directory.
     exercise_scripts: bool = False  # Whether it is checked by scripts, which the command line runs.
-    seed: int = 0  # The random seed; 0 picks a new one at every start.
+    seed: int = 0  # The random seed of the first start; 0 picks one.
     mqtt: str = ""  # The URL of a broker; "" for none.
     student: str = ""  # The cluster's name in the classroom; "" uses the profile's name.
     mqtt_commands: bool = False  # Whether commands from the broker are executed.

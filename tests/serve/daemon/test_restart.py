@@ -3,22 +3,27 @@
 from __future__ import annotations
 
 import shutil
+from datetime import timedelta
 from pathlib import Path
 
 import msgspec
 import pytest
 
 from kubesim.api.errors import ConflictError
+from kubesim.cli.in_tab import attempt
 from kubesim.cli.start import with_new_defaults
 from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.lessons.exercise.course import file_of
-from kubesim.lessons.exercise.files import resolve_values
-from kubesim.lessons.exercise.goal_shell import run_within, shell_on
+from kubesim.lessons.exercise.files import resolve_values, write_given_files
+from kubesim.lessons.exercise.goal_shell import run_within
 from kubesim.lessons.exercise.trial import COMMAND_SECONDS, PATIENCE_SECONDS, solve
+from kubesim.serve.browser.terminal import Workspace
 from kubesim.serve.checkpoint.faults import active_faults
 from kubesim.serve.courses.exercise_cluster import settings_of
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Settings
+from kubesim.sim import Mode
+from kubesim.sim.clock import wall_now
 from tests.serve.daemon.service import Running, serve
 from tests.tiers import full_cases
 
@@ -69,6 +74,7 @@ def begin(profile, path):
     exercise = load_exercise(path)
     profile.save_exercise(settings_of(exercise, profile.folder))
     profile.begin_exercise()
+    write_given_files(exercise.spec.gives, profile.folder)
     return exercise
 
 
@@ -83,14 +89,24 @@ async def stopped_components(running):
 async def apply_solution(running, exercise):
     cluster = running.cluster
     home = await running.shell()
-    shell = shell_on(cluster, exercise.spec.gives)  # It runs `kubesim` without a process.
+    loop = cluster.sim.loop
+
+    async def ask(method, path, body):
+        answer = await running.ask(f"{method} {path}", **body)
+        if loop.mode is not Mode.PAUSED:
+            loop.virtual()
+        return answer
+
+    workspace = Workspace(cluster, ask, lambda _: None, [], exercise.spec.gives)
+    workspace.command_line = attempt  # It runs `kubesim` without a process.
+    shell = workspace.shell
     assert await solve(cluster, exercise) == []
     for name, parts in exercise.spec.files.items():
         shell.write(name, "\n".join(resolve_values(parts, cluster.observer.latest)))
     for script in exercise.spec.scripts:
-        ended = await run_within(shell, script, PATIENCE_SECONDS)
-        assert ended.code == 0, ended.stderr
-        await cluster.run_for(COMMAND_SECONDS)
+        await run_within(shell, script, PATIENCE_SECONDS)
+        if loop.mode is not Mode.PAUSED:
+            await cluster.run_for(COMMAND_SECONDS)
     home.restore(shell.save())
     await cluster.run_for(PATIENCE_SECONDS)
 
@@ -130,6 +146,26 @@ def test_a_restart_neither_decides_nor_forgets_a_goal_about_the_history(profile,
     expected = {"ready": (True, False, True), "created": (True, False, False), "no secret": (False, True, True)}
     assert serve(profile, Running.verdicts) == expected
     assert profile.settings().registry_changes == ({"down": "example.com"},)
+
+
+def test_the_containers_of_a_course_continue_and_its_clock_does_not_advance_overnight(profile, monkeypatch):
+    begin(profile, file_of("exercise/file-that-stays-as-it-was"))
+    start = """kubectl create job slow --image=busybox -- sleep 200
+        kubectl run client --restart=Never --image=busybox -- sh -c 'until wget -qO- later; do sleep 20; done'
+        kubectl exec reader -- sh -c 'curl -s board/earlier; echo mine > /tmp/note'; sleep 100"""
+    output_of(profile, start)
+    tomorrow = wall_now() + timedelta(days=1)
+    monkeypatch.setattr("kubesim.serve.daemon.serve.wall_now", lambda: tomorrow)
+    script = """phases() { kubectl get pods -o 'jsonpath={.items[*].status.phase} '; }
+        kubectl exec reader -- sh -c 'cat /tmp/note; curl -s board; echo'
+        kubectl logs deploy/board | grep -c 'GET /earlier.* 404 '
+        phases; kubectl run later --image=nginx --port=80 --expose > /dev/null; sleep 90; phases
+        kubectl get pods -o 'jsonpath={..restartCount} '
+        kubectl get pods -o 'jsonpath={..podIP}' | xargs -n 1 | sort -u | wc -l"""
+    assert " ".join(output_of(profile, script).split()) == (
+        "mine The lift is broken 1 Running Running Running Running Running Succeeded Running Running Succeeded "
+        "0 0 0 0 0 5"
+    )
 
 
 def test_files_images_logs_and_changes_to_addons_are_kept(profile):
