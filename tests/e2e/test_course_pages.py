@@ -11,9 +11,11 @@ from collections.abc import Iterator
 
 import pytest
 
+from kubesim.serve.control.client import ask
+from kubesim.serve.profiles.profile import Profile
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
-from tests.e2e.visitor import FRAME, READY, Student
+from tests.e2e.visitor import FRAME, READY, Student, patiently
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -90,8 +92,12 @@ def test_a_stopped_step_shows_its_last_state_and_a_reload_restores_it(
     student.until(READY)
     unstarted.kubesim("kubectl", "-p", "exercise", "--", "create", "deployment", "my-work", "--image=nginx")
     student.sees("my-work", FRAME)
+    student.click("Continue", FRAME)
+    profile = Profile(next(unstarted.home.rglob("exercise.json")).parents[1], "exercise")
+    patiently(lambda: ask(profile, "POST", "exercise")["position"]["current"])
     unstarted.kubesim("stop", "-p", "exercise")
     student.sees("The cluster is not running", FRAME)
     student.sees("my-work", FRAME)
     browser.open(step)
     student.sees("my-work", FRAME)
+    student.until(f"{FRAME}.querySelector('.parts .count')?.textContent.startsWith('2 of')")

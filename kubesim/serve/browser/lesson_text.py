@@ -8,6 +8,7 @@ from pathlib import Path
 from kubesim.web.markdown import Node, render
 
 RUN = "kubesim run "
+NEEDS_INSTALLATION = ("kubesim start", "--scenario")  # Such a block gets no Run button.
 ANSWERS = "answers.md"
 LOCAL_SECTION = ["h4", {}, "Try"]  # Variations of the lesson, which all need the command line.
 
@@ -24,6 +25,8 @@ def lesson_text(folder: Path) -> list[Node]:
         if block[0] == "p" and ANSWERS in block:
             answers = _read(folder / ANSWERS)  # A shared link has none.
             blocks += [["details", {}, ["summary", {}, "Answers"], *answers]] if answers else []
+        elif block[0] == "pre" and any(words in block[2] for words in NEEDS_INSTALLATION):
+            blocks.append(["pre", {"isCommand": False}, block[2]])
         else:
             blocks.append(block)
     return [_link_lessons(block) for block in blocks]

@@ -61,6 +61,8 @@ class Player:
     def sheet(self) -> dict[str, Any]:
         """The last scenario for the dashboard: its title, description, lines, pending question and final message."""
         self._was_shown = bool(self._sheet)
+        if self._invitation and "invitation" not in self._invitation["prose"]:  # The last step has had its effect.
+            self._invitation["prose"]["invitation"] = render(invitation(self._cluster))
         return self._invitation or self._sheet
 
     async def play(self, loaded: Loaded) -> dict[str, Any]:
@@ -105,9 +107,7 @@ class Player:
 
     def hand_over(self, loaded: Loaded) -> None:
         """Replaces the lesson's lines with suggestions for the student."""
-        self._cluster.observer.flush()
         self._invitation = self._new_sheet(loaded)
-        self._invitation["prose"]["invitation"] = render(invitation(self._cluster))
 
     def _new_sheet(self, loaded: Loaded) -> dict[str, Any]:
         spec = loaded.scenario.spec

@@ -4,7 +4,8 @@ import pytest
 
 from kubesim.presentation.figures.cluster_state import NAMED_COLOURS
 from kubesim.presentation.figures.targets import find_target
-from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops
+from kubesim.presentation.stops.storyboard import stops_of
+from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 
 
 def state_at(lesson, title):
@@ -114,3 +115,22 @@ def test_a_node_card_shows_its_abnormal_conditions():
 def test_a_workload_that_is_named_after_a_colour_is_drawn_in_it():
     cards = state_at("blue-green", "The switch").objects
     assert {card.name: card.colour for card in cards if card.kind == "Deployment"} == NAMED_COLOURS
+
+
+@pytest.mark.parametrize(
+    ("cluster", "also_stopped"),
+    [("", ["apiserver", "etcd"]), ("etcdMembers: 3", ["apiserver"]), ("etcdMembers: 3, apiservers: 2", [])],
+)
+def test_components_on_other_hosts_do_not_stop_with_the_control_plane_host(tmp_path, cluster, also_stopped):
+    stop = "{after: 1s, figure: cluster, title: Crash, say: Look.}"
+    (path := tmp_path / "scenario.yaml").write_text(f"""
+        apiVersion: kubesim.dev/v1alpha1
+        kind: Scenario
+        metadata: {{name: crash}}
+        spec:
+          title: A crash
+          until: 5s
+          cluster: {{nodes: 1, {cluster}}}
+          steps: [{{at: 1s, fault: {{crash: control-plane}}, stops: [{stop}]}}]""")
+    stops, _ = stops_of(rows_of(path))
+    assert final_state(stops[0]).stopped == ["scheduler", "controller-manager", *also_stopped]

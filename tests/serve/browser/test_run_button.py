@@ -1,16 +1,27 @@
-"""The run button, on every block of commands in every course. A new course is included automatically."""
+"""Every Run button, in the browser version and under `kubesim course open`. A new text is included automatically."""
 
 from __future__ import annotations
 
+import asyncio
+import os
 import re
 from collections.abc import Callable, Iterator
 
+import msgspec
 import pytest
 
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.course import courses, file_of, read_course
+from kubesim.lessons.scenario.library import library
+from kubesim.serve.browser.lesson_text import lesson_text
+from kubesim.serve.courses.course import settings_for
+from kubesim.serve.dashboard.terminal import PageTerminal
+from kubesim.serve.profiles.profile import Settings
+from kubesim.sim.wall_timers import WallTimers
 from kubesim.web.markdown import Node
 from tests.serve.browser.page import Page
+from tests.serve.daemon.service import serve
+from tests.tiers import full_cases
 
 Visit = Callable[..., Page]
 
@@ -77,12 +88,61 @@ def test_every_block_of_a_course_prints_what_its_text_promises(visit: Visit, ste
     promised = PROMISED.get(step, [])
     assert re.search("(?s:.*?)".join(promised), output), output
     assert [error for error in ERROR.findall(output) if not is_expected(error, promised, step)] == []
+    assert [each.err for each in page.tab.running.segment.attempts if each.code] == []
     if sheet.get("guided"):
         for script in load_exercise(file_of(step)).spec.script:  # The task that the text leaves to the student.
             assert not page.ask("do/exercise")["solved"]
             click(page, script)
         page.wait(30)
         assert [goal["say"] for goal in page.ask("do/exercise")["goals"] if not goal["holds"]] == []
+
+
+TRIED = "lesson/scale-up-and-down"
+WITH_BLOCKS = [f"lesson/{name}" for name, path in library().items() if any(blocks_in(lesson_text(path.parent)))]
+
+
+@pytest.mark.parametrize("step", ["", TRIED, *WITH_BLOCKS])
+def test_the_blocks_of_the_sandbox_and_of_try_it_yourself_succeed(visit: Visit, step: str) -> None:
+    page = visit(step, seconds=5, ends_lesson=True)
+    invitation = page.ask("do/lesson")["prose"]["invitation"] if step else []
+    for block in blocks_in([*invitation, *page.ask("about")["text"]]):
+        click(page, block)
+        assert page.type("echo $?") == "0", page.screen
+    assert "kubesim why" in page.screen
+    assert ERROR.findall(page.screen) == []
+
+
+@pytest.mark.parametrize("step", full_cases("programs", [*STEPS_WITH_COMMANDS, TRIED], in_ci=[TRIED]))
+def test_every_block_succeeds_in_the_terminal_of_the_local_version(profile, tmp_path, monkeypatch, step) -> None:
+    codes = []
+    run_kubesim = PageTerminal._kubesim
+
+    async def recorded(*arguments):
+        codes.append(await run_kubesim(*arguments))
+        return codes[-1]
+
+    async def click_all(running):
+        running.cluster.sim.loop.pace(10)  # `kubesim` is a real process.
+        prose = (await running.ask("POST exercise") or await running.ask("POST lesson"))["prose"]
+        blocks = blocks_in(prose.get("question") or prose["invitation"])
+        await running.ask("POST terminal", run="\n".join([*blocks, "echo the $((1 + 1)) end"]))
+        timers = WallTimers(asyncio.get_running_loop())
+        while "the 2 end" not in (shown := await running.ask("POST terminal"))["text"]:
+            if shown["file"]:
+                await running.ask("POST terminal/edited", text=shown["file"]["text"].replace(*EDITS[step]))
+            await timers.sleep(0.05)
+        timers.stop()
+        return shown["text"]
+
+    monkeypatch.setattr(PageTerminal, "_kubesim", recorded)
+    settings = settings_for(step, Settings(exercise_files=str(tmp_path)))
+    profile.save_exercise(msgspec.structs.replace(settings, scenario_seconds=5 if step == TRIED else None))
+    profile.begin_exercise()
+    with os.fdopen(profile.lock()):
+        profile.write_pid(os.getpid())
+        screen = serve(profile, click_all)
+    assert not any(codes), screen
+    assert [error for error in ERROR.findall(screen) if not is_expected(error, PROMISED.get(step, []), step)] == []
 
 
 def is_expected(error: str, promised: list[str], step: str) -> bool:

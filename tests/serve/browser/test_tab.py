@@ -49,6 +49,23 @@ def test_taking_over_a_lesson_gives_the_same_objects_as_its_recording(visit: Vis
     assert page.ask("do/lesson")["lines"]
 
 
+def test_after_try_it_yourself_the_lesson_neither_changes_nor_pauses_the_cluster(visit: Visit) -> None:
+    page = visit("lesson/scale-up-and-down", seconds=0, ends_lesson=True)
+    script = (
+        "kubectl scale deploy/web --replicas=7; sleep 200; kubectl get deploy/web -o jsonpath={.spec.replicas}; echo"
+    )
+    assert page.type(script) == "deployment.apps/web scaled\n7"
+    assert visit(kept=page.tab.kept()).screen == page.screen
+
+
+def test_a_snapshot_keeps_the_faults_and_the_files_of_the_nodes(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kubesim.serve.browser.tab.REPLAYED_REVISIONS_MAX", 0)
+    first = visit("exercise/node-that-fell-silent")
+    first.type("kubesim ssh node-1 'echo kept > /opt/note'")
+    page = visit(kept=first.tab.kept())
+    assert page.type("kubesim ssh node-1 cat /opt/note; kubectl get nodes | grep -c NotReady") == "kept\n1"
+
+
 def test_a_running_command_continues_after_a_reload(visit: Visit) -> None:
     page = visit()
     page.ask("follow", place=page.ask("cluster")["place"])

@@ -13,12 +13,14 @@ from typing import NamedTuple
 
 import pytest
 
+from kubesim.cli.exercise import confirm_replacement
 from kubesim.lessons.exercise.course import CourseProgress, courses, read_course
-from kubesim.serve.course_server.cluster import CourseCluster
+from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles
 from kubesim.serve.course_server.manual import PageRenderer
 from kubesim.serve.course_server.server import CourseServer
 from kubesim.serve.courses.course import load_progress
+from kubesim.serve.errors import ServiceError
 from kubesim.serve.manual import Page
 from kubesim.serve.profiles.profile import Profile, Settings
 
@@ -136,3 +138,19 @@ def test_the_manual_links_its_pages_and_leaves_other_files_as_text() -> None:
             ["p", {}, ["a", {"href": "?lesson=drain&stop=2"}, "d"]],
         ],
     }
+
+
+def test_a_stopped_sandbox_is_resumed_and_never_replaced_without_asking(tmp_path: Path, monkeypatch) -> None:
+    profile = Profile(tmp_path, "exercise")
+    profile.save_exercise(Settings())
+    profile.begin_exercise()
+    profile.state_file.touch()
+    calls = []
+    cluster = CourseCluster(profile, lambda _: calls.append("start"), lambda _: calls.append("resume"), tmp_path)
+    monkeypatch.setattr(cluster, "_log_in", lambda: None)
+    cluster.open(ClusterRequest(""))
+    with pytest.raises(WorkInProgressError, match="the sandbox"):
+        cluster.open(ClusterRequest("practice/pod"))
+    with pytest.raises(ServiceError, match=r'"sandbox" is in progress.*--replace'):
+        confirm_replacement(profile, replace=False)
+    assert calls == ["resume"]

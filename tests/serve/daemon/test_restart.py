@@ -104,7 +104,7 @@ async def apply_solution(running, exercise):
     for name, parts in exercise.spec.files.items():
         shell.write(name, "\n".join(resolve_values(parts, cluster.observer.latest)))
     for script in exercise.spec.scripts:
-        await run_within(shell, script, PATIENCE_SECONDS)
+        await run_within(shell, script, 900)
         if loop.mode is not Mode.PAUSED:
             await cluster.run_for(COMMAND_SECONDS)
     home.restore(shell.save())

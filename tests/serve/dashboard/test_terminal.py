@@ -5,12 +5,15 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
+import click
 import pytest
 
+from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
 from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.serve.courses.exercise import ServedExercise
 from kubesim.serve.dashboard.terminal import PageTerminal
+from kubesim.serve.host_shell import ARGUMENT, COMMANDS
 from kubesim.serve.profiles.profile import Profile, Settings
 
 
@@ -55,3 +58,13 @@ async def test_an_answer_file_written_in_the_dashboard_terminal_is_graded(cluste
     name = next(goal.file.path for goal in load_exercise(path).spec.expect if goal.file)
     await typed(PageTerminal(cluster, profile, exercise), f"echo no idea > {name}")
     assert f'{name} says "no idea"' in [goal["seen"] for goal in (await exercise.sheet())["goals"]]
+
+
+def test_only_options_that_name_a_file_a_context_or_a_profile_are_refused() -> None:
+    refused = set()
+    for words in COMMANDS:
+        command = kubesim
+        for word in words.split():
+            command = command.get_command(click.Context(command), word)
+        refused |= {name for each in command.params for name in each.opts if not ARGUMENT.fullmatch(name)}
+    assert refused == {"-p", "--profile", "--data-dir", "--context", "--trace", "--scenario", "--seed", "--set"}
