@@ -223,8 +223,7 @@ def ls(profile_name: str, home: Path, output: str) -> None:
 def load(name: str, profile_name: str, home: Path) -> None:
     """Load an image onto every node, so that Pods do not have to pull it. It does not have to be in a registry.
 
-    Nothing is read from this machine; use `kubesim registry publish` to define how its containers behave. Loaded images
-    are lost on `kubesim stop`.
+    Nothing is read from this machine; use `kubesim registry publish` to define how its containers behave.
 
     \b
     Example:

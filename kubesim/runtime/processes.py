@@ -128,12 +128,12 @@ class Processes:
 
     def resume(self, container: Container) -> None:
         """Schedules the exit of a container that was started before the simulation was suspended."""
-        self.limits_changed(container)
         behaviour = container.behaviour
         if behaviour.exits_by_itself(container.attempt):
             age_seconds = (self._sim.clock.now_ns() - container.started_ns) / NANOSECONDS_PER_SECOND
             left = max(0.0, (behaviour.run_seconds or 0) - age_seconds)
-            self._processes[container.id].exit_timer = self._sim.loop.call_later(left, self._exit_by_itself, container)
+            self._processes[container.id] = Process(self._sim.loop.call_later(left, self._exit_by_itself, container))
+        self.limits_changed(container)
 
     async def stop(self, container: Container, timeout_seconds: float, trap: Callable[[Container], None]) -> None:
         """Sends SIGTERM, then SIGKILL after `timeout_seconds`. Returns when the container has exited."""
