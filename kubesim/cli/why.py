@@ -19,7 +19,7 @@ from kubesim.cli.why_overview import show_overview
 from kubesim.cli.why_printer import show
 from kubesim.serve.errors import ServiceError
 
-COMMAND = re.compile(r"(?<=`)kubesim (?:node|component|addons) [^`]*")
+COMMAND = re.compile(r"(?<=`)kubesim (?:node|component|addons|ssh|why) [^`]*")
 
 Body = dict[str, Any]
 
@@ -84,7 +84,7 @@ def why(
     else:
         answer = of_cluster(home, profile_name, body | {"at": at or ""})
         given = {"-p": profile_name} if is_given("profile_name") else {}
-        if given and wanted:
+        if given:
             add_profile(answer, profile_name)
         if "importedFrom" in answer and at is None and "from" not in body:
             with suppress(ServiceError):  # The object may exist only in the copy.
@@ -123,17 +123,24 @@ def is_given(parameter: str) -> bool:
 
 def add_commands(overview: dict[str, Any], options: dict[str, str]) -> None:
     """Adds the command that explains each problem."""
-    words = [word for option in options.items() if option[1] for word in option]
     for problem in overview["problems"]:
+        own = options | {"-n": problem.get("namespace") or options["-n"]}
+        words = [word for option in own.items() if option[1] for word in option]
         names = problem["objects"]
         problem["command"] = shlex.join(["kubesim", "why", names[0], *words]) if names else ""
 
 
 def add_profile(answer: dict[str, Any], profile_name: str) -> None:
     """Makes the kubesim commands in the remedies address the cluster that was asked."""
+
+    def addressed(remedy: str) -> str:
+        return COMMAND.sub(lambda match: f"{match[0]} -p {profile_name}", remedy)
+
+    for problem in answer.get("problems", ()):
+        problem["remedy"] = addressed(problem.get("remedy", ""))
     for part in (answer, answer.get("summary", {})):
         for place, remedy in enumerate(part.get("remedies", ())):
-            part["remedies"][place] = COMMAND.sub(lambda match: f"{match[0]} -p {profile_name}", remedy)
+            part["remedies"][place] = addressed(remedy)
 
 
 def of_cluster(home: Path, profile_name: str, body: Body) -> dict[str, Any]:

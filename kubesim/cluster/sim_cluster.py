@@ -179,6 +179,7 @@ class SimCluster(ClusterReader):
         self._observing.append(loop.create_task(self.observer.run(), name="observer"))
         self._observing.append(loop.create_task(self._definitions.run(), name="observer/definitions"))
         self.pod_network.attempts.pods = lambda: self.observer.latest.get("Pod", {})
+        self.pod_network.attempts.get = self.get
         self.pod_network.start()
         await self.observer.wait_synced()
         if self.nodes:

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 
 from kubesim.api.traffic import TCP
 from kubesim.containers.container import Container
-from kubesim.containers.listening import declared_ports, listener_of, numbers_in
+from kubesim.containers.listening import declared_ports, listener_of, listens_at, numbers_in
 from kubesim.containers.prediction import COMMON
 from kubesim.containers.running_container import ANY, RunningContainer
 
@@ -45,6 +45,12 @@ def _candidate_ports(inside: RunningContainer) -> set[int]:
         ports |= {*ANY, 8000, *numbers_in((*listener.words, *values)), *(known.ports if known else ())}
         ports |= {port for port, _ in declared_ports(container.spec)}
     return ports
+
+
+def is_about_to_listen(container: Container, port: int, now_ns: int) -> bool:
+    """Whether a port is closed only because the container's program has not finished starting."""
+    is_starting = (now_ns - container.started_ns) / 1e9 < container.behaviour.ready_after_seconds
+    return is_starting and listens_at(container, port)
 
 
 def describe_ports(ports: Sequence[str]) -> str:

@@ -121,10 +121,11 @@ class ImageManager:
         if wait_ns:
             message = f'Back-off pulling image "{image}"'
             self._events.normal(pod, container.name, "BackOff", message)
-            decision = self._back_off_decision(key, part, image, missing)
+            decision = self._back_off_decision(key, part, image, missing, is_present=is_present)
             raise StartError("ImagePullBackOff", f"{message}: {self._messages[key]}", decision, retry_ns=wait_ns)
         if key in self._messages:
-            self._decisions.record(pod, PULLING_AGAIN(part=part, image=image, error=self._messages[key]))
+            decision = PULLING_AGAIN(part=part, image=image, error=self._messages[key], is_present=is_present)
+            self._decisions.record(pod, decision)
         elif not (is_present or self._runtime.is_hollow):
             self._decisions.record(pod, PULLING(part=part, image=image))
         self._events.normal(pod, container.name, "Pulling", f'Pulling image "{image}"')
@@ -137,7 +138,9 @@ class ImageManager:
             reason, status_message = eval_cri_pull_error(image, description)
             self._messages[key] = f"{reason}: {status_message}"
             self._events.warning(pod, container.name, "Failed", f'Failed to pull image "{image}": {description}')
-            raise StartError(reason, status_message, self._back_off_decision(key, part, image, missing)) from None
+            raise StartError(
+                reason, status_message, self._back_off_decision(key, part, image, missing, is_present=is_present)
+            ) from None
         took = format_duration(took_ns)
         waited = format_duration(self._clock.now_ns() - began_ns)
         message = (
@@ -148,7 +151,9 @@ class ImageManager:
             message += f" {ASSUMED_IMAGE}"
         self._events.normal(pod, container.name, "Pulled", message)
 
-    def _back_off_decision(self, key: str, part: str, image: str, missing_secrets: list[str]) -> Decision:
+    def _back_off_decision(
+        self, key: str, part: str, image: str, missing_secrets: list[str], *, is_present: bool
+    ) -> Decision:
         rule = PULL_SECRET_MISSING if missing_secrets else PULL_BACK_OFF
         wait_ns = self._back_off.remaining_since_update_ns(key, self._clock.now_ns())
         return rule(
@@ -156,6 +161,7 @@ class ImageManager:
             image=image,
             error=self._messages[key],
             secrets=missing_secrets,
+            is_present=is_present,
             delay=self._back_off.delay_seconds(key),
             wait_seconds=wait_ns / NANOSECONDS_PER_SECOND,
         )

@@ -16,6 +16,7 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import ATTEMPT_FAILED, Addresses, Connection, HttpCall, Name, Reply
+from kubesim.proxy.attempt_masking import Lookup, without_secrets
 from kubesim.sim import Record, Simulation
 
 RECORDS_MAX = 400
@@ -31,6 +32,7 @@ class AttemptLog:
 
     def __init__(self, sim: Simulation) -> None:
         self.pods: Callable[[], Mapping[str, Stored]] = dict  # Returns the cluster's Pods, by key.
+        self.get: Lookup = lambda _resource, _key: None  # Returns any object of the cluster.
         self._sim = sim
         self._failing: dict[Key, Attempt] = {}  # The latest failures that no success has followed.
         self._resolved = ("", "", 0)  # The source, the first label and the time of the latest successful lookup.
@@ -109,7 +111,7 @@ class AttemptLog:
 
     def _append(self, attempt: Attempt) -> None:
         trace = self._sim.trace
-        record = trace.publish(ATTEMPT_FAILED, **msgspec.to_builtins(attempt))
+        record = trace.publish(ATTEMPT_FAILED, **msgspec.to_builtins(without_secrets(attempt, self.get)))
         if len(trace.attempts) >= RECORDS_MAX:
             trace.attempts = _without_repeats(trace.attempts)[-RECORDS_MAX // 2 :]
         trace.attempts.append(record)

@@ -12,6 +12,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.attempts import STILL_STARTING
 from kubesim.api.traffic import (
     ANSWERED,
     CONNECTED,
@@ -28,7 +29,7 @@ from kubesim.api.traffic import (
     containers_on,
     program_of,
 )
-from kubesim.containers.diagnosis import describe_ports
+from kubesim.containers.diagnosis import describe_ports, is_about_to_listen
 from kubesim.containers.http_message import HttpRequest
 from kubesim.containers.listening import listener_of
 from kubesim.containers.server_notices import protocol_notice
@@ -82,7 +83,10 @@ class PodPorts:
                     return await self._in_time(connection, container, reply)
         if uids and connection.destination != self._address:
             words = f"no process listens on port {connection.port}"
-            if ports := self._runtime.open_ports(uids[0], connection.protocol):
+            running = self._runtime.pod_status(uids[0]).running()
+            if any(is_about_to_listen(each, connection.port, self._sim.clock.now_ns()) for each in running):
+                words += STILL_STARTING
+            elif ports := self._runtime.open_ports(uids[0], connection.protocol):
                 words += f"; the Pod listens on {describe_ports(ports)}"
         else:
             words = f"no process listens on port {connection.port} of {self._node}"

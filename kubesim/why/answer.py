@@ -24,6 +24,7 @@ from kubesim.why.attempts import with_attempts
 from kubesim.why.blockers import BlockerSearch, autoscaler_reports
 from kubesim.why.changes import Chain, explain_changes, own_changes
 from kubesim.why.checks import eviction_check
+from kubesim.why.connectivity import with_findings
 from kubesim.why.evidence import with_evidence
 from kubesim.why.facts import with_facts
 from kubesim.why.ingress_backends import with_backends
@@ -33,6 +34,7 @@ from kubesim.why.outages import outage
 from kubesim.why.past import History
 from kubesim.why.recent import earlier_actions
 from kubesim.why.relevance import cause_first, distinct, distinct_remedies, is_pod_failure, unreported
+from kubesim.why.remedies import with_specific_remedies
 from kubesim.why.reports import reports_first
 from kubesim.why.standing import Standing, standing_of
 from kubesim.why.state import EXISTS, describe_state, pods_on
@@ -131,6 +133,8 @@ def why(past: History, resource: Resource, key: str, *, attempts: bool = True) -
         reasons = with_backends(past, stored, reasons, partial(blockers_of, past))
     if stored is not None and attempts:
         reasons = with_attempts(past, stored, reasons, partial(blockers_of, past))
+        reasons = with_findings(past, stored, reasons)
+    reasons = with_specific_remedies(past, reasons)
     reasons += [] if stored is None else distinct(omissions(past, stored))
     changes = distinct(each for each in changes if each not in reasons)
     absent = "is gone" if has_existed else "does not exist"

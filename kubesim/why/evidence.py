@@ -9,13 +9,15 @@ import re
 
 from msgspec.structs import replace
 
-from kubesim.api.meta import controller_of
+from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import describe_decision
 from kubesim.sim import DecisionRecord, Effect
+from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.crashes import Failure, describe_crash
 from kubesim.why.past import History
 from kubesim.why.probe_failures import PROBE_KILL, PROBES, describe_probe
+from kubesim.why.reports import container_statuses
 from kubesim.why.statement import Statement, age
 from kubesim.why.volumes import lost_files
 
@@ -102,9 +104,21 @@ def _describe(past: History, failure: Failure, statement: Statement) -> list[Sta
     found = describe_probe(failure) if record.rule.id in PROBES else describe_crash(past, failure)
     if found and record.rule.effect is Effect.ACTS and not statement.rule.startswith(CRASH_LOOP):
         text = found[0].text
-        when = age(record.time_ns, past.now_ns).capitalize()
+        when = age(_time_of(past, failure), past.now_ns).capitalize()
         found[0] = replace(found[0], text=f"{when}, {text[0].lower()}{text[1:]}", time_ns=record.time_ns)
     return found
+
+
+def _time_of(past: History, failure: Failure) -> int:
+    """When a failure happened. The kubelet decides to restart a container only after the backoff."""
+    record = failure.record
+    pod = past.get("Pod", failure.pod.key, record.after) if record.rule.id in RESTARTS else None
+    for status in container_statuses(pod.object) if pod else ():
+        end = field(status, "state.terminated") or field(status, "lastState.terminated") or {}
+        if status["name"] == failure.spec["name"] and not field(status, "state.running") and end.get("finishedAt"):
+            ended_ns = parse_timestamp_ns(end["finishedAt"]) - past.began_unix_ns
+            return min(record.time_ns, ended_ns)
+    return record.time_ns
 
 
 def _place_of(statement: Statement, earlier: list[Statement]) -> int:

@@ -26,7 +26,10 @@ GRACE_SECONDS = 30  # For this long, an object that reports no error is only on 
 METRICS_SECONDS = 120  # An HPA has no metrics for new Pods.
 RESTART_SECONDS = 300  # A container that ran for this long before it was restarted is not in a crash loop.
 WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
-CHECKED_KINDS = ("Node", "Deployment", "Service", "Ingress", "PersistentVolumeClaim", "HorizontalPodAutoscaler")
+CHECKED_KINDS = (
+    "Node", "Deployment", "Service", "Ingress", "PersistentVolumeClaim", "HorizontalPodAutoscaler", "ConfigMap",
+    "Secret",
+)  # fmt: skip
 
 
 class Suspect(NamedTuple):
@@ -62,9 +65,9 @@ class Health:
             self._add(node, node)
         pods: dict[str, list[Stored]] = {}
         for pod in self.pods:
-            pods.setdefault(self._owner_of(pod).uid, []).append(pod)
+            pods.setdefault(self.owner_of(pod).uid, []).append(pod)
         for each in (*self._workloads.values(), *self.pods):
-            if self._owner_of(each) is each:
+            if self.owner_of(each) is each:
                 self._check_workload(each, pods.get(each.uid, []))
         self._check_claims()
         self._check_services()
@@ -85,7 +88,7 @@ class Health:
         nodes = filter(None, (self._past.get("Node", name) for name in names if name))
         return {each.name: each for each in nodes if not is_ready(each.object) or node_outage(self._past, each.name)}
 
-    def _owner_of(self, stored: Stored) -> Stored:
+    def owner_of(self, stored: Stored) -> Stored:
         """The Deployment of a Pod, for example, or else the object itself. A Job is not replaced with its CronJob."""
         for _ in range(2):
             owner = self._workloads.get((controller_of(stored.object) or {}).get("uid", ""))
@@ -186,7 +189,7 @@ class Health:
         }
         for claim in self._living("PersistentVolumeClaim"):
             user = users.get(claim.name)
-            suspect = None if user is None else self._suspect_of.get(self._owner_of(user).uid)
+            suspect = None if user is None else self._suspect_of.get(self.owner_of(user).uid)
             if self._is_stuck(claim.object):
                 self._add(claim, claim)
             elif field(claim.object, "status.phase") == "Bound":
@@ -219,7 +222,7 @@ class Health:
             pods = [pod for pod in self.pods if selector <= labels_of(pod.object).items()]
             if any(is_ready(pod.object) for pod in pods) and not (has_slices and field(service.object, "spec.ports")):
                 continue
-            owners = [self._owner_of(pod) for pod in pods] or [
+            owners = [self.owner_of(pod) for pod in pods] or [
                 each
                 for each in self._workloads.values()
                 if selector <= (field(each.object, "spec.template.metadata.labels") or {}).items()
@@ -263,8 +266,7 @@ class Health:
         self._suspect_of.setdefault(affected.uid, suspect)
 
     def _living(self, kind: str) -> list[Stored]:
-        found = self._past.living(kind, naming=f'"{self._namespace}"')
-        return [each for each in found if each.namespace == self._namespace]
+        return self._past.living_in(kind, self._namespace)
 
     def _is_stuck(self, obj: Object) -> bool:
         """Whether a deleted object should be gone by now. The deletionTimestamp is the end of its grace period."""

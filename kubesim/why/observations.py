@@ -80,7 +80,7 @@ def restrictions(past: History, stored: Stored, standing: Standing) -> Iterator[
         yield from _node_restrictions(stored, standing)
         yield from _exhausted_resources(past, stored)
     elif stored.object["kind"] == "Service":
-        yield from _pending_load_balancer(stored)
+        yield from pending_load_balancer(stored)
 
 
 def fixed_node(stored: Stored) -> Iterator[Statement]:
@@ -114,15 +114,12 @@ def _node_restrictions(node: Stored, standing: Standing) -> Iterator[Statement]:
 
 def _exhausted_resources(past: History, node: Stored) -> Iterator[Statement]:
     allocatable = (node.object.get("status") or {}).get("allocatable") or {}
-    pods = [pod.object for pod in pods_on(past, node.name) if not _is_finished(pod.object)]
-    containers = [container for pod in pods for container in pod["spec"].get("containers") or ()]
+    pods = [pod for pod in pods_on(past, node.name) if not _is_finished(pod.object)]
     for resource, style in (("cpu", DECIMAL_SI), ("memory", BINARY_SI)):
         total = milli(allocatable.get(resource, "0"))
-        requested = sum(
-            milli(((each.get("resources") or {}).get("requests") or {}).get(resource, "0")) for each in containers
-        )
-        if total and requested >= ALMOST_FULL * total:
-            amounts = f"{format_quantity(requested, style)} of {format_quantity(total, style)}"
+        used = requested(pods, resource)
+        if total and used >= ALMOST_FULL * total:
+            amounts = f"{format_quantity(used, style)} of {format_quantity(total, style)}"
             yield Statement(
                 f"The Pods on {node.name} request {amounts} allocatable {resource}. The scheduler only adds a Pod "
                 "whose request fits into the rest, whatever the actual usage is.",
@@ -132,6 +129,12 @@ def _exhausted_resources(past: History, node: Stored) -> Iterator[Statement]:
         yield Statement(f"Node {node.name} has reached its limit of {pluralize(len(pods), 'Pod')}.")
 
 
+def requested(pods: list[Stored], resource: str) -> int:
+    """The sum of the requests of some Pods' containers, in thousandths."""
+    containers = (container for pod in pods for container in pod.object["spec"].get("containers") or ())
+    return sum(milli((field(each, "resources.requests") or {}).get(resource, "0")) for each in containers)
+
+
 def selected_pods(past: History, service: Stored) -> list[Stored]:
     """The Pods that match the selector of a Service."""
     selector = (service.object.get("spec") or {}).get("selector")
@@ -139,7 +142,8 @@ def selected_pods(past: History, service: Stored) -> list[Stored]:
     return [pod for pod in pods if equality_selector(selector).matches(labels_of(pod.object))]
 
 
-def _pending_load_balancer(service: Stored) -> Iterator[Statement]:
+def pending_load_balancer(service: Stored) -> Iterator[Statement]:
+    """Reports a Service of the type LoadBalancer that has no external IP."""
     has_address = field(service.object, "status.loadBalancer.ingress")
     if field(service.object, "spec.type") == "LoadBalancer" and not has_address:
         yield Statement(

@@ -45,6 +45,8 @@ def outage(past: History, process: str) -> Statement | None:
     verb = fault.fields["verb"]
     seconds = (past.now_ns - fault.time_ns) / 1e9
     ago = age(fault.time_ns, past.now_ns)
+    if verb == "crash" and past.inspection is not None and (manifest := past.inspection.manifests.get(name)):
+        return Statement(f"The {name} stopped running {ago}. {manifest.text}", manifest.remedy, is_cause=True)
     if verb in BREAKS:
         return Statement(
             f"{_describe_process(past, name)} {describe_fault(verb)} {ago}.", _remedy(past, name, verb), is_cause=True

@@ -1,12 +1,13 @@
 """Lists what is wrong in a namespace: one problem for each root cause, with the objects that it affects.
 
-`health.py` selects the objects, and `why` explains one object of each.
+`health.py` selects the objects whose status shows trouble, and `why` explains one object of each. `connectivity.py` and
+`references/namespace.py` find the faults that no status shows.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 import msgspec
 
@@ -15,17 +16,24 @@ from kubesim.api.resources import find_resource
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.auth.attributes import forbidden_message
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX
+from kubesim.history.decision_text import format_list
 from kubesim.history.narration.formats import date
+from kubesim.plurals import pluralize
 from kubesim.why.answer import why
 from kubesim.why.attempts import unresolved_attempts
+from kubesim.why.connectivity import network_findings
+from kubesim.why.findings import Finding
 from kubesim.why.health import CHECKED_KINDS, Health, Suspect
 from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, node_outage, outage
 from kubesim.why.past import History
+from kubesim.why.references.namespace import reference_findings
 from kubesim.why.references.permissions import REFUSED, Denial, request_of
 from kubesim.why.state import describe_state
 
 EXPLAINED_MAX = 20  # Further objects are only named, which bounds the time of an overview.
+NAMESPACES_MAX = 20  # Of the other namespaces, this many are searched for objects in trouble.
 REFUSAL_SECONDS = 600
+ROUTING_KINDS = ("Service", "Ingress")  # They can have a fault of their own while their Pods are in trouble.
 NUMBERS = re.compile(r"\d+(?: min \d+)?(?= ?(?:s|min|m|h|times?)\b)")
 
 
@@ -35,12 +43,98 @@ class Problem(msgspec.Struct):
     cause: str
     objects: list[str]  # Those that it affects; the first one has the details.
     now: str = ""  # The state of the first object.
+    namespace: str = ""  # That of the first object, if it is another one.
+    remedy: str = ""  # Only if there is no object to ask about.
 
 
 def overview(past: History, namespace: str) -> Object:
     """Returns the problems of a namespace as data for JSON."""
     health = Health(past, namespace)
     suspects = list(health.suspects())
+    findings = _new_findings(past, health, suspects, namespace)
+    faults = [each for each in findings if not each.may_be_intended]
+    problems = [
+        *_status_problems(past, suspects),
+        *(_problem_of(past, health, each, namespace) for each in faults[:EXPLAINED_MAX]),
+    ]
+    listed = {name for problem in problems for name in problem.objects}
+    attempts = [each for each in _failed_attempts(past, namespace) if each.objects[0] not in listed]
+    problems += [each for each in attempts if not any(fault.text in each.cause for fault in faults)]
+    problems += _refusals(past, namespace)
+    unexplained = [each.objects[0] for each in suspects[EXPLAINED_MAX:]]
+    unexplained += [each.objects[0] for each in faults[EXPLAINED_MAX:]]
+    starting = [] if past.inspection is None else past.inspection.starting
+    return {
+        "namespace": namespace,
+        "date": date(past.began_unix_ns, past.now_ns / 1e9),
+        "seconds": past.now_ns / 1e9,
+        "pods": len(health.pods),
+        "problems": msgspec.to_builtins(problems),
+        "possiblyIntended": [each.text for each in findings if each.may_be_intended][:EXPLAINED_MAX],
+        "unexplained": list(map(_argument, unexplained)),
+        "progressing": _workloads(health, [*health.progressing, *starting]),
+        "unchecked": [kind for kind in CHECKED_KINDS if not past.knows(kind, namespace)],
+        "limits": list(_limits(past, health, listed)),
+        "otherNamespaces": [] if problems else _troubled_namespaces(past, namespace),
+    }
+
+
+def _new_findings(past: History, health: Health, suspects: list[Suspect], namespace: str) -> list[Finding]:
+    """Returns one finding for each object that is not listed for its status, with all that its findings affect."""
+    listed = {each.uid for suspect in suspects for each in suspect.objects if each.object["kind"] not in ROUTING_KINDS}
+    listed |= {suspect.evidence.uid for suspect in suspects}
+    dependents = {each.uid for suspect in suspects for each in suspect.objects}
+    findings = [*network_findings(past), *reference_findings(past, namespace)]
+    found: dict[str, Finding] = {}
+    for finding in sorted(findings, key=lambda each: (each.may_be_intended, bool(each.objects))):
+        key = health.owner_of(finding.objects[0]).uid if finding.objects else finding.text
+        if key in listed or (finding.is_blocked and key in dependents):
+            continue
+        first = found.setdefault(key, finding)
+        if first is not finding and not finding.may_be_intended:
+            found[key] = first._replace(objects=(*first.objects, *finding.objects[1:]))
+    return list(found.values())
+
+
+def _problem_of(past: History, health: Health, finding: Finding, namespace: str) -> Problem:
+    if not finding.objects:
+        return Problem(finding.text, [], remedy=finding.remedy)
+    first = finding.objects[0]
+    cause = f"{finding.text} {_cause_of(past, first, [])}" if finding.is_blocked else finding.text
+    elsewhere = "" if first.namespace == namespace else first.namespace
+    return Problem(cause, _workloads(health, finding.objects), namespace=elsewhere)
+
+
+def _workloads(health: Health, objects: Iterable[Stored]) -> list[str]:
+    """Names some objects. A workload stands for its Pods."""
+    return list(dict.fromkeys(_argument(health.owner_of(each)) for each in objects))
+
+
+def _limits(past: History, health: Health, listed: set[str]) -> Iterator[str]:
+    """Yields what could not be checked, as phrases."""
+    inspection = past.inspection
+    if inspection is None:
+        yield "connections to Services, Ingresses and DNS, which need the current state of a running simulation"
+        return
+    if names := _workloads(health, inspection.not_run):
+        yield f"the connections that the programs of {format_list(names)} open, because kubesim does not run them"
+    if names := [each for each in _workloads(health, inspection.untried_ingresses) if each not in listed]:
+        yield f"the HTTP responses behind {format_list(names)} (try `kubesim why URL`)"
+    if past.living_in("NetworkPolicy", inspection.namespace):
+        yield "whether the NetworkPolicies allow the right clients (try `kubesim why URL --from POD`)"
+    if inspection.skipped_pods:
+        yield f"the ports of {pluralize(inspection.skipped_pods, 'more Pod')}"
+
+
+def _troubled_namespaces(past: History, namespace: str) -> list[str]:
+    """The other namespaces in which the status of an object shows trouble."""
+    used = {key.partition("/")[0] for kind in ("Pod", "Deployment", "Service") for key in past.keys(kind)}
+    others = [name for name in sorted(used - {namespace}) if past.knows("Deployment", name)]
+    return [name for name in others[:NAMESPACES_MAX] if any(Health(past, name).suspects())]
+
+
+def _status_problems(past: History, suspects: list[Suspect]) -> list[Problem]:
+    """Returns the outages of the control plane, and the objects in trouble grouped by their cause."""
     outages = [found.text for name in ("apiserver", CONTROLLER_MANAGER, SCHEDULER) if (found := outage(past, name))]
     groups: dict[object, Problem] = {text: Problem(text, []) for text in outages}
     silence = _common_silence(past)
@@ -51,19 +145,7 @@ def overview(past: History, namespace: str) -> Object:
         problem = groups.setdefault(key, Problem(cause, []))
         problem.now = problem.now or _state_of(past, suspect.objects[0])
         problem.objects = list(dict.fromkeys([*problem.objects, *map(_argument, suspect.objects)]))
-    listed = {name for problem in groups.values() for name in problem.objects}
-    attempts = (each for each in _failed_attempts(past, namespace) if each.objects[0] not in listed)
-    problems = [*groups.values(), *attempts, *_refusals(past, namespace)]
-    return {
-        "namespace": namespace,
-        "date": date(past.began_unix_ns, past.now_ns / 1e9),
-        "seconds": past.now_ns / 1e9,
-        "pods": len(health.pods),
-        "problems": msgspec.to_builtins(problems),
-        "unexplained": [_argument(each.objects[0]) for each in suspects[EXPLAINED_MAX:]],
-        "progressing": list(map(_argument, health.progressing)),
-        "unchecked": [kind for kind in CHECKED_KINDS if not past.knows(kind, namespace)],
-    }
+    return list(groups.values())
 
 
 def _common_silence(past: History) -> str:

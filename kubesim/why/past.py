@@ -9,6 +9,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
+from copy import copy
 from functools import cached_property
 from itertools import islice
 from operator import attrgetter
@@ -50,6 +51,7 @@ from kubesim.history.stored_past import (
     time_of,
 )
 from kubesim.sim import Cause, DecisionRecord, Origin, Record
+from kubesim.why.findings import Inspection
 
 RECENT_MAX = 100  # This many of an object's latest changes are all read.
 TURNS_MAX = 20  # Of the older changes, this many that changed the spec or a condition are read.
@@ -69,6 +71,8 @@ class History(Interpreter):
         self.source = Source.RUN
         self.import_directory = ""  # For a running copy of an imported cluster: the directory of its scenario.
         self.context = ""  # For a snapshot that was just read from a real cluster: its context in the kubeconfig.
+        self.inspection: Inspection | None = None  # Only for the current state of a running simulation.
+        self._revision = 0  # The default revision of `get`, `last_state` and `living`.
         self._interpretations: dict[int, InterpretedChange] = {}
         self._about: dict[str, list[int]] = {}
         self._scope: Scope | None = None  # None if nothing was left out.
@@ -118,12 +122,22 @@ class History(Interpreter):
 
     def get(self, kind: str, key: str, revision: int = 0) -> Stored | None:
         """One object as it was at `revision` (0: now)."""
-        last = next(self._back(self.revisions(f"{kind} {key}"), revision), None)
+        last = next(self._back(self.revisions(f"{kind} {key}"), revision or self._revision), None)
         return None if last is None or last.change.verb == DELETED else last.change.new
+
+    def living_in(self, kind: str, namespace: str) -> list[Stored]:
+        """The objects of a kind in one namespace, sorted by key."""
+        return [each for each in self.living(kind, naming=f'"{namespace}"') if each.namespace == namespace]
+
+    def as_of(self, revision: int) -> History:
+        """The same history, in which `get` and `living` return the objects of an earlier revision."""
+        earlier = copy(self)
+        earlier._revision = revision
+        return earlier
 
     def last_state(self, kind: str, key: str) -> Stored | None:
         """The current or last state of an object; None if it never existed."""
-        return next((each.change.new for each in self._back(self.revisions(f"{kind} {key}"))), None)
+        return next((each.change.new for each in self._back(self.revisions(f"{kind} {key}"), self._revision)), None)
 
     def life(self, name: str, until: int = 0) -> Iterator[Write]:
         """Yields an object's changes from a revision (0: now) back to its creation.
@@ -333,6 +347,7 @@ class ClusterHistory(History):
     def living(self, kind: str, revision: int = 0, *, naming: str = "") -> list[Stored]:
         prefix = self._prefix(kind)
         text = naming.encode()
+        revision = revision or self._revision
         if (kind, revision) not in self._living:
             self._living[kind, revision] = self._stored.view.range(prefix, revision or self._stored.end)
         return [found for kv in self._living[kind, revision] if text in kv.value and (found := self._object(kv))]

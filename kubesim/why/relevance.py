@@ -32,6 +32,8 @@ NODE_RECOVERY = (
     "statefulset.pod-terminating",
     "deployment.recreate-waits",
 )
+# The node controller's reactions to an outage, which is reported as a fact with its own remedy.
+NODE_REACTIONS = ("node.heartbeat.", "node.no-execute.", "node.pod.", "node.no-schedule.conditions")
 FIX_NOT_APPLIED = "statefulset.broken-pod-blocks-update"  # The Pod's own failure is that of an earlier template.
 POD_FAILURES = ("kubelet.termination.evicted", "kubelet.admission.")
 
@@ -65,6 +67,21 @@ def distinct_remedies(reasons: list[Statement]) -> list[str]:
     """Returns the remedies, beginning at the root cause, without those that repeat another one."""
     deepest_first = sorted(reasons, key=lambda each: -each.depth)
     return list(dict.fromkeys(each.remedy for each in deepest_first if each.remedy and not _is_covered(each, reasons)))
+
+
+def without_consequences(reasons: list[Statement]) -> list[Statement]:
+    """Returns the statements whose remedy is for a root cause, and not for a wait that ends with that cause."""
+    return [each for each in reasons if not _is_consequence(each, reasons)]
+
+
+def _is_consequence(statement: Statement, reasons: list[Statement]) -> bool:
+    if statement.rule.startswith(NODE_REACTIONS):
+        return any(each.is_cause and each.remedy and each.decision is None for each in reasons)
+    if statement.rule in NODE_RECOVERY:  # They say how to get a Pod off a node that cannot be repaired.
+        return False
+    deeper = [each for each in reasons if each.depth > statement.depth]
+    is_followed = any(each.decision and each.decision.subject in statement.waits_for for each in deeper)
+    return is_followed and any(each.remedy for each in deeper)
 
 
 def _is_covered(statement: Statement, reasons: list[Statement]) -> bool:

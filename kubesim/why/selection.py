@@ -11,20 +11,27 @@ from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, match
 from kubesim.why.past import History
 from kubesim.why.statement import Statement
 
+FOREIGN_PODS_REMEDY = "Give those Pods other labels, or create the workload with a more specific selector."
+
+
+def scale_target(past: History, autoscaler: Stored) -> Stored | None:
+    """The Deployment or StatefulSet that an HPA scales."""
+    reference = autoscaler.object["spec"]["scaleTargetRef"]
+    if reference["kind"] not in ("Deployment", "StatefulSet"):
+        return None
+    return past.get(reference["kind"], f"{autoscaler.namespace}/{reference['name']}")
+
 
 def foreign_pods(past: History, autoscaler: Stored, _: list[Statement]) -> Iterator[Statement]:
     """Reports the Pods that an HPA measures although they do not belong to its target."""
-    reference = autoscaler.object["spec"]["scaleTargetRef"]
-    if reference["kind"] not in ("Deployment", "StatefulSet"):
-        return
-    target = past.get(reference["kind"], f"{autoscaler.namespace}/{reference['name']}")
+    target = scale_target(past, autoscaler)
     if target is None:
         return
     if foreign := [pod.name for pod in matching_pods(past, target) if not is_controlled_by(past, pod, target)]:
         yield Statement(
-            f"The selector of {reference['kind']} {target.name} also matches Pods that it does not own: "
+            f"The selector of {target.object['kind']} {target.name} also matches Pods that it does not own: "
             f"{format_list(foreign)}. An HPA finds Pods by that selector, so it counts these too.",
-            "Give those Pods other labels, or create the workload with a more specific selector.",
+            FOREIGN_PODS_REMEDY,
         )
 
 

@@ -139,12 +139,13 @@ def _disruption_budget_state(_: History, budget: Object) -> str:
 def _service_state(past: History, service: Object) -> str:
     if (service.get("spec") or {}).get("type") == "ExternalName":
         return f"is a DNS alias for {service['spec'].get('externalName')}"
-    if past.source is Source.SNAPSHOT and not _slices_of(past, service):
+    if past.source is Source.SNAPSHOT and not slices_of(past, service):
         return EXISTS  # The snapshot may lack the EndpointSlices.
     return f"has {pluralize(ready_endpoints(past, service), 'ready endpoint')}"
 
 
-def _slices_of(past: History, service: Object) -> list[Object]:
+def slices_of(past: History, service: Object) -> list[Object]:
+    """The EndpointSlices of a Service."""
     metadata = service["metadata"]
     return [
         each.object
@@ -158,7 +159,7 @@ def ready_endpoints(past: History, service: Object) -> int:
     """The number of addresses to which a Service forwards."""
     ready = {
         address
-        for each in _slices_of(past, service)
+        for each in slices_of(past, service)
         if each.get("ports") or not service["spec"].get("ports")  # Without its named port, a Pod gets no traffic.
         for endpoint in each.get("endpoints") or ()
         if (endpoint.get("conditions") or {}).get("ready")

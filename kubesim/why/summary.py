@@ -8,7 +8,7 @@ from typing import NamedTuple
 from kubesim.history.decision_text import describe_briefly
 from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.words import describe_fault
-from kubesim.why.relevance import RELAYS, distinct_remedies
+from kubesim.why.relevance import RELAYS, distinct_remedies, without_consequences
 from kubesim.why.standing import ROUTINE
 from kubesim.why.statement import Statement, age
 
@@ -46,7 +46,7 @@ def summarize(
         and not (is_usual and _is_start(each))
         and not (place and _is_background(each, has_outage))
     ]
-    remedies = distinct_remedies([each for each in reasons if each in kept or each.concise == ""])
+    remedies = distinct_remedies([each for each in without_consequences(reasons) if each in kept or each.concise == ""])
     for retry in (each.decision.values.get(RETRY) for each in reasons if each.decision):
         remedies = [each.removesuffix(f" {retry}") for each in remedies]
     if kept:

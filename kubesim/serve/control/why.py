@@ -28,6 +28,7 @@ from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.clock import UNIX_EPOCH, parse_timestamp_ns
 from kubesim.why import ClusterHistory, History, why
 from kubesim.why.answer import as_data, awaited_as_data
+from kubesim.why.inspection import inspected_history
 from kubesim.why.overview import overview
 from kubesim.why.refusal import why_refused
 from kubesim.why.reports import lacks_pods
@@ -51,10 +52,9 @@ async def explain_object(cluster: SimCluster, body: Body) -> Fields:
         return await explain_symptom(cluster, body)
     clock = cluster.sim.clock
     until_ns = moment(clock, str(body.get("at") or "")) if body.get("at") else None
-    past = ClusterHistory(cluster, until_ns)
-    answer = await off_loop(
-        lambda: answer_as_data(past, str(body.get("object") or ""), str(body.get("namespace") or "default"))
-    )
+    namespace = str(body.get("namespace") or "default")
+    past = await inspected_history(cluster, namespace) if until_ns is None else ClusterHistory(cluster, until_ns)
+    answer = await off_loop(lambda: answer_as_data(past, str(body.get("object") or ""), namespace))
     if cluster.gate.waiting and until_ns is None and "notes" in answer:
         answer["notes"].append(PAUSED)
         answer["said"].append(PAUSED)

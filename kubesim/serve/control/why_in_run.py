@@ -10,7 +10,7 @@ from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.serve.control.symptom import explain_symptom
 from kubesim.serve.control.why import Body, Fields, answer_as_data
 from kubesim.sim import run
-from kubesim.why import ClusterHistory
+from kubesim.why.inspection import inspected_history
 
 SAME_INSTANT_SECONDS = 1e-6  # Steps at the requested time run first.
 
@@ -30,7 +30,8 @@ async def _ask(scenario: ScenarioRun, seconds: float | None, body: Body) -> Fiel
             if "from" in body:
                 answer = await explain_symptom(cluster, body)
             else:
-                answer = answer_as_data(ClusterHistory(cluster, until_ns), body["object"], body["namespace"])
+                past = await inspected_history(cluster, body["namespace"], until_ns)
+                answer = answer_as_data(past, body["object"], body["namespace"])
         finally:
             playing.cancel()
     answer.pop("importedFrom", None)

@@ -15,6 +15,8 @@ from kubesim.api.traffic import ATTEMPT_FAILED
 from kubesim.why.past import History
 
 CASES_MAX = 50
+# Browsers request these paths by themselves, and most sites do not have them.
+AUTOMATIC_PATHS = ("/favicon.ico", "/apple-touch-icon", "/.well-known/appspecific/")
 
 
 class Case(NamedTuple):
@@ -46,6 +48,8 @@ def recorded_cases(past: History) -> Iterator[Case]:
         try:
             attempt = msgspec.convert(record.fields, Attempt)
         except msgspec.ValidationError:  # A recording may have been edited.
+            continue
+        if attempt.status == "HTTP 404" and attempt.path.startswith(AUTOMATIC_PATHS):
             continue
         key = (attempt.source, attempt.host, attempt.port, attempt.path)
         if attempt.has_recovered:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubesim.api.attempts import STILL_STARTING
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
@@ -15,6 +16,8 @@ from kubesim.why.outages import node_outage
 from kubesim.why.past import History
 from kubesim.why.state import ready_endpoints
 
+ANY_ADDRESS_REMEDY = "Only a program that listens on 0.0.0.0 accepts connections from outside its Pod."
+READINESS_REMEDY = "With a readinessProbe, a Pod gets traffic only when its program can serve it."
 STARTING_SECONDS = 120  # A program that fails for this long after its start, and then works, was still starting.
 
 
@@ -135,16 +138,22 @@ def _at_pod(past: History, case: Case, then: Stored, service: Stored | None) -> 
         return Cause(f"It was sent to {name} on {node.name}.", blocked=node)
     if then.metadata.deletion_timestamp:
         return _terminating(then, name, service)
-    if not running_since(then.object):
+    is_starting = failure.reason.endswith(STILL_STARTING)
+    if not running_since(then.object) and not is_starting:
         return Cause(f"{name} had no running container.", blocked=pod, persists=pod is not None)
     if service is not None and (starting := _starting(past, case, then, service)) is not None:
         return starting
+    if is_starting:
+        text = f"The program in {name} was still starting, and did not listen on port {failure.port} yet."
+        return Cause(text, "" if service is None else READINESS_REMEDY, persists=not case.revision)
     text = _response(case, name)
     if service is not None and failure.status == REFUSED:
         text = f"{_forwarding(service, failure.port)} {text}".lstrip()
     elif case.attempt.address == "127.0.0.1":
         text = f"In a Pod, localhost is that Pod itself. {text}"
     persists = pod is not None and (service is None or _still_forwards(past, service, pod, failure.port))
+    if failure.status == REFUSED and past.inspection is not None:
+        persists = persists and (then.key, failure.port) not in past.inspection.open_ports
     return Cause(text, _remedy(failure.reason, case), persists=persists)
 
 
@@ -169,7 +178,7 @@ def _response(case: Case, name: str) -> str:
 
 def _remedy(reason: str, case: Case) -> str:
     if "only at 127.0.0.1" in reason and case.attempt.failure.status == REFUSED:
-        return "Only a program that listens on 0.0.0.0 accepts connections from outside its Pod."
+        return ANY_ADDRESS_REMEDY
     return ""
 
 
@@ -183,6 +192,11 @@ def _forwarding(service: Stored, pod_port: int) -> str:
     port = _targets(service, pod_port)
     if port is None or (port["targetPort"] != pod_port and len(_ports(service)) > 1):
         return ""
+    return describe_forwarding(service, port)
+
+
+def describe_forwarding(service: Stored, port: Object) -> str:
+    """Says where a port of a Service leads."""
     default = " (by default, it equals port)" if port["port"] == port["targetPort"] else ""
     return f"Service {service.name} forwards port {port['port']} to targetPort {port['targetPort']}{default}."
 
@@ -204,7 +218,7 @@ def _starting(past: History, case: Case, pod: Stored, service: Stored) -> Cause 
     return Cause(
         f"It went to Pod {pod.name}, which had started {format_seconds(max(1, seconds))} before. That Pod has no "
         f"readiness probe, so it became an endpoint of Service {service.name} as soon as its container ran.",
-        "With a readinessProbe, a Pod gets traffic only when its program can serve it.",
+        READINESS_REMEDY,
     )
 
 

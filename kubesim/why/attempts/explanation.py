@@ -6,7 +6,8 @@ from collections.abc import Callable
 
 from msgspec.structs import replace
 
-from kubesim.api.attempts import Attempt
+from kubesim.api.attempts import MASK, Attempt
+from kubesim.api.meta import field
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import (
     AT_DNS,
@@ -22,8 +23,9 @@ from kubesim.api.traffic import (
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.why.attempts.case import Case, Cause, named, recorded_cases
 from kubesim.why.attempts.connections import failed_connection
+from kubesim.why.attempts.edits import edited_since
 from kubesim.why.attempts.ingresses import controller_response, with_forwarding
-from kubesim.why.attempts.lookups import unknown_name
+from kubesim.why.attempts.lookups import DNS_SERVICE, missing_dns_service, unknown_name
 from kubesim.why.attempts.policies import denied_connection
 from kubesim.why.observations import ROOT_CAUSE
 from kubesim.why.past import History
@@ -63,13 +65,33 @@ def describe_attempt(attempt: Attempt) -> str:
         return f"a connection from {sender} to {attempt.host}:{attempt.port} {outcome}"
     scheme = "https" if attempt.tls else "http"
     port = "" if attempt.port == DEFAULT_PORTS[scheme] else f":{attempt.port}"
-    return f"a request from {sender} to {scheme}://{attempt.host}{port}{attempt.path} {outcome}"
+    return f"a request from {sender} to {scheme}://{attempt.host}{port}/{attempt.path.removeprefix('/')} {outcome}"
 
 
 def find_cause(past: History, case: Case) -> Cause:
-    """Compares what the failed hop needed with the objects that exist now."""
+    """Explains an attempt with the current objects, or with those of its time if its route was edited since."""
+    edited = edited_since(past, case)
+    if not edited:
+        return _cause_at_hop(past, case)
+    earlier = _cause_at_hop(past.as_of(case.revision), case).text
+    text = f"{edited} has changed since."
+    return Cause(f"{text} The cause at that time: {earlier}" if earlier else text, persists=False)
+
+
+def _cause_at_hop(past: History, case: Case) -> Cause:
+    """Compares what the failed hop needed with the objects."""
     attempt = case.attempt
     hop = attempt.failure.hop
+    if attempt.host == MASK and hop in (AT_DNS, AT_INGRESS) and not attempt.ingress:
+        namespace, _, pod = attempt.pod.partition("/")
+        return Cause(
+            "The name is masked, because it is in a Secret of that Pod.",
+            f"Check the name in the Secret. `kubesim why NAME --from {pod} -n {namespace}` explains why it fails.",
+        )
+    if not attempt.port and past.get("Service", DNS_SERVICE) is None:
+        deleted = past.last_state("Service", DNS_SERVICE)
+        if deleted is not None and field(deleted.object, "spec.clusterIP") == attempt.failure.address:
+            return missing_dns_service()
     if hop == AT_DNS:
         return unknown_name(past, attempt)
     if hop == AT_INGRESS:

@@ -16,6 +16,8 @@ from kubesim.why.state import ready_endpoints
 
 PROTOCOL = "nginx.ingress.kubernetes.io/backend-protocol"
 REWRITE = "nginx.ingress.kubernetes.io/rewrite-target"
+PROTOCOL_REMEDY = f"The annotation {PROTOCOL} selects HTTP (the default) or HTTPS for the backend."
+REWRITE_REMEDY = f"If the backend expects another path, the annotation {REWRITE} sets it."
 
 
 def _hosts(ingress: Stored) -> list[str]:
@@ -111,7 +113,7 @@ def with_forwarding(past: History, attempt: Attempt, cause: Cause) -> Cause:
     if attempt.failure.status == NO_TLS or (attempt.failure.status == "HTTP 400" and "HTTPS" in attempt.failure.reason):
         return cause._replace(
             text=f"{name} connects to its backend with {protocol}. {cause.text}",
-            remedy=f"The annotation {PROTOCOL} selects HTTP (the default) or HTTPS for the backend.",
+            remedy=PROTOCOL_REMEDY,
         )
     if attempt.failure.status != "HTTP 404":
         return cause
@@ -121,5 +123,5 @@ def with_forwarding(past: History, attempt: Attempt, cause: Cause) -> Cause:
         return cause._replace(text=f"{passed} {cause.text}")
     return cause._replace(
         text=f"{name} passes the path on unchanged. {cause.text}",
-        remedy="" if attempt.path == "/" else f"If the backend expects another path, the annotation {REWRITE} sets it.",
+        remedy="" if attempt.path == "/" else REWRITE_REMEDY,
     )

@@ -13,6 +13,7 @@ from kubesim.why.attempts.case import Cause, named
 from kubesim.why.past import History
 from kubesim.why.references import describe_missing
 
+DNS_SERVICE = "kube-system/kube-dns"
 SOLVED = Cause("", persists=False)
 
 
@@ -30,7 +31,7 @@ def unknown_name(past: History, attempt: Attempt) -> Cause:
             return Cause(f"{named('Ingress', ingress.key)} has that host, but no address.", blocked=ingress)
         return Cause("The names of Services resolve only inside the cluster.")
     if not attempt.asks_cluster and _services_named(past, labels[:2]):
-        return _other_resolver(past, attempt)
+        return _node_resolver(past, attempt)
     if attempt.status not in ("NXDOMAIN", NO_ADDRESS):
         return Cause(f"The cluster's DNS server returned {attempt.status}.")
     service = past.get("Service", f"{(*labels, namespace)[1]}/{labels[0]}")
@@ -51,6 +52,14 @@ def unknown_name(past: History, attempt: Attempt) -> Cause:
     return _other_name(past, attempt, namespace, labels)
 
 
+def missing_dns_service() -> Cause:
+    """Explains why no query reaches CoreDNS without its Service."""
+    return Cause(
+        "Pods cannot resolve names, because the cluster's DNS Service kube-dns in kube-system does not exist.",
+        "To create it again, run `kubesim addons disable dns`, and then `kubesim addons enable dns`.",
+    )
+
+
 def _services_named(past: History, names: list[str]) -> list[Stored]:
     return [each for name in names for each in past.living("Service", naming=f'"{name}"') if each.name == name]
 
@@ -62,10 +71,15 @@ def _ingress_with_host(past: History, host: str) -> Stored | None:
     return None
 
 
-def _other_resolver(past: History, attempt: Attempt) -> Cause:
+def _node_resolver(past: History, attempt: Attempt) -> Cause:
     pod = past.get("Pod", attempt.pod) if attempt.pod else None
     if pod is None:
         return Cause("The query went to the node's DNS server, which does not know Services.", persists=not attempt.pod)
+    return other_resolver(pod)
+
+
+def other_resolver(pod: Stored) -> Cause:
+    """Explains why a Pod does not query the cluster's DNS server."""
     policy = field(pod.object, "spec.dnsPolicy")
     if policy == "None":
         return Cause(f"Pod {pod.name} has dnsPolicy None, and its dnsConfig does not name the cluster's DNS server.")

@@ -47,12 +47,24 @@ def isolating_policies(past: History, direction: str, connection: ConnectionAtte
 
 
 def denied_connection(past: History, case: Case) -> Cause:
-    """Names the policies, and what each of their rules requires that the connection lacks."""
+    """Explains a recorded denial, which persists if the current policies deny the same connection."""
     direction, connection = connection_of(past, case)
-    policies = isolating_policies(past, direction, connection)
-    namespace_labels = partial(_namespace_labels, past)
-    if not denial_reason(direction, connection, policies, namespace_labels):
+    cause = describe_denial(past, direction, connection)
+    if cause is None:
         return Cause(f"A NetworkPolicy denied it: {case.attempt.failure.reason}.", persists=False)
+    policies = isolating_policies(past, direction, connection)
+    rules = (rule for each in policies for rule in each["spec"].get(direction.lower()) or ())
+    is_port_open = any(is_port_allowed(rule, connection) for rule in rules)
+    translations = _translations(case, direction, connection, is_port_open=is_port_open)
+    return cause._replace(details=(*cause.details, *translations))
+
+
+def describe_denial(past: History, direction: str, connection: ConnectionAttempt) -> Cause | None:
+    """Names the policies, and what each of their rules requires that the connection lacks; None if it is allowed."""
+    policies = isolating_policies(past, direction, connection)
+    namespace_labels = partial(labels_of_namespace, past)
+    if not denial_reason(direction, connection, policies, namespace_labels):
+        return None
     own, other = _own_and_other(direction, connection)
     names = format_list([each["metadata"]["name"] for each in policies])
     subject = f"NetworkPolicy {names} selects" if len(policies) == 1 else f"NetworkPolicies {names} select"
@@ -66,10 +78,9 @@ def denied_connection(past: History, case: Case) -> Cause:
     rules = [(each, rule) for each in policies for rule in each["spec"].get(direction.lower()) or ()]
     rules.sort(key=lambda pair: not is_port_allowed(pair[1], connection))
     details = [_mismatch(*pair, direction, connection, namespace_labels) for pair in rules[:RULES_MAX]]
-    is_port_open = any(is_port_allowed(rule, connection) for _, rule in rules)
     if len(details) == 1 and connection.port != DNS_PORT:
         text += f" {details.pop()}"
-    return Cause(text, details=(*details, *_translations(case, direction, connection, is_port_open=is_port_open)))
+    return Cause(text, details=tuple(details))
 
 
 def allowed_connection(past: History, source: str, address: str, port: int) -> Iterator[str]:
@@ -79,7 +90,7 @@ def allowed_connection(past: History, source: str, address: str, port: int) -> I
         ConnectionEnd(ip, None if pod is None else pod.object) for ip, pod in zip((source, address), pods, strict=True)
     ]
     connection = ConnectionAttempt(ends[0], ends[1], port, TCP)
-    namespace_labels = partial(_namespace_labels, past)
+    namespace_labels = partial(labels_of_namespace, past)
     for direction in (INGRESS, EGRESS):
         own, _ = _own_and_other(direction, connection)
         existing = [each for each in past.living("NetworkPolicy") if each.namespace == own.namespace]
@@ -103,7 +114,8 @@ def _own_and_other(direction: str, connection: ConnectionAttempt) -> tuple[Conne
     return (connection.target, connection.source) if direction == INGRESS else (connection.source, connection.target)
 
 
-def _namespace_labels(past: History, name: str) -> Mapping[str, str]:
+def labels_of_namespace(past: History, name: str) -> Mapping[str, str]:
+    """The labels that a namespaceSelector compares."""
     namespace = past.get("Namespace", name)
     return {} if namespace is None else labels_of(namespace.object)
 

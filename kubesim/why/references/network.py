@@ -19,16 +19,22 @@ SELECTS = "has that selector"
 
 
 def service_references(past: History, service: Stored) -> Iterator[Unresolved]:
-    """Checks a Service's selector and its named targetPorts. A numeric one needs no containerPort."""
+    """Checks a Service's selector and its named targetPorts."""
     spec = service.object.get("spec") or {}
     if spec.get("type") == "ExternalName":
         return
     if finding := find_unmatched(past, "Pod", service.namespace, equality_selector(spec.get("selector"))):
         yield Unresolved(cite(finding, service, "spec.selector", SELECTS), ALWAYS)
-    pods = selected_pods(past, service)
+    yield from named_ports(past, service)
+
+
+def named_ports(past: History, service: Stored) -> Iterator[Unresolved]:
+    """Checks a Service's named targetPorts. A numeric one needs no containerPort."""
+    targets = [each for each in fields_at(service.object, "spec.ports[].targetPort") if isinstance(each.value, str)]
+    pods = selected_pods(past, service) if targets else []
     ports = [each.value for pod in pods for each in pod_fields(pod, f"{CONTAINERS}.ports[]")]
-    for target in fields_at(service.object, "spec.ports[].targetPort") if pods else ():
-        if isinstance(target.value, str) and all(each.get("name") != target.value for each in ports):
+    for target in targets if pods else ():
+        if all(each.get("name") != target.value for each in ports):
             finding = f"No Pod of {title(service)} has a port named {target.value}; {_list_ports(ports)}."
             yield Unresolved(cite(finding, service, target.path), ALWAYS)
 

@@ -15,7 +15,7 @@ from kubesim.why.references.names import missing_names
 from kubesim.why.references.reference import ALWAYS, POD_SPECS, Unresolved
 from kubesim.why.references.search import find_missing
 from kubesim.why.references.storage import claim_references
-from kubesim.why.relevance import distinct
+from kubesim.why.relevance import TIMERS, distinct
 from kubesim.why.standing import ROUTINE
 from kubesim.why.statement import Statement
 
@@ -72,7 +72,7 @@ def with_references(past: History, stored: Stored | None, reasons: list[Statemen
     if causes:
         fitted = [replace(each, remedy="") if each.rule in UNSPECIFIC else each for each in fitted]
     leading = distinct(Statement(each.text) for each in causes)[:REPORTED_MAX]
-    if leading or any(each.is_blocking for each in reasons):
+    if leading or any(each.is_blocking and each.rule not in TIMERS for each in reasons):
         return [*leading, *fitted]
     others = sorted(found[subject_name(stored)], key=lambda each: not each.is_notable)[:REPORTED_MAX]
     notable = [Statement(each.text) for each in others if each.is_notable and reasons and reasons[0].rule in ROUTINE]

@@ -1,0 +1,75 @@
+"""Masks the parts of a failed attempt that come from a Secret, because recordings and MQTT contain no Secrets.
+
+Upstream has no counterpart. Left out: earlier values of a Secret, which a running container may still have.
+"""
+
+from __future__ import annotations
+
+import re
+from base64 import b64decode
+from collections.abc import Callable, Iterator
+
+from msgspec.structs import replace
+
+from kubesim.api.attempts import MASK, Attempt
+from kubesim.api.meta import field
+from kubesim.api.resources import PODS, SECRETS, SERVICES, Resource
+from kubesim.api.stored import Object, Stored
+
+LENGTH_MIN = 4
+VALUE_LENGTH_MAX = 10_000
+
+Lookup = Callable[[Resource, str], Stored | None]
+
+
+def without_secrets(attempt: Attempt, get: Lookup) -> Attempt:
+    """Masks each field that contains a value of the sender's Secrets, or is part of one, such as a URL's host."""
+    pod = get(PODS, attempt.pod)
+    if pod is None or not (values := list(_secret_values(pod, get))):
+        return attempt
+
+    def mask(text: str) -> str:
+        is_secret = any(_contains(text, value) or _contains(value, text) for value in values)
+        return MASK if is_secret else text
+
+    name, namespace, *_ = (*attempt.host.split("."), pod.namespace)
+    is_service = get(SERVICES, f"{namespace}/{name}") is not None  # Its name is no secret.
+    failure = attempt.failure
+    masked = replace(
+        attempt,
+        host=attempt.host if is_service else mask(attempt.host),
+        address=mask(attempt.address),
+        path=mask(attempt.path),
+    )
+    reason = failure.reason
+    for old, new in ((attempt.host, masked.host), (attempt.address, masked.address), (attempt.path, masked.path)):
+        reason = reason.replace(old, new)
+    if failure.status.startswith("HTTP"):  # The reason is the program's own text.
+        reason = mask(reason)
+    backend_path = MASK if masked.path == MASK else attempt.backend_path
+    return replace(
+        masked, backend_path=backend_path, failure=replace(failure, address=mask(failure.address), reason=reason)
+    )
+
+
+def _contains(text: str, part: str) -> bool:
+    """Whether a text contains another one as whole words."""
+    text = text.lower()
+    part = part.strip("/").lower()
+    return len(part) >= LENGTH_MIN and part in text and bool(re.search(rf"(?<!\w){re.escape(part)}(?!\w)", text))
+
+
+def _secret_values(pod: Stored, get: Lookup) -> Iterator[str]:
+    for name in dict.fromkeys(filter(None, _secret_names(pod.object["spec"]))):
+        if secret := get(SECRETS, f"{pod.namespace}/{name}"):
+            for value in (secret.object.get("data") or {}).values():
+                yield b64decode(value or "")[:VALUE_LENGTH_MAX].decode(errors="replace").strip()
+
+
+def _secret_names(spec: Object) -> Iterator[str | None]:
+    for container in (*spec["containers"], *(spec.get("initContainers") or ())):
+        yield from (field(each, "secretRef.name") for each in container.get("envFrom") or ())
+        yield from (field(each, "valueFrom.secretKeyRef.name") for each in container.get("env") or ())
+    for volume in spec.get("volumes") or ():
+        yield field(volume, "secret.secretName")
+        yield from (field(each, "secret.name") for each in field(volume, "projected.sources") or ())

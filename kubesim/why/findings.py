@@ -1,0 +1,34 @@
+"""What `why` finds by looking for faults that no status reports and that no request has met yet."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import msgspec
+
+from kubesim.api.stored import Stored
+
+
+class Finding(NamedTuple):
+    """One fault. The first object has it, and the others are affected. A fault of the cluster may have no object."""
+
+    text: str
+    objects: tuple[Stored, ...] = ()
+    remedy: str = ""
+    may_be_intended: bool = False
+    is_blocked: bool = False  # Whether the state of the first object is the deeper cause.
+
+
+class Inspection(msgspec.Struct):
+    """The facts about one namespace of a running simulation that its history lacks. `inspection/` collects them."""
+
+    namespace: str
+    has_dns: bool  # Whether Pods query CoreDNS.
+    findings: list[Finding] = []
+    starting: list[Stored] = []  # Pods whose program does not listen yet.
+    not_run: list[Stored] = []  # Pods whose program is not simulated.
+    assumed_load: list[Stored] = []  # Pods that have just served requests at the default CPU cost.
+    untried_ingresses: list[Stored] = []  # Only a real request would show how their backends respond.
+    skipped_pods: int = 0
+    open_ports: set[tuple[str, int]] = set()  # The keys and ports of endpoints. Only used for membership tests.
+    manifests: dict[str, Finding] = {}  # By control plane process: what happened to its static Pod manifest.

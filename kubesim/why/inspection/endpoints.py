@@ -1,0 +1,195 @@
+"""Compares the endpoints of each Service, and the routes of each Ingress, with the programs in their Pods."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import NamedTuple
+
+from kubesim.addons.ingress_routes import Route, routes_of
+from kubesim.api.meta import field
+from kubesim.api.resources import ENDPOINT_SLICES, SERVICES
+from kubesim.api.services import service_of_slice
+from kubesim.api.stored import Object, Stored
+from kubesim.api.traffic import TCP
+from kubesim.cluster import SimCluster
+from kubesim.containers.container import Container
+from kubesim.containers.diagnosis import describe_ports, is_about_to_listen, open_ports
+from kubesim.containers.http_message import HttpAnswer, HttpRequest
+from kubesim.containers.listening import follows_services, listener_of, serves_files
+from kubesim.containers.running_container import RunningContainer
+from kubesim.proxy.endpoint import endpoints_of
+from kubesim.why.attempts.connections import ANY_ADDRESS_REMEDY, describe_forwarding
+from kubesim.why.attempts.ingresses import PROTOCOL_REMEDY, REWRITE_REMEDY
+from kubesim.why.findings import Finding, Inspection
+from kubesim.why.health import GRACE_SECONDS
+from kubesim.why.past import History
+
+PODS_MAX = 500
+LOAD_SECONDS = 60  # Older requests no longer affect a Pod's metrics.
+FILE_SERVERS = ("nginx", "httpd")
+SIMULATED_SERVERS = {"nc", "httpd", "http.server"}  # Words of a command, in any image.
+
+
+class Backend(NamedTuple):
+    """An open port of a Pod."""
+
+    pod: Stored
+    inside: RunningContainer
+    port: int
+
+
+class EndpointInspector:
+    """Fills in an inspection. It yields to the event loop after each Pod, endpoint and route."""
+
+    def __init__(self, cluster: SimCluster, past: History, inspection: Inspection) -> None:
+        self._cluster = cluster
+        self._past = past
+        self._result = inspection
+        self._backends: dict[tuple[str, int | str], Backend] = {}  # By Service, and by its port's number or name.
+
+    async def inspect(self, pods: list[Stored]) -> None:
+        """Inspects the active Pods of the namespace, and the Services and Ingresses that lead to them."""
+        namespace = self._result.namespace
+        inspected = {pod.name: pod for pod in pods[:PODS_MAX]}
+        self._result.skipped_pods = len(pods) - len(inspected)
+        for pod in inspected.values():
+            self._inspect_programs(pod)
+            await asyncio.sleep(0)
+        for endpoint_slice in self._cluster.all(ENDPOINT_SLICES):
+            for key in service_of_slice(endpoint_slice) if endpoint_slice.namespace == namespace else ():
+                if service := self._cluster.get(SERVICES, key):
+                    await self._inspect_slice(service, endpoint_slice, inspected)
+        for key in self._past.keys("Ingress", f"{namespace}/"):
+            if ingress := self._past.get("Ingress", key):
+                for route in routes_of([ingress.object]):
+                    self._inspect_route(ingress, route)
+                    await asyncio.sleep(0)
+
+    def _containers(self, pod: Stored) -> list[RunningContainer]:
+        runtime = self._cluster.runtimes.get(field(pod.object, "spec.nodeName"))
+        if runtime is None:
+            return []
+        uid = pod.metadata.annotations.get("kubernetes.io/config.hash", pod.uid)  # That of a static Pod.
+        return list(map(runtime.running_container, runtime.pod_status(uid).running()))
+
+    def _inspect_programs(self, pod: Stored) -> None:
+        containers = [each.container for each in self._containers(pod)]
+        if not all(map(_is_run, containers)):
+            self._result.not_run.append(pod)
+        if any(_has_assumed_load(each, self._past.now_ns) for each in containers):
+            self._result.assumed_load.append(pod)
+
+    async def _inspect_slice(self, service: Stored, endpoint_slice: Stored, pods: dict[str, Stored]) -> None:
+        endpoints = endpoints_of([endpoint_slice.object])
+        for port in field(service.object, "spec.ports") or ():
+            for endpoint in endpoints.get((port.get("name", ""), port["protocol"]), ()):
+                if endpoint.ready and endpoint.pod in pods:
+                    self._inspect_port(service, port, pods[endpoint.pod], endpoint.port)
+                await asyncio.sleep(0)
+
+    def _inspect_port(self, service: Stored, port: Object, pod: Stored, number: int) -> None:
+        protocol = port["protocol"]
+        containers = self._containers(pod)
+        server = next((each for each in containers if _accepts(each, number, protocol)), None)
+        if server is not None and not server.binds_to_loopback(number, protocol):
+            self._result.open_ports.add((pod.key, number))
+            for name in (port["port"], port.get("name", "")):
+                self._backends[service.name, name] = Backend(pod, server, number)
+            return
+        if server is not None:
+            reason = f"container {server.container.name} listens on port {number} only at 127.0.0.1"
+            remedy = ANY_ADDRESS_REMEDY
+        elif not containers or any(follows_services(each.container) for each in containers):
+            return  # Its node is down, or its unknown program is assumed to listen there.
+        elif any(self._is_starting(each, number) for each in containers):
+            self._result.starting.append(pod)
+            return
+        else:
+            reason, remedy = _closed_port(containers, number, protocol)
+        text = f"{describe_forwarding(service, port)} In Pod {pod.name}, {reason}."
+        is_headless = field(service.object, "spec.clusterIP") == "None"  # Its port is often a placeholder.
+        if is_headless:
+            text = f"The headless Service {service.name} publishes port {number}. In Pod {pod.name}, {reason}."
+        self._result.findings.append(Finding(text, (service,), remedy, may_be_intended=is_headless))
+
+    def _is_starting(self, inside: RunningContainer, port: int) -> bool:
+        """Whether a container needs more time before it listens, or has only just started a script that may listen."""
+        container = inside.container
+        if is_about_to_listen(container, port, self._past.now_ns):
+            return True
+        is_new = self._past.now_ns - container.started_ns < GRACE_SECONDS * 10**9
+        may_listen = container.is_live or listener_of(container.main) is not None
+        return is_new and may_listen and not open_ports([inside])
+
+    def _inspect_route(self, ingress: Stored, route: Route) -> None:
+        backend = self._backends.get((route.service, route.port))
+        page = None if backend is None else backend.inside.page(backend.port)
+        if backend is None or page is None:
+            self._result.untried_ingresses.append(ingress)
+            return
+        needs_tls = page.tls is not None and page.tls.to_plain is not None
+        if (route.backend_tls and page.tls is None) or (needs_tls and not route.backend_tls):
+            used, served = ("HTTPS", "HTTP") if route.backend_tls else ("HTTP", "HTTPS")
+            text = f"Ingress {ingress.name} connects with {used}, but Pod {backend.pod.name} serves {served} there."
+            self._result.findings.append(Finding(text, (ingress,), PROTOCOL_REMEDY))
+            return
+        path = _backend_path(route)
+        if not path or not _only_reads_files(backend.inside.container):
+            self._result.untried_ingresses.append(ingress)
+            return
+        answer = page.answer(HttpRequest("GET", path, {"host": route.host}), backend.pod.name)
+        if not isinstance(answer, HttpAnswer):  # The program that would forward the request is not started.
+            self._result.untried_ingresses.append(ingress)
+        elif answer.code == 404:
+            text = (
+                f"Ingress {ingress.name} sends a request for {route.path or '/'} to Service {route.service} as {path}, "
+                f"and Pod {backend.pod.name} responds to that path with HTTP 404."
+            )
+            self._result.findings.append(Finding(text, (ingress,), REWRITE_REMEDY))
+
+
+def _accepts(inside: RunningContainer, port: int, protocol: str) -> bool:
+    return inside.listens(port, protocol) or (protocol == TCP and inside.page(port) is not None)
+
+
+def _closed_port(containers: list[RunningContainer], port: int, protocol: str) -> tuple[str, str]:
+    """The reason why a Pod would refuse a connection, and the remedy."""
+    if protocol != TCP and any(_accepts(each, port, TCP) for each in containers):
+        return f"port {port} is open for TCP, but the Service uses {protocol}", "Set the port's protocol to TCP."
+    reason = f"no process listens on port {port}"
+    if ports := open_ports(containers, protocol):
+        return f"{reason}; the Pod listens on {describe_ports(ports)}", "Set targetPort to the program's port."
+    return reason, ""
+
+
+def _backend_path(route: Route) -> str:
+    """The path that the backend gets for the path of a rule; "" if it depends on a regular expression."""
+    if route.is_pattern:
+        return "" if "$" in route.rewrite else route.rewrite
+    return route.path or "/"
+
+
+def _only_reads_files(container: Container) -> bool:
+    """Whether it is a web server without volumes or custom code, so that computing a response changes nothing."""
+    listener = listener_of(container.main)
+    is_file_server = listener is not None and listener.serves in FILE_SERVERS
+    return is_file_server and container.main.is_own and container.workload is None and not serves_files(container)
+
+
+def _is_run(container: Container) -> bool:
+    """Whether kubesim runs or models a container's program, including the connections that it opens."""
+    listener = listener_of(container.main)
+    if container.is_assumed_healthy:
+        return False
+    if listener is None or listener.serves or not container.explains_empty_log:
+        return True
+    if listener.known is not None:
+        return listener.known.name == "pause"
+    is_python = container.is_live and not listener.words
+    return is_python or not SIMULATED_SERVERS.isdisjoint(listener.words)
+
+
+def _has_assumed_load(container: Container, now_ns: int) -> bool:
+    is_assumed = container.explains_empty_log and not container.behaviour.request_cpu_milliseconds
+    is_recent = any(now_ns / 1e9 - second < LOAD_SECONDS for second in container.cpu_milliseconds)
+    return is_assumed and is_recent and container.requests > 0

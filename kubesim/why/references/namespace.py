@@ -1,0 +1,60 @@
+"""Checks the references of all objects in a namespace, also of those whose status reports no error."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubesim.api.meta import controller_of, field
+from kubesim.api.selectors import label_selector
+from kubesim.api.stored import Stored
+from kubesim.why.findings import Finding
+from kubesim.why.ownership import is_active
+from kubesim.why.past import History
+from kubesim.why.references.names import missing_names
+from kubesim.why.references.network import ingress_references, named_ports, peer_references, selector_references
+from kubesim.why.references.reference import ALWAYS, Unresolved
+from kubesim.why.references.search import matching_workload
+
+# The status of the other kinds with references, such as a PVC or an HPA, reports those that do not resolve.
+KINDS = (
+    "Deployment", "StatefulSet", "DaemonSet", "CronJob", "Pod", "Service", "Ingress", "NetworkPolicy",
+    "PodDisruptionBudget", "ServiceAccount", "RoleBinding",
+)  # fmt: skip
+PULL_SECRET = "kubelet.container.pull-secret-missing"
+
+
+def reference_findings(past: History, namespace: str) -> Iterator[Finding]:
+    """Yields the unresolved references that have an effect now, or will have one when the next Pod starts."""
+    for kind in KINDS:
+        for stored in past.living_in(kind, namespace):
+            is_default = "kubernetes.io/bootstrapping" in stored.metadata.labels
+            is_replica = kind == "Pod" and controller_of(stored.object) is not None
+            if is_active(stored) and not is_default and not is_replica:
+                yield from _findings(past, stored)
+
+
+def _findings(past: History, stored: Stored) -> Iterator[Finding]:
+    kind = stored.object["kind"]
+    for each in _unresolved(past, stored):
+        if PULL_SECRET in each.explains or kind == "ServiceAccount":  # The images may be public.
+            yield Finding(each.text, (stored,), may_be_intended=True)
+        elif each.explains == ALWAYS or each.is_notable:
+            yield Finding(each.text, (stored,))
+        elif each.explains:
+            is_off = field(stored.object, "spec.replicas") == 0 or bool(field(stored.object, "spec.suspend"))
+            yield Finding(f"{each.text} A new Pod could not start.", (stored,), may_be_intended=is_off)
+    if kind == "NetworkPolicy":  # A policy may allow clients that do not exist yet.
+        yield from (Finding(each.text, (stored,), may_be_intended=True) for each in peer_references(past, stored))
+
+
+def _unresolved(past: History, stored: Stored) -> Iterator[Unresolved]:
+    kind = stored.object["kind"]
+    yield from missing_names(past, stored)
+    if kind == "Service":
+        yield from named_ports(past, stored)
+    elif kind == "Ingress":
+        yield from ingress_references(past, stored)
+    elif kind in ("NetworkPolicy", "PodDisruptionBudget"):
+        selector = field(stored.object, "spec.podSelector") or field(stored.object, "spec.selector")
+        if not matching_workload(past, stored.namespace, label_selector(selector)):
+            yield from selector_references(past, stored)

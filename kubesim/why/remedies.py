@@ -1,0 +1,123 @@
+"""Replaces the general remedy of a rule if facts that its component does not consider point to one cause."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+
+from msgspec.structs import replace
+
+from kubesim.api.image_names import default_pull_policy
+from kubesim.api.meta import field
+from kubesim.api.quantity import milli
+from kubesim.api.stored import Stored
+from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
+from kubesim.runtime.processes import REQUEST_CPU_MILLISECONDS
+from kubesim.sim import DecisionRecord
+from kubesim.why.blockers import autoscalers_of
+from kubesim.why.observations import requested
+from kubesim.why.ownership import is_active, is_controlled_by, matching_pods, owner_of
+from kubesim.why.past import History
+from kubesim.why.references.names import CONTAINERS
+from kubesim.why.references.reference import fields_at, pod_fields
+from kubesim.why.selection import FOREIGN_PODS_REMEDY, scale_target
+from kubesim.why.standing import latest_decisions
+from kubesim.why.state import pods_on
+from kubesim.why.statement import Statement
+
+
+def with_specific_remedies(past: History, reasons: list[Statement]) -> list[Statement]:
+    """Adds such a fact after the decision that it explains, and uses its remedy instead."""
+    result: list[Statement] = []
+    for statement in reasons:
+        fact = _fact_about(past, statement.decision) if statement.decision else None
+        if fact is None:
+            result.append(statement)
+        else:
+            result += [replace(statement, remedy=fact.remedy), Statement(fact.text, depth=statement.depth)]
+    return result
+
+
+def _fact_about(past: History, record: DecisionRecord) -> Statement | None:
+    kind, _, key = record.subject.partition(" ")
+    stored = past.get(kind, key) if record.rule.id in FACTS else None
+    if stored is not None and record.rule.topic == "hpa" and kind != "HorizontalPodAutoscaler":
+        stored = next(autoscalers_of(past, stored), None)  # An HPA also records its decision for its target.
+    return None if stored is None else FACTS[record.rule.id](past, stored, record)
+
+
+def _present_image(_: History, pod: Stored, record: DecisionRecord) -> Statement | None:
+    image = record.values["image"]
+    specs = (each.value for each in pod_fields(pod, CONTAINERS) if each.value["name"] == record.decision.part)
+    if not record.values.get("is_present") or all(each.get("imagePullPolicy") != "Always" for each in specs):
+        return None
+    default = " (the default for the tag latest)" if default_pull_policy(image) == "Always" else ""
+    return Statement(
+        f"The image {image} is already on {pod.object['spec']['nodeName']}, but imagePullPolicy is Always{default}, so "
+        "the kubelet must ask the registry.",
+        "Set imagePullPolicy to IfNotPresent to use the node's image, or make the image available in the registry.",
+    )
+
+
+def _surge_without_room(past: History, pod: Stored, record: DecisionRecord) -> Statement | None:
+    """Reports a rolling update that keeps an old Pod until the new one runs, which needs that Pod's resources."""
+    replica_set = owner_of(past, pod)
+    deployment = None if replica_set is None else owner_of(past, replica_set)
+    if replica_set is None or deployment is None or deployment.object["kind"] != "Deployment":
+        return None
+    decisions = latest_decisions(past, f"Deployment {deployment.key}")
+    waits = [each for each in decisions if each.rule.id == "deployment.rolling-update-waits"]
+    if not waits or waits[0].values["max_unavailable"] or waits[0].values["replica_set"] != replica_set.name:
+        return None
+    resource = record.values["resource"]
+    for old in matching_pods(past, deployment):
+        node = past.get("Node", field(old.object, "spec.nodeName") or "")
+        if node is None or is_controlled_by(past, old, replica_set):
+            continue
+        others = [each for each in pods_on(past, node.name) if is_active(each) and each.uid != old.uid]
+        allocatable = milli(node.object["status"]["allocatable"].get(resource, "0"))
+        if requested([old], resource) and requested([pod, *others], resource) <= allocatable:
+            return Statement(
+                f"The old Pod {old.name} holds the {resource} that the new one needs, and with maxUnavailable 0 it is "
+                "deleted only after a new Pod is available.",
+                "Set maxUnavailable to 1 and maxSurge to 0 in spec.strategy.rollingUpdate, so that an old Pod is "
+                f"deleted first. To keep all replicas available, lower the {resource} request or add a node instead.",
+            )
+    return None
+
+
+def _foreign_pod(past: History, autoscaler: Stored, record: DecisionRecord) -> Statement | None:
+    target = scale_target(past, autoscaler)
+    pod = past.get("Pod", f"{autoscaler.namespace}/{record.values['pod']}")
+    if target is None or pod is None or is_controlled_by(past, pod, target):
+        return None
+    return Statement(
+        f"Pod {pod.name} does not belong to {target.object['kind']} {target.name}, but matches its selector. An HPA "
+        "needs the requests of all matching Pods, even of finished ones.",
+        FOREIGN_PODS_REMEDY if is_active(pod) else f"Delete the finished Pod {pod.name}, or give it other labels.",
+    )
+
+
+def _assumed_load(past: History, autoscaler: Stored, _: DecisionRecord) -> Statement | None:
+    target = scale_target(past, autoscaler)
+    resources = fields_at(autoscaler.object, "spec.metrics[].resource|containerResource.name")
+    if target is None or past.inspection is None or all(each.value != "cpu" for each in resources):
+        return None
+    if not any(is_controlled_by(past, pod, target) for pod in past.inspection.assumed_load):
+        return None
+    return Statement(
+        f"kubesim assumes that a request to these Pods costs {REQUEST_CPU_MILLISECONDS} ms of CPU time. The real "
+        "program may use much more.",
+        f'To set the cost, add the annotation `{BEHAVIOUR_ANNOTATION}: \'{{"requestCpu": "20ms"}}\'` to the Pod '
+        "template; see `kubesim manual containers`.",
+    )
+
+
+FACTS: Mapping[str, Callable[[History, Stored, DecisionRecord], Statement | None]] = {
+    "kubelet.container.image-pull-back-off": _present_image,
+    "kubelet.container.pulling-again": _present_image,
+    "scheduler.insufficient-resources": _surge_without_room,
+    "hpa.missing-request": _foreign_pod,
+    "hpa.min-replicas": _assumed_load,
+    "hpa.steady": _assumed_load,
+    "hpa.tolerance": _assumed_load,
+}

@@ -1,0 +1,152 @@
+"""`why` advises only what fixes the root cause, and does not explain an old failure with today's objects."""
+
+import pytest
+
+from kubesim.addons import Addons
+from kubesim.cluster import SimCluster
+from kubesim.cluster.control_plane_pods import ControlPlanePods
+from kubesim.kubelet import NodeConfig
+from kubesim.lessons.exercise.goal_shell import run_within, shell_on
+from kubesim.serve.control.why import explain_object
+
+WEB = ("create deployment web --image=nginx", "expose deployment web --port=80")
+
+pytestmark = pytest.mark.cluster(nodes=1)
+
+
+async def run_all(cluster, *commands, seconds=40):
+    for command in commands:
+        await cluster.kubectl.run(command)
+    await cluster.run_for(seconds)
+
+
+async def explain(cluster, wanted):
+    summary = (await explain_object(cluster, {"object": wanted}))["summary"]
+    return " ".join([summary["headline"], *summary["reasons"]]), summary["remedies"]
+
+
+async def problems(cluster):
+    return (await explain_object(cluster, {}))["problems"]
+
+
+def visit(path):
+    return f"exec deploy/web -- curl -s -H 'Host: a.test' ingress-nginx-controller.ingress-nginx{path}"
+
+
+async def test_a_request_from_before_a_repair_is_explained_with_the_objects_of_its_time(cluster):
+    await Addons(cluster).enable("ingress")
+    await run_all(cluster, *WEB, "create ingress web --rule=a.test/shop*=web:8080")
+    await run_all(cluster, visit("/shop"), "delete ingress web", "create ingress web --rule=a.test/shop*=web:80")
+    text, _ = await explain(cluster, "ingress/web")
+    assert "at that time: Service web has no port 8080" in text
+    assert "no ready endpoints" not in text
+
+    await run_all(cluster, visit("/shop"), "annotate ingress web nginx.ingress.kubernetes.io/rewrite-target=/")
+    await run_all(cluster, visit("/favicon.ico"), seconds=1)
+    text, remedies = await explain(cluster, "ingress/web")
+    assert "at that time: Ingress web passes the path on unchanged" in text
+    assert (remedies, await problems(cluster)) == ([], [])
+
+
+async def test_a_crash_is_dated_at_the_exit_and_not_at_the_restart(cluster):
+    await run_all(cluster, "create deployment app --image=busybox -- sh -c 'wget -qO- web && sleep 1d'", seconds=340)
+    await run_all(cluster, *WEB, seconds=340)
+    text, _ = await explain(cluster, "deploy/app")
+    assert "ready. 6 min" in text
+    assert "restarted it 1 min" in text
+
+
+async def test_a_database_that_is_still_starting_has_no_wrong_address(cluster):
+    await run_all(cluster, "run client --image=postgres -- sleep 1d")
+    await run_all(cluster, "run db --image=postgres --env=POSTGRES_PASSWORD=a --port=5432 --expose", seconds=3)
+    for source, host in (("client", "db"), ("db", "localhost")):
+        await cluster.kubectl.run(f"exec {source} -- sh -c 'pg_isready -h {host}; true'")
+        text, _ = await explain(cluster, f"pod/{source}")
+        assert "still starting" in text
+        assert "targetPort" not in text
+        assert "that Pod itself" not in text
+    answer = await explain_object(cluster, {})
+    assert (answer["problems"], answer["progressing"]) == ([], ["pod/db"])
+
+
+async def test_an_image_that_is_on_the_node_needs_another_pull_policy(cluster):
+    cluster.registries.is_strict = cluster.registries.is_lifelike = True
+    await run_all(cluster, "run first --image=shop:dev")
+    await run_all(cluster, "run shop --image=shop:dev --image-pull-policy=Always", "run typo --image=ngnix")
+    text, [remedy] = await explain(cluster, "pod/shop")
+    assert "already on node-1" in text
+    assert "IfNotPresent" in remedy
+    _, [remedy] = await explain(cluster, "pod/typo")
+    assert "name and tag" in remedy
+
+
+async def test_an_hpa_names_a_foreign_pod_and_an_assumed_cost(cluster):
+    await Addons(cluster).enable("metrics-server")
+    await run_all(
+        cluster,
+        "create deployment shop --image=shop:1 --port=5000 --replicas=2",
+        "set resources deployment shop --requests=cpu=200m",
+        "expose deployment shop",
+        "run migrate --image=busybox --labels=app=shop --restart=Never -- true",
+        "autoscale deployment shop --min=2 --max=3",
+        seconds=150,
+    )
+    _, [remedy] = await explain(cluster, "hpa/shop")
+    assert remedy.startswith("Delete the finished Pod migrate")
+    await run_all(cluster, "delete pod migrate", "run load --image=busybox -- sleep 1d", seconds=300)
+    assert "assumes" not in (await explain(cluster, "hpa/shop"))[0]
+    await cluster.kubectl.run("exec load -- wget -qO- shop:5000")
+    for wanted in ("hpa/shop", "deploy/shop"):
+        _, [remedy] = await explain(cluster, wanted)
+        assert "requestCpu" in remedy
+
+
+async def test_a_rollout_without_room_for_a_surge_finishes_with_the_remedy(cluster):
+    await run_all(cluster, WEB[0], "set resources deployment web --requests=memory=2500Mi")
+    await run_all(cluster, "set image deployment/web nginx=nginx:1.28")
+    text, [remedy] = await explain(cluster, "deploy/web")
+    assert "holds the memory" in text
+    assert "maxUnavailable to 1 and maxSurge to 0" in remedy
+    patch = '{"spec": {"strategy": {"rollingUpdate": {"maxUnavailable": 1, "maxSurge": 0}}}}'
+    await run_all(cluster, f"patch deployment web -p '{patch}'")
+    assert await problems(cluster) == []
+
+
+async def test_the_consequences_of_a_stopped_kubelet_have_no_remedies(cluster):
+    await run_all(cluster, "create deployment old --image=nginx")
+    await cluster.faults.stop("kubelet/node-1")
+    await cluster.run_for(90)
+    await run_all(cluster, *WEB)
+    for wanted in ("deploy/web", "deploy/old", "service/web", "node/node-1"):
+        _, remedies = await explain(cluster, wanted)
+        assert remedies == ["Start kubelet/node-1 again: `kubesim component start kubelet node-1`."], wanted
+
+
+async def test_a_scheduler_without_its_manifest_has_not_crashed():
+    pods = ControlPlanePods(NodeConfig("node-1"))
+    cluster = SimCluster(nodes=[pods.node])
+    pods.follow(cluster)
+    async with cluster:
+        await cluster.run_for(20)
+        await run_within(shell_on(cluster, {}), "ssh node-1 mv /etc/kubernetes/manifests/kube-scheduler.yaml /tmp/", 9)
+        await cluster.run_for(60)
+        await run_all(cluster, "run web --image=nginx")
+        text, [remedy] = await explain(cluster, "pod/web")
+    assert "kube-scheduler.yaml is missing on node-1" in text
+    assert remedy.startswith("Put that file back")
+
+
+async def test_names_and_paths_from_a_secret_are_masked(cluster):
+    values = ("A=private-1", "B=http://private-2:81/a", "C=http://web/hooks/private-3", "D=192.0.2.77")
+    await run_all(
+        cluster,
+        *WEB,
+        f"create secret generic db {' '.join(f'--from-literal={each}' for each in values)}",
+        "set env deployment/web --from=secret/db",
+    )
+    await cluster.kubectl.run("exec deploy/web -- sh -c 'for to in $A $B $C $D public; do curl -m1 $to; done; true'")
+    assert len(cluster.sim.trace.attempts) == 5
+    for text in (str(cluster.sim.trace.attempts), str(await problems(cluster))):
+        assert "private" not in text
+        assert "192.0.2.77" not in text
+        assert "public" in text
