@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
+from kubesim.addons.dns.manifests import ADDRESS as DNS_ADDRESS
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
@@ -99,9 +100,18 @@ class Connectivity:
         elif not ready_endpoints(self._past, service.object):
             text = "Pods cannot resolve names, because the cluster's DNS Service kube-dns has no ready endpoints."
             yield Finding(text, (service,), is_blocked=True)
+        elif not self._forwards_queries(service):
+            text = f"Service kube-dns does not forward UDP port {DNS_PORT} of {DNS_ADDRESS} to that port of CoreDNS"
+            yield Finding(f"Pods cannot resolve names, because {text}.", (service,))
         else:
             for server in list(filter(_has_address, selected_pods(self._past, service)))[:1]:
                 yield from self._check_queries(clients, server)
+
+    def _forwards_queries(self, service: Stored) -> bool:
+        spec = service.object["spec"]
+        ports = [each for each in spec.get("ports") or () if (each["port"], each["protocol"]) == (DNS_PORT, UDP)]
+        targets = [endpoint.port for port in ports for endpoint in self._endpoints(service, port)]
+        return spec.get("clusterIP") == DNS_ADDRESS and DNS_PORT in targets
 
     def _check_queries(self, clients: list[Stored], server: Stored) -> Iterator[Finding]:
         """A Pod without any egress rule may be meant to open no connections, if other Pods can query the DNS."""

@@ -28,7 +28,7 @@ class Inspection(msgspec.Struct):
     starting: list[Stored] = []  # Pods whose program does not listen yet.
     not_run: list[Stored] = []  # Pods whose program is not simulated.
     assumed_load: list[Stored] = []  # Pods that have just served requests at the default CPU cost.
-    untried_ingresses: list[Stored] = []  # Only a real request would show how their backends respond.
+    untried: list[Stored] = []  # Services and Ingresses for which only a real request would show the response.
     skipped_pods: int = 0
     open_ports: set[tuple[str, int]] = set()  # The keys and ports of endpoints. Only used for membership tests.
     manifests: dict[str, Finding] = {}  # By control plane process: what happened to its static Pod manifest.

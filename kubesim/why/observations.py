@@ -135,6 +135,13 @@ def requested(pods: list[Stored], resource: str) -> int:
     return sum(milli((field(each, "resources.requests") or {}).get(resource, "0")) for each in containers)
 
 
+def selects(service: Stored, stored: Stored) -> bool:
+    """Whether a Service selects a Pod, or the Pods of a workload."""
+    selector = field(service.object, "spec.selector")
+    labels = field(stored.object, "spec.template.metadata.labels") or stored.metadata.labels
+    return bool(selector) and service.namespace == stored.namespace and equality_selector(selector).matches(labels)
+
+
 def selected_pods(past: History, service: Stored) -> list[Stored]:
     """The Pods that match the selector of a Service."""
     selector = (service.object.get("spec") or {}).get("selector")

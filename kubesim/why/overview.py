@@ -44,7 +44,7 @@ class Problem(msgspec.Struct):
     objects: list[str]  # Those that it affects; the first one has the details.
     now: str = ""  # The state of the first object.
     namespace: str = ""  # That of the first object, if it is another one.
-    remedy: str = ""  # Only if there is no object to ask about.
+    remedy: str = ""  # Only for a fault of the cluster, which may have no object to ask about.
 
 
 def overview(past: History, namespace: str) -> Object:
@@ -118,8 +118,8 @@ def _limits(past: History, health: Health, listed: set[str]) -> Iterator[str]:
         return
     if names := _workloads(health, inspection.not_run):
         yield f"the connections that the programs of {format_list(names)} open, because kubesim does not run them"
-    if names := [each for each in _workloads(health, inspection.untried_ingresses) if each not in listed]:
-        yield f"the HTTP responses behind {format_list(names)} (try `kubesim why URL`)"
+    if names := [each for each in _workloads(health, inspection.untried) if each not in listed]:
+        yield f"the responses of {format_list(names)} (try `kubesim why URL`)"
     if past.living_in("NetworkPolicy", inspection.namespace):
         yield "whether the NetworkPolicies allow the right clients (try `kubesim why URL --from POD`)"
     if inspection.skipped_pods:
@@ -135,8 +135,9 @@ def _troubled_namespaces(past: History, namespace: str) -> list[str]:
 
 def _status_problems(past: History, suspects: list[Suspect]) -> list[Problem]:
     """Returns the outages of the control plane, and the objects in trouble grouped by their cause."""
-    outages = [found.text for name in ("apiserver", CONTROLLER_MANAGER, SCHEDULER) if (found := outage(past, name))]
-    groups: dict[object, Problem] = {text: Problem(text, []) for text in outages}
+    down = [found for name in ("apiserver", CONTROLLER_MANAGER, SCHEDULER) if (found := outage(past, name))]
+    outages = [each.text for each in down]
+    groups: dict[object, Problem] = {each.text: Problem(each.text, [], remedy=each.remedy) for each in down}
     silence = _common_silence(past)
     for suspect in suspects[:EXPLAINED_MAX]:
         is_silent = silence and suspect.evidence.object["kind"] == "Node"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
@@ -69,12 +69,12 @@ def distinct_remedies(reasons: list[Statement]) -> list[str]:
     return list(dict.fromkeys(each.remedy for each in deepest_first if each.remedy and not _is_covered(each, reasons)))
 
 
-def without_consequences(reasons: list[Statement]) -> list[Statement]:
+def without_consequences(reasons: Sequence[Statement]) -> list[Statement]:
     """Returns the statements whose remedy is for a root cause, and not for a wait that ends with that cause."""
     return [each for each in reasons if not _is_consequence(each, reasons)]
 
 
-def _is_consequence(statement: Statement, reasons: list[Statement]) -> bool:
+def _is_consequence(statement: Statement, reasons: Sequence[Statement]) -> bool:
     if statement.rule.startswith(NODE_REACTIONS):
         return any(each.is_cause and each.remedy and each.decision is None for each in reasons)
     if statement.rule in NODE_RECOVERY:  # They say how to get a Pod off a node that cannot be repaired.

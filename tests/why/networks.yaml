@@ -40,8 +40,9 @@ external-address:
   steps: [create service externalname db --external-name=192.0.2.1]
   listed: [service/db]
   says: does not resolve
-no-headless-service:
+other-service-name:
   steps:
+    - Service/peers: {clusterIP: None, selector: {app: db}}
     - StatefulSet/db:
         serviceName: db
         selector: {matchLabels: {app: db}}

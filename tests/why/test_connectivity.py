@@ -9,6 +9,7 @@ import yaml
 from kubesim.addons import Addons
 from kubesim.api.resources import find_resource
 from kubesim.lessons.exercise import exercises, find_exercise, load_exercise
+from kubesim.lessons.exercise.files import resolve_values
 from kubesim.lessons.exercise.trial import PATIENCE_SECONDS, attempt_at, solve
 from kubesim.serve.control.why import explain_object
 from kubesim.sim import run
@@ -19,7 +20,11 @@ from tests.explained import ask
 CASES = yaml.safe_load(Path(__file__).with_name("networks.yaml").read_text(encoding="utf-8"))
 BASE = ("create deployment web --image=nginx", "expose deploy web --port=80", "run client --image=busybox -- sleep 1d")
 # By exercise: what is really wrong after its solution.
-REMAINING: dict[str, list[str]] = {}
+REMAINING = {
+    "important-and-waiting": ["deployment/statistics"],  # Its preempted Pod does not fit again.
+    "ghost-on-a-dead-machine": ["node/node-2"],  # It stays powered off.
+    "from-ingress-to-gateway": ["service/cart", "service/shop", "ingress/shop"],  # No Pods and no controller exist.
+}
 
 pytestmark = pytest.mark.cluster(nodes=2)
 
@@ -96,7 +101,7 @@ async def test_faults_of_the_whole_cluster_are_listed_while_they_last(cluster):
     assert "kube-proxy is not running on node-2" in proxy
     assert "partitioned" in partition
     cluster.faults.restart("kube-proxy/node-2")
-    cluster.faults.heal("node-1", "node-2")
+    cluster.faults.repair("node-1", "node-2")
     await cluster.run_for(5)
     assert await causes(cluster) == []
 
@@ -171,6 +176,8 @@ def test_a_solved_exercise_has_no_problems(name):
             cluster = attempt.cluster
             await cluster.run_for(60)
             assert await solve(cluster, exercise) == []
+            for file, parts in exercise.spec.files.items():
+                attempt.shell.write(file, "\n".join(resolve_values(parts, cluster.observer.latest)))
             assert await attempt.type(exercise.spec.scripts) == []
             await cluster.run_for(PATIENCE_SECONDS)
             namespaces = [each.name for each in ClusterHistory(cluster).living("Namespace")]

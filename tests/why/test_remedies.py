@@ -128,7 +128,8 @@ async def test_a_scheduler_without_its_manifest_has_not_crashed():
     pods.follow(cluster)
     async with cluster:
         await cluster.run_for(20)
-        await run_within(shell_on(cluster, {}), "ssh node-1 mv /etc/kubernetes/manifests/kube-scheduler.yaml /tmp/", 9)
+        move = "kubesim ssh node-1 mv /etc/kubernetes/manifests/kube-scheduler.yaml /tmp/"
+        assert (await run_within(shell_on(cluster), move, 10)).code == 0
         await cluster.run_for(60)
         await run_all(cluster, "run web --image=nginx")
         text, [remedy] = await explain(cluster, "pod/web")

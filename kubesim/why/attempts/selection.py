@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from kubesim.api.meta import controller_of, field
-from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import (
     AT_DNS,
@@ -27,6 +26,7 @@ from kubesim.why.attempts.explanation import Blockers, describe_attempt, explain
 from kubesim.why.attempts.ingresses import ingresses_for, serves_host
 from kubesim.why.attempts.lookups import labels_of_name
 from kubesim.why.attempts.policies import connection_of, isolating_policies
+from kubesim.why.observations import selects
 from kubesim.why.past import History
 from kubesim.why.recent import RECENT_NS
 from kubesim.why.relevance import distinct
@@ -149,7 +149,7 @@ def _is_target(past: History, case: Case, stored: Stored) -> bool:
     if kind == "Service":
         return stored.key == (service.key if service else "") or _is_near_port(past, case, stored, service)
     if hop in (AT_SERVICE, AT_ROUTE) and service is not None:
-        return _selects(service, stored)
+        return selects(service, stored)
     return _controls(past, stored, target_pod(past, case))
 
 
@@ -159,19 +159,13 @@ def _is_near_port(past: History, case: Case, service: Stored, matched: Stored | 
     if failure.service:  # An Ingress names a Service that is not in its namespace.
         return matched is None and failure.service.partition("/")[2] == service.name
     if (pod := target_pod(past, case)) is not None:
-        return field(service.object, "spec.clusterIP") == "None" and _selects(service, pod)
+        return field(service.object, "spec.clusterIP") == "None" and selects(service, pod)
     if matched is not None or failure.status != REFUSED:
         return False
     # A node refused the port of a Service. That names the Service only if it has a nodePort, or is the only such one.
     ports = [(each.uid, port) for each in past.living("Service") for port in field(each.object, "spec.ports") or ()]
     near = [(uid, port) for uid, port in ports if failure.port in (port["port"], port.get("targetPort"))]
     return any(uid == service.uid and ("nodePort" in port or len(near) == 1) for uid, port in near)
-
-
-def _selects(service: Stored, stored: Stored) -> bool:
-    selector = field(service.object, "spec.selector")
-    labels = field(stored.object, "spec.template.metadata.labels") or stored.metadata.labels
-    return bool(selector) and service.namespace == stored.namespace and equality_selector(selector).matches(labels)
 
 
 def unresolved_attempts(past: History, namespace: str) -> list[tuple[str, Statement]]:

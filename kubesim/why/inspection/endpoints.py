@@ -15,7 +15,7 @@ from kubesim.cluster import SimCluster
 from kubesim.containers.container import Container
 from kubesim.containers.diagnosis import describe_ports, is_about_to_listen, open_ports
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
-from kubesim.containers.listening import follows_services, listener_of, serves_files
+from kubesim.containers.listening import configures_nginx, follows_services, listener_of, serves_files
 from kubesim.containers.running_container import RunningContainer
 from kubesim.proxy.endpoint import endpoints_of
 from kubesim.why.attempts.connections import ANY_ADDRESS_REMEDY, describe_forwarding
@@ -50,15 +50,17 @@ class EndpointInspector:
     async def inspect(self, pods: list[Stored]) -> None:
         """Inspects the active Pods of the namespace, and the Services and Ingresses that lead to them."""
         namespace = self._result.namespace
-        inspected = {pod.name: pod for pod in pods[:PODS_MAX]}
+        inspected = pods[:PODS_MAX]
         self._result.skipped_pods = len(pods) - len(inspected)
-        for pod in inspected.values():
+        for pod in inspected:
             self._inspect_programs(pod)
             await asyncio.sleep(0)
+        # An endpoint that a user has created has only an address.
+        targets = {key: pod for pod in inspected for key in (pod.name, field(pod.object, "status.podIP"))}
         for endpoint_slice in self._cluster.all(ENDPOINT_SLICES):
             for key in service_of_slice(endpoint_slice) if endpoint_slice.namespace == namespace else ():
                 if service := self._cluster.get(SERVICES, key):
-                    await self._inspect_slice(service, endpoint_slice, inspected)
+                    await self._inspect_slice(service, endpoint_slice, targets)
         for key in self._past.keys("Ingress", f"{namespace}/"):
             if ingress := self._past.get("Ingress", key):
                 for route in routes_of([ingress.object]):
@@ -83,8 +85,11 @@ class EndpointInspector:
         endpoints = endpoints_of([endpoint_slice.object])
         for port in field(service.object, "spec.ports") or ():
             for endpoint in endpoints.get((port.get("name", ""), port["protocol"]), ()):
-                if endpoint.ready and endpoint.pod in pods:
-                    self._inspect_port(service, port, pods[endpoint.pod], endpoint.port)
+                pod = pods.get(endpoint.pod or endpoint.ip)
+                if endpoint.ready and pod is not None:
+                    self._inspect_port(service, port, pod, endpoint.port)
+                elif not endpoint.pod and service.key != "default/kubernetes":
+                    self._result.untried.append(service)
                 await asyncio.sleep(0)
 
     def _inspect_port(self, service: Stored, port: Object, pod: Stored, number: int) -> None:
@@ -93,6 +98,9 @@ class EndpointInspector:
         server = next((each for each in containers if _accepts(each, number, protocol)), None)
         if server is not None and not server.binds_to_loopback(number, protocol):
             self._result.open_ports.add((pod.key, number))
+            spec = server.container.spec
+            if spec is not None and configures_nginx(server.container.main, spec):  # It may be a proxy.
+                self._result.untried.append(service)
             for name in (port["port"], port.get("name", "")):
                 self._backends[service.name, name] = Backend(pod, server, number)
             return
@@ -125,7 +133,7 @@ class EndpointInspector:
         backend = self._backends.get((route.service, route.port))
         page = None if backend is None else backend.inside.page(backend.port)
         if backend is None or page is None:
-            self._result.untried_ingresses.append(ingress)
+            self._result.untried.append(ingress)
             return
         needs_tls = page.tls is not None and page.tls.to_plain is not None
         if (route.backend_tls and page.tls is None) or (needs_tls and not route.backend_tls):
@@ -135,11 +143,11 @@ class EndpointInspector:
             return
         path = _backend_path(route)
         if not path or not _only_reads_files(backend.inside.container):
-            self._result.untried_ingresses.append(ingress)
+            self._result.untried.append(ingress)
             return
         answer = page.answer(HttpRequest("GET", path, {"host": route.host}), backend.pod.name)
         if not isinstance(answer, HttpAnswer):  # The program that would forward the request is not started.
-            self._result.untried_ingresses.append(ingress)
+            self._result.untried.append(ingress)
         elif answer.code == 404:
             text = (
                 f"Ingress {ingress.name} sends a request for {route.path or '/'} to Service {route.service} as {path}, "

@@ -8,6 +8,7 @@ from kubesim.api.meta import controller_of, field
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Stored
 from kubesim.why.findings import Finding
+from kubesim.why.observations import selects
 from kubesim.why.ownership import is_active
 from kubesim.why.past import History
 from kubesim.why.references.names import missing_names
@@ -38,13 +39,20 @@ def _findings(past: History, stored: Stored) -> Iterator[Finding]:
     for each in _unresolved(past, stored):
         if PULL_SECRET in each.explains or kind == "ServiceAccount":  # The images may be public.
             yield Finding(each.text, (stored,), may_be_intended=True)
-        elif each.explains == ALWAYS or each.is_notable:
+        elif each.explains == ALWAYS:
             yield Finding(each.text, (stored,))
+        elif each.is_notable:  # Many StatefulSets need no DNS names. A headless Service shows that this one does.
+            yield Finding(each.text, (stored,), may_be_intended=not _has_headless_service(past, stored))
         elif each.explains:
             is_off = field(stored.object, "spec.replicas") == 0 or bool(field(stored.object, "spec.suspend"))
             yield Finding(f"{each.text} A new Pod could not start.", (stored,), may_be_intended=is_off)
     if kind == "NetworkPolicy":  # A policy may allow clients that do not exist yet.
         yield from (Finding(each.text, (stored,), may_be_intended=True) for each in peer_references(past, stored))
+
+
+def _has_headless_service(past: History, workload: Stored) -> bool:
+    services = past.living_in("Service", workload.namespace)
+    return any(field(each.object, "spec.clusterIP") == "None" and selects(each, workload) for each in services)
 
 
 def _unresolved(past: History, stored: Stored) -> Iterator[Unresolved]:
