@@ -122,15 +122,22 @@ def _limits(past: History, health: Health, listed: set[str]) -> Iterator[str]:
         yield f"the responses of {format_list(names)} (try `kubesim why URL`)"
     if past.living_in("NetworkPolicy", inspection.namespace):
         yield "whether the NetworkPolicies allow the right clients (try `kubesim why URL --from POD`)"
+    if not health.pods and (names := sorted({pod.namespace for pod in past.living("Pod")} - {"kube-system"})):
+        yield f"the connections in the namespaces that do have Pods ({format_list(names)})"
     if inspection.skipped_pods:
         yield f"the ports of {pluralize(inspection.skipped_pods, 'more Pod')}"
 
 
 def _troubled_namespaces(past: History, namespace: str) -> list[str]:
-    """The other namespaces in which the status of an object shows trouble."""
+    """The other namespaces in which the status or a reference of an object shows trouble."""
     used = {key.partition("/")[0] for kind in ("Pod", "Deployment", "Service") for key in past.keys(kind)}
     others = [name for name in sorted(used - {namespace}) if past.knows("Deployment", name)]
-    return [name for name in others[:NAMESPACES_MAX] if any(Health(past, name).suspects())]
+    return [name for name in others[:NAMESPACES_MAX] if _has_trouble(past, name)]
+
+
+def _has_trouble(past: History, namespace: str) -> bool:
+    faults = (each for each in reference_findings(past, namespace) if not each.may_be_intended)
+    return any(Health(past, namespace).suspects()) or any(faults)
 
 
 def _status_problems(past: History, suspects: list[Suspect]) -> list[Problem]:

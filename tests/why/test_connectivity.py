@@ -22,8 +22,8 @@ BASE = ("create deployment web --image=nginx", "expose deploy web --port=80", "r
 # By exercise: what is really wrong after its solution.
 REMAINING = {
     "important-and-waiting": ["deployment/statistics"],  # Its preempted Pod does not fit again.
-    "ghost-on-a-dead-machine": ["node/node-2"],  # It stays powered off.
-    "from-ingress-to-gateway": ["service/cart", "service/shop", "ingress/shop"],  # No Pods and no controller exist.
+    "ghost-on-a-dead-machine": ["node/node-2 deployment/web"],  # The node stays powered off.
+    "from-ingress-to-gateway": ["service/cart", "service/pages", "ingress/shop"],  # No Pods and no controller exist.
 }
 
 pytestmark = pytest.mark.cluster(nodes=2)
@@ -159,7 +159,8 @@ async def test_the_answer_says_where_it_did_not_look(cluster):
     await apply(cluster, ["run broken --image=busybox -- false"], "kube-public")
     await cluster.run_for(30)
     answer = await explain_object(cluster, {})
-    assert (answer["otherNamespaces"], answer["limits"]) == (["kube-public"], [])
+    assert answer["otherNamespaces"] == ["kube-public"]
+    assert answer["limits"] == ["the connections in the namespaces that do have Pods (kube-public)"]
     [limit] = (await explain_object(cluster, {"at": "5s"}))["limits"]
     assert limit.startswith("connections to Services")
 
