@@ -138,19 +138,20 @@ def earlier_results(path: Path, target: str, *, resume: bool, anew: bool) -> lis
             raise click.ClickException(
                 f"{path} already has results: add --resume or --again, or choose another file with --results"
             )
-        if done and is_newer(target, path):
-            raise click.ClickException(f"{target} has changed since {path} was written; --again starts over")
+        if done and (file := changed_file(target, path)):
+            raise click.ClickException(f"{file} has changed since {path} was written; --again starts over")
         write_results(path, done)
     except (ValueError, OSError) as error:
         raise click.ClickException(str(error)) from None
     return done
 
 
-def is_newer(target: str, results: Path) -> bool:
-    """Whether the user's scenario or test was edited after the results were written."""
-    path = Path(target.partition("::")[0])
-    files = path.rglob("*.y*ml") if path.is_dir() else [path]
-    return any(file.is_file() and file.stat().st_mtime > results.stat().st_mtime for file in files)
+def changed_file(target: str, results: Path) -> str:
+    """A file of the user's scenario or test that was edited after the results were written; "" if there is none."""
+    from kubesim.testing.sweep_sources import source_files
+
+    written = results.stat().st_mtime
+    return next((file for file in source_files(target) if Path(file).stat().st_mtime > written), "")
 
 
 def run_all(target: str, runs: Sequence[Planned], jobs: int, dask: str | None) -> Iterator[Outcome]:
@@ -158,11 +159,13 @@ def run_all(target: str, runs: Sequence[Planned], jobs: int, dask: str | None) -
     from kubesim.lessons.scenario import ScenarioError
     from kubesim.testing.sweep import play
     from kubesim.testing.sweep_runs import chunks_of, in_processes, on_dask
+    from kubesim.testing.sweep_sources import source_files
 
     chunks = chunks_of(iter(runs))
     work = partial(play, target)
+    results = in_processes(work, chunks, jobs) if dask is None else on_dask(work, chunks, dask, source_files(target))
     try:
-        for outcomes in in_processes(work, chunks, jobs) if dask is None else on_dask(work, chunks, dask):
+        for outcomes in results:
             yield from outcomes
     except ModuleNotFoundError as error:
         if error.name != "distributed":

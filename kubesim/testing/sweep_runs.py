@@ -11,6 +11,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.testing.sweep_sources import check_same_files, digests_of
 from kubesim.testing.worker_pool import WorkerDiedError, WorkerPool, pickled
 
 RUNS_OF_A_CHUNK = 10  # pytest starts once for them.
@@ -96,9 +97,11 @@ DIED = "the worker process died"
 
 def in_processes(work: Work, chunks: Iterable[Chunk], jobs: int) -> Iterator[list[Outcome]]:
     """Executes chunks in `jobs` processes, and yields the results of each as it finishes."""
-    if jobs == 1:
-        yield from map(work, chunks)
-        return
+    return map(work, chunks) if jobs == 1 else in_new_processes(work, chunks, jobs)
+
+
+def in_new_processes(work: Work, chunks: Iterable[Chunk], jobs: int) -> Iterator[list[Outcome]]:
+    """Like `in_processes`, but never in this process."""
     waiting = iter(chunks)
     again = deque[tuple[Chunk, int]]()  # The runs of dead workers, one by one, with the number of their next attempt.
     with WorkerPool(pickled(work)) as pool:
@@ -122,17 +125,25 @@ def in_processes(work: Work, chunks: Iterable[Chunk], jobs: int) -> Iterator[lis
                 yield [Outcome(seed=each.seed, settings=each.settings, failure=DIED) for each in chunk]
 
 
-def on_dask(work: Work, chunks: Iterable[Chunk], address: str) -> Iterator[list[Outcome]]:
-    """Executes chunks on a Dask cluster, whose workers need kubesim and the scenario or test."""
+def dask_task(work: Work, chunk: Chunk) -> list[Outcome]:
+    """Executes a chunk in a new process: a Dask worker keeps old modules, and its threads share one environment."""
+    return [outcome for outcomes in in_new_processes(work, [chunk], 1) for outcome in outcomes]
+
+
+def on_dask(work: Work, chunks: Iterable[Chunk], address: str, files: Iterable[str] = ()) -> Iterator[list[Outcome]]:
+    """Executes chunks on a Dask cluster, whose workers need kubesim and the same version of `files`."""
     from distributed import Client, KilledWorker
 
     with Client(address) as client:
+        client.submit(int, pure=False).result()  # Waits for a worker. An adaptive cluster starts one only for a task.
+        digests = digests_of(files)
+        check_same_files(digests, client.run(digests_of, list(digests)))
         ahead = CHUNKS_AHEAD * max(1, len(client.nthreads()))
         waiting = iter(chunks)
         running = deque[tuple[object, Chunk]]()
         while True:
             while len(running) < ahead and (chunk := next(waiting, None)) is not None:
-                running.append((client.submit(work, chunk, pure=False), chunk))
+                running.append((client.submit(dask_task, work, chunk, pure=False), chunk))
             if not running:
                 return
             future, chunk = running.popleft()

@@ -14,7 +14,8 @@ from click.testing import CliRunner
 from kubesim.cli.sweep import sweep
 from kubesim.testing.sweep import play
 from kubesim.testing.sweep_results import causes_of, plot, read_results, summaries_of
-from kubesim.testing.sweep_runs import DIED, Outcome, Planned, chunks_of, in_processes, plan
+from kubesim.testing.sweep_runs import DIED, Outcome, Planned, chunks_of, dask_task, in_processes, plan
+from kubesim.testing.sweep_sources import check_same_files, digests_of, source_files
 
 TEST = """
 from kubesim.api.resources import PODS
@@ -107,3 +108,30 @@ def test_failures_with_one_cause_are_counted_together() -> None:
     assert summaries_of(outcomes) == [("s", 2, 3.5, 9)]
     with pytest.raises(ValueError, match='no run has a figure "t"; available figures: s'):
         plot(outcomes, "t")
+
+
+@pytest.mark.full("searches")
+def test_a_dask_worker_imports_the_users_modules_again(runner):
+    Path("test_it.py").write_text("import my_operator\ndef test_it():\n    assert my_operator.WORKS\n")
+    for works in (True, False):
+        Path("my_operator.py").write_text(f"WORKS = {works}")
+        [outcome] = dask_task(partial(play, "test_it.py"), (Planned(1),))
+        assert bool(outcome.failure) != works
+
+
+def test_a_worker_with_another_version_of_a_file_is_an_error(runner):
+    for name in ("tests/test_it.py", "conftest.py", "config/crd.yaml", "env/pyvenv.cfg", "env/library.py"):
+        Path(name).parent.mkdir(exist_ok=True)
+        Path(name).touch()
+    files = source_files("tests/test_it.py::test_it")
+    assert files == ["config/crd.yaml", "conftest.py", "tests/test_it.py"]
+    workers = {"old": digests_of(files)}
+    check_same_files(digests_of(files), workers)
+    Path("conftest.py").write_text("changed = True")
+    with pytest.raises(ValueError, match="worker old has another version of conftest"):
+        check_same_files(digests_of(files), workers)
+
+
+def test_a_skipped_run_does_not_pass(runner):
+    Path("test_skipped.py").write_text("import pytest\ndef test_it():\n    pytest.skip('later')\n")
+    assert play("test_skipped.py", [Planned(1)])[0].failure == "the test checked nothing (Skipped: later)"
