@@ -14,13 +14,16 @@ import asyncio
 import math
 import sys
 import threading
+import time as wall
 import traceback
 from _thread import allocate_lock
 from collections import deque
 from collections.abc import Callable, Sequence
 from concurrent import futures
+from concurrent.futures.thread import BrokenThreadPool
 from contextlib import AbstractContextManager, nullcontext, suppress
 from contextvars import copy_context
+from functools import partial
 from selectors import EVENT_READ, EVENT_WRITE
 from typing import Any
 
@@ -31,7 +34,11 @@ TURN_SECONDS_MAX = 120.0  # Real seconds.
 # A busy-waiting thread is charged POLLS_SECONDS of virtual time after POLLS_MAX polls or turns.
 POLLS_MAX = 1000
 POLLS_SECONDS = 0.001
+# Likewise for a thread that reads a clock in a loop.
+CLOCK_READS_MAX = 20_000
+CLOCK_READS_SECONDS = 0.1
 LAST_WAITS_MAX = 200  # A killed thread that keeps catching `Killed` is suspended forever after this many waits.
+MONOTONIC_CLOCKS = ("CLOCK_MONOTONIC", "CLOCK_MONOTONIC_RAW", "CLOCK_BOOTTIME", "CLOCK_UPTIME_RAW")
 
 Call = Callable[..., Any]
 
@@ -54,7 +61,7 @@ class Threads:
         self.switched = switched
         self.alive: list[Turns] = []  # In order of start.
         self.ready: deque[Turns] = deque()
-        self.workers: dict[futures.Executor, threading.Semaphore] = {}  # Free workers, by pool.
+        self.pools: dict[futures.Executor, Pool] = {}
         self._instant_ns = self._turns = 0  # When the last turn was queued, and how many were then.
 
     def make_ready(self, thread: Turns) -> None:
@@ -78,6 +85,8 @@ class Threads:
 
     def join(self) -> None:
         """Waits for the other non-daemon threads, as Python does at exit."""
+        for pool in self.pools.values():
+            pool.end_idle_workers()
         while others := [each for each in self.alive if not each.thread.daemon and each is not running()]:
             others[0].thread.join()
 
@@ -106,6 +115,7 @@ class Turns:
     def __init__(self, threads: Threads, thread: threading.Thread) -> None:
         self.threads = threads
         self.polls = 0
+        self.clock_reads = 0
         self.ended = Lock()
         self.thread = thread
         self._go = allocate_lock()
@@ -157,6 +167,7 @@ class Turns:
         self._raise_if_killed()
         loop = self.threads.loop
         self.polls = 0
+        self.clock_reads = 0
         timer = None
         if seconds is not None:  # Round up: a thread that wakes early would wait for 0 ns in an endless loop.
             timer = loop.call_at_ns(loop.now_ns + math.ceil(seconds * NANOSECONDS_PER_SECOND), self.wake)
@@ -232,6 +243,108 @@ class Lock:
     __exit__ = release
 
 
+class Pool:
+    """The workers of a ThreadPoolExecutor in one process. The executor itself may outlive the process."""
+
+    def __init__(self, threads: Threads, executor: Any) -> None:
+        self._threads = threads
+        self._executor = executor
+        self._initializer = initializer_of(executor)
+        self._keeps_workers = self._initializer is not None  # Otherwise a new thread can replace an idle one.
+        self._calls: deque[tuple[futures.Future[Any], Call]] = deque()
+        self._idle: list[Turns] = []
+        self._workers = 0
+        self._refusal: BaseException | None = None  # Why it accepts no more calls.
+
+    def submit(self, call: Call) -> futures.Future[Any]:
+        """Queues a call, and wakes or starts a worker."""
+        if self._refusal is not None:
+            raise self._refusal
+        future: futures.Future[Any] = futures.Future()
+        self._calls.append((future, call))
+        if self._idle:
+            self._idle.pop().wake()
+        elif self._workers < self._executor._max_workers:
+            self._start_worker()
+        return future
+
+    def shut_down(self, *, cancel_futures: bool) -> None:
+        """Accepts no more calls."""
+        self._refusal = RuntimeError("cannot schedule new futures after shutdown")
+        while cancel_futures and self._calls:
+            self._calls.popleft()[0].cancel()
+        self.end_idle_workers()
+
+    def end_idle_workers(self) -> None:
+        """From now on, a worker exits when the queue is empty."""
+        self._keeps_workers = False
+        while self._idle:
+            self._idle.pop().wake()
+
+    def _start_worker(self) -> None:
+        executor = self._executor
+        submitted = Lock()
+        name = f"{executor._thread_name_prefix}_{self._workers}"
+        thread = threading.Thread(target=self._run_worker, args=(submitted,), name=name)
+        self._workers += 1
+        executor._threads = {thread, *(each for each in executor._threads if each.is_alive())}  # `shutdown` joins them.
+        with submitted:
+            thread.start()
+
+    def _run_worker(self, submitted: Lock) -> None:
+        try:
+            submitted.acquire()  # Lets the caller continue first.
+            if self._initializer is not None:
+                self._initializer()
+            while self._wait_for_call():
+                run_call(*self._calls.popleft())
+        except Killed as error:
+            self._fail_calls(error)
+        except BaseException:
+            traceback.print_exc()
+            self._fail_calls(BrokenThreadPool("the initializer of a worker thread failed"))
+        finally:
+            self._workers -= 1
+
+    def _wait_for_call(self) -> bool:
+        """Returns false if the worker should exit."""
+        worker = running()
+        assert worker is not None
+        if self._threads.is_killed:
+            raise Killed
+        while self._keeps_workers and not self._calls:
+            self._idle.append(worker)
+            worker.wait()
+        return bool(self._calls)
+
+    def _fail_calls(self, error: BaseException) -> None:
+        self._refusal = error
+        while self._calls:
+            future, _ = self._calls.popleft()
+            if future.set_running_or_notify_cancel():
+                future.set_exception(error)
+
+
+def initializer_of(executor: Any) -> Call | None:
+    """The executor's initializer, with its arguments."""
+    if hasattr(executor, "_create_worker_context"):  # Since Python 3.14.
+        context = executor._create_worker_context()
+        function, arguments = context.initializer, context.initargs
+    else:
+        function, arguments = executor._initializer, executor._initargs
+    return None if function is None else partial(function, *arguments)
+
+
+def run_call(future: futures.Future[Any], call: Call) -> None:
+    """Stores the result or the exception of a call in its future, unless that was cancelled."""
+    try:
+        if future.set_running_or_notify_cancel():
+            future.set_result(call())
+    except BaseException as error:
+        if not future.done():
+            future.set_exception(error)
+
+
 # -- replacements for the standard library; each receives the process's threads and the original function --
 
 
@@ -263,26 +376,17 @@ def join(_: Threads, real: Call, thread: threading.Thread, timeout: float | None
         real(thread)
 
 
-def submit(threads: Threads, _: Call, pool: Any, work: Call, /, *arguments: Any, **named: Any) -> futures.Future[Any]:
-    """Starts one thread per call, because a pool may outlive the process. The pool's worker limit still applies."""
-    future: futures.Future[Any] = futures.Future()
-    workers = threads.workers.setdefault(pool, threading.Semaphore(pool._max_workers))
-    submitted = Lock()  # Lets the caller continue first.
+def submit(threads: Threads, _: Call, executor: Any, work: Call, /, *arguments: Any, **named: Any) -> Any:
+    """Queues a call for the workers that the executor has in this process."""
+    pool = threads.pools.setdefault(executor, Pool(threads, executor))
+    return pool.submit(partial(work, *arguments, **named))
 
-    def run() -> None:
-        try:
-            with submitted, workers:
-                if future.set_running_or_notify_cancel():
-                    future.set_result(work(*arguments, **named))
-        except BaseException as error:
-            if not future.done():
-                future.set_exception(error)
 
-    thread = threading.Thread(target=run)
-    pool._threads = {thread, *(each for each in pool._threads if each.is_alive())}  # Its `shutdown` joins them.
-    with submitted:
-        thread.start()
-    return future
+def shutdown(threads: Threads, real: Call, executor: Any, wait: bool = True, *, cancel_futures: bool = False) -> None:
+    """Ends the workers that the executor has in this process."""
+    pool = threads.pools.setdefault(executor, Pool(threads, executor))
+    pool.shut_down(cancel_futures=cancel_futures)
+    real(executor, wait)
 
 
 def sleep(_: Threads, real: Call, seconds: float) -> None:
@@ -292,7 +396,29 @@ def sleep(_: Threads, real: Call, seconds: float) -> None:
 
 def monotonic(threads: Threads, real: Callable[[], float]) -> float:
     """Returns virtual time, which an event loop in a thread also uses for its timers."""
-    return real() if running() is None else threads.loop.time()
+    return real() if running() is None else monotonic_ns(threads, real) / NANOSECONDS_PER_SECOND
+
+
+def monotonic_ns(threads: Threads, real: Callable[[], float]) -> float:
+    """Returns virtual time in nanoseconds."""
+    thread = running()
+    if thread is None:
+        return real()
+    thread.clock_reads += 1
+    if thread.clock_reads > CLOCK_READS_MAX:
+        thread.wait(CLOCK_READS_SECONDS)
+    return threads.loop.now_ns
+
+
+def clock_gettime(virtual: Call, threads: Threads, real: Call, clock: int) -> Any:
+    """Reads a monotonic clock with `virtual`."""
+    is_monotonic = any(clock == getattr(wall, name, None) for name in MONOTONIC_CLOCKS)
+    return virtual(threads, partial(real, clock)) if is_monotonic else real(clock)
+
+
+def init_scheduler(_: Threads, real: Call, scheduler: Any, timefunc: Any = None, delayfunc: Any = None) -> None:
+    """Replaces the default arguments of `sched.scheduler`, which are the original functions."""
+    real(scheduler, timefunc or wall.monotonic, delayfunc or wall.sleep)
 
 
 def select(_: Threads, real: Call, selector: Any, timeout: float | None = None) -> Any:
@@ -341,7 +467,13 @@ REPLACED: dict[str, Call] = {
     "queue:SimpleQueue": lambda *_: sys.modules["queue"]._PySimpleQueue(),
     "queue:time": monotonic,
     "concurrent.futures:ThreadPoolExecutor.submit": submit,
+    "concurrent.futures:ThreadPoolExecutor.shutdown": shutdown,
     "time:sleep": sleep,
     "time:monotonic": monotonic,
+    "time:monotonic_ns": monotonic_ns,
+    "time:perf_counter": monotonic,
+    "time:perf_counter_ns": monotonic_ns,
+    "timeit:default_timer": monotonic,
+    "sched:scheduler.__init__": init_scheduler,
     "selectors:DefaultSelector.select": select,
 }

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import sched
 import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
+import timeit
+from concurrent.futures import BrokenExecutor, ThreadPoolExecutor
 from datetime import UTC, datetime
 from pathlib import Path
+from time import perf_counter
 
 import anyio
 import kopf
@@ -115,6 +118,63 @@ async def test_a_program_sleeps_and_reads_the_date_in_virtual_time(cluster):
     cluster.add("workers", program(main))
     await cluster.run_for(7201)
     assert seen == [("a", 3600), ("b", 3600), ("c", 7200)]
+
+
+async def result_of(cluster, function):
+    """Runs `function` in a program for 20 seconds."""
+    results = []
+
+    def main():
+        results.append(function())
+        threading.Event().wait()
+
+    cluster.add("operator", program(main))
+    await cluster.run_for(20)
+    return results[0]
+
+
+async def test_all_clocks_of_a_program_are_virtual(cluster):
+    def read_clocks():
+        seconds = [time.time(), time.monotonic(), time.perf_counter(), perf_counter(), timeit.default_timer()]
+        nanoseconds = [time.monotonic_ns(), time.perf_counter_ns(), time.clock_gettime_ns(time.CLOCK_MONOTONIC)]
+        return [*seconds, sched.scheduler().timefunc(), *(each / 1e9 for each in nanoseconds)]
+
+    def measure():
+        before = read_clocks()
+        end = perf_counter() + 5.05
+        time.sleep(5)
+        while perf_counter() < end:
+            pass
+        return {round(now - then, 3) for then, now in zip(before, read_clocks(), strict=True)}
+
+    assert await result_of(cluster, measure) == {5.1}
+
+
+async def test_a_thread_pool_runs_its_initializer_once_for_each_worker(cluster):
+    local = threading.local()
+
+    def count():
+        local.calls += 1
+        return local.calls
+
+    def use_pools():
+        with ThreadPoolExecutor(initializer=lambda: 1 / 0) as pool:
+            assert isinstance(pool.submit(count).exception(), BrokenExecutor)
+        with ThreadPoolExecutor(initializer=setattr, initargs=(local, "calls", 0)) as pool:
+            return [pool.submit(count).result() for _ in range(3)]
+
+    assert await result_of(cluster, use_pools) == [1, 2, 3]
+
+
+async def test_the_shutdown_of_a_thread_pool_can_cancel_queued_calls(cluster):
+    def use_pool():
+        pool = ThreadPoolExecutor(1)
+        futures = [pool.submit(time.sleep, 5) for _ in range(2)]
+        time.sleep(1)
+        pool.shutdown(cancel_futures=True)
+        return [future.cancelled() for future in futures]
+
+    assert await result_of(cluster, use_pool) == [False, True]
 
 
 async def test_a_program_never_reads_the_kubeconfig_of_its_user(cluster, tmp_path, monkeypatch):

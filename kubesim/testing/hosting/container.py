@@ -71,6 +71,7 @@ class Container(Threads):
         self.environment: dict[str, str] = {}
         self.arguments: Sequence[str] = sys.argv
         self.streams: dict[str, object] = {}  # Replacements for the standard streams, by their names in `sys`.
+        self.main_globals: dict[str, Any] = {}  # Of the main function, whose module was imported before the patches.
         self.on_send: Callable[[bytes], None] | None = None  # Called in the thread that sends to the API server.
         self.http_server: SocketPairServer | None = None  # From the first connection on.
         self.ended: asyncio.Future[Exception | None] = self.loop.create_future()
@@ -155,6 +156,13 @@ class Container(Threads):
             **self.environment,
         }
 
+    @cached_property
+    def _imported_clocks(self) -> dict[str, Call]:
+        """The replacements for the globals that came from a line such as `from time import sleep`."""
+        originals = {id(real): name for name, real in Container._real.items() if name.startswith("time:")}
+        imported = {alias: originals[id(value)] for alias, value in self.main_globals.items() if id(value) in originals}
+        return {alias: getattr(*place_of(name)) for alias, name in imported.items()}
+
     @contextmanager
     def _switched(self) -> Iterator[None]:
         """A context switch: installs the operator's environment, arguments, random state and date for one turn."""
@@ -168,6 +176,7 @@ class Container(Threads):
             with (
                 swapped(os.environ, **self._variables),
                 swapped(vars(sys), argv=self.arguments, **self.streams),
+                swapped(self.main_globals, **self._imported_clocks),
                 self.client_defaults.installed() if self.client_defaults else nullcontext(),
                 self.hidden_modules.installed() if self.hidden_modules else nullcontext(),
                 time_machine.travel(self._cluster.sim.clock.unix_seconds(), tick=False),
@@ -400,6 +409,8 @@ def selector_loop(*_: object) -> asyncio.AbstractEventLoop:
 
 
 ONLY_ON_POSIX: dict[str, Call] = {
+    "time:clock_gettime": partial(threads.clock_gettime, threads.monotonic),
+    "time:clock_gettime_ns": partial(threads.clock_gettime, threads.monotonic_ns),
     "signal:pause": in_a_thread(threads.Turns.wait),
     "signal:pthread_kill": partial(exit_with, 137),
 }

@@ -199,6 +199,7 @@ class Program:
         is_reloaded = any(sources_of(self._words))
         defaults = ClientDefaults()
         container.client_defaults = defaults
+        container.main_globals = getattr(self._main, "__globals__", {})
         container.hidden_modules = HiddenTestRunners()
 
         def main() -> None:
