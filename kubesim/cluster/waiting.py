@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
+from types import CoroutineType, GeneratorType
 
 from kubesim.api.resources import LEASES
 from kubesim.client.observer import Change, Observer, is_heartbeat
@@ -40,17 +41,18 @@ class Waiter:
         Raises NotReachedError after `timeout_seconds`. Raises StalledError if only heartbeats were written for
         `stalled_seconds` and no component waits for a deadline, because the condition would then never become true.
         """
+        stalled_seconds = min(stalled_seconds, timeout_seconds)  # It may be infinite.
         reached = asyncio.get_running_loop().create_future()
 
         def ask(_: Change) -> None:
-            if not reached.done() and holds():
+            if not reached.done() and is_true(holds()):
                 reached.set_result(None)
 
         unsubscribe = self.observer.listen(ask, needs_heartbeats=needs_heartbeats)
         started_ns = self.sim.clock.now_ns()
         deadline_ns = started_ns + nanoseconds(timeout_seconds)
         try:
-            while not (reached.done() or holds()):
+            while not (reached.done() or is_true(holds())):
                 now_ns = self.sim.clock.now_ns()  # Integers, because a remainder of 1e-12 s would never elapse.
                 quiet_since_ns = max(started_ns, self._last_change_ns)
                 stalled_ns = quiet_since_ns + nanoseconds(stalled_seconds)
@@ -94,6 +96,16 @@ class Waiter:
     def _note_change(self, change: Change) -> None:
         if change.resource is not LEASES and not is_heartbeat(change):
             self._last_change_ns = change.time_ns
+
+
+def is_true(result: object) -> bool:
+    """The truth of a condition's result. Raises TypeError for a result that would be true without any check."""
+    if isinstance(result, CoroutineType):
+        result.close()
+        raise TypeError("a condition cannot be async; read objects with `cluster.get`, `all` or `count`")
+    if isinstance(result, GeneratorType):
+        raise TypeError("the condition returned a generator, which is always true; pass it to `all` or `any`")
+    return bool(result)
 
 
 def nanoseconds(seconds: float) -> int:

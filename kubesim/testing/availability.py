@@ -25,9 +25,10 @@ from kubesim.availability.monitor import OutageMonitor, answering_pods
 from kubesim.availability.placement import placement_of
 from kubesim.availability.trial import Trial
 from kubesim.cluster import SimCluster
-from kubesim.testing.conditions import present
+from kubesim.testing.conditions import current_scope, must_be_awaited, present
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 
+NOT_ENTERED = "`stays_available` checked nothing; write `with stays_available(...):`"
 # pytest leaves this module out of the traceback of a failure whose message is complete.
 __tracebackhide__ = methodcaller("errisinstance", (BrokenInvariantError, MistakeError))
 
@@ -62,6 +63,7 @@ def stays_available(service: str, *more: str, max_downtime: float = 0) -> Abstra
     return _DowntimeLimit([_key(each) for each in (service, *more)], max_downtime)
 
 
+@must_be_awaited
 async def survives(
     *disruptions: Disruption, max_downtime: float = 0, quorums: Mapping[str, int | None] | None = None
 ) -> None:
@@ -111,8 +113,12 @@ class _DowntimeLimit:
     def __init__(self, services: Sequence[str], max_downtime: float) -> None:
         self._monitor = OutageMonitor(present(), services)
         self._max_downtime = max_downtime
+        self._mistakes = current_scope().mistakes
+        self._mistakes.append(NOT_ENTERED)
 
     def __enter__(self) -> None:
+        if NOT_ENTERED in self._mistakes:
+            self._mistakes.remove(NOT_ENTERED)
         self._monitor.__enter__()
 
     def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:

@@ -12,15 +12,16 @@ from kubesim.client.client import Client
 from kubesim.client.gate import WRITES
 from kubesim.cluster import CONTROL_PLANE, Component, SimCluster
 from kubesim.testing.checks import Watching, check_settled
-from kubesim.testing.conditions import PRESENT
+from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.errors import BrokenInvariantError
 from kubesim.testing.hot_loops import HotLoopDetector
+from kubesim.testing.watched_cluster import WatchedCluster
 
 QUIET_SECONDS = 25
 LAG_SECONDS = 120  # A connection times out after 45 s, and an informer backs off for at most 60 s.
 
 
-class TestedCluster(SimCluster):
+class TestedCluster(WatchedCluster):
     """A SimCluster that fails the test if a component that you added writes in a hot loop."""
 
     __test__ = False  # Keeps pytest from collecting this class.
@@ -58,9 +59,17 @@ class Invariants:
     """Monitors the invariants of a cluster. Create it before the cluster starts."""
 
     def __init__(self, cluster: SimCluster) -> None:
+        self.conditions = ConditionScope()
         self._cluster = cluster
         self._watching = Watching.of(cluster)
         cluster.observer.listen(self._watching.see, needs_heartbeats=False)
+
+    async def check_at_end(self, *, settle: bool) -> None:
+        """Checks the invariants after a test, and decides the test's conditions."""
+        await self.check(settle=settle)
+        await self._cluster.settle(0)  # Publishes the test's last writes.
+        await self.conditions.decide()
+        await self.check(settle=False)
 
     async def check(self, *, settle: bool = True) -> None:
         """Raises an AssertionError that lists all violations. `settle=False` skips the checks of a settled cluster."""
@@ -86,6 +95,7 @@ async def checked_cluster(*, settle: bool = True, **options: Any) -> AsyncIterat
     cluster = TestedCluster(**options)
     invariants = Invariants(cluster)
     PRESENT.set(cluster)
+    SCOPE.set(invariants.conditions)
     async with cluster:
         yield cluster
-        await invariants.check(settle=settle)
+        await invariants.check_at_end(settle=settle)

@@ -3,58 +3,90 @@
 Each takes a function of the cluster, which is evaluated at the end of every instant in which something changed. Use
 them with the `cluster` fixture or under `simulate`. `what` describes the condition in the failure message.
 
-Under `simulate`, conditions end when the cluster has settled after the test's body, before any cleanup.
+A test does not pass while a condition is undecided: it waits for an effect that is due, and fails if an `await` is
+missing. Under `simulate`, conditions end when the cluster has settled after the test's body, before any cleanup.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+import inspect
+import math
+from collections.abc import Callable, Coroutine
 from contextvars import ContextVar
+from functools import wraps
 from linecache import getlines
+from typing import Any, ParamSpec
 
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.testing.errors import BrokenInvariantError
+from kubesim.cluster.waiting import is_true
+from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.others import RecoveringCluster
+from kubesim.testing.watched_cluster import WatchedCluster
 
+Arguments = ParamSpec("Arguments")
+Check = Coroutine[Any, Any, None]
 Holds = Callable[[SimCluster], object]
 PRESENT: ContextVar[SimCluster] = ContextVar("kubesim_present_cluster")
 SCOPE: ContextVar[ConditionScope] = ContextVar("kubesim_condition_scope")
 
 
 class ConditionScope:
-    """Collects the conditions that the current task states from now on, so that they can be ended together."""
+    """The conditions of one test, so that they can be decided and ended together."""
 
     def __init__(self) -> None:
-        self._subscriptions: list[Callable[[], None]] = []
-        self._deadlines: list[Callable[[], asyncio.TimerHandle | None]] = []
-        SCOPE.set(self)
+        self.listeners: list[Callable[[object], None]] = []
+        self.cleanups: list[Callable[[], None]] = []
+        self.due_effects: list[asyncio.Event] = []  # One for each `leads_to`; it is clear while an effect is due.
+        self.checks: list[Check] = []  # The coroutines of `eventually` and the like.
+        self.mistakes: list[str] = []
 
-    def add(self, unsubscribe: Callable[[], None], deadline: Callable[[], asyncio.TimerHandle | None]) -> None:
-        """Adds a condition. `deadline` returns its timer while it waits for an effect."""
-        self._subscriptions.append(unsubscribe)
-        self._deadlines.append(deadline)
+    async def decide(self) -> bool:
+        """Evaluates the conditions again, and waits for those that are undecided. Returns whether there were any."""
+        for check in self.checks:
+            state = inspect.getcoroutinestate(check)
+            if state != inspect.CORO_CLOSED:
+                self.mistakes.append(f"the test ended before `{check.__name__}(...)` was decided; add `await`")
+            if state == inspect.CORO_CREATED:
+                check.close()
+        if self.mistakes:
+            raise MistakeError(self.mistakes[0])
+        for see in self.listeners:
+            see(None)
+        undecided = [each for each in self.due_effects if not each.is_set()]
+        for decided in undecided:
+            await decided.wait()
+        return bool(undecided)
 
-    async def end(self) -> None:
-        """Waits for the effects that are still due, and then stops checking the conditions."""
-        loop = asyncio.get_running_loop()
-        if due := [timer.when() for deadline in self._deadlines if (timer := deadline()) is not None]:
-            await asyncio.sleep(max(due) - loop.time() + 1)
-        for unsubscribe in self._subscriptions:
-            unsubscribe()
-        for deadline in self._deadlines:
-            if (timer := deadline()) is not None:  # Its cause came during the wait above.
-                timer.cancel()
+    def end(self) -> None:
+        """Stops checking the conditions."""
+        while self.cleanups:
+            self.cleanups.pop()()
 
 
-def check_on_changes(
-    see: Callable[[object], None], deadline: Callable[[], asyncio.TimerHandle | None] = lambda: None
-) -> None:
+def current_scope() -> ConditionScope:
+    """The scope of the current test. Outside a test, a scope that is never decided."""
+    return SCOPE.get(None) or ConditionScope()
+
+
+def must_be_awaited(function: Callable[Arguments, Check]) -> Callable[Arguments, Check]:
+    """Makes a test fail if it calls `function` without awaiting the result."""
+
+    @wraps(function)
+    def call(*arguments: Arguments.args, **named: Arguments.kwargs) -> Check:
+        check = function(*arguments, **named)
+        current_scope().checks.append(check)
+        return check
+
+    return call
+
+
+def check_on_changes(see: Callable[[object], None]) -> None:
     """Calls `see` now, and after every change until the test's conditions end."""
     see(None)
-    unsubscribe = subscribe(present(), see)
-    if (scope := SCOPE.get(None)) is not None:
-        scope.add(unsubscribe, deadline)
+    scope = current_scope()
+    scope.listeners.append(see)
+    scope.cleanups.append(subscribe(present(), see))
 
 
 def subscribe(cluster: SimCluster, see: Callable[[object], None]) -> Callable[[], None]:
@@ -63,7 +95,7 @@ def subscribe(cluster: SimCluster, see: Callable[[object], None]) -> Callable[[]
     is_subscribed = True
     failed: list[str] = []
 
-    def see_failure() -> None:
+    def flush_and_see() -> None:
         cluster.observer.flush()
         if is_subscribed:
             see(None)
@@ -74,16 +106,19 @@ def subscribe(cluster: SimCluster, see: Callable[[object], None]) -> Callable[[]
         before = failed
         failed = [node for node in cluster.runtimes if network.is_cut("outside", node)]
         if failed != before:
-            cluster.sim.loop.call_at_end_of_instant(see_failure)
+            cluster.sim.loop.call_at_end_of_instant(flush_and_see)
 
     from_objects = cluster.observer.listen(see)
     from_network = network.subscribe(on_network_change)
+    cache_listeners = cluster.cache_listeners if isinstance(cluster, WatchedCluster) else []
+    cache_listeners.append(flush_and_see)
 
     def unsubscribe() -> None:
         nonlocal is_subscribed
         is_subscribed = False
         from_objects()
         from_network()
+        cache_listeners.remove(flush_and_see)
 
     return unsubscribe
 
@@ -94,7 +129,7 @@ def always(holds: Holds, what: str = "") -> None:
     text = what or source_of(holds)
 
     def see(_: object = None) -> None:
-        if not holds(cluster):
+        if not is_true(holds(cluster)):
             raise BrokenInvariantError(f"this should always hold: {text}")
 
     check_on_changes(see)
@@ -103,19 +138,23 @@ def always(holds: Holds, what: str = "") -> None:
 def never(happens: Holds, what: str = "") -> None:
     """Fails the test if `happens` is true at any time from now on."""
     text = what or source_of(happens)
-    always(lambda cluster: not happens(cluster), f"never {text}")
+    always(lambda cluster: not is_true(happens(cluster)), f"never {text}")
 
 
+@must_be_awaited
 async def eventually(holds: Holds, within: float = 300, what: str = "") -> None:
     """Waits until `holds` is true. Fails the test if that takes more than `within` virtual seconds."""
     cluster = present()
     text = what or source_of(holds)
     try:
-        await cluster.run_until(lambda: bool(holds(cluster)), timeout_seconds=within, what=text)
+        await cluster.run_until(
+            lambda: is_true(holds(cluster)), timeout_seconds=within, stalled_seconds=math.inf, what=text
+        )
     except NotReachedError as error:
         raise BrokenInvariantError(str(error)) from None
 
 
+@must_be_awaited
 async def until(holds: Holds, event: Holds, within: float = 300, what: str = "") -> None:
     """Waits until `event` is true. Fails the test if `holds` is false before then."""
     cluster = present()
@@ -124,14 +163,16 @@ async def until(holds: Holds, event: Holds, within: float = 300, what: str = "")
 
     def see(_: object = None) -> None:
         nonlocal is_over
-        is_over = is_over or bool(event(cluster))
-        if not is_over and not holds(cluster):
+        is_over = is_over or is_true(event(cluster))
+        if not is_over and not is_true(holds(cluster)):
             raise BrokenInvariantError(f"the condition became false too early: {text}")
 
     see()
     unsubscribe = subscribe(cluster, see)
-    await eventually(lambda _: is_over or event(cluster), within, text)
-    unsubscribe()
+    try:
+        await eventually(lambda _: is_over or event(cluster), within, text)
+    finally:
+        unsubscribe()
 
 
 def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -> None:
@@ -139,6 +180,8 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
     cluster = present()
     text = what or f"{source_of(cause)} leads to {source_of(effect)}"
     due: asyncio.TimerHandle | None = None
+    decided = asyncio.Event()
+    decided.set()
     was_true = False
 
     def late() -> None:
@@ -147,19 +190,30 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
         if rest > 1e-6:
             due = cluster.sim.loop.call_later(rest, late)
             return
+        decided.set()
         raise BrokenInvariantError(f"not within {within:g} s: {text}")
+
+    def stop_waiting() -> None:
+        nonlocal due
+        if due is not None:
+            due.cancel()
+        due = None
+        decided.set()
 
     def see(_: object = None) -> None:
         nonlocal due, was_true
-        is_true = bool(cause(cluster))
-        if due is None and is_true and not was_true:
+        has_cause = is_true(cause(cluster))
+        if due is None and has_cause and not was_true:
             due = cluster.sim.loop.call_later(within, late)
-        if due is not None and effect(cluster):
-            due.cancel()
-            due = None
-        was_true = is_true
+            decided.clear()
+        if due is not None and is_true(effect(cluster)):
+            stop_waiting()
+        was_true = has_cause
 
-    check_on_changes(see, lambda: due)
+    check_on_changes(see)
+    scope = current_scope()
+    scope.due_effects.append(decided)
+    scope.cleanups.append(stop_waiting)
 
 
 def present() -> SimCluster:

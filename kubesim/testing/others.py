@@ -11,10 +11,10 @@ from typing import Any
 from kubesim.api.resources import BY_PLURAL, PODS
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.webhook_call import endpoint_name
-from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.sim.network import Link
 from kubesim.testing.fault import OTHER_SLOW, WEBHOOKS, Fault
+from kubesim.testing.watched_cluster import WatchedCluster
 
 CONFIGURATIONS = [
     BY_PLURAL["admissionregistration.k8s.io/v1", f"{phase}webhookconfigurations"]
@@ -24,7 +24,7 @@ LATENCY_SECONDS = 0.4  # Each way; a webhook's timeout can be as short as one se
 RETURN_SECONDS = 20.0  # The time for a restarted component to acquire its Lease and retry.
 
 
-class RecoveringCluster(SimCluster):
+class RecoveringCluster(WatchedCluster):
     """A cluster that extends the test's waits until `recovered_at`, when all other components work again."""
 
     recovered_at = 0.0

@@ -188,7 +188,7 @@ def make_world(item: pytest.Item) -> World:
     return World({"seed": SEED, **(marker.kwargs if marker is not None else {}), **swept()})
 
 
-def run_fixture(function: Callable[..., Any], world: World, request: pytest.FixtureRequest, **arguments: Any) -> Any:
+def run_fixture(function: Callable[..., Any], world: World, request: pytest.FixtureRequest, /, **arguments: Any) -> Any:
     """Runs an async fixture, and registers the code after its `yield` as a finalizer."""
     if inspect.iscoroutinefunction(function):
         return world.run(function(**arguments))

@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 from kubesim.cluster import SimCluster
 from kubesim.sim import Simulation, collecting_rarely, resume, virtual_loop
 from kubesim.testing.clusters import Invariants, TestedCluster
-from kubesim.testing.conditions import PRESENT
+from kubesim.testing.conditions import PRESENT, SCOPE
 from kubesim.testing.story import Story
 
 Result = TypeVar("Result")
@@ -45,6 +45,8 @@ class World:
             cluster = self.run(self._boot())
             token = PRESENT.set(cluster)  # Here, and so in all that runs on the loop from now on.
             self._ending.callback(PRESENT.reset, token)
+            assert self._invariants is not None
+            self._ending.callback(SCOPE.reset, SCOPE.set(self._invariants.conditions))
             return cluster
         return self._cluster
 
@@ -56,9 +58,13 @@ class World:
         return self._sim
 
     def check(self, *, settle: bool = True) -> None:
-        """Checks the cluster's invariants; with `settle=False` only those that hold at every moment."""
-        if self._invariants is not None:
-            self.run(self._invariants.check(settle=settle and self._settles))
+        """Checks the invariants and the test's conditions; with `settle=False` only what holds at every moment."""
+        if self._invariants is None:
+            return
+        if settle:
+            self.run(self._invariants.check_at_end(settle=self._settles))
+        else:
+            self.run(self._invariants.check(settle=False))
 
     def story(self) -> str:
         """The seed and the cluster's last events; "" if there is no cluster."""

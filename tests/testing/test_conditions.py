@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from contextlib import closing
+
 import pytest
 
 from kubesim.api.conditions import condition
-from kubesim.api.resources import NODES, PODS
+from kubesim.api.resources import NODES, PODS, SECRETS
 from kubesim.cluster import SimCluster
 from kubesim.sim import run
-from kubesim.testing import always, eventually, leads_to, never, until
+from kubesim.testing import always, eventually, leads_to, never, stays_available, survives, until
 from kubesim.testing.clusters import checked_cluster
+from kubesim.testing.world import World
 
 
 def is_lost(cluster: SimCluster) -> bool:
@@ -58,3 +61,67 @@ async def test_until_stops_checking_once_the_second_condition_holds(cluster: Sim
 def test_a_condition_without_a_cluster_is_an_error() -> None:
     with pytest.raises(LookupError, match="use the `cluster` fixture, or decorate the test with"):
         always(lambda _: True)
+
+
+SMALL = {"nodes": 1, "without": ["leader-election"]}
+
+
+async def is_async(_):
+    return False
+
+
+@pytest.mark.parametrize(
+    ("declare", "message"),
+    [
+        (lambda: leads_to(lambda c: c.count(PODS), lambda c: False, within=60), "not within 60 s"),
+        (lambda: never(lambda c: c.count(PODS)), "never"),
+        (lambda: eventually(is_lost), "add `await`"),
+        (survives, "add `await`"),
+        (lambda: stays_available("web"), "checked nothing"),
+    ],
+)
+def test_a_condition_is_decided_although_the_test_ends_first(declare, message):
+    with closing(World({**SMALL, "settle": False})) as world:
+        cluster = world.cluster
+
+        async def body():
+            declare()
+            await cluster.kubectl.run("run web --image=nginx")
+
+        with pytest.raises(AssertionError, match=message):  # noqa: PT012
+            world.run(body())
+            world.check()
+
+
+async def test_the_end_of_a_test_waits_for_an_effect_that_is_due():
+    async with checked_cluster(settle=False) as cluster:
+        leads_to(lambda _: True, is_lost)
+        cluster.faults.crash("node-2")
+    assert cluster.sim.clock.now() == 60
+
+
+def test_a_condition_sees_a_brief_change_of_a_kind_that_is_not_recorded():
+    async def main():
+        async with checked_cluster(**SMALL) as cluster:
+            never(lambda c: c.get(SECRETS, "default/password"))
+            await cluster.run_for(1.5)
+            await cluster.kubectl.run("create secret generic password")
+            await cluster.run_for(0.01)
+            await cluster.kubectl.run("delete secret password")
+
+    with pytest.raises(AssertionError, match="never"):
+        run(main)
+
+
+@pytest.mark.cluster(**SMALL)
+async def test_a_condition_that_could_never_be_false_is_an_error(cluster):
+    with pytest.raises(TypeError, match="cannot be async"):
+        always(is_async)
+    with pytest.raises(TypeError, match="generator"):
+        await cluster.run_until(lambda: (pod.name == "web" for pod in cluster.pods()))
+
+
+@pytest.mark.cluster(**SMALL)
+async def test_eventually_keeps_waiting_in_an_idle_cluster(cluster):
+    await cluster.kubectl.run("create job slow --image=busybox -- sleep 2000")
+    await eventually(lambda c: c.count(PODS, phase="Succeeded"), within=2100)

@@ -210,3 +210,12 @@ def test_a_hot_loop_is_reported_after_a_few_rounds(pytester: pytest.Pytester) ->
     assert found == {"failed": 1}
     assert "hot loop: mine wrote ConfigMap default/count 40 times" in printed
     assert "(data.n is 40 instead of 39)" in printed
+
+
+@pytest.fixture(params=[3])
+async def replicas(sim, request):
+    return request.param
+
+
+async def test_an_async_fixture_can_use_request(replicas):
+    assert replicas == 3

@@ -160,3 +160,12 @@ def test_a_replica_keeps_its_configuration_when_another_one_exits(tmp_path: Path
 
     hosts = {line.actor: line.text for line in run(main) if line.style == "output"}
     assert hosts == {"first": "http://127.0.0.1:1", "second": "http://127.0.0.1:1"}
+
+
+async def test_the_timeline_reports_missing_heartbeats_but_not_skipped_ones(cluster):
+    story = Story(cluster)
+    await cluster.run_for(3000)
+    cluster.faults.crash("node-2")
+    await cluster.run_for(3000)
+    assert cluster.sim.loop.idle.skips
+    assert [line.actor for line in story.lines() if "heartbeats" in line.text] == ["kubelet/node-2"]

@@ -38,6 +38,7 @@ from kubesim.history.recording.moments import (
 )
 from kubesim.plurals import pluralize
 from kubesim.sim import NANOSECONDS_PER_SECOND, Origin, Record, Simulation, Trace
+from kubesim.sim.idle import IdleTime
 
 HEARTBEAT_OVERDUE_SECONDS = 12  # A kubelet renews its lease every 10 s.
 
@@ -69,6 +70,7 @@ class Narrator:
         remembered: int = MEMORY_MAX,
     ) -> None:  # fmt: skip
         self.looked_ns = 0  # The time of any run of the node monitor.
+        self.idle: IdleTime | None = None  # Knows which heartbeats were skipped, and so are not missing.
         self._tell = tell
         self._time_of = time_of
         self._everything = how_much != "story"
@@ -87,6 +89,7 @@ class Narrator:
     def go_live(self, sim: Simulation) -> None:
         """Switches to the clock of a running simulation, whose loop wakes the narrator when something is due."""
         self._sim = sim
+        self.idle = sim.loop.idle
         self.looked_ns = last_monitor_run_ns(sim.trace)
         for due_ns in (*self._overdue_ns.values(), *([self._gathering.due_ns()] if self._gathering else ())):
             self._wake_at(max(due_ns, self.now_ns))
@@ -257,7 +260,7 @@ class Narrator:
         if not all(self._writable.values()):
             return
         renewed_ns = self._memory.renewed_ns[node]
-        if self._sim is not None and self._sim.loop.idle.continues_heartbeat(renewed_ns):
+        if self.idle is not None and self.idle.continues_heartbeat(renewed_ns):
             return
         self._silent.add(node)
         self._emit_about_node(
@@ -295,11 +298,12 @@ class Narrator:
 
 
 def narrate_moments(
-    moments: Iterable[Moment], time_of: Callable[[float], str] = clock, origin_ns: int = 0
+    moments: Iterable[Moment], time_of: Callable[[float], str] = clock, origin_ns: int = 0, idle: IdleTime | None = None
 ) -> list[Line]:
     """Narrates a sequence of moments, with times relative to `origin_ns`."""
     lines: list[Line] = []
     narrator = Narrator(lines.append, time_of=time_of)
+    narrator.idle = idle
     narrator.start(origin_ns)
     narrator.end(moments)
     return lines

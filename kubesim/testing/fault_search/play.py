@@ -29,7 +29,7 @@ from kubesim.runtime import HOLLOW
 from kubesim.sim import Chance, DeadlockError, LivelockError, Process, run
 from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs
-from kubesim.testing.conditions import PRESENT, ConditionScope
+from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.custom_kind import CustomKind, install_crd
 from kubesim.testing.errors import BrokenInvariantError, MistakeError, SimulatorError, is_internal
 from kubesim.testing.fault import Fault, InjectionPoints
@@ -242,6 +242,7 @@ class Runner:
             await self._webhooks.wait_until_ready()
         self._started_at = cluster.sim.clock.timestamp()
         conditions = ConditionScope()
+        SCOPE.set(conditions)
         await self._run_body(cluster, process)
         is_empty = not process.steps.seen and cluster.sim.clock.timestamp() == self._started_at
         kinds = [kind for kind in self._subject.kinds if not is_kopf_peering(kind)]
@@ -251,7 +252,9 @@ class Runner:
         if self._subject.is_slow:
             await asyncio.sleep(PATIENCE_SECONDS)
         await self._settle(cluster, process)
-        await conditions.end()  # The deletions below are not the operator's, and would break "stays available".
+        if await conditions.decide():
+            await self._settle(cluster, process)
+        conditions.end()  # The deletions below are not the operator's, and would break "stays available".
         if await process.delete_selected_objects():
             await self._settle(cluster, process)
         await self._check_final_state(cluster, process)

@@ -1,0 +1,37 @@
+"""Lets conditions see every change of the kinds that the observer does not watch, such as Secrets."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from functools import cached_property
+
+from kubesim.api.resources import Resource
+from kubesim.api.stored import Stored
+from kubesim.apiserver.watch_cache import WatchCache
+from kubesim.cluster import SimCluster
+
+
+class WatchedCluster(SimCluster):
+    """Subscribes to the watch cache of such a kind when it is read. That sends no request, so the run is the same."""
+
+    @cached_property
+    def cache_listeners(self) -> list[Callable[[], None]]:
+        """Called at the end of an instant in which one of these kinds changed."""
+        return []
+
+    @cached_property
+    def _subscribed_caches(self) -> set[WatchCache]:
+        return set()
+
+    def _served(self, resource: Resource) -> Collection[Stored]:
+        objects = super()._served(resource)
+        assert self.apiserver is not None
+        cache = self.apiserver.registries[resource.group, resource.plural].cache
+        if cache not in self._subscribed_caches:  # A restarted API server has new caches.
+            self._subscribed_caches.add(cache)
+            cache.subscribe(self._on_cache_change)
+        return objects
+
+    def _on_cache_change(self, *_: object) -> None:
+        for listener in self.cache_listeners:
+            self.sim.loop.call_at_end_of_instant(listener)
