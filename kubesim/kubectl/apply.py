@@ -177,8 +177,7 @@ async def apply_one(session: Session, info: Info) -> tuple[Object, str]:
         ) from None
     if obj["metadata"].get("deletionTimestamp"):
         session.warn(f"Detected changes to resource {info.name} which is currently being deleted.")
-    # A manifest with `cpu: 0.5` or a null always produces a patch. A step reports whether the object really changed.
-    return obj, "configured" if patch and not (session.is_step and obj == live) else "unchanged"
+    return obj, "configured" if patch else "unchanged"
 
 
 async def _live(session: Session, info: Info) -> Object:

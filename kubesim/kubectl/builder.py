@@ -9,11 +9,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
 from kubesim.api.custom_resources import rows_of
-from kubesim.api.errors import ApiError, BadRequestError, NotFoundError
+from kubesim.api.errors import ApiError, BadRequestError, ForbiddenError, NotFoundError
 from kubesim.api.meta import field, with_fields
 from kubesim.api.resources import BY_KIND, CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES, SERVED, Resource
 from kubesim.api.selectors import Selector, parse_label_selector
@@ -267,22 +267,24 @@ async def info_of(session: Session, document: Document, earlier: Sequence[Info] 
     name = obj["metadata"].get("name") or ""
     namespace = obj["metadata"].get("namespace") or ""
     resource = await resource_of(session, obj)
-    if resource is None and session.is_step:
-        resource = _about_to_be_defined(obj, earlier)
     if resource is None:
         words = f'no matches for kind "{obj["kind"]}" in version "{obj.get("apiVersion", "")}"'
-        if session.is_step:
-            raise KubectlError(f"{words}; check apiVersion and kind")
         which = f'name: "{name}" namespace: "{namespace}" from "{source}"'
-        raise KubectlError(f"resource mapping not found for {which}: {words}\nensure CRDs are installed first")
+        session.reject(
+            KubectlError(f"resource mapping not found for {which}: {words}\nensure CRDs are installed first")
+        )
+        resource = _about_to_be_defined(obj, earlier)
+        if resource is None:
+            raise KubectlError(f"{words}; check apiVersion and kind")
     given = session.command.flag("namespace")
     if not resource.namespaced:
         namespace = ""
-    elif namespace and given and namespace != given and not session.is_step:
-        raise KubectlError(
+    elif namespace and given and namespace != given:
+        words = (
             f'the namespace from the provided object "{namespace}" does not match the namespace "{given}". '
             f"You must pass '--namespace={namespace}' to perform this operation."
         )
+        session.reject(KubectlError(words))
     elif not session.command.switch("local"):
         namespace = namespace or session.namespace
     obj = with_fields(obj, {"namespace": namespace or None}, "metadata")
@@ -328,8 +330,12 @@ async def resource_of(session: Session, obj: Object) -> Resource | None:
     gvk = obj.get("apiVersion") or "", obj["kind"]
     if gvk in BY_KIND or "." not in gvk[0]:
         return BY_KIND.get(gvk)
-    rows = await _defined(session) if session.is_step else await discover(session)
-    return next((row for row in rows if row.gvk == gvk), None)
+    if session.is_step:  # A shortcut: tests apply many custom objects, and discovery is slow.
+        with suppress(ForbiddenError):
+            for row in await _defined(session):
+                if row.gvk == gvk:
+                    return row
+    return next((row for row in await discover(session) if row.gvk == gvk), None)
 
 
 def _about_to_be_defined(obj: Object, earlier: Sequence[Info]) -> Resource | None:

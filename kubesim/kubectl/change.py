@@ -18,7 +18,7 @@ from kubesim.api.validation.metadata import label_value
 from kubesim.api.wire import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
 from kubesim.kubectl.builder import Info, continue_on_error, has_files
 from kubesim.kubectl.documents import from_yaml
-from kubesim.kubectl.errors import KubectlError, aggregate, quoted
+from kubesim.kubectl.errors import FAILURES, KubectlError, aggregate, quoted
 from kubesim.kubectl.patches import PATCH_TYPES, patched
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
@@ -76,11 +76,10 @@ def _patch_of(session: Session, patch_type: str) -> Any:
     try:
         return json_codec.loads(text)
     except ValueError as error:
-        if text.lstrip().startswith("{") and not session.is_step:  # The real kubectl treats it as JSON and sends it.
+        if text.lstrip().startswith("{"):  # The real kubectl treats it as JSON and sends it.
             words = syntax_error(text) or str(error)
-            raise BadRequestError(
-                words if patch_type == STRATEGIC_MERGE_PATCH else f"error decoding patch: {words}"
-            ) from None
+            prefix = "" if patch_type == STRATEGIC_MERGE_PATCH else "error decoding patch: "
+            session.reject(BadRequestError(prefix + words))
     try:
         return from_yaml(text)
     except ValueError as error:
@@ -105,20 +104,16 @@ def _labeled(session: Session, info: Info, changes: Changes) -> str:
     present = field(info.object, "metadata.labels") or {}
     if taken := _taken(session, present, changes):
         raise KubectlError(aggregate(f"{words}, and --overwrite is false" for words in taken))
-    if session.is_step:
+    if not info.object:  # It was not read; see `objects_to_change`.
         return "labeled" if any(value is not None for value in changes.values()) else "unlabeled"
     for key in (key for key, value in changes.items() if value is None and key not in present):
         session.out("" if is_local_only(session) else f"label {quoted(key)} not found.\n")
     removals = {value is None for key, value in changes.items() if present.get(key) != value}
-    return (
-        "modified"
-        if len(removals) > 1
-        else "unlabeled"
-        if True in removals
-        else "labeled"
-        if removals
-        else "not labeled"
-    )
+    if not removals:
+        return "not labeled"
+    if len(removals) > 1:
+        return "modified"
+    return "unlabeled" if True in removals else "labeled"
 
 
 def _annotated(session: Session, info: Info, changes: Changes) -> str:
@@ -192,11 +187,13 @@ async def scale(session: Session) -> None:
     command = session.command
     printer = Printer(session)
     replicas = int(command.flag("replicas"))
-    if replicas < 0 and not session.is_step:
-        raise KubectlError("The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0")
+    if replicas < 0:
+        session.reject(
+            KubectlError("The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0")
+        )
     infos = await objects_to_change(session, command.arguments, needs_objects=False)
-    if not infos and not session.failures and not session.is_step:
-        raise KubectlError("no objects passed to scale")
+    if not infos and not session.failures:
+        session.reject(KubectlError("no objects passed to scale"))
     if command.flag("resource-version") and len(infos) > 1:
         raise KubectlError("cannot use --resource-version with multiple resources")
     for info in infos:
@@ -204,14 +201,20 @@ async def scale(session: Session) -> None:
             patch = {**await _precondition(session, info), "spec": {"replicas": replicas}}
             await session.send("patch", *info[:3], patch, subresource="scale", patch_type=MERGE_PATCH)
             await record(session, info)
-        if command.seconds("timeout") and not session.dry_run and not session.is_step:
-            async with in_time(
-                deadline(command.seconds("timeout")), f'timed out waiting for "{info.name}" to be synced'
-            ):
-                while field(await session.send("get", *info[:3], subresource="scale"), "status.replicas") != replicas:  # noqa: ASYNC110
-                    await asyncio.sleep(POLL_SECONDS)
+        if command.seconds("timeout") and not session.dry_run:
+            await _wait_for_replicas(session, info, replicas)
         obj = info.object or new(info.resource, info.name)
         printer.print(obj if info.resource.custom else with_fields(obj, {"replicas": replicas}, "spec"), "scaled")
+
+
+async def _wait_for_replicas(session: Session, info: Info, replicas: int) -> None:
+    end = deadline(session.command.seconds("timeout"))
+    try:
+        async with in_time(end, f'timed out waiting for "{info.name}" to be synced'):
+            while field(await session.send("get", *info[:3], subresource="scale"), "status.replicas") != replicas:  # noqa: ASYNC110
+                await asyncio.sleep(POLL_SECONDS)
+    except FAILURES as error:
+        session.reject(error)
 
 
 async def _precondition(session: Session, info: Info) -> Object:

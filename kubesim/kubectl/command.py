@@ -37,6 +37,7 @@ class Command(msgspec.Struct, frozen=True):
     rest: tuple[str, ...] = ()
     verb: Verb = msgspec.field(default_factory=root)
     has_dashes: bool = False
+    mistakes: tuple[str, ...] = ()  # The syntax errors that a step tolerates.
 
     @property
     def arguments(self) -> tuple[str, ...]:
@@ -79,10 +80,12 @@ def parse_command(line: str) -> Command:
     words = split(line)
     if not words:
         raise KubectlError("the command is empty; for example: kubectl scale deployment/web --replicas=3")
+    mistakes = []
     # Unlike in the real kubectl, `--cascade orphan` is one flag.
     for at in reversed(range([*words, "--"].index("--") - 1)):
         if words[at] in ("--cascade", "--validate", "--wait") and words[at + 1] in (*BOOLEANS, *SPACED_VALUES):
             words[at : at + 2] = ["=".join(words[at : at + 2])]
+            mistakes.append(f"the value of this flag needs an equals sign: {words[at]}")
     verb, _, stranger = find_verb(words)
     if stranger and not verb.function:
         what = f'{verb.name} action "{stranger}"' if verb.path else f'kubectl verb "{stranger}"'
@@ -90,9 +93,11 @@ def parse_command(line: str) -> Command:
             f"{unknown(what, stranger, list(verb.children))} (available: {', '.join(sorted(verb.children))})"
         )
     try:
-        return parse_words(words, verb.groups["steps"].local_flags)
+        command = parse_words(words, verb.groups["steps"].local_flags)
     except KubectlError as error:
         raise KubectlError(in_one_sentence(error, verb)) from None
+    mistakes += [f"unknown flag: --{name}" for name in command.flags if name not in verb.flags]
+    return msgspec.structs.replace(command, mistakes=tuple(mistakes))
 
 
 def in_one_sentence(error: KubectlError, verb: Verb) -> str:

@@ -86,7 +86,7 @@ async def send_new(session: Session, obj: Object) -> Object:
     """Creates an object that was generated from flags."""
     resource = resources.resource_of(obj)
     obj = with_cause(session, obj)
-    if resource.namespaced and (is_local_only(session) or not session.is_step):
+    if resource.namespaced:
         obj = with_fields(obj, omit_empty(namespace=session.command.flag("namespace")), "metadata")
     if session.command.switch("save-config"):
         obj = annotated(obj, LAST_APPLIED, to_json(in_go_order(typed(resource, obj)), sort=False) + "\n")

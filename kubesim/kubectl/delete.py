@@ -33,7 +33,7 @@ async def delete(session: Session) -> None:
     options = delete_options(session, _grace(session))
     check_all(session)
     infos = await select(session, command.arguments, reads=False)
-    if not infos and not session.failures and not session.is_step:
+    if not infos and not session.failures:
         session.say("No resources found")
     if infos and command.switch("interactive") and not await _confirmed(session, infos):
         session.say("deletion is cancelled")
@@ -54,17 +54,15 @@ def _grace(session: Session) -> int:
     command = session.command
     grace = int(command.flag("grace-period"))
     is_forced = command.switch("force")
-    if session.is_step:
-        return 0 if is_forced and grace < 0 else 1 if command.switch("now") else grace
-    if command.switch("now") and grace != -1:
-        raise KubectlError("--now and --grace-period cannot be specified together")
-    if command.switch("now") or (grace == 0 and not is_forced):
-        grace = 1
-    if is_forced and grace > 0:
-        raise KubectlError("--force and --grace-period greater than 0 cannot be specified together")
-    if is_forced:
+    is_now = command.switch("now")
+    if is_now and grace != -1:
+        session.reject(KubectlError("--now and --grace-period cannot be specified together"))
+    if is_forced and (is_now or grace > 0):
+        session.reject(KubectlError("--force and --grace-period greater than 0 cannot be specified together"))
+    if is_forced and grace <= 0:
         session.warn(IMMEDIATE)
-    return 0 if is_forced else grace
+        return 0
+    return 1 if is_now or grace == 0 else grace
 
 
 async def _confirmed(session: Session, infos: list[Info]) -> bool:
@@ -79,10 +77,8 @@ def delete_options(session: Session, grace: int) -> Object:
     if word in BOOLEANS:
         old = word
         word = "background" if BOOLEANS[word] else "orphan"
-        if not session.is_step:
-            session.err(
-                f"warning: --cascade={old} is deprecated (boolean value) and can be replaced with --cascade={word}.\n"
-            )
+        words = f"--cascade={old} is deprecated (boolean value) and can be replaced with --cascade={word}."
+        session.warn(words, prefix="warning: ")
     if word not in ("background", "foreground", "orphan"):
         raise KubectlError(f'invalid cascade value ({word}). Must be "background", "foreground", or "orphan"')
     options = {"kind": "DeleteOptions", "apiVersion": "v1", "propagationPolicy": word.title()}
@@ -95,7 +91,7 @@ async def delete_one(session: Session, info: Info, options: Object, *, is_quiet:
         raise KubectlError("resource name may not be empty")
     answer = {} if session.dry_run == "client" else await session.send("delete", *info[:3], options)
     done = "force deleted" if options.get("gracePeriodSeconds") == 0 else "deleted"
-    where = f" from {info.namespace} namespace" if info.namespace and not session.is_step else ""
+    where = f" from {info.namespace} namespace" if info.namespace else ""
     line = f'{info.kind} "{info.name}" {done}{where}{DRY_RUN[session.dry_run]}'
     if not is_quiet:
         session.say(info.text if session.command.flag("output") == "name" else line)

@@ -33,6 +33,10 @@ class RefusedError(KubectlError):
     """The API server rejected an object of a manifest; the message names the file and line."""
 
 
+class KubectlWarning(UserWarning):
+    """A step succeeded, but the real kubectl reports a mistake in its command."""
+
+
 FAILURES = (KubectlError, ApiError, TransportError)
 
 

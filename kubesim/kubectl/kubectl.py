@@ -9,6 +9,7 @@ A verb's module is imported on first use, which keeps startup fast.
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
@@ -20,7 +21,7 @@ from kubesim.api.session import STDERR, STDOUT
 from kubesim.api.stored import Object
 from kubesim.client.client import Client
 from kubesim.kubectl.command import Command, in_one_sentence, parse_command, parse_words, split
-from kubesim.kubectl.errors import FAILURES, KubectlError, format_errors
+from kubesim.kubectl.errors import FAILURES, KubectlError, KubectlWarning, format_errors
 from kubesim.kubectl.login import entry_of, own_config
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import StepTerminal, Terminal
@@ -125,22 +126,32 @@ class Kubectl:
             terminal.write(STDERR, text.encode(errors="surrogateescape"))
         return code or int(bool(errors))
 
-    async def run(self, line: str, tell: Callable[[str], object] | None = None) -> list[str]:
+    async def run(
+        self, line: str, tell: Callable[[str], object] | None = None, *, warn: Callable[[str], object] | None = None
+    ) -> list[str]:
         """Runs one command line as a step, and returns the printed lines; `tell` is called with each of them.
 
         The scenario controls time, so `delete` does not wait, and `rollout status` waits only with --watch or
-        --timeout. The first error is raised: an ApiError, or a KubectlError with the file and line.
+        --timeout. The first error is raised: an ApiError, or a KubectlError with the file and line. For a
+        mistake that only steps tolerate, it calls `warn`, or by default issues a KubectlWarning.
         """
-        return await self.execute(parse_command(line), tell)
+        return await self.execute(parse_command(line), tell, warn=warn)
 
-    async def execute(self, command: Command, tell: Callable[[str], object] | None = None) -> list[str]:
+    async def execute(
+        self,
+        command: Command,
+        tell: Callable[[str], object] | None = None,
+        *,
+        warn: Callable[[str], object] | None = None,
+    ) -> list[str]:
         """Carries out a parsed step."""
         self.check(command)
         # Print the lines of a write command together, or they would be interleaved with the controllers' activity.
         is_write = command.verb.name != "drain" and bool({"dry-run", "field-manager"} & command.verb.flags.keys())
         terminal = StepTerminal(self.folder, None if is_write else tell, self._consent)
+        session = Session(self, command, terminal, is_step=True)
         try:
-            await _carry_out(Session(self, command, terminal, is_step=True))
+            await _carry_out(session)
         except KubectlError as error:
             error.args = (in_one_sentence(error, command.verb),)
             raise
@@ -149,6 +160,12 @@ class Kubectl:
         if is_write and tell is not None:
             for line in terminal.lines:
                 tell(line)
+        for mistake in dict.fromkeys(session.mistakes):
+            message = f'the step "kubectl {" ".join(command.words)}" should be corrected: {mistake}'
+            if warn is None:
+                warnings.warn(message, KubectlWarning, stacklevel=3)  # The line that awaits `run`.
+            else:
+                warn(message)
         return terminal.lines
 
     @classmethod
@@ -180,8 +197,8 @@ async def _carry_out(session: Session) -> int:
     command = session.command
     function = session.command.verb.function
     for flag in (flag for name, flag in command.verb.flags.items() if name in command.flags):
-        if flag.help.startswith(DEPRECATED) and not session.is_step:
-            session.err(f"Flag --{flag.name} has been deprecated, {flag.help.removeprefix(DEPRECATED)}\n")
+        if flag.help.startswith(DEPRECATED):
+            session.warn(f"Flag --{flag.name} has been deprecated, {flag.help.removeprefix(DEPRECATED)}", prefix="")
     if command.switch("help") or not function:
         function = "help:show"
     elif command.flag("raw") and command.verb.flags["raw"].type == "text":

@@ -182,10 +182,11 @@ def _read_plan(session: Session, folder: str) -> tuple[str, Object]:
     for key in sorted(plan):
         if key not in FIELDS:
             raise KubectlError(f'{folder}/{name}: the built-in kustomize does not support the field "{key}"')
-        if key in DEPRECATED and not session.is_step:
-            session.err(
-                f"# Warning: '{key}' is deprecated. Please use '{DEPRECATED[key]}' instead. "
-                "Run 'kustomize edit fix' to update your Kustomization automatically.\n"
+        if key in DEPRECATED:
+            session.warn(
+                f"'{key}' is deprecated. Please use '{DEPRECATED[key]}' instead. "
+                "Run 'kustomize edit fix' to update your Kustomization automatically.",
+                prefix="# Warning: ",
             )
     return f"{folder}/{name}", omit_empty(**plan)
 

@@ -19,7 +19,7 @@ from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.metadata import label_value, qualified_name
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH, Options
-from kubesim.kubectl.builder import Info, continue_on_error, matching, resource_for, select
+from kubesim.kubectl.builder import Info, continue_on_error, resource_for, select
 from kubesim.kubectl.errors import KubectlError, PlainError, aggregate
 from kubesim.kubectl.printing import DRY_RUN, Printer
 from kubesim.kubectl.session import Session
@@ -52,20 +52,26 @@ async def taint(session: Session) -> None:
         removed = [_taint_in(word[:-1], needs_effect=False) for word in words if word.endswith("-")]
     except ValueError as error:
         raise command.misused(str(error)) from None
-    if session.is_step and not matching([NODES], names[0]):
-        names = ["nodes", *names]
     _check_taints(session, added, removed)
-    if "/" in names[0]:
-        raise PlainError(f'the server doesn\'t have a resource type "{names[0]}"')
-    if await resource_for(session, names[0]) != NODES:
-        raise KubectlError(f"invalid resource type {names[0]}, only node types are supported")
+    try:
+        await _check_is_node_type(session, names[0])
+    except KubectlError as error:
+        session.reject(error)
+        names = ["nodes", *names]
     if len(names) < 2 and not command.switch("all") and not command.flag("selector"):
         raise KubectlError("at least one resource name must be specified since 'all' parameter is not set")
-    is_mixed = (command.switch("overwrite") or (added and removed)) and not session.is_step
+    is_mixed = command.switch("overwrite") or (added and removed)
     for info in await _nodes(session, names[1:]):
         with continue_on_error(session, info):
             node = await _set_in_spec(session, info, {"taints": _changed_taints(session, info, added, removed) or None})
             printer.print(node, "modified" if is_mixed else "tainted" if added else "untainted")
+
+
+async def _check_is_node_type(session: Session, word: str) -> None:
+    if "/" in word:
+        raise PlainError(f'the server doesn\'t have a resource type "{word}"')
+    if await resource_for(session, word) != NODES:
+        raise KubectlError(f"invalid resource type {word}, only node types are supported")
 
 
 def _taint_in(text: str, *, needs_effect: bool) -> Object:
@@ -86,8 +92,10 @@ def _check_taints(session: Session, added: list[Object], removed: list[Object]) 
             shown = f"{{{each['key']} {each.get('value', '')} {each['effect']} <nil>}}"
             raise session.command.misused(f"duplicated taints with the same key and effect: {shown}")
     both = ", ".join(f"{each['key']}={each.get('effect', '')}" for each in removed if _matches(each, added))
-    if both and not session.is_step:
-        raise KubectlError(f"can not both modify and remove the following taint(s) in the same command: {both}")
+    if both:
+        session.reject(
+            KubectlError(f"can not both modify and remove the following taint(s) in the same command: {both}")
+        )
 
 
 def _matches(wanted: Object, taints: list[Object]) -> list[Object]:
@@ -106,7 +114,7 @@ def _changed_taints(session: Session, node: Info, added: list[Object], removed: 
         keys = ",".join(old["key"] for old in replaced)
         raise KubectlError(f"node {node.name} already has {keys} taint(s) with same effect(s) and --overwrite is false")
     kept = [old for old in present if old not in replaced]
-    return kept + added if session.is_step else added + kept
+    return added + kept
 
 
 async def _nodes(session: Session, names: Sequence[str]) -> list[Info]:
@@ -215,7 +223,7 @@ async def _evict_all(session: Session, node: str, pods: list[Stored]) -> list[st
     for error in (problem for problem in problems if isinstance(problem, Exception)):
         raise error
     left = {pod.name: str(problem) for pod, problem in zip(pods, problems, strict=True) if problem}
-    if left and not session.is_step:
+    if left:
         session.err(f'There are pending pods in node "{node}" when an error occurred: {aggregate(left.values())}\n')
         session.err("".join(f"pod/{name}\n" for name in left))
     return list(left.values())
@@ -236,7 +244,7 @@ async def _evict(session: Session, pod: Stored) -> str | Exception:
     except NotFoundError:
         return ""
     except TimeoutError:
-        if doing.startswith("evicting") and not session.is_step:
+        if doing.startswith("evicting"):
             session.say(f"evicting pod {pod.key}")  # The real kubectl prints this before it checks the timeout.
         return f"error when {doing}: {late}"
     except ApiError as error:

@@ -8,10 +8,7 @@ Upstream: k8s.io/kubectl/pkg/cmd/rollout, and k8s.io/kubectl/pkg/polymorphichelp
 from __future__ import annotations
 
 from collections import defaultdict
-from functools import partial
 from typing import Any
-
-from msgspec.structs import replace
 
 from kubesim.api.meta import controller_of, field, with_fields
 from kubesim.api.resources import CONTROLLER_REVISIONS, DAEMON_SETS, DEPLOYMENTS, REPLICA_SETS, STATEFUL_SETS
@@ -19,7 +16,7 @@ from kubesim.api.services import DEPLOYMENT_REVISION, LAST_APPLIED, RESTARTED_AT
 from kubesim.api.stored import Object
 from kubesim.api.wire import JSON_PATCH, STRATEGIC_MERGE_PATCH
 from kubesim.kubectl.builder import Info, continue_on_error, has_files, select
-from kubesim.kubectl.errors import KubectlError
+from kubesim.kubectl.errors import FAILURES, KubectlError
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.wait import deadline, in_time, until
@@ -45,7 +42,7 @@ async def _workloads(session: Session, *, reads: bool = True) -> list[Info]:
     infos = await select(session, command.arguments, all_by_default=True, reads=reads)
     for info in (info for info in infos if info.resource.custom):
         typed(info.resource, info.object)  # Raises an error for this kind.
-    if not (infos or session.failures or session.is_step or command.words[1] in ("history", "undo")):
+    if not (infos or session.failures or command.words[1] in ("history", "undo")):
         session.err(f"No resources found in {session.namespace} namespace.\n")
     return infos
 
@@ -57,17 +54,26 @@ def _kind(info: Info) -> str:
 async def status(session: Session) -> None:
     """Prints the progress of a rollout at every change, until it is complete."""
     command = session.command
-    if session.is_step and not {"watch", "timeout"} & command.flags.keys():
+    if not session.is_step or {"watch", "timeout"} & command.flags.keys():
+        await _report_status(session, waits=command.switch("watch"))
         return
+    try:
+        await _report_status(session, waits=False)
+    except FAILURES as error:
+        session.reject(error)
+
+
+async def _report_status(session: Session, *, waits: bool) -> None:
     for info in await _workloads(session):
         with continue_on_error(session, info):
             if info.resource not in ROLLED_OUT:
                 raise KubectlError(f"no status viewer has been implemented for {_kind(info)}")
-            async with in_time(deadline(command.seconds("timeout"))):
-                session.objects.append(await until(session, info, partial(_print_status, session)))
+            async with in_time(deadline(session.command.seconds("timeout"))):
+                session.objects.append(await until(session, info, lambda obj: _print_status(session, obj) or not waits))
 
 
 def _print_status(session: Session, obj: Object) -> bool:
+    """Prints one line, and returns whether the rollout is complete."""
     if not obj:
         raise KubectlError("object has been deleted")
     wanted = session.command.flag("revision")
@@ -86,7 +92,7 @@ def _print_status(session: Session, obj: Object) -> bool:
     if counts["observedGeneration"] >= obj["metadata"]["generation"]:
         line = progress(f'{word} "{obj["metadata"]["name"]}"', obj["spec"], counts)
     session.say(line)
-    return not line.lower().startswith("waiting") or not session.command.switch("watch")
+    return not line.lower().startswith("waiting")
 
 
 def _of_deployment(name: str, spec: Object, counts: Object) -> str:
@@ -155,10 +161,11 @@ async def restart(session: Session) -> None:
         with continue_on_error(session, info):
             if info.resource not in ROLLED_OUT:
                 raise _refusal(info, "restarting is not supported")
-            stamp = f"revision-{info.object['metadata']['resourceVersion']}"
-            if not session.is_step:
-                if info.object["spec"].get("paused"):
-                    raise _refusal(info, "can't restart paused deployment (run rollout resume first)")
+            if info.object["spec"].get("paused"):
+                session.reject(_refusal(info, "can't restart paused deployment (run rollout resume first)"))
+            if session.is_step:
+                stamp = f"revision-{info.object['metadata']['resourceVersion']}"
+            else:
                 stamp = format_seconds(session.now_ns() // 10**9)
             if annotations_of(info.object["spec"]["template"]).get(RESTARTED_AT) == stamp:
                 raise KubectlError(
@@ -210,8 +217,6 @@ async def history(session: Session) -> None:
 async def undo(session: Session) -> None:
     """Rolls back to an earlier template, by default the previous revision."""
     printer = Printer(session, is_typed=True)
-    if session.is_step:
-        session.options = replace(session.options, field_manager="kubectl-rollout")
     for info in await _workloads(session):
         with continue_on_error(session, info):
             if LAST_APPLIED in annotations_of(info.object):
@@ -231,10 +236,9 @@ async def _roll_back(session: Session, info: Info, wanted: int) -> str:
     old = revisions[wanted or list(revisions)[-2]]
     if is_local_only(session):
         return ("" if is_deployment else "will roll back to ") + _described(_template(old))
-    if info.object["spec"].get("paused") and not session.is_step:
-        raise KubectlError(
-            "you cannot rollback a paused deployment; resume it first with 'kubectl rollout resume' and try again"
-        )
+    if info.object["spec"].get("paused"):
+        words = "you cannot rollback a paused deployment; resume it first with 'kubectl rollout resume' and try again"
+        session.reject(KubectlError(words))
     template = with_fields(_template(old), {"pod-template-hash": None}, "metadata", "labels")
     if template == info.object["spec"]["template"]:
         return f"skipped rollback (current template already matches revision {wanted})"

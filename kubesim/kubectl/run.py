@@ -71,8 +71,8 @@ def _check_run(session: Session, *, attaches: bool) -> None:
         raise command.misused("NAME is required for run")
     if not image:
         raise KubectlError("--image is required")
-    if not is_valid_image(image) and not session.is_step:
-        raise KubectlError(f"Invalid image name {quoted(image)}: invalid reference format")
+    if not is_valid_image(image):
+        session.reject(KubectlError(f"Invalid image name {quoted(image)}: invalid reference format"))
     for is_wrong, words in (
         (
             command.switch("tty") and not command.switch("stdin"),

@@ -63,6 +63,7 @@ class Session:
         self.wants_objects = False  # Whether the rows of tables are needed as whole objects.
         self.failures: list[tuple[int, Exception]] = []
         self.warnings: dict[str, None] = {}
+        self.mistakes: list[str] = list(command.mistakes)  # What a step warns about if it succeeds.
         self.discovered: list[Resource] | None = None
 
     # -- streams and files ----------------------------------------------------------------------------
@@ -81,10 +82,10 @@ class Session:
         """Prints a line on standard output."""
         self.out(f"{line}\n")
 
-    def warn(self, words: str) -> None:
+    def warn(self, words: str, prefix: str = "Warning: ") -> None:
         """Prints a warning. A step prints none."""
         if not self.is_step:
-            self.err(f"Warning: {words}\n")
+            self.err(f"{prefix}{words}\n")
 
     def log(self, level: str, where: str, words: str) -> None:
         """Prints a line as klog does."""
@@ -95,6 +96,12 @@ class Session:
         if self.is_step:
             raise error
         self.failures.append((place, error))
+
+    def reject(self, error: Exception) -> None:
+        """Raises an error. A step continues with a warning, because stored scenarios and tests may rely on that."""
+        if not self.is_step:
+            raise error
+        self.mistakes.append(str(error).removeprefix("error: ").strip().replace("\n", "; "))
 
     async def read_stdin(self) -> bytes:
         """All of standard input."""

@@ -50,7 +50,7 @@ async def _update(
         with continue_on_error(session, info):
             before = typed(info.resource, info.object)
             obj = with_cause(session, change(info._replace(object=before)))
-            if obj == before and not session.is_step and what not in ("selector", "serviceaccount"):
+            if obj == before and what not in ("selector", "serviceaccount"):
                 continue
             if not is_local_only(session):
                 with error_prefix(session, failure and f"failed to patch {failure}"):
@@ -69,11 +69,10 @@ def _pod_spec_path(info: Info) -> str:
     raise _refusal(info, f"the object is not a pod or does not have a pod template: *v1.{info.resource.kind}")
 
 
-def _containers(session: Session, info: Info, pattern: str) -> list[Object]:
-    """The containers whose names match. For a step, `*` does not mean init containers."""
+def _containers(info: Info, pattern: str) -> list[Object]:
+    """The containers whose names match."""
     spec = field(info.object, _pod_spec_path(info))
-    lists = LISTS[:1] if session.is_step and pattern == "*" else LISTS
-    containers = [each for name in lists for each in spec.get(name, ())]
+    containers = [each for name in LISTS for each in spec.get(name, ())]
     selected = matching_names(pattern, [each["name"] for each in containers])
     return [each for each in containers if each["name"] in selected]
 
@@ -87,7 +86,7 @@ def _with_containers(info: Info, changed: list[Object]) -> Object:
 
 
 def _no_container(session: Session, info: Info, name: str) -> None:
-    there = ", ".join(each["name"] for each in _containers(session, info, "*"))
+    there = ", ".join(each["name"] for each in _containers(info, "*"))
     words = f"unable to find container named {name}"
     session.fail(KubectlError(f"{words} in {info.text}; it has {there}" if session.is_step else f"error: {words}"))
 
@@ -112,7 +111,7 @@ async def image(session: Session) -> None:
     def change(info: Info) -> Object:
         changed = []
         for name, text in images.items():
-            if not (found := _containers(session, info, name)):
+            if not (found := _containers(info, name)):
                 _no_container(session, info, quoted(name))
             changed += [{**each, "image": text} for each in found]
         return _with_containers(info, changed)
@@ -128,7 +127,7 @@ async def resources(session: Session) -> None:
         raise KubectlError("you must specify an update to requests or limits (in the form of --requests/--limits)")
 
     def change(info: Info) -> Object:
-        if not (found := _containers(session, info, _pattern(session))):
+        if not (found := _containers(info, _pattern(session))):
             _no_container(session, info, _pattern(session))
         return _with_containers(info, [merged(each, {"resources": wanted}) for each in found])
 
@@ -199,13 +198,11 @@ async def env(session: Session) -> None:
     added, removed = await _variables(session, [*command.values("env"), *words])
 
     def containers(info: Info) -> list[Object]:
-        found = _containers(session, info, _pattern(session))
-        if not found and session.is_step:
-            _no_container(session, info, quoted(_pattern(session)))
+        found = _containers(info, _pattern(session))
         if not found:
-            session.warn(
-                f'{info.resource.kind}/{info.name} does not have any containers matching "{_pattern(session)}"'
-            )
+            problem = f'{info.resource.kind}/{info.name} does not have any containers matching "{_pattern(session)}"'
+            session.warn(problem)
+            session.mistakes.append(problem)
         return [with_fields(each, {"env": _changed_env(session, info, each, added, removed) or None}) for each in found]
 
     if not command.switch("list"):
@@ -266,8 +263,7 @@ def _changed_env(
             raise _refusal(
                 info, f"'{name}' already has a value ({variable.get('value', '')}), and --overwrite is false"
             )
-    first = {name: each for name, each in added.items() if session.is_step and name not in present}
-    return list((first | present | added).values())
+    return list((present | added).values())
 
 
 async def _line_of(session: Session, info: Info, container: Object, variable: Object) -> str:

@@ -31,7 +31,7 @@ NO_RESOURCE = "one or more resources must be specified as <resource> <name> or <
 
 
 async def objects_to_change(session: Session, words: Sequence[str], *, needs_objects: bool = True) -> list[Info]:
-    """The objects to change. A step skips reading them where it can, so that the write is its only request."""
+    """The objects to change. A step skips reading them where it can, so that a fault hits its write."""
     command = session.command
     check_all(session)
     if command.switch("local") and session.dry_run == "server":
@@ -44,10 +44,11 @@ def check_all(session: Session) -> None:
     """Rejects --all combined with a selector."""
     command = session.command
     for flag in ("selector", "field-selector"):
-        if command.switch("all") and command.flag(flag) and not session.is_step:
+        if command.switch("all") and command.flag(flag):
+            words = f"cannot set --all and --{flag} at the same time"
             if command.verb.name == "delete":
-                raise KubectlError("setting 'all' parameter but found a non empty selector. ")
-            raise KubectlError(f"cannot set --all and --{flag} at the same time")
+                words = "setting 'all' parameter but found a non empty selector. "
+            session.reject(KubectlError(words))
 
 
 def check_files(session: Session) -> None:

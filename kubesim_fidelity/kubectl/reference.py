@@ -63,13 +63,20 @@ kubesim includes a kubectl with the messages, columns and exit codes of v1.36.
 `.stderr` and `.code`. An error raises `KubectlError`, unless `check=False`. `editor` takes a text and returns the
 edited text. Commands wait in the cluster's virtual time; `--request-timeout` ends a `get -w`.
 
-A **step** returns a list of lines. It behaves differently, so that the scenario controls time and stops at an error:
+A **step** writes the same objects, and returns a list of lines. The scenario controls time and stops at an error:
 
 - `delete` does not wait, and `rollout status` waits only with `--watch` or `--timeout`. `wait` and `drain` wait.
 - The first error is raised, with the file and line of a rejected field. Warnings are not printed.
 - Repeating a command such as `rollout pause` is not an error; `drain` does not need `--delete-emptydir-data`.
+- `scale`, `patch`, `rollout pause` and `resume`, and `label` and `annotate` with `--overwrite` do not read the object
+  first, so that a fault hits their write. They do not report that nothing changed.
+- `rollout restart` writes the object's revision instead of the time, so that runs are reproducible.
 - `config`, `cp`, `edit` and `port-forward` are not available.
 - A step cannot write files and, except with `-f`, can only read files in its own directory.
+
+A step runs some commands that kubectl rejects, such as `rollout restart` of a paused Deployment, or `rollout status` of
+a missing one. It then reports kubectl's error as a warning: `kubesim run` prints it, and in Python it is a
+`KubectlWarning`. `pytest -W error::kubesim.kubectl.KubectlWarning` makes it a failure.
 
 ## Differences
 

@@ -117,7 +117,7 @@ async def test_apply_and_delete_handle_every_document_in_a_directory(
     told = await hands(cluster).kubectl(f"apply -f {tmp_path.name}")
     assert told == "configmap/settings created\nconfigmap/other created"
     assert await hands(cluster).kubectl(f"delete -f {tmp_path.name}") == (
-        'configmap "settings" deleted\nconfigmap "other" deleted'
+        'configmap "settings" deleted from default namespace\nconfigmap "other" deleted from default namespace'
     )
 
 

@@ -104,11 +104,16 @@ async def test_annotations_are_set_and_removed(cluster: SimCluster, hands: Any, 
 async def test_delete_by_name_and_by_selectors(cluster: SimCluster, hands: Any) -> None:
     for name in ("a", "b", "c", "d"):
         await hands(cluster).kubectl(f"run {name} --image=nginx --labels=app={name}")
-    assert await hands(cluster).kubectl("delete pod/a") == 'pod "a" deleted'
-    assert await hands(cluster).kubectl("delete pods -l app=b") == 'pod "b" deleted'
-    assert await hands(cluster).kubectl("delete pods --field-selector metadata.name=c") == 'pod "c" deleted'
+    assert await hands(cluster).kubectl("delete pod/a") == 'pod "a" deleted from default namespace'
+    assert await hands(cluster).kubectl("delete pods -l app=b") == 'pod "b" deleted from default namespace'
+    assert (
+        await hands(cluster).kubectl("delete pods --field-selector metadata.name=c")
+        == 'pod "c" deleted from default namespace'
+    )
     assert hands(cluster).names("Pod") == ["d"]
-    assert await hands(cluster).kubectl("delete pods -A --all --force") == 'pod "d" force deleted'
+    assert (
+        await hands(cluster).kubectl("delete pods -A --all --force") == 'pod "d" force deleted from default namespace'
+    )
     assert hands(cluster).names("Pod") == []
 
 

@@ -70,7 +70,9 @@ async def test_waiting_takes_virtual_time_to_the_second(cluster: SimCluster) -> 
 
 async def test_a_step_waits_for_a_rollout_only_with_the_watch_flag(cluster: SimCluster, web: str) -> None:
     await cluster.kubectl.run(web)
-    assert await cluster.kubectl.run("rollout status deploy/web") == []
+    assert await cluster.kubectl.run("rollout status deploy/web") == [
+        "Waiting for deployment spec update to be observed..."
+    ]
     assert (await cluster.kubectl.run("rollout status deploy/web -w"))[-1] == 'deployment "web" successfully rolled out'
 
 

@@ -133,16 +133,18 @@ class StagedRun:
         stage: Stage,
         inject: Callable[[Fault], Awaitable[None]],
         *,
-        seed: int = NO_SEED,
+        seed: int | None = None,
         trace_to: Lines | None = None,
         everything: bool = False,
     ) -> None:
         self.loaded = loaded
         self.scenario = loaded.scenario
         self._is_imported = self.scenario.spec.about.startswith(IMPORTED_ABOUT)
-        self.seed = seed
+        self._is_real = seed is None
+        self.seed = NO_SEED if seed is None else seed
         self.stage = stage
         self._inject = inject
+        self._run_until = stage.run_until
         self._kubectl = Kubectl(stage.client, loaded.folder, consent=loaded.consent)
         self.judged = track_expectations(self.scenario.spec.expect, self.scenario.spec.until, stage.sim.clock)
         self._checked_kinds = {each.kind for one in self.judged for each in one.check.resources}
@@ -258,7 +260,7 @@ class StagedRun:
         whole = math.floor(seconds) if check.is_timed else 0  # Poll, because an age is reached without any change.
         for limit in (*[1.0] * whole, seconds - whole):
             with suppress(NotReachedError):
-                await self.stage.run_until(
+                await self._run_until(
                     lambda: check.holds(observer.latest), timeout_seconds=limit, what=check.text, needs_heartbeats=False
                 )
                 return ""
@@ -278,7 +280,7 @@ class StagedRun:
                 exclude_defaults=True, by_alias=True, exclude={"ask", "open", "hide", "stops", "figure"}
             )
             row = {"step": shown, "n": number, "after": self.stage.sim.trace.decisions.revision}
-            if step.stops is not None and self.seed != NO_SEED:  # A real cluster records no decisions to select.
+            if step.stops is not None and not self._is_real:  # A real cluster records no decisions to select.
                 row["stops"] = [stop.model_dump(exclude_defaults=True) for stop in step.stops]
             self._writer.line(self._since(self.stage.sim.clock.now_ns()), row)
         if (layout := self.scenario.spec.layout_at(number)) != self._layout:
@@ -320,20 +322,23 @@ class StagedRun:
 
     async def _command(self, number: int, step: Step, line: str) -> None:
         where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))
+        folder = f"{self.loaded.folder.as_posix()}/"  # Left out, because recordings must not depend on the machine.
         printed: list[str] = []
 
         def show(text: str) -> None:
             printed.append(text)
             self.narrator.say("", text, "output")
 
+        def warn(text: str) -> None:
+            self.narrator.say("", text.replace(folder, ""), "warning")
+            self.loaded.consent.warn(f"{where}: {text}")  # The narration may be hidden.
+
         try:
-            await self._kubectl.run(line, show)
+            await self._kubectl.run(line, show, warn=warn)
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             self.stage.observer.flush()
             if step.refused and any(step.refused in text for text in (str(error), *printed)):
-                # Recordings must not depend on the machine.
-                told = str(error).replace(f"{self.loaded.folder.as_posix()}/", "")
-                self.narrator.say("", REFUSED + told, "output")
+                self.narrator.say("", REFUSED + str(error).replace(folder, ""), "output")
                 return
             how = f'was refused, but not with "{step.refused}"' if step.refused else "was refused"
             raise ScenarioError(f'{where}: steps.{number}.kubectl: "kubectl {line}" {how}: {error}') from error
@@ -451,7 +456,7 @@ class StagedRun:
         self._records_heartbeats = HEARTBEAT in self._events and nodes <= HEARTBEAT_NODES_MAX and self._shows_heartbeats
         for known in self.stage.observer.initial():
             # A replay's clock has already run while the cluster was prepared, possibly for longer than the run lasts.
-            self._writer.change(msgspec.structs.replace(known, time_ns=0) if self.seed == NO_SEED else known)
+            self._writer.change(msgspec.structs.replace(known, time_ns=0) if self._is_real else known)
         sim = self.stage.sim
         self._recording.callback(self._writer.follow_decisions(sim.clock.now_ns(), self.origin_ns))
         if self._events:
@@ -464,7 +469,7 @@ class StagedRun:
     def _more_kinds(self) -> dict[str, Resource | None]:
         """The kinds to record besides the usual ones: for the stops, or on a real cluster for a comparison."""
         spec = self.scenario.spec
-        if self.seed != NO_SEED:
+        if not self._is_real:
             return kinds_named_by([stop for step in spec.steps for stop in step.stops or ()])
         checks = [parse_check(check) for each in spec.expect for check in (each.check, each.cause) if check]
         return {resource.kind.lower(): resource for check in checks for resource in check.resources}
@@ -499,6 +504,7 @@ class ScenarioRun(StagedRun):
             loaded, tell, self.cluster, partial(inject_in_step, self.cluster), seed=chosen, trace_to=trace_to,
             everything=everything,
         )  # fmt: skip
+        self._run_until = partial(self.cluster.run_until, stalled_seconds=math.inf)  # The scenario limits each wait.
 
     async def play(self) -> RunResult:
         """Runs all steps and returns the verdicts. The cluster must have booted."""

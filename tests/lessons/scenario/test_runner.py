@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from io import BytesIO
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from kubesim.api.consent import TRUSTED
 from kubesim.lessons.scenario import Line, RunResult, ScenarioError, load_scenario, run_scenario
 from kubesim.sim import run as run_on_virtual_time
 
@@ -174,3 +176,29 @@ def test_a_story_asks_only_those_questions_of_stops_that_have_a_time(tmp_path: P
     stops = "[{title: A, say: a, ask: {question: Timed, after: 2s}}, {title: B, say: b, ask: {question: Untimed}}]"
     _, lines = played(tmp_path, f"  steps: [{{at: 3s, say: Look, stops: {stops}}}]\n")
     assert times(lines, "ask") == [(5, "Timed")]
+
+
+def test_a_step_runs_after_a_long_timeout_in_an_idle_cluster(tmp_path):
+    path = tmp_path / "scenario.yaml"
+    path.write_text(HEAD.replace("60s", "2h") + "  steps: [{when: {get: pod/absent}, timeout: 40m, say: late}]\n")
+    lines = []
+    run_on_virtual_time(lambda: run_scenario(load_scenario(path), lines.append))
+    assert times(lines, "say") == [(2400.0, "late")]
+
+
+def test_a_negative_seed_keeps_the_written_stops(tmp_path):
+    recording = BytesIO()
+    steps = "  steps: [{at: 1s, say: Now., stops: [{after: 1s, title: Authored, say: Look.}]}]\n"
+    played(tmp_path, steps, seed=-1, trace_to=recording)
+    assert b"Authored" in recording.getvalue()
+
+
+def test_a_command_that_only_a_step_tolerates_is_a_warning_with_its_line(tmp_path):
+    path = tmp_path / "scenario.yaml"
+    path.write_text(HEAD + "  steps: [{at: 1s, kubectl: rollout status deployment/missing}]\n")
+    lines, warnings = [], []
+    loaded = load_scenario(path, consent=TRUSTED._replace(warn=warnings.append))
+    assert run_on_virtual_time(lambda: run_scenario(loaded, lines.append)).ok
+    [(_, text)] = times(lines, "warning")
+    assert text.endswith('deployments.apps "missing" not found')
+    assert warnings == [f"{path}, line 8: {text}"]
