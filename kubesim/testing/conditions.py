@@ -38,15 +38,15 @@ class ConditionScope:
         self.listeners: list[Callable[[object], None]] = []
         self.cleanups: list[Callable[[], None]] = []
         self.due_effects: list[asyncio.Event] = []  # One for each `leads_to`; it is clear while an effect is due.
-        self.checks: list[Check] = []  # The coroutines of `eventually` and the like.
+        self.checks: list[tuple[str, Check]] = []  # The names and coroutines of `eventually` and the like.
         self.mistakes: list[str] = []
 
     async def decide(self) -> bool:
         """Evaluates the conditions again, and waits for those that are undecided. Returns whether there were any."""
-        for check in self.checks:
+        for name, check in self.checks:
             state = inspect.getcoroutinestate(check)
             if state != inspect.CORO_CLOSED:
-                self.mistakes.append(f"the test ended before `{check.__name__}(...)` was decided; add `await`")
+                self.mistakes.append(f"the test ended before `{name}(...)` was decided; add `await`")
             if state == inspect.CORO_CREATED:
                 check.close()
         if self.mistakes:
@@ -75,7 +75,7 @@ def must_be_awaited(function: Callable[Arguments, Check]) -> Callable[Arguments,
     @wraps(function)
     def call(*arguments: Arguments.args, **named: Arguments.kwargs) -> Check:
         check = function(*arguments, **named)
-        current_scope().checks.append(check)
+        current_scope().checks.append((function.__name__, check))
         return check
 
     return call
