@@ -74,6 +74,8 @@ class Worker(Supervisor):
         except MemoryError:
             os._exit(ExitCode.OUT_OF_MEMORY)
         except LabError as error:
+            if isinstance(error.__cause__, MemoryError):  # The student's data has left no memory for the lab's code.
+                os._exit(ExitCode.OUT_OF_MEMORY)
             self._report(Problem(str(error)))
         except Exception as error:
             self._report(Problem(describe_error(error)))
