@@ -10,7 +10,8 @@ from collections.abc import Sequence
 
 from kubesim.containers.commands import ASKED_ONLY
 from kubesim.containers.known_images import KnownImage
-from kubesim.containers.nginx import MAIN_CONFIG
+from kubesim.containers.nginx import DEFAULT_MAIN, MAIN_CONFIG
+from kubesim.containers.nginx_config import ConfigurationError, ConfigurationReader
 from kubesim.containers.web_servers import Readable, options_of
 
 NGINX = ("nginx", "nginx-debug")
@@ -54,10 +55,14 @@ def daemonizes(known: KnownImage | None, words: Sequence[str], files: Readable) 
     if words[0].rpartition("/")[2] not in NGINX:
         return True
     path = options_of(words).get("c") or MAIN_CONFIG
-    if (text := files.read(path)) is not None:
+    text = files.read(path)
+    if text is None or text == DEFAULT_MAIN.encode():
+        is_from_package = known is not None and (known.is_complete or known.name == "nginx-unprivileged")
+        return True if is_from_package and path == MAIN_CONFIG else None
+    try:
+        return ConfigurationReader(files).read(path).value("daemon") != "off"
+    except ConfigurationError:  # It may use a module that is not simulated.
         return _setting(text, b"daemon") != b"off"
-    is_from_package = path == MAIN_CONFIG and known is not None and known.is_complete
-    return True if is_from_package else None
 
 
 def redis_config_daemonizes(words: Sequence[str], files: Readable) -> bool:

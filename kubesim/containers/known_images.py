@@ -31,6 +31,7 @@ LIBRARY = ("docker.io/library/", "mirror.gcr.io/library/", "public.ecr.aws/docke
 OFFICIAL = (*LIBRARY, "registry.k8s.io/")
 # The programs that a full language image has, but its `slim` and `alpine` variants lack.
 BUILD_TOOLS = "curl wget git ssh hg svn ps top free pgrep pkill gcc g++ make unzip"
+APACHE = "apache2-foreground"  # The web server of PHP images.
 USERS = {"": 0, "root": 0, "curl_user": 100, "nginx": 101, "nonroot": 65532, "nobody": 65534}
 FIRST_USER = 1000
 
@@ -192,7 +193,7 @@ def known_image(image: str) -> KnownImage | None:
 
 
 def _variant(found: KnownImage, tag: str) -> KnownImage:
-    """Applies the variant in a tag to a row: `alpine`, `slim`, `debug`, `nonroot`."""
+    """Applies the variant in a tag to a row: `alpine`, `slim`, `debug`, `nonroot`, `fpm`, `apache`."""
     changes: dict[str, Any] = {}
     if found.base == "debian" and "alpine" in tag:
         changes |= {"base": "alpine", "size_mb": max(ALPINE_BYTES + MB, round(found.size_bytes * ALPINE_SHARE)) / MB}
@@ -202,7 +203,22 @@ def _variant(found: KnownImage, tag: str) -> KnownImage:
         changes["base"] = "busybox" if "debug" in tag else "alpine"
     if "nonroot" in tag:
         changes["user"] = str(USERS["nonroot"])
-    return msgspec.structs.replace(found, **changes)
+    found = msgspec.structs.replace(found, **changes)
+    return _php_variant(found, tag) if APACHE in found.programs else found
+
+
+def _php_variant(found: KnownImage, tag: str) -> KnownImage:
+    """The tag of a PHP image selects its server. PHP-FPM serves FastCGI, so a web server can use port 80."""
+    changes: dict[str, Any]
+    if "fpm" in tag:
+        programs = found.program_names.replace(APACHE, "php-fpm")
+        changes = {"cmd": ("php-fpm",), "ports": (9000,), "http": (), "program_names": programs}
+    elif "apache" in tag and found.is_base:
+        changes = {"cmd": (APACHE,), "ports": (80,), "http": (Answer(),)}
+    else:
+        return found
+    behaviour = msgspec.structs.replace(found.behaviour, run_seconds=None)
+    return msgspec.structs.replace(found, **changes, server=(), behaviour=behaviour)
 
 
 @lru_cache(maxsize=256)

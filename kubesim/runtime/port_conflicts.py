@@ -31,9 +31,9 @@ OTHER_BIND_ERROR = "kubesim: the server exits, because it cannot listen on port 
 
 def other_servers(runtime: RuntimeService, container: Container) -> list[Container]:
     """The running containers that may have a port that this one needs: in its Pod, or in the host network."""
-    pod_uids = [container.pod_uid]
     if not _may_be_known_server(container):
         return []
+    pod_uids = [container.pod_uid]
     if _uses_host_network(runtime, container.pod_uid):
         pod_uids = [uid for uid in runtime.pods() if _uses_host_network(runtime, uid)]
     running = (each for uid in pod_uids for each in runtime.pod_status(uid).running())

@@ -10,6 +10,8 @@ from tests.containers.conftest import Pods
 FILES = {
     "foreground.conf": "daemon off;\nevents {}\nhttp { server { listen 80; return 200 ok; } }",
     "background.conf": "# daemon off;\nevents {}\nhttp { server { listen 80; } }",
+    "including.conf": "include /my/daemon.conf;\nuser daemon daemon;\nevents {}",
+    "daemon.conf": 'daemon "off";',
     "broken.conf": "events {",
     "site.conf": "server { listen 81; }",
     "redis.conf": "daemonize yes",
@@ -51,6 +53,7 @@ async def test_a_container_exits_when_its_server_daemonizes(pods: Pods) -> None:
     rows = [
         container("nginx", command=["nginx"]),
         container("nginx:alpine", "nginx"),
+        container("nginxinc/nginx-unprivileged", "nginx"),
         container("nginx", "nginx", **mount("background.conf", NGINX_CONF)),
         container("nginx", command=["/docker-entrypoint.sh", "nginx", "-c", NGINX_CONF]),
         script("nginx", "sleep 1; exec /usr/sbin/nginx"),
@@ -75,6 +78,8 @@ async def test_a_configuration_or_a_later_command_keeps_the_container_running(po
         script("nginx", f"echo 'daemon off;' >> {NGINX_CONF}; nginx"),
         script("nginx", "nginx; sleep 600"),
         container("httpd", "apachectl", "-D", "FOREGROUND"),
+        container("team/nginx:1", command=["nginx"]),
+        container("nginx", "nginx", "-c", "/my/including.conf", volumeMounts=[{"name": "files", "mountPath": "/my"}]),
     ]
     assert await exit_codes(pods, [[each] for each in rows]) == [None] * len(rows)
     assert await pods.sh("pod-0", "curl -s localhost") == "ok"
@@ -124,6 +129,13 @@ async def test_different_or_uncertain_ports_do_not_conflict(pods: Pods) -> None:
     rows = [[container("nginx"), each] for each in sidecars] + [[each, container("nginx")] for each in sidecars[:7]]
     rows.append([container("redis"), container("redis", "--port", "6380")])
     assert await exit_codes(pods, rows) == [None] * len(rows)
+
+
+async def test_php_fpm_runs_beside_nginx_but_apache_does_not(pods: Pods) -> None:
+    images = ("php:8-fpm", "wordpress:6-fpm-alpine", "nextcloud:fpm", "php:8-apache", "wordpress:6-apache")
+    rows = [[container("nginx"), container(image)] for image in images]
+    assert await exit_codes(pods, rows) == [None, None, None, 1, 1]
+    assert "open" in await pods.sh("pod-1", "nc -z localhost 9000 && echo open")
 
 
 async def test_the_host_network_pods_of_a_node_share_their_ports(pods: Pods) -> None:
