@@ -19,6 +19,7 @@ from kubesim.testing.availability import crash, drain, rollout, zone_loss
 NAMES = st.from_regex(r"[a-z]([a-z0-9]{0,6}[a-z0-9])?", fullmatch=True)
 CPU_MILLI = st.sampled_from([10, 50, 100, 250, 500, 800, 1000, 1500])
 MEMORY_MI = st.sampled_from([16, 64, 128, 512, 1024])
+IMAGES = ("nginx", "registry.k8s.io/pause:3.10")  # The containers of a Pod cannot listen on the same port.
 CRASHES = ("crash", "restart")
 CUTS = ("partition", "repair")
 BEGIN_SECONDS_MAX = 120
@@ -72,7 +73,7 @@ def pods(draw: st.DrawFn, *, name: str | None = None) -> Object:
 def pod_specs(draw: st.DrawFn) -> Object:
     """The spec of a Pod with one or two containers."""
     containers = [
-        {"name": f"c{number}", "image": "nginx", "resources": {"requests": draw(quantities())}}
+        {"name": f"c{number}", "image": IMAGES[number], "resources": {"requests": draw(quantities())}}
         for number in range(draw(st.integers(1, 2)))
     ]
     spec: Object = {"containers": containers}

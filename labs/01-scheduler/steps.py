@@ -16,6 +16,7 @@ from .rules import describe_labels, feasible_nodes, name_of
 
 SETTLE_SECONDS = 6  # After a change, so that a cache that is a few seconds old never justifies a wrong Binding.
 RELIST_SECONDS = 15
+IMAGE = "registry.k8s.io/pause:3.10"  # It opens no port, so a Pod can have several such containers.
 
 Item = TypeVar("Item")
 
@@ -49,7 +50,7 @@ class Requests(NamedTuple):
         """A container with these requests. Its limits are higher, and do not matter to a scheduler."""
         requests = {resource: amount for resource, amount in self._asdict().items() if amount}
         limits = {resource: {"cpu": "64", "memory": "256Gi"}[resource] for resource in requests}
-        return {"name": name, "image": "nginx", "resources": {"requests": requests, "limits": limits}}
+        return {"name": name, "image": IMAGE, "resources": {"requests": requests, "limits": limits}}
 
 
 class Expression(NamedTuple):

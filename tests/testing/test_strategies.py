@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hypothesis import given, settings
+from hypothesis import find, given, settings
 from hypothesis import strategies as st
 
 from kubesim.api.resources import DEPLOYMENTS, NODES, PODS, SERVICE_ACCOUNTS, Resource
@@ -28,6 +28,14 @@ async def accepted(resource: Resource, objects: list[Object]) -> None:
 @given(st.lists(pods(), min_size=1, max_size=5))
 def test_every_pod_is_accepted(made: list[Object]) -> None:
     run(lambda: accepted(PODS, made))
+
+
+async def test_both_containers_of_a_pod_keep_running(cluster: SimCluster) -> None:
+    pod = find(pods(name="web"), lambda pod: len(pod["spec"]["containers"]) == 2)
+    await cluster.client.create(PODS, pod)
+    await cluster.run_for(60)
+    statuses = (await cluster.client.get(PODS, "web", "default")).object["status"]["containerStatuses"]
+    assert [(each["ready"], each["restartCount"]) for each in statuses] == [(True, 0)] * 2
 
 
 @quickly
