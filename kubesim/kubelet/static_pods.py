@@ -17,6 +17,7 @@ from contextlib import suppress
 from typing import Any
 
 from kubesim.api import json_codec
+from kubesim.api.container_defaults import default_host_network_ports, default_requests_from_limits
 from kubesim.api.errors import AlreadyExistsError, ApiError, TransportError
 from kubesim.api.resources import PODS
 from kubesim.api.services import MIRROR_POD
@@ -176,21 +177,12 @@ def static_pod(manifest: Mapping[str, Any], node: str, now: str) -> Stored:
 def with_defaults(spec: Object) -> Object:
     """Sets the defaults that the kubelet relies on, because a static Pod does not pass the API server."""
     spec = {**spec, "restartPolicy": spec.get("restartPolicy") or "Always"}
-    uses_host_network = bool(spec.get("hostNetwork"))
     for name in ("initContainers", "containers"):
         if spec.get(name):
-            spec[name] = [_container_with_defaults(each, uses_host_network=uses_host_network) for each in spec[name]]
+            spec[name] = [default_requests_from_limits(each) for each in spec[name]]
+            if spec.get("hostNetwork"):
+                spec[name] = [default_host_network_ports(each) for each in spec[name]]
     return spec
-
-
-def _container_with_defaults(container: Object, *, uses_host_network: bool) -> Object:
-    container = dict(container)
-    resources = container.get("resources") or {}
-    if limits := resources.get("limits"):
-        container["resources"] = {**resources, "requests": {**limits, **(resources.get("requests") or {})}}
-    if uses_host_network and (ports := container.get("ports")):
-        container["ports"] = [{"hostPort": port.get("containerPort", 0), **port} for port in ports]
-    return container
 
 
 def mirror_of(pod: Object, node: str, node_uid: str) -> Object:

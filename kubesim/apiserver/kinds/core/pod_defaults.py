@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import re
 from functools import lru_cache
-from typing import Any
 
+from kubesim.api.container_defaults import default_host_network_ports, default_requests_from_limits
 from kubesim.api.quota.amounts import container_total, texts
 from kubesim.api.stored import Object
 from kubesim.apiserver.defaulting import (
@@ -85,9 +85,9 @@ def _default_spec_of_pod(spec: Object) -> Object:
         spec = {**spec, "terminationGracePeriodSeconds": 1}
     host_network = bool(spec.get("hostNetwork"))
     for name in ("containers", "initContainers"):
-        spec = map_field_items(spec, name, _default_requests_from_limits)
+        spec = map_field_items(spec, name, default_requests_from_limits)
         if host_network:
-            spec = map_field_items(spec, name, _default_host_ports)
+            spec = map_field_items(spec, name, default_host_network_ports)
     return default_pod_level_resources(spec) if spec.get("resources") else spec
 
 
@@ -228,22 +228,6 @@ def default_volume_sources(holder: Object) -> Object:
         if function is not None:
             result = map_field(result, name, function)
     return result
-
-
-def _default_requests_from_limits(container: Object) -> Object:
-    resources = container["resources"]
-    limits: dict[str, Any] = resources.get("limits") or {}
-    requests: dict[str, Any] = resources.get("requests") or {}
-    if all(name in requests for name in limits):
-        return container
-    return {**container, "resources": {**resources, "requests": {**limits, **requests}}}
-
-
-def _default_host_ports(container: Object) -> Object:
-    def same_on_host(port: Object) -> Object:
-        return port if port.get("hostPort") else {**port, "hostPort": port.get("containerPort", 0)}
-
-    return map_field_items(container, "ports", same_on_host)
 
 
 def default_pod_level_resources(spec: Object) -> Object:
