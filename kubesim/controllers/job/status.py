@@ -92,6 +92,8 @@ class StatusTracker:
         state.status["conditions"], _ = ensure_job_condition_status(
             conditions, outcome.final, "True", outcome.reason, outcome.message, now
         )
+        if not state.start_time and state.completions != 0:
+            state.start(now)  # Suspending the Job has removed its startTime, which a finished Job must have.
         if outcome.final == COMPLETE:
             state.status["completionTime"] = now
         self.is_changed = True

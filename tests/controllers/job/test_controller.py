@@ -189,3 +189,14 @@ async def test_a_resumed_cron_job_creates_one_job_and_reports_too_many_missed_ti
         assert world.events("TooManyMissedTimes") == [
             "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew"
         ]
+
+
+async def test_a_job_that_fails_while_it_is_suspended_finishes(sim: Simulation, make_world: Any) -> None:
+    async with make_world(sim, CONTROLLERS) as world:
+        await world.client.create(JOBS, job())
+        await world.run_for(2)
+        await end(world, working(world)[0], code=1)
+        for change in ({"suspend": True}, {"backoffLimit": 0}):
+            await world.client.patch(JOBS, "work", {"spec": change}, "default")
+            await world.run_for(2)
+        assert types(await status_of(world))[-1] == ("Failed", "BackoffLimitExceeded")
