@@ -238,3 +238,34 @@ def test_the_note_says_why_a_directory_is_no_config_map(converted, tmp_path, siz
     objects, notes = converted(web(volumes=["./db:/db"]))
     assert "PersistentVolumeClaim/web-db" in objects
     assert reason in notes["web"][0]
+
+
+@pytest.mark.parametrize(
+    ("file", "target", "is_claim"),
+    [
+        ("2025/a.txt", "/data", True),
+        ("2025/a.txt", "/var/lib/grafana/", True),
+        ("2025/a.txt", "/var/log/shop/web", True),
+        ("2025/a.txt", "/app/user_uploads", True),
+        ("2025/a.txt", "/data:ro", False),
+        ("2025/a.txt", "/var/lib/grafana/dashboards", False),
+        ("2025/a.txt", "/srv/blog", False),
+        ("a.txt", "/data", False),
+    ],
+)
+def test_a_data_directory_stays_writable(converted, tmp_path, file, target, is_claim):
+    (tmp_path / "files" / file).parent.mkdir(parents=True)
+    (tmp_path / "files" / file).write_text("a")
+    objects, _ = converted(web(volumes=[f"./files:{target}"]))
+    assert any(name.startswith("PersistentVolumeClaim/") for name in objects) == is_claim
+
+
+def test_a_service_that_only_reads_a_data_directory_shares_the_volume_of_the_writer(converted, tmp_path):
+    (tmp_path / "photos").mkdir()
+    (tmp_path / "photos/a.png").write_bytes(b"\xff")
+    objects, _ = converted(
+        "services: {web: {image: a, volumes: ['./photos:/p:ro']}, api: {image: b, volumes: ['./photos:/p']}}"
+    )
+    for name in ("web", "api"):
+        [volume] = objects[f"Deployment/{name}"]["spec"]["template"]["spec"]["volumes"]
+        assert volume["persistentVolumeClaim"] == {"claimName": "shared-photos"}

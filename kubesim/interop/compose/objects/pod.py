@@ -441,7 +441,9 @@ def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: 
 def _mount_project_files(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
     """Mounts a file or a directory as a ConfigMap; False if there are no files. Raises UnsuitableFilesError."""
     path = Path(mount.source)
-    files = read_project_files(path, context.found.folder, is_read_only=mount.read_only)
+    mounts = (one for each in context.services.values() for one in each.volumes if Path(one.source) == path)
+    writable_at = [each.target for each in mounts if not each.read_only]
+    files = read_project_files(path, context.found.folder, writable_at)
     if not files.items:
         return False
     name = context.file_name(path, f"{context.names[service]}-{dns_name(path.name) or 'files'}")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import re
 import stat
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -19,6 +19,11 @@ KEY_LENGTH_MAX = 240
 NOT_IN_KEY = re.compile(r"^\.\.|[^-\w.]", re.ASCII)
 EXECUTABLE_MODE = 0o755
 IGNORED = (".git", ".gitignore", ".gitkeep", ".keep", ".venv", ".DS_Store", "__pycache__")
+# The paths in a container where programs usually write.
+DATA_DIRECTORY = re.compile(
+    r"/var/(log|cache|spool)/.*|/(var/lib|bitnami)/[^/]+"
+    r"|.*[-_./]((pg)?data|db|database|storage|state|logs?|uploads?|downloads?|media|backups?|cache|tmp|output|results)"
+)
 
 
 class UnsuitableFilesError(Exception):
@@ -51,8 +56,11 @@ class ProjectFiles(NamedTuple):
         self.items.append({"key": key, "path": path, **mode})
 
 
-def read_project_files(source: Path, project: Path, *, is_read_only: bool) -> ProjectFiles:
-    """The result has no items if `source` is empty or missing. Raises UnsuitableFilesError."""
+def read_project_files(source: Path, project: Path, writable_at: Sequence[str]) -> ProjectFiles:
+    """The result has no items if `source` is empty or missing. Raises UnsuitableFilesError.
+
+    `writable_at` are the paths at which any service mounts it without `:ro`.
+    """
     found = ProjectFiles({}, {}, [])
     size = 0
     try:
@@ -64,9 +72,22 @@ def read_project_files(source: Path, project: Path, *, is_read_only: bool) -> Pr
             found.add(file, file.relative_to(root).as_posix())
     except OSError as error:
         raise UnsuitableFilesError(f"it cannot be read ({error.strerror})") from None
-    if found.binary_data and not any(found.data.values()) and source.is_dir() and not is_read_only:
-        raise UnsuitableFilesError("it has only binary files, which the program probably changes")
+    if source.is_dir() and writable_at:
+        _reject_program_data(found, writable_at)
     return found
+
+
+def _reject_program_data(files: ProjectFiles, writable_at: Sequence[str]) -> None:
+    """A ConfigMap is read-only, so it cannot replace a directory that a program has filled in an earlier run."""
+    advice = "(if it only reads, add `:ro`)"
+    if files.binary_data and not any(files.data.values()):
+        raise UnsuitableFilesError(f"it has only binary files, which the program probably changes {advice}")
+    has_subdirectories = any("/" in item["path"] for item in files.items)
+    if not has_subdirectories and not files.binary_data:
+        return  # A few text files are usually the program's input.
+    for target in writable_at:
+        if DATA_DIRECTORY.fullmatch(target.rstrip("/")):
+            raise UnsuitableFilesError(f"the program probably writes to {target} {advice}")
 
 
 def needs_server_side_apply(obj: Object) -> bool:
