@@ -20,10 +20,16 @@ SECRET_TARGETS = (
     "writeConnectionSecretToRef.name",  # Crossplane
     "managedSecret.name",  # Doppler
     "managedSecretReference.secretName",  # Infisical
+    "managedKubeSecretReferences.secretName",
+    "users.connectionStringSecretName",  # MongoDB
+    "writeOutputsToSecret.name",  # Tofu Controller
     "output.secret.name",  # Azure Key Vault
 )
 # Kind → the custom kinds that cause such an object of their own name, besides those that end in the kind.
-NAMESAKES = {"Secret": ("OnePasswordItem", "KafkaUser", "ObjectBucketClaim"), "ConfigMap": ("Bundle",)}
+NAMESAKES = {
+    "Secret": ("Bundle", "KafkaUser", "ObjectBucketClaim", "OnePasswordItem"),
+    "ConfigMap": ("Bundle", "ObjectBucketClaim"),
+}
 CLUSTER_SCOPED = ("Bundle", "ClusterExternalSecret", "ClusterSecret")
 CONSUMERS = ("PushSecret", "ClusterPushSecret")
 
@@ -41,11 +47,20 @@ def is_provided_by(obj: Object, custom: Sequence[Object]) -> bool:
 def _created_names(custom: Object, kind: str) -> list[object]:
     if custom["kind"] in CONSUMERS:
         return []
-    paths = SECRET_TARGETS if kind == "Secret" else ()
-    if targets := [name for path in paths for name in _values_at(custom.get("spec"), path.split("."))]:
+    if kind == "Secret" and (targets := list(_secret_targets(custom.get("spec")))):
         return targets
     has_namesake = custom["kind"].endswith(kind) or custom["kind"] in NAMESAKES.get(kind, ())
     return [custom["metadata"].get("name")] if has_namesake else []
+
+
+def _secret_targets(spec: object) -> Iterator[object]:
+    if not isinstance(spec, dict):
+        return
+    for path in SECRET_TARGETS:
+        yield from _values_at(spec, path.split("."))
+    for reference in spec.values():
+        if isinstance(reference, dict) and reference.get("generate") is True:  # As in a MariaDB.
+            yield reference.get("name")
 
 
 def _values_at(value: object, path: Sequence[str]) -> Iterator[object]:
