@@ -18,6 +18,8 @@ render() { bash -eo pipefail -c "$RENDER"; }
 
 is_committed() { git ls-files --error-unmatch -- "$1" > /dev/null 2>&1; }
 
+warn() { echo "$*" | tee "$results/report.txt" | sed 's/^/::warning::/'; }
+
 fail() {
   echo "The upgrade cannot be tested: $*" | tee -a "$GITHUB_STEP_SUMMARY" | sed 's/^/::error::/'
   exit 2
@@ -81,8 +83,9 @@ add_previous_release() {
     if [ -n "$generated" ] && [ -z "$RENDER" ]; then
       fail "$generated is not committed, so $COMPARE_WITH does not have it. Pass the command that prints it as \`render\`."
     fi
-    echo "The upgrade is not tested: the application does not exist in $COMPARE_WITH." |
-      tee "$results/report.txt" | sed 's/^/::warning::/'
+    warn "The upgrade is not tested: the application does not exist in $COMPARE_WITH."
+  elif [ -n "$generated" ]; then
+    warn "The upgrade of $generated is not tested: it is not committed. Pass the command that prints it as \`render\`."
   fi
   options+=("${previous[@]}")
 }

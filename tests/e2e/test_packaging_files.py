@@ -141,6 +141,7 @@ def test_a_hook_fails_when_a_lesson_does(tmp_path: Path, monkeypatch: pytest.Mon
         ("RENDER='helm template ./new -f old/values.yaml'", 0, "the application does not exist in main"),
         ("MANIFESTS=new", 0, "the application does not exist in main"),
         ("MANIFESTS=rendered.yaml", 2, "rendered.yaml is not committed"),
+        ("MANIFESTS='old\nrendered.yaml'", 0, "The upgrade of rendered.yaml is not tested"),
     ],
 )
 def test_the_action_skips_the_upgrade_only_for_a_new_application(
