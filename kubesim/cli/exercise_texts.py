@@ -17,6 +17,7 @@ from kubesim.lessons.exercise.schema import SHELL_BLOCK, Value
 from kubesim.lessons.exercise.script import ScriptEnvironment
 from kubesim.lessons.exercise.task import CONTEXT
 from kubesim.serve.courses.hints import with_profile_flag
+from kubesim.system.processes import quote_path
 
 
 class Texts(NamedTuple):
@@ -63,7 +64,7 @@ def texts_of(found: Exercise | Task, step: int, profile: str) -> Texts:
     """The texts for the student's current step."""
     if isinstance(found, Exercise):
         spec = found.spec
-        folder = [f"cd {found.start.folder}"] if any(" -f " in line for line in spec.solution) else []
+        folder = [f"cd {quote_path(found.start.folder)}"] if any(" -f " in line for line in spec.solution) else []
         written = (write_command(name, parts) for name, parts in spec.files.items())
         commands = (*folder, *(f"kubectl {line}" for line in spec.solution), *written, *map(str.strip, spec.scripts))
         own = partial(with_profile_flag, profile=profile)
@@ -94,7 +95,7 @@ def location_notes(found: Exercise | Task, files: Path, folder: Path) -> Iterato
     if has_files:
         yield f"The provided files are in {ScriptEnvironment(folder).home}, which takes the place of ~ and /root."
     if contexts:
-        kubeconfig = ScriptEnvironment(folder).kubeconfig
+        kubeconfig = quote_path(ScriptEnvironment(folder).kubeconfig)
         yield (f"The task uses the context {contexts[0]}: run `export KUBECONFIG={kubeconfig}` to get it.")
 
 

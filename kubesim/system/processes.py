@@ -168,7 +168,7 @@ def split_command(line: str) -> list[str]:
     return list(lexer)
 
 
-def quote_path(path: Path) -> str:
+def quote_path(path: Path | str) -> str:
     """A path as one argument of a command that the user copies into a shell."""
     text = f".{os.sep}{path}" if str(path).startswith("-") else str(path)
     if not IS_WINDOWS:

@@ -18,6 +18,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api.files import read_file
+from kubesim.system.processes import quote_path
 from kubesim.testing.fault import TEXTS, Fault
 
 REPLAY = "KUBESIM_REPLAY"
@@ -75,7 +76,7 @@ def read_failure(path: Path) -> FailureFile:
         raise ValueError(f"{path}: this is not a kubesim failure file ({error})") from None
     for fault in recorded.faults:
         if fault.verb not in TEXTS:
-            command = recorded.test if recorded.test.startswith(COMMAND) else f"pytest {recorded.test}"
+            command = recorded.test if recorded.test.startswith(COMMAND) else f"pytest {quote_path(recorded.test)}"
             raise ValueError(f'{path}: this kubesim has no fault "{fault.verb}"; search again: {command}')
     return recorded
 

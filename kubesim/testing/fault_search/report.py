@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from kubesim.system.processes import quote_path
 from kubesim.testing.fault_search.failure_file import DIFFERENCE, FailureFile
 from kubesim.testing.fault_search.findings import Failure
 from kubesim.testing.fault_search.life_cycle import LIFE
@@ -47,7 +48,7 @@ def summary_of(failure: Failure, run_number: int) -> list[str]:
 def replay_advice(name: str, failure: Failure, file_suffix: str) -> list[str]:
     """Writes the failure file, and returns the line with its replay command; no line if it cannot be written."""
     file = write_failure_file(name, failure, file_suffix)
-    return [] if file is None else [f"to replay: kubesim test replay {file}"]
+    return [] if file is None else [f"to replay: kubesim test replay {quote_path(file)}"]
 
 
 def findings_as_data(name: str, findings: Sequence[Failure]) -> list[dict[str, Any]]:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from kubesim.client.client import Client
 from kubesim.sim import Simulation
-from kubesim.system.processes import split_command
+from kubesim.system.processes import quote_path, split_command
 from kubesim.testing.custom_kind import CustomKind
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.hosting.webhook_manifests import CERTIFICATES, PORT, OperatorWebhooks, has_own_port, read_webhooks
@@ -154,4 +154,4 @@ def find_executable(name: str) -> Path:
         raise MistakeError(f'there is no program "{name}": build it first, and give its path, such as bin/manager')
     if os.access(name, os.X_OK):
         raise MistakeError(f'"{name}" is not on the PATH: write ./{name}')
-    raise MistakeError(f'"{name}" is not executable: give the compiled program, or run `chmod +x {name}`')
+    raise MistakeError(f'"{name}" is not executable: give the compiled program, or run `chmod +x {quote_path(name)}`')
