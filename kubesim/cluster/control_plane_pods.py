@@ -171,11 +171,13 @@ class ControlPlanePods:
         """Subscribes to the cluster's trace, for the logs of these Pods."""
         self._cluster = cluster
         cluster.observer.listen(self._see, needs_heartbeats=False)
+        cluster.observer.listen(self._see_deletion, needs_heartbeats=False)
         runtime = cluster.runtimes[self.node.name]
         runtime.subscribe(self._container_changed)
         for uid in runtime.pods():
             self._connect_etcd_programs(cluster, uid)
         if self._needs_node:
+            cluster.control_plane_node = self.node.name
             host = cluster.faults.hosts[self.node.name]
             host.on_shutdown.append(partial(self._shut_down, cluster))
             host.on_power_off.append(partial(self._power_off, cluster))
@@ -196,7 +198,7 @@ class ControlPlanePods:
         return [process for process in PROCESSES if f"kube-{process}.yaml" in written]
 
     def stop_components_without_containers(self) -> None:
-        """After a boot, stops the components whose edited manifest has not started a container."""
+        """Stops the components whose edited manifest has not started a container."""
         cluster = self._cluster
         assert cluster is not None, "it is followed"
         runtime = cluster.runtimes[self.node.name]
@@ -281,6 +283,15 @@ class ControlPlanePods:
             self.restored_directory = directory
             bump = cluster.etcd.cluster.store.revision + REVISIONS_BUMPED  # Also exceeds an earlier restore's bump.
             self._restoring = cluster.sim.loop.create_task(cluster.etcd.cluster.restore(state, bump), name="restore")
+
+    def _see_deletion(self, change: Change) -> None:
+        """A manifest can be removed before its container has started. Then only its mirror Pod shows the change."""
+        assert self._cluster is not None, "it is followed"
+        if change.kind != "Pod" or change.verb != "DELETED" or self.node.name not in self._cluster.runtimes:
+            return
+        for process in _processes(self._cluster):
+            if process.is_running and change.new.key == f"{NAMESPACE}/kube-{process.name}-{self.node.name}":
+                self.stop_components_without_containers()
 
     def _see(self, change: Change) -> None:
         """Writes a component's events into the log of its Pod."""
