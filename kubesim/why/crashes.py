@@ -10,8 +10,13 @@ from typing import NamedTuple
 from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
 from kubesim.containers.commands import SHELLS
+from kubesim.containers.daemons import NGINX, has_daemon_arguments
+from kubesim.containers.entrypoint import main_process
 from kubesim.containers.image_files import files_of
 from kubesim.containers.known_images import known_image
+from kubesim.containers.shell.errors import ScriptError
+from kubesim.containers.shell.parse import parse
+from kubesim.containers.shell.script_analysis import simple_commands
 from kubesim.history.decision_text import format_list
 from kubesim.kubelet.service_links import variables
 from kubesim.sim import DecisionRecord
@@ -73,6 +78,8 @@ def describe_crash(past: History, failure: Failure) -> list[Statement]:
         return [Statement(failure.sentence(f"{printable(cause)}."))]
     lines = [printable(each) for each in values.get("log") or ()]
     if cause.endswith(" code 0"):
+        if daemon := _daemon(failure):
+            return [*_split_script(failure), daemon]
         return [*_split_script(failure), Statement("\n".join([_completion(failure), *lines[-QUOTED_LINES:]]))]
     if not lines:
         return [Statement(failure.sentence(f"{cause}.")), *_simulator_notice(failure), *_split_script(failure)]
@@ -121,6 +128,33 @@ def _telling_line(lines: list[str]) -> str:
                 key=lambda each: len(TIMESTAMP.sub("", each)),
             )
     return next((each for each in reversed(lines) if re.search(r"\w", each)), lines[-1])
+
+
+def _daemon(failure: Failure) -> Statement | None:
+    """Reports a server that has moved to the background, so that process 1 has exited."""
+    spec = failure.spec
+    main = main_process(known_image(spec["image"]), tuple(spec.get("command") or ()), tuple(spec.get("args") or ()))
+    command = None if main.is_own else next(filter(has_daemon_arguments, _commands(main.words)), None)
+    if command is None:
+        return None
+    name = command[0].rpartition("/")[2]
+    text = f"exited with code 0, because `{name}` started a server in the background"
+    remedy = "Run the server in the foreground, and not as a daemon."
+    if name in NGINX:
+        text += ", as it does without `daemon off;`"
+        remedy = f'Run nginx in the foreground: `{name} -g "daemon off;"`.'
+    return Statement(failure.sentence(f"{text}. A container terminates when its main process exits."), remedy)
+
+
+def _commands(words: tuple[str, ...]) -> list[tuple[str, ...]]:
+    """The commands in the script of `sh -c`, or else the command itself."""
+    if len(words) < 3 or words[0].rpartition("/")[2] not in SHELLS or not re.fullmatch(r"-\w*c\w*", words[1]):
+        return [words]
+    try:
+        commands = [each[1:] if each[:1] == ("exec",) else each for each in simple_commands(parse(words[2]))]
+    except ScriptError:
+        return []
+    return list(filter(None, commands))
 
 
 def _completion(failure: Failure) -> str:
