@@ -39,6 +39,7 @@ from kubesim.why.state import ready_endpoints, slices_of
 from kubesim.why.statement import Statement
 
 INGRESS_CONTROLLER = "ingress-nginx/ingress-nginx-controller"
+NO_ADDRESS = "0.0.0.0"
 EXPLAINED_KINDS = ("Service", "Ingress", "NetworkPolicy", "ConfigMap")
 
 
@@ -163,8 +164,8 @@ class Connectivity:
             return
         objects = [each.object for each in policies]
         labels = partial(labels_of_namespace, self._past)
-        for client in _one_of_each(self._past.living("Pod")):
-            if not denial_reason(INGRESS, _connection(client, pod, port, protocol), objects, labels):
+        for client in _possible_clients(self._past):
+            if not denial_reason(INGRESS, ConnectionAttempt(client, itself.target, port, protocol), objects, labels):
                 return
         text = f"No Pod can reach Service {service.name}. NetworkPolicy {policies[0].name} selects Pod {pod.name}, and "
         if rules:
@@ -192,7 +193,8 @@ class Connectivity:
             return
         for ingress in served:
             for pod, port in self._ingress_targets(ingress):
-                if denial := self._denial(INGRESS, _connection(controller, pod, port, TCP)):
+                connection = _connection(controller, pod, port, TCP)
+                if denial := self._denial(EGRESS, connection) or self._denial(INGRESS, connection):
                     text = f"The Ingress controller cannot reach a backend of Ingress {ingress.name}. {denial.text}"
                     yield Finding(text, (denial.objects[0], ingress))
 
@@ -210,7 +212,7 @@ class Connectivity:
     def _targets(self, service: Stored, port: Object) -> list[tuple[Stored, int]]:
         """The Pods and ports that a port of a Service leads to, without further replicas."""
         numbers = {each.pod: each.port for each in self._endpoints(service, port)}
-        return [(pod, numbers[pod.name]) for pod in _one_of_each([pod for pod in self._pods if pod.name in numbers])]
+        return [(pod, numbers[pod.name]) for pod in one_of_each([pod for pod in self._pods if pod.name in numbers])]
 
     def _denial(self, direction: str, connection: ConnectionAttempt) -> Finding | None:
         """Why a connection would be denied, with the policies that isolate the Pod."""
@@ -233,11 +235,24 @@ def _is_served(past: History, ingress: Stored) -> bool:
     return any(each.rule.id == "ingress.served" for each in latest_decisions(past, subject_name(ingress)))
 
 
-def _one_of_each(pods: list[Stored]) -> list[Stored]:
+def one_of_each(pods: list[Stored]) -> list[Stored]:
     """One Pod for each set of labels in a namespace. Selectors cannot tell the others apart."""
     return list({(pod.namespace, *pod.metadata.labels.items()): pod for pod in pods}.values())
 
 
+def _possible_clients(past: History) -> Iterator[ConnectionEnd]:
+    """The existing Pods, and those that CronJobs will create."""
+    yield from map(_end, one_of_each(past.living("Pod")))
+    for cron_job in past.living("CronJob"):
+        template = field(cron_job.object, "spec.jobTemplate.spec.template")
+        labels = field(template, "metadata.labels") or {}
+        metadata = {"name": cron_job.name, "namespace": cron_job.namespace, "labels": labels}
+        yield ConnectionEnd(NO_ADDRESS, {**template, "metadata": metadata})
+
+
+def _end(pod: Stored) -> ConnectionEnd:
+    return ConnectionEnd(field(pod.object, "status.podIP") or NO_ADDRESS, pod.object)
+
+
 def _connection(source: Stored, target: Stored, port: int, protocol: str) -> ConnectionAttempt:
-    one, other = (ConnectionEnd(field(pod.object, "status.podIP") or "0.0.0.0", pod.object) for pod in (source, target))
-    return ConnectionAttempt(one, other, port, protocol)
+    return ConnectionAttempt(_end(source), _end(target), port, protocol)

@@ -23,7 +23,7 @@ protocol:
 foreign-endpoint:
   steps: [label pod client app=web]
   listed: [service/web]
-  says: In Pod client, no process listens
+  says: In Pod client, no process listens on port 80. The selector matches both
 loopback:
   steps: [run db --image=redis --port=6379 --expose -- redis-server --bind 127.0.0.1]
   listed: [service/db]
@@ -154,3 +154,16 @@ placeholder-port:
 no-load-balancer:
   steps: [expose deployment web --name=shop --port=80 --type=LoadBalancer]
   says: is pending
+policy-for-a-cron-job:
+  steps:
+    - NetworkPolicy/web:
+        podSelector: {matchLabels: {app: web}}
+        ingress: [from: [podSelector: {matchLabels: {app: backup}}]]
+    - CronJob/backup:
+        schedule: 0 3 1 6 *
+        jobTemplate:
+          spec:
+            template:
+              metadata: {labels: {app: backup}}
+              spec: {restartPolicy: Never, containers: [{name: backup, image: busybox}]}
+  says: allow the right clients

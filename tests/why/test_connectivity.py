@@ -187,3 +187,10 @@ def test_a_solved_exercise_has_no_problems(name):
 
     found = run(problems)
     assert [" ".join(each["objects"]) for each in found] == REMAINING.get(name, []), [each["cause"] for each in found]
+
+
+async def test_an_egress_policy_can_block_the_ingress_controller(cluster):
+    await prepare(cluster, "create ingress web --rule=a.test/*=web:80")
+    await apply(cluster, [{"NetworkPolicy/deny": {"podSelector": {}, "policyTypes": ["Egress"]}}], "ingress-nginx")
+    [cause] = await causes(cluster)
+    assert "cannot reach a backend" in cause

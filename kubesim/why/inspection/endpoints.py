@@ -20,8 +20,10 @@ from kubesim.containers.running_container import RunningContainer
 from kubesim.proxy.endpoint import endpoints_of
 from kubesim.why.attempts.connections import ANY_ADDRESS_REMEDY, describe_forwarding
 from kubesim.why.attempts.ingresses import PROTOCOL_REMEDY, REWRITE_REMEDY
+from kubesim.why.connectivity import one_of_each
 from kubesim.why.findings import Finding, Inspection
 from kubesim.why.health import GRACE_SECONDS
+from kubesim.why.observations import selects
 from kubesim.why.past import History
 
 PODS_MAX = 500
@@ -45,6 +47,7 @@ class EndpointInspector:
         self._cluster = cluster
         self._past = past
         self._result = inspection
+        self._samples: list[Stored] = []  # One Pod for each set of labels.
         self._backends: dict[tuple[str, int | str], Backend] = {}  # By Service, and by its port's number or name.
 
     async def inspect(self, pods: list[Stored]) -> None:
@@ -52,6 +55,7 @@ class EndpointInspector:
         namespace = self._result.namespace
         inspected = pods[:PODS_MAX]
         self._result.skipped_pods = len(pods) - len(inspected)
+        self._samples = one_of_each(inspected)
         for pod in inspected:
             self._inspect_programs(pod)
             await asyncio.sleep(0)
@@ -114,11 +118,22 @@ class EndpointInspector:
             return
         else:
             reason, remedy = _closed_port(containers, number, protocol)
+            if other := self._other_server(service, pod, number, protocol):
+                reason += f". The selector matches both that Pod and Pod {other.name}, which has the port open"
+                remedy = f"If Pod {pod.name} does not belong to this Service, change the selector or the Pod's labels."
         text = f"{describe_forwarding(service, port)} In Pod {pod.name}, {reason}."
         is_headless = field(service.object, "spec.clusterIP") == "None"  # Its port is often a placeholder.
         if is_headless:
             text = f"The headless Service {service.name} publishes port {number}. In Pod {pod.name}, {reason}."
         self._result.findings.append(Finding(text, (service,), remedy, may_be_intended=is_headless))
+
+    def _other_server(self, service: Stored, pod: Stored, port: int, protocol: str) -> Stored | None:
+        """A Pod with other labels that the Service also selects, and for which its targetPort is correct."""
+        for other in self._samples:
+            is_other = other.metadata.labels != pod.metadata.labels and selects(service, other)
+            if is_other and any(_accepts(each, port, protocol) for each in self._containers(other)):
+                return other
+        return None
 
     def _is_starting(self, inside: RunningContainer, port: int) -> bool:
         """Whether a container needs more time before it listens, or has only just started a script that may listen."""
