@@ -30,7 +30,7 @@ from kubesim.why.facts import with_facts
 from kubesim.why.ingress_backends import with_backends
 from kubesim.why.observations import fixed_node
 from kubesim.why.omissions import omissions
-from kubesim.why.outages import outage
+from kubesim.why.outages import api_outage
 from kubesim.why.past import History
 from kubesim.why.recent import earlier_actions
 from kubesim.why.relevance import cause_first, distinct, distinct_remedies, is_pod_failure, unreported
@@ -218,7 +218,7 @@ def _is_background(statement: Statement) -> bool:
 
 def _notes(past: History, standing: Standing) -> Iterator[Statement]:
     yield from (each for each in standing.outdated if each.is_blocking)
-    yield from filter(None, [outage(past, "apiserver")])
+    yield from filter(None, [api_outage(past)])
     if not past.has_decisions:
         yield Statement(NO_DECISIONS)
     if past.context:

@@ -10,7 +10,7 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import format_list
-from kubesim.why.outages import node_outage
+from kubesim.why.outages import CONTROLLER_MANAGER, api_outage, node_outage, outage
 from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History
 from kubesim.why.state import pods_on
@@ -73,13 +73,16 @@ def unnoticed_outages(past: History, workload: Stored) -> Iterator[Statement]:
     """Reports the nodes that are down while a workload's Pods on them still show as Ready."""
     if workload.object["kind"] not in WORKLOADS:
         return
+    api = api_outage(past)
+    if api is not None and api != outage(past, CONTROLLER_MANAGER):  # `obstacles` reports the latter.
+        yield replace(api, text=f"{api.text} Meanwhile, the status is not updated.")
     for node in past.living("Node"):
-        if (outage := node_outage(past, node.name)) is None:
+        if (down := node_outage(past, node.name)) is None or (api is not None and api.text in down.text):
             continue
         pods = [pod for pod in pods_on(past, node.name) if is_active(pod) and is_ready(pod.object)]
         if names := [pod.name for pod in pods if is_controlled_by(past, pod, workload)]:
             stale = f"The control plane has not noticed that yet, so it still counts {format_list(names)} as ready."
-            yield replace(outage, text=f"{outage.text} {stale}")
+            yield replace(down, text=f"{down.text} {stale}")
 
 
 def empty_node(past: History, node: Stored, reasons: list[Statement]) -> Iterator[Statement]:

@@ -15,7 +15,7 @@ from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.history.decision_text import format_list
 from kubesim.plurals import pluralize
-from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, node_outage, outage
+from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, api_outage, node_outage, outage
 from kubesim.why.past import History
 from kubesim.why.standing import Standing
 from kubesim.why.state import labels_of, pods_on
@@ -48,7 +48,8 @@ def _node_obstacles(past: History, node: Stored) -> Iterator[Statement]:
         return
     yield down
     if is_ready(node.object) and (found := outage(past, CONTROLLER_MANAGER)):
-        yield Statement(f"{found.text} Meanwhile, no controller marks the node as Ready=Unknown.", found.remedy)
+        effect = "Meanwhile, no controller marks the node as Ready=Unknown."
+        yield Statement(effect if found.text in down.text else f"{found.text} {effect}", found.remedy)
 
 
 def _pod_obstacles(past: History, pod: Stored, standing: Standing) -> Iterator[Statement]:
@@ -63,7 +64,8 @@ def _pod_obstacles(past: History, pod: Stored, standing: Standing) -> Iterator[S
     if past.get("Node", node) is None and past.keys("Node"):  # A recording of one namespace has no Nodes at all.
         yield Statement(f"Pod {pod.name} is bound to Node {node}, which does not exist.")
     elif node_outage(past, node) and not any(f"Node {node}" in each.waits_for for each in standing.blocking):
-        text = f"The status of Pod {pod.name} may be out of date, because its node {node} has an outage."
+        failed = "the control plane" if api_outage(past) else f"its node {node}"
+        text = f"The status of Pod {pod.name} may be out of date, because {failed} has an outage."
         yield Statement(text, waits_for=(f"Node {node}",))
 
 

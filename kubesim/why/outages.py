@@ -17,6 +17,10 @@ from kubesim.why.statement import Statement, age
 CONTROL_PLANE = "control-plane"
 CONTROLLER_MANAGER = "controller-manager"
 SCHEDULER = "scheduler"
+APISERVER = "apiserver"
+ETCD = "etcd"
+CONTROL_PLANE_PROCESSES = (APISERVER, ETCD, CONTROLLER_MANAGER, SCHEDULER)
+POWER_OFF = ("stop", "crash")
 ELECTED = (SCHEDULER, CONTROLLER_MANAGER)  # They work only while they hold a leader election Lease.
 
 
@@ -38,15 +42,19 @@ def _faults_of(past: History, process: str) -> Iterator[Record]:
 
 def outage(past: History, process: str) -> Statement | None:
     """Reports a process that is down, or that may still wait for the leader election Lease after a crash."""
+    if found := _control_plane_node_outage(past, process):
+        return found
+    if process == ETCD and past.inspection is not None and (etcd := past.inspection.etcd_outage):
+        return Statement(etcd.text, etcd.remedy, is_cause=True)
     fault = last_fault(past, process)
     if fault is None:
         return None
     name = fault.fields["name"]
     verb = fault.fields["verb"]
     seconds = (past.now_ns - fault.time_ns) / 1e9
-    ago = age(fault.time_ns, past.now_ns)
+    ago = _when(past, fault)
     if verb == "crash" and past.inspection is not None and (manifest := past.inspection.manifests.get(name)):
-        return Statement(f"The {name} stopped running {ago}. {manifest.text}", manifest.remedy, is_cause=True)
+        return Statement(f"The {name} is not running. {manifest.text}", manifest.remedy, is_cause=True)
     if verb in BREAKS:
         return Statement(
             f"{_describe_process(past, name)} {describe_fault(verb)} {ago}.", _remedy(past, name, verb), is_cause=True
@@ -56,6 +64,30 @@ def outage(past: History, process: str) -> Statement | None:
         wait = f"waits up to {LEASE_SECONDS} s for the previous leader's Lease to expire"
         return Statement(f"The {process} was started {ago} and {wait}.")
     return None
+
+
+def api_outage(past: History) -> Statement | None:
+    """Reports why no client can write to the API."""
+    return outage(past, APISERVER) or outage(past, ETCD)
+
+
+def _control_plane_node_outage(past: History, process: str) -> Statement | None:
+    """Reports the powered-off node of the control plane, whose processes cannot be started separately."""
+    node = past.inspection.control_plane_node if past.inspection else ""
+    if not node or process not in (*CONTROL_PLANE_PROCESSES, f"kubelet/{node}"):
+        return None
+    fault = next((each for each in _faults_of(past, node) if each.fields["name"] == node), None)
+    if fault is None or (verb := fault.fields["verb"]) not in POWER_OFF:
+        return None
+    text = f"Node {node}, which runs the control plane, {describe_fault(verb)} {_when(past, fault)}."
+    return Statement(text, _remedy(past, node, verb), is_cause=True)
+
+
+def _when(past: History, fault: Record) -> str:
+    restarted_ns = past.inspection.restarted_ns if past.inspection else None
+    if restarted_ns is not None and fault.time_ns <= restarted_ns:
+        return "before the cluster was restarted"
+    return age(fault.time_ns, past.now_ns)
 
 
 def node_outage(past: History, node: str) -> Statement | None:
@@ -69,6 +101,8 @@ def node_outage(past: History, node: str) -> Statement | None:
         return Statement(
             f"{found.text} The last heartbeat was {format_seconds(seconds)} ago.", found.remedy, is_cause=True
         )
+    if (found := api_outage(past)) is not None:
+        return Statement(f"{found.text} The kubelet of {node} cannot report its status.", found.remedy, is_cause=True)
     return Statement(
         f"Node {node} has sent no heartbeat for {format_seconds(seconds)}.",
         f"The kubelet of {node} must be running and able to reach the API server.",

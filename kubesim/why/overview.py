@@ -24,7 +24,7 @@ from kubesim.why.attempts import unresolved_attempts
 from kubesim.why.connectivity import network_findings
 from kubesim.why.findings import Finding
 from kubesim.why.health import CHECKED_KINDS, Health, Suspect
-from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, node_outage, outage
+from kubesim.why.outages import CONTROL_PLANE_PROCESSES, api_outage, node_outage, outage
 from kubesim.why.past import History
 from kubesim.why.references.namespace import reference_findings
 from kubesim.why.references.permissions import REFUSED, Denial, request_of
@@ -142,7 +142,7 @@ def _has_trouble(past: History, namespace: str) -> bool:
 
 def _status_problems(past: History, suspects: list[Suspect]) -> list[Problem]:
     """Returns the outages of the control plane, and the objects in trouble grouped by their cause."""
-    down = [found for name in ("apiserver", CONTROLLER_MANAGER, SCHEDULER) if (found := outage(past, name))]
+    down = [found for name in CONTROL_PLANE_PROCESSES if (found := outage(past, name))]
     outages = [each.text for each in down]
     groups: dict[object, Problem] = {each.text: Problem(each.text, [], remedy=each.remedy) for each in down}
     silence = _common_silence(past)
@@ -161,7 +161,7 @@ def _common_silence(past: History) -> str:
     nodes = [each.name for each in past.living("Node")]
     if len(nodes) < 2 or not all(node_outage(past, name) and not outage(past, f"kubelet/{name}") for name in nodes):
         return ""
-    found = outage(past, "apiserver")
+    found = api_outage(past)
     return (
         found.text if found else "No node has renewed its Lease recently. Check the API server, etcd and the network."
     )

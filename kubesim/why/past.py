@@ -18,6 +18,7 @@ from typing import Any
 from msgspec.structs import replace
 from typing_extensions import override
 
+from kubesim.api.meta import field
 from kubesim.api.resources import RESOURCES, Resource
 from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED, DELETED
@@ -44,6 +45,7 @@ from kubesim.history.recording.scope import APPENDIX, Scope, covers, scope_of
 from kubesim.history.stored_past import (
     ALL_EVENTS,
     ALL_LEASES,
+    NODE_LEASES,
     REGISTRY,
     StoredHistory,
     resource_of_key,
@@ -51,6 +53,7 @@ from kubesim.history.stored_past import (
     time_of,
 )
 from kubesim.sim import Cause, DecisionRecord, Origin, Record
+from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.findings import Inspection
 
 RECENT_MAX = 100  # This many of an object's latest changes are all read.
@@ -334,8 +337,17 @@ class ClusterHistory(History):
     @override
     def heartbeats(self, node: str) -> list[Heartbeat]:
         if node not in self._heartbeats:
-            self._heartbeats[node] = self._stored.heartbeats(node)
+            self._heartbeats[node] = [self._dated(each) for each in self._stored.heartbeats(node)]
         return self._heartbeats[node]
+
+    def _dated(self, beat: Heartbeat) -> Heartbeat:
+        """A Lease from before a restart of the cluster is loaded at time 0, but was renewed earlier."""
+        kvs = [] if beat.time_ns else self._stored.history(NODE_LEASES + beat.node.encode())
+        lease = self._object(kvs[0]) if kvs else None
+        if lease is None or not (renewed := field(lease.object, "spec.renewTime")):
+            return beat
+        time_ns = parse_timestamp_ns(renewed) - self.began_unix_ns
+        return Heartbeat(time_ns, beat.node) if time_ns < 0 else beat
 
     @override
     def keys(self, kind: str, prefix: str = "") -> list[str]:

@@ -12,7 +12,7 @@ from kubesim.history.narration.events import What
 from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS, grace_period_end_ns
 from kubesim.history.narration.words import format_line
 from kubesim.sim import DecisionRecord
-from kubesim.why.outages import CONTROLLER_MANAGER, outage
+from kubesim.why.outages import CONTROLLER_MANAGER, api_outage, outage
 from kubesim.why.past import History
 from kubesim.why.standing import standing_of
 from kubesim.why.statement import Statement, describe_component
@@ -54,7 +54,7 @@ def _decision_deadlines(past: History, statements: Iterable[Statement]) -> Itera
 
 def _heartbeat_deadline(past: History, node: Stored | None) -> Iterator[Deadline]:
     """The narrator's prediction of when a node without heartbeats is marked Ready=Unknown."""
-    if node is None or not is_ready(node.object) or outage(past, CONTROLLER_MANAGER) or outage(past, "apiserver"):
+    if node is None or not is_ready(node.object) or outage(past, CONTROLLER_MANAGER) or api_outage(past):
         return
     renewed_ns = past.last_heartbeat_ns(node.name, past.now_ns)
     if renewed_ns is None or (past.now_ns - renewed_ns) / 1e9 < HEARTBEAT_OVERDUE_SECONDS:

@@ -7,6 +7,7 @@ from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.kubelet import NodeConfig
 from kubesim.lessons.exercise.goal_shell import run_within, shell_on
+from kubesim.serve.control.components import switch
 from kubesim.serve.control.why import explain_object
 
 WEB = ("create deployment web --image=nginx", "expose deployment web --port=80")
@@ -122,12 +123,16 @@ async def test_the_consequences_of_a_stopped_kubelet_have_no_remedies(cluster):
         assert remedies == ["Start kubelet/node-1 again: `kubesim component start kubelet node-1`."], wanted
 
 
-async def test_a_scheduler_without_its_manifest_has_not_crashed():
-    pods = ControlPlanePods(NodeConfig("node-1"))
+@pytest.mark.parametrize("seconds_since_boot", [0, 0.2, 20])
+async def test_a_scheduler_without_its_manifest_has_not_crashed(seconds_since_boot):
+    pods = ControlPlanePods(NodeConfig("node-1"), needs_node=True)
     cluster = SimCluster(nodes=[pods.node])
     pods.follow(cluster)
     async with cluster:
         await cluster.run_for(20)
+        await cluster.faults.stop("node-1")
+        cluster.faults.restart("node-1")
+        await cluster.run_for(seconds_since_boot)
         move = "kubesim ssh node-1 mv /etc/kubernetes/manifests/kube-scheduler.yaml /tmp/"
         assert (await run_within(shell_on(cluster), move, 10)).code == 0
         await cluster.run_for(60)
@@ -151,3 +156,71 @@ async def test_names_and_paths_from_a_secret_are_masked(cluster):
         assert "private" not in text
         assert "192.0.2.77" not in text
         assert "public" in text
+
+
+@pytest.mark.parametrize("is_graceful", [True, False])
+async def test_a_control_plane_that_stopped_with_its_node_needs_only_that_node(is_graceful):
+    pods = ControlPlanePods(NodeConfig("node-1"), needs_node=True)
+    cluster = SimCluster(nodes=[pods.node, NodeConfig("node-2")])
+    pods.follow(cluster)
+    remedy = "Start node-1 again: `kubesim node start node-1`."
+    async with cluster:
+        await run_all(cluster, *WEB, "scale deployment web --replicas=2")
+        if is_graceful:
+            await cluster.faults.stop("node-1")
+        else:
+            cluster.faults.crash("node-1")
+        await cluster.run_for(70)
+        assert [each["remedy"] for each in await problems(cluster)] == [remedy]
+        for wanted in ("web", "deploy/web", "service/web", "node/node-1", "node/node-2"):
+            text, remedies = await explain(cluster, wanted)
+            assert text.count("Node node-1, which runs the control plane") == 1, text
+            assert remedies == [remedy], wanted
+        cluster.faults.restart("node-1")
+        await cluster.run_for(90)
+        assert await problems(cluster) == []
+
+
+@pytest.mark.parametrize("component", ["etcd", "apiserver"])
+async def test_a_kubelet_is_not_the_cause_while_the_api_is_down(cluster, component):
+    remedy = f"Start {component} again: `kubesim component start {component}`."
+    await run_all(cluster, *WEB)
+    await switch(cluster, None, component, "stop", {})
+    for seconds in (1, 70):
+        await cluster.run_for(seconds)
+        assert [each["remedy"] for each in await problems(cluster)] == [remedy]
+        assert (await explain(cluster, "deploy/web"))[1] == [remedy]
+    await switch(cluster, None, component, "start", {})
+    await cluster.run_for(90)
+    assert await problems(cluster) == []
+
+
+async def test_a_server_that_daemonizes_must_run_in_the_foreground(cluster):
+    cases = {
+        "command": ("nginx --command -- nginx", "without `daemon off;`"),
+        "args": ("nginx -- nginx", "without `daemon off;`"),
+        "script": ("nginx -- sh -c 'echo start; /usr/sbin/nginx'", "without `daemon off;`"),
+        "service": ("nginx -- sh -c 'service nginx start'", "in the background"),
+        "redis": ("redis -- --daemonize yes", "in the background"),
+        "exec": ("nginx -- sh -ec 'nginx -t && exec nginx'", "without `daemon off;`"),
+        "version": ("nginx -- nginx -v", "did not crash"),
+        "check": ("nginx -- nginx -t", "did not crash"),
+    }
+    await run_all(cluster, *(f"run {name} --image={arguments}" for name, (arguments, _) in cases.items()))
+    for name, (_, expected) in cases.items():
+        text, [remedy] = await explain(cluster, f"pod/{name}")
+        assert expected in text
+        assert "foreground" in remedy
+
+
+@pytest.mark.cluster(nodes=1, etcd_members=3)
+async def test_etcd_is_a_problem_only_without_a_quorum(cluster):
+    first, second, _ = cluster.etcd.cluster.processes()
+    await cluster.faults.stop(first.name)
+    assert await problems(cluster) == []
+    await cluster.faults.stop(second.name)
+    [problem] = await problems(cluster)
+    assert problem["cause"].startswith("etcd has no quorum")
+    await switch(cluster, None, "etcd", "start", {})
+    await cluster.run_for(20)
+    assert await problems(cluster) == []

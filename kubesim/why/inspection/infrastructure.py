@@ -1,4 +1,4 @@
-"""Inspects what all Pods depend on: kube-proxy, the links between nodes, CoreDNS and the control plane's manifests."""
+"""Inspects what all Pods depend on: kube-proxy, the links between nodes, CoreDNS and the control plane."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from kubesim.api.resources import CONFIG_MAPS, SERVICES
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import kernel_of
 from kubesim.cluster import SimCluster
+from kubesim.etcd.balancer import Balancer
 from kubesim.history.decision_text import format_list
 from kubesim.kubelet.node_files import MANIFESTS, written_manifests
 from kubesim.proxy.kernel import APISERVER
@@ -24,7 +25,8 @@ def node_network(cluster: SimCluster, pods: list[Stored]) -> Iterator[Finding]:
     """Yields the faults of kube-proxy and of the links. A node that is down or cut off is reported as a whole."""
     network = cluster.sim.network
     kernels = cluster.pod_network.kernels
-    nodes = [name for name in kernels if not network.is_cut(f"kubelet/{name}", APISERVER)] if pods else []
+    powered = [name for name in kernels if not network.is_down(name)] if pods else []
+    nodes = [name for name in powered if not network.is_cut(f"kubelet/{name}", APISERVER)]
     if stopped := [name for name in nodes if not kernels[name].has_kube_proxy]:
         yield Finding(
             f"kube-proxy is not running on {format_list(stopped)}. {STALE_RULES}",
@@ -91,6 +93,24 @@ def _resolves(server: CoreDns, name: str) -> bool:
 def _is_short_name(cluster: SimCluster, name: str) -> bool:
     service, _, namespace = name.partition(".")
     return cluster.get(SERVICES, f"{namespace}/{service}") is not None
+
+
+def etcd_outage(cluster: SimCluster) -> Finding | None:
+    """Reports an etcd that has too few running members for a quorum."""
+    effect = "so the API server cannot store changes"
+    remedy = "Start etcd again: `kubesim component start etcd`."
+    if not isinstance(cluster.etcd, Balancer):
+        is_down = cluster.sim.network.is_down(cluster.etcd.name)
+        return Finding(f"etcd is not running, {effect}.", remedy=remedy) if is_down else None
+    members = cluster.etcd.cluster.processes()
+    stopped = [each for each in members if not each.is_running]
+    if 2 * len(stopped) < len(members):
+        return None
+    if off := [each.host.name for each in stopped if not each.host.is_on]:
+        remedy = f"Restart {format_list(off)}."
+    return Finding(
+        f"etcd has no quorum without {format_list([each.name for each in stopped])}, {effect}.", remedy=remedy
+    )
 
 
 def changed_manifests(cluster: SimCluster) -> Iterator[tuple[str, Finding]]:

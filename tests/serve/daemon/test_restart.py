@@ -303,3 +303,27 @@ def test_stopping_the_first_node_of_another_cluster_says_that_the_control_plane_
         assert await stopped_components(running) == []
 
     serve(profile, stop)
+
+
+def test_why_does_not_date_an_earlier_fault_at_the_restart(profile):
+    begin(profile, file_of("exercise/node-that-fell-silent"))
+
+    async def cause(running):
+        return (await running.ask("POST why"))["problems"][0]["cause"]
+
+    assert "before the cluster" not in serve(profile, cause)
+    fault, heartbeat = serve(profile, cause).split(". ")
+    assert fault == "The kubelet of node-2 was stopped before the cluster was restarted"
+    assert " min" in heartbeat
+
+
+@pytest.mark.full("library")
+def test_why_names_a_node_that_has_stayed_off(profile):
+    async def power_off(running):
+        await running.type("kubectl create deployment web --image=nginx --replicas=2; sleep 20")
+        await running.ask("POST nodes/node-2/stop")
+
+    profile.save(PLAIN)
+    serve(profile, power_off)
+    [problem] = serve(profile, lambda running: running.ask("POST why"))["problems"]
+    assert problem["cause"].startswith("Node node-2 was stopped before the cluster was restarted.")
