@@ -97,6 +97,8 @@ class SimCluster(ClusterReader):
         registries: The simulated image registries.
     """
 
+    control_plane_node = ""  # The node with which the control plane stops, if there is one.
+
     def __init__(
         self,
         nodes: int | Sequence[NodeConfig] = 3,
@@ -153,7 +155,6 @@ class SimCluster(ClusterReader):
         self._definitions = Informers(self.sim, definitions)
         follow_custom_kinds(self.observer, self._definitions)
         self._observing: list[asyncio.Task[None]] = []
-        self.control_plane_node = ""  # The node with which the control plane stops, if there is one.
         self.booted_ns = 0  # When `start` was done.
         self.on_booted: list[Callable[[], None]] = []  # Called once, when `start` is done.
         self.on_machines: list[Callable[[], None]] = []  # Called when a host is added, removed, or powered on or off.
