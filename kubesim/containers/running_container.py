@@ -43,6 +43,7 @@ from kubesim.containers.nginx_config import ConfigurationError
 from kubesim.containers.nginx_proxy import proxy
 from kubesim.containers.prediction import TOKEN_FOLDER
 from kubesim.containers.program import ENDS, ERR, OUT, SERVES, Effect, Program, ServeBytes, ServeHttp
+from kubesim.containers.resumed_script import run_again
 from kubesim.containers.server_notices import empty_log_notice, unread_files_notice
 from kubesim.containers.unknown_program import UNKNOWN, with_notice
 from kubesim.containers.visible_processes import PAUSE, process_files, processes_of
@@ -144,6 +145,7 @@ class RunningContainer:
         self.on_server_start: Callable[[], None] = lambda: None
         self.server_words: tuple[str, ...] = ()  # The command with which a script started it, expanded.
         self.ends_with_server = False  # Whether that is the last command of the script.
+        self.is_resumed = False  # Whether its files were restored from a checkpoint.
 
     def log(self, environment: ContainerEnvironment) -> ContainerLog:
         """The log up to now, or up to the container's exit. Callers that need all of it wait while it `is_behind`."""
@@ -201,10 +203,12 @@ class RunningContainer:
     def entrypoint(self, environment: ContainerEnvironment) -> Program:
         """The program that is process 1, to be run from its beginning."""
         assert self.container.spec is not None, "a started container has a specification"
-        clock = self._clock.unix_ns
-        unknown = self._as_main()
-        self._main_shell = self._interpreter(environment, clock, tty=self.container.spec.tty, unknown=unknown)
-        return self._main_shell.command(self.container.main.words)
+        return self._script(environment, self._clock.unix_ns, tty=self.container.spec.tty)
+
+    def _script(self, environment: ContainerEnvironment, unix_ns: Callable[[], int], *, tty: bool = False) -> Program:
+        self._main_shell = self._interpreter(environment, unix_ns, tty=tty, unknown=self._as_main())
+        script = self._main_shell.command(self.container.main.words)
+        return run_again(script, self.files.layer) if self.is_resumed else script
 
     def trap(self) -> Program | None:
         """The SIGTERM trap of the script that is process 1. The log must have been read first."""
@@ -549,8 +553,7 @@ class RunningContainer:
             return no_output()
         if self.simulates_entrypoint():
             elapsed = ReplayClock(self._started_unix_ns)
-            self._main_shell = self._interpreter(environment, elapsed.unix_ns, unknown=self._as_main())
-            return elapsed.follow(program_output(self._main_shell.command(container.main.words)))
+            return elapsed.follow(program_output(self._script(environment, elapsed.unix_ns)))
         known = container.main.known if container.main.is_own or listener_of(container.main) else None
         lines = known.lines(self.bare.variables.get("HOSTNAME", "")) if known is not None else ()
         lines = (*lines, *unread_files_notice(container)) if lines else empty_log_notice(container)

@@ -495,7 +495,7 @@ def chown(name: str, shell: Shell, words: Sequence[str]) -> Program:
     for field, word, table in (("user", user, "passwd"), ("group", group, "group")):
         lines = (shell.files.read(f"/etc/{table}") or b"")[:TABLE_BYTES_MAX].decode(errors="replace").splitlines()
         known = {line.split(":")[0]: line.split(":")[2] for line in lines if line.count(":") > 1}
-        if word and not known.get(word, word).isdigit():
+        if word and not _is_id(known.get(word, word)):
             raise ToolError(f"unknown {field} {word}")
         if word:
             fields[field] = int(known.get(word, word))
@@ -505,6 +505,11 @@ def chown(name: str, shell: Shell, words: Sequence[str]) -> Program:
         problem = shell.files.change(shell.path(path), **fields)
         problems += [(path, f"{{}}: {problem}")] if problem else []
     return (yield from print_result(report_errors(name, problems)))
+
+
+def _is_id(text: str) -> bool:
+    """Whether the text is a user or group ID, which has 32 bits."""
+    return text.isdecimal() and float(text) < 1 << 32
 
 
 def _named(shell: Shell, paths: Sequence[str], *, recursive: bool) -> Working[list[str]]:

@@ -111,7 +111,9 @@ def load_node(runtime: ContainerRuntime, saved: SavedNode, shift_ns: int) -> Non
         runtime.add_stored_pod(uid, _load_pod(pod, shift_ns))
         for container in runtime.pod_status(uid).containers:
             if container.id in pod.layers:
-                runtime.running_container(container).files.layer.update(load_folder(pod.layers[container.id]))
+                inside = runtime.running_container(container)
+                inside.files.layer.update(load_folder(pod.layers[container.id]))
+                inside.is_resumed = True
             if container.id in pod.logs:
                 log = runtime.running_container(container).log(ContainerEnvironment())
                 if not log.is_behind:  # Otherwise it would repeat the stored lines.

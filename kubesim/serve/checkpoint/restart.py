@@ -55,7 +55,7 @@ class Restart:
         cluster = self._cluster
         self._load_disks()
         addons = Addons(cluster)
-        await addons.restore(self._described.settings.addons, as_they_are=True)
+        await addons.restore(self._enabled_addons(), as_they_are=True)
         early = [fault for fault in self._saved.faults if fault not in self._late_faults]
         stops = [fault for fault in early if stops_its_target(fault)]
         for fault in early:
@@ -97,6 +97,15 @@ class Restart:
             return list(off)
         nodes = [name for name in off if not pods.runs_on(name)]
         return [*nodes, *(component for component in pods.edited() if component != "apiserver")]
+
+    def _enabled_addons(self) -> tuple[str, ...]:
+        """The addons of the settings, and those that a scenario has enabled, which only the checkpoint lists."""
+        names = self._described.settings.addons
+        scenario = self._described.scenario
+        if scenario is None:
+            return names
+        of_scenario = (name for name in scenario.scenario.spec.cluster.addons if name in self._saved.addons)
+        return tuple(dict.fromkeys((*names, *of_scenario)))
 
     def _new_addons(self) -> list[str]:
         """The addons that `kubesim start --addons` has added, or all if an earlier release stored the cluster."""

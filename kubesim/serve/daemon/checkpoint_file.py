@@ -82,7 +82,7 @@ class CheckpointWriter:
             return
         try:
             await off_loop(lambda: self._write(checkpoint))
-        except (OSError, UnicodeEncodeError) as error:
+        except (OSError, OverflowError, UnicodeEncodeError) as error:
             if str(error) != self._last_error:
                 self._log("checkpoint_failed", error=str(error))
             self._last_error = str(error)

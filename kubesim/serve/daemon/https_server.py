@@ -103,6 +103,11 @@ class HttpsServer:
         self._cluster.on_no_apiserver.append(self._hang_up)
         return self._port
 
+    def close_port_without_apiserver(self) -> None:
+        """Closes the API's port if every API server was stopped before `start`, for example by a lesson."""
+        if not any(process.is_running for process in self._cluster.apiserver_processes):
+            self._hang_up()
+
     async def stop(self) -> None:
         """Stops listening and closes all connections."""
         if self._move in self._cluster.on_apiserver:

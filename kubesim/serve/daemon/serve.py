@@ -350,6 +350,7 @@ class Service:
                 raise
             raise ServiceError(port_in_use(self._settings.port)) from None
         await check_ready(HOST, port, self._profile.folder / "ca.crt")
+        server.close_port_without_apiserver()
         self._keep(port=port, control_port=server.control_port)
         return server
 

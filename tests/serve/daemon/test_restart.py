@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import shutil
 from datetime import timedelta
 from pathlib import Path
@@ -19,6 +20,7 @@ from kubesim.lessons.exercise.goal_shell import run_within
 from kubesim.lessons.exercise.trial import COMMAND_SECONDS, PATIENCE_SECONDS, solve
 from kubesim.serve.browser.terminal import Workspace
 from kubesim.serve.checkpoint.faults import active_faults
+from kubesim.serve.courses.course import settings_for
 from kubesim.serve.courses.exercise_cluster import settings_of
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Settings
@@ -76,6 +78,12 @@ def begin(profile, path):
     profile.begin_exercise()
     write_given_files(exercise.spec.gives, profile.folder)
     return exercise
+
+
+def try_lesson(profile, name, seconds):
+    settings = settings_for(f"lesson/{name}", Settings())
+    profile.save_exercise(msgspec.structs.replace(settings, scenario_seconds=seconds))
+    profile.begin_exercise()
 
 
 def output_of(profile, script):
@@ -166,6 +174,44 @@ def test_the_containers_of_a_course_continue_and_its_clock_does_not_advance_over
         "mine The lift is broken 1 Running Running Running Running Running Succeeded Running Running Succeeded "
         "0 0 0 0 0 5"
     )
+
+
+def test_a_script_that_starts_again_neither_fails_on_its_own_files_nor_overwrites_them(profile):
+    profile.save_exercise(Settings(nodes=("node-1",)))
+    profile.begin_exercise()
+    start = """script='echo begin && mkdir /www && echo first > /www/page && echo done'
+        kubectl run live --restart=Never --image=busybox -- sh -c "$script && httpd -f -h /www"
+        kubectl run lazy --restart=Never --image=busybox -- sh -c "$script && sleep 999"; sleep 10
+        for pod in live lazy; do kubectl exec $pod -- sh -c 'echo edited > /www/page'; done
+        ! kubectl exec lazy -- chown 99999999999999999999 /www  # A checkpoint could not store this ID."""
+    output_of(profile, start)
+    script = "kubectl exec live -- wget -qO- localhost/page; kubectl exec lazy -- cat /www/page; kubectl logs lazy"
+    assert output_of(profile, script).split() == ["edited", "edited", "begin", "done"]
+
+
+def test_the_addons_of_a_lesson_run_after_a_restart_unless_they_were_disabled(profile):
+    try_lesson(profile, "load-balancer", 1)
+
+    async def disable(running):
+        enabled = list(running.cluster.enabled_addons)
+        await running.ask("POST addons/metallb/disable")
+        return enabled
+
+    output_of(profile, "true")
+    assert serve(profile, disable) == ["metallb"]
+    assert serve(profile, disable) == []
+
+
+def test_the_port_is_closed_if_a_lesson_is_taken_over_while_its_api_server_is_stopped(profile):
+    try_lesson(profile, "apiserver-down", 31)
+
+    async def connect(running):
+        running.cluster.sim.loop.pace(1)
+        await running.cluster.run_for(0.01)
+        with pytest.raises(ConnectionRefusedError):
+            await asyncio.open_connection("127.0.0.1", profile.settings().port)
+
+    serve(profile, connect)
 
 
 def test_files_images_logs_and_changes_to_addons_are_kept(profile):
