@@ -77,6 +77,8 @@ async def delete_node(cluster: SimCluster, name: str, pods: ControlPlanePods | N
     name = node_named(cluster, name).name
     if pods is not None and pods.runs_on(name):
         raise ConflictError(f"{name} runs the control plane, so it can only be deleted with the whole cluster")
+    with suppress(NotFoundError):
+        await cluster.client.get(NODES, name)  # Without an API server, this fails before anything has changed.
     await cluster.remove_node(name)
     with suppress(NotFoundError):
         await cluster.client.delete(NODES, name)

@@ -16,7 +16,7 @@ from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any
 
 from kubesim.addons import Addons
-from kubesim.api.errors import BadRequestError, ForbiddenError, NotFoundError
+from kubesim.api.errors import BadRequestError, ForbiddenError, NotFoundError, ServiceUnavailableError, TransportError
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
@@ -135,6 +135,10 @@ class Control:
             raise BadRequestError("the body must be a JSON object")
         try:
             return await self._act(method, path, dict(body or {}))
+        except TransportError as error:
+            raise ServiceUnavailableError(
+                f"this command needs the API server ({error}); `kubesim status` shows what is stopped"
+            ) from None
         finally:
             if self._dashboard is not None:
                 self._dashboard.wake()  # The clock's mode or speed may have changed.

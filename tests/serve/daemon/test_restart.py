@@ -10,7 +10,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from kubesim.api.errors import ConflictError
+from kubesim.api.errors import ConflictError, ServiceUnavailableError
 from kubesim.cli.in_tab import attempt
 from kubesim.cli.start import with_new_defaults
 from kubesim.lessons.exercise import exercises, load_exercise
@@ -330,6 +330,10 @@ def test_the_control_plane_stops_with_minikubes_first_node_and_other_pods_keep_s
         for command in ("POST components/apiserver/start", "DELETE nodes/minikube"):
             with pytest.raises(ConflictError):
                 await running.ask(command)
+        for command in ("POST addons/ingress/enable", "DELETE nodes/minikube-m02"):
+            with pytest.raises(ServiceUnavailableError, match="needs the API server"):
+                await running.ask(command)
+        assert len(running.cluster.nodes) == 2
         await running.ask("POST nodes/minikube/start")
         await running.type("sleep 5; kubectl create deployment new --image=nginx; kubectl rollout status deploy/new")
         assert await running.type("kubectl get pod web -o jsonpath={..restartCount}") == "0"
