@@ -23,6 +23,10 @@ IMMEDIATE = (
     "Immediate deletion does not wait for confirmation that the running resource has been terminated. "
     "The resource may continue to run on the cluster indefinitely."
 )
+NOT_FORCED = (
+    "without --force, --grace-period=0 means 1 second, and the Pod stays Terminating if its node is down; "
+    "add --force, or use --now instead"
+)
 
 
 async def delete(session: Session) -> None:
@@ -45,6 +49,9 @@ async def delete(session: Session) -> None:
         was_listed = bool(info.object) and not info.source  # If so, it may since have been deleted with its owner.
         with continue_on_error(session, info, "deleting"), suppress(*[NotFoundError] * was_listed):
             deleted.append(await delete_one(session, info, options))
+    is_graceful = any(field(each.object, "metadata.deletionGracePeriodSeconds") for each in deleted)
+    if is_graceful and int(command.flag("grace-period")) == 0:
+        session.mistakes.append(NOT_FORCED)
     if command.switch("wait") and not (session.is_step or session.dry_run or session.failures):
         await wait_for_deletion(session, deleted, command.seconds("timeout"))
 

@@ -34,7 +34,7 @@ class RefusedError(KubectlError):
 
 
 class KubectlWarning(UserWarning):
-    """A step succeeded, but the real kubectl reports a mistake in its command."""
+    """A step succeeded, but its command has a mistake. Usually, the real kubectl rejects it."""
 
 
 FAILURES = (KubectlError, ApiError, TransportError)

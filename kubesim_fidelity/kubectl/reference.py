@@ -76,7 +76,8 @@ A **step** writes the same objects, and returns a list of lines. The scenario co
 
 A step runs some commands that kubectl rejects, such as `rollout restart` of a paused Deployment, or `rollout status` of
 a missing one. It then reports kubectl's error as a warning: `kubesim run` prints it, and in Python it is a
-`KubectlWarning`. `pytest -W error::kubesim.kubectl.KubectlWarning` makes it a failure.
+`KubectlWarning`. `pytest -W error::kubesim.kubectl.KubectlWarning` makes it a failure. A step also warns about
+`delete pod --grace-period=0` without `--force`, which does not remove the Pod immediately.
 
 ## Differences
 

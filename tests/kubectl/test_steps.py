@@ -146,7 +146,7 @@ async def results_of_writes(folder, *, as_steps):
         for line in WRITES:
             changes.clear()
             if as_steps:
-                lines = await cluster.kubectl.run(line)
+                lines = await cluster.kubectl.run(line, warn=print if "--grace-period=0" in line else None)
             else:
                 output = await cluster.kubectl(line)
                 lines = [each for each in repr(output).splitlines() if not each.startswith(("Warning: ", "Flag "))]
@@ -185,3 +185,15 @@ async def test_a_step_warns_about_a_command_that_kubectl_rejects(cluster, folder
         with pytest.warns(KubectlWarning, match=message) as caught:
             await cluster.kubectl.run(line)
         assert [each.filename for each in caught] == [__file__]
+
+
+@pytest.mark.cluster(nodes=1, settle=False)
+async def test_a_step_warns_that_a_grace_period_of_zero_needs_force(cluster):
+    await cluster.kubectl.run("create configmap settings")
+    await cluster.kubectl.run("delete configmap settings --grace-period=0")
+    await cluster.kubectl.run("run web --image=nginx")
+    await cluster.run_for(5)
+    cluster.faults.crash("node-1")
+    with pytest.warns(KubectlWarning, match="add --force"):
+        await cluster.kubectl.run("delete pod web --grace-period=0")
+    await cluster.kubectl.run("delete pod web --grace-period=0 --force")
