@@ -43,9 +43,11 @@ class ConditionScope:
 
     async def decide(self) -> bool:
         """Evaluates the conditions again, and waits for those that are undecided. Returns whether there were any."""
+        # A check that a background loop awaits is no mistake, unlike one that is itself a forgotten task.
+        tasks = [task.get_coro() for task in asyncio.all_tasks()]
         for name, check in self.checks:
             state = inspect.getcoroutinestate(check)
-            if state != inspect.CORO_CLOSED:
+            if state == inspect.CORO_CREATED or check in tasks:
                 self.mistakes.append(f"the test ended before `{name}(...)` was decided; add `await`")
             if state == inspect.CORO_CREATED:
                 check.close()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from contextlib import closing
 
 import pytest
@@ -76,6 +77,7 @@ async def is_async(_):
         (lambda: leads_to(lambda c: c.count(PODS), lambda c: False, within=60), "not within 60 s"),
         (lambda: never(lambda c: c.count(PODS)), "never"),
         (lambda: eventually(is_lost), "add `await`"),
+        (lambda: asyncio.ensure_future(eventually(is_lost)), "add `await`"),
         (survives, "add `await`"),
         (lambda: stays_available("web"), "checked nothing"),
     ],
@@ -125,3 +127,14 @@ async def test_a_condition_that_could_never_be_false_is_an_error(cluster):
 async def test_eventually_keeps_waiting_in_an_idle_cluster(cluster):
     await cluster.kubectl.run("create job slow --image=busybox -- sleep 2000")
     await eventually(lambda c: c.count(PODS, phase="Succeeded"), within=2100)
+
+
+async def test_a_background_task_may_still_wait_when_the_test_ends():
+    async def restart_lost_node():
+        await eventually(is_lost)
+        cluster.faults.restart("node-2")
+
+    async with checked_cluster(settle=False) as cluster:
+        task = asyncio.create_task(restart_lost_node())
+        await cluster.run_for(1)
+    assert task.cancel()
