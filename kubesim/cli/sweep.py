@@ -75,7 +75,8 @@ def sweep(
     """Run a scenario or a test with many seeds, and summarize the failures.
 
     Specify a test by its pytest node ID. Its cluster gets the seed and the --vary values as arguments of SimCluster.
-    For a scenario, --vary overrides fields like `kubesim run --set`. The exit code is 1 if any run fails.
+    For a scenario, --vary overrides fields like `kubesim run --set`. The exit code is 1 if any run fails, or if
+    all are skipped.
 
     \b
     Example:
@@ -103,6 +104,9 @@ def sweep(
     summarise(target, outcomes, path)
     if plot is not None:
         draw(plot, outcomes, figure)
+    if all(outcome.skipped for outcome in outcomes):
+        click.echo("\nNo run passed, so the sweep fails.")
+        return FAILED
     return FAILED if any(outcome.failure for outcome in outcomes) else 0
 
 
@@ -139,7 +143,10 @@ def earlier_results(path: Path, target: str, *, resume: bool, anew: bool) -> lis
                 f"{path} already has results: add --resume or --again, or choose another file with --results"
             )
         if done and (file := changed_file(target, path)):
-            raise click.ClickException(f"{file} has changed since {path} was written; --again starts over")
+            raise click.ClickException(
+                f"{file} has changed since {path} was written; --again starts over. "
+                f"If that file does not affect the runs, run `touch {shlex.quote(str(path))}` and resume again"
+            )
         write_results(path, done)
     except (ValueError, OSError) as error:
         raise click.ClickException(str(error)) from None
@@ -182,7 +189,11 @@ def summarise(target: str, outcomes: Sequence[Outcome], results: Path) -> None:
 
     causes = causes_of(outcomes)
     failed = sum(cause.times for cause in causes)
-    click.echo(f"{target}: {len(outcomes)} runs, {failed} failed; the results are in {results}")
+    skips = [outcome for outcome in outcomes if outcome.skipped]
+    skipped = f", {len(skips)} skipped or xfailed" if skips else ""
+    click.echo(f"{target}: {len(outcomes)} runs, {failed} failed{skipped}; the results are in {results}")
+    if skips:
+        click.echo(f"\nfirst skip or xfail: {visible(skips[0].skipped)}\n  {reproduce_command(target, skips[0])}")
     for cause in causes[:CAUSES_MAX]:
         command = reproduce_command(target, cause.simplest)
         click.echo(f"\n{cause.times} x {visible(cause.simplest.failure)}\n  simplest: {command}")

@@ -34,12 +34,13 @@ class Planned(msgspec.Struct, frozen=True):
 
 
 class Outcome(msgspec.Struct, frozen=True, kw_only=True):
-    """The result of one run, and one line of the results file. `failure` is empty if it passed."""
+    """The result of one run, and one line of the results file. `failure` is empty unless it failed."""
 
     seed: int
     settings: Mapping[str, str]
     failure: str = ""
     figures: Mapping[str, float] = {}
+    skipped: str = ""  # The message of a skip or an expected failure. Such a run has neither passed nor failed.
 
     @property
     def key(self) -> tuple[int, tuple[tuple[str, str], ...]]:

@@ -43,16 +43,23 @@ class Session:
 
 
 def outcome_of(planned: Planned, reports: Sequence[pytest.TestReport]) -> Outcome:
-    """What one run gave: its first failure, and the numbers that it has recorded. A skip or xfail is no pass."""
-    failures = [message_of(report.longrepr) for report in reports if not report.passed]
+    """What one run gave: its first failure or skip, and the numbers that it has recorded."""
+    failures = [message_of(report.longrepr) for report in reports if report.failed]
+    skips = [message_of(report.longrepr) for report in reports if report.skipped and not failures]
     recorded = {name: value for report in reports for name, value in report.user_properties}
     figures = {str(name): float(value) for name, value in recorded.items() if isinstance(value, int | float)}
-    return Outcome(seed=planned.seed, settings=planned.settings, failure="".join(failures[:1]), figures=figures)
+    return Outcome(
+        seed=planned.seed,
+        settings=planned.settings,
+        failure="".join(failures[:1]),
+        figures=figures,
+        skipped="".join(skips[:1]),
+    )
 
 
 def message_of(failure: Any) -> str:
     """The error's message, without its traceback."""
     if isinstance(failure, tuple):  # The file, line and reason of a skip.
-        return f"the test checked nothing ({failure[2]})"
+        return str(failure[2])
     crash = getattr(failure, "reprcrash", None)
     return str(crash.message if crash is not None else failure) or "the test failed"

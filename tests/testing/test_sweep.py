@@ -132,6 +132,12 @@ def test_a_worker_with_another_version_of_a_file_is_an_error(runner):
         check_same_files(digests_of(files), workers)
 
 
-def test_a_skipped_run_does_not_pass(runner):
-    Path("test_skipped.py").write_text("import pytest\ndef test_it():\n    pytest.skip('later')\n")
-    assert play("test_skipped.py", [Planned(1)])[0].failure == "the test checked nothing (Skipped: later)"
+@pytest.mark.parametrize("verb", ["skip", "xfail"])
+def test_skipped_runs_are_reported_and_fail_a_sweep_only_if_no_run_passes(runner, verb):
+    file = Path(f"test_{verb}.py")
+    file.write_text(f"import pytest\ndef test_it(sim):\n    if sim.chance.seed == 1: pytest.{verb}('later')\n")
+    for seeds, code in ((1, 1), (2, 0)):
+        result = runner.invoke(sweep, [file.name, f"--seeds={seeds}", "--jobs=1", "--resume"], standalone_mode=False)
+        assert result.return_value == code
+        assert "0 failed, 1 skipped or xfailed" in result.output
+        assert "later" in result.output
