@@ -152,7 +152,7 @@ class Timeline:
         if ":" in length:
             length += " minutes"
         time = f"{length} of virtual time in {wall:.1f} s, seed {result.seed}"
-        if result.seed < 0:  # A real cluster: there is no seed.
+        if result.is_real:
             time = f"{length} of cluster time"
         self._console.print()
         self._console.print(Text(told, style=style), Text(f"({time})", style="dim"))

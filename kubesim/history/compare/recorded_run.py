@@ -26,6 +26,7 @@ from kubesim.plurals import pluralize
 
 SUFFIXES = (".jsonl", ".jsonl.gz")
 NO_SEED = -1  # The seed in the first line of a replay's recording.
+SIMULATED = "simulated"  # The entry of that line that marks a simulation with the same seed.
 REPLAY = "replay"  # The entry of that line with the real nodes and the adaptations to them.
 LESSON = "lesson"  # The entry with the scenario's expectations.
 VERBS = ("ADDED", "MODIFIED", "DELETED")
@@ -66,7 +67,7 @@ class RecordedRun(msgspec.Struct, frozen=True):
     @property
     def is_simulated(self) -> bool:
         """Whether kubesim ran the scenario in virtual time."""
-        return bool(self.meta.get("seed", NO_SEED) != NO_SEED)
+        return bool(self.meta.get("seed", NO_SEED) != NO_SEED or self.meta.get(SIMULATED))
 
     @property
     def cluster(self) -> str:
@@ -140,9 +141,12 @@ def delay_of(lines: Sequence[Object]) -> float:
 
     It is the upper quartile of the times from a Pod's creation to its binding, for Pods with no change in between.
     """
+    meta = lines[0]["meta"]
+    if meta.get("seed") != NO_SEED or meta.get(SIMULATED):
+        return 0.0
     created: dict[str, float] = {}
     delays = []
-    for line in lines if lines[0]["meta"].get("seed") == NO_SEED else ():
+    for line in lines:
         if "fault" in line.get("step", ()):
             break  # From here on, a Pod may wait for a stopped scheduler.
         if line.get("kind") != "Pod" or line.get("initial"):

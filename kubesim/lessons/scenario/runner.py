@@ -64,6 +64,7 @@ class RunResult(msgspec.Struct):
     seconds: float  # Virtual time from the start of the run to its end.
     judged: list[TrackedExpectation | TrafficExpectation]
     last_lines: list[Line]  # The last lines narrated before the first failure, or before the end.
+    is_real: bool = False  # Whether it ran on a real cluster, which has no seed.
 
     @property
     def ok(self) -> bool:
@@ -213,7 +214,9 @@ class StagedRun:
             self._writer.line(self._since(cluster.sim.clock.now_ns()), {"end": True})
         lines = self._lines_at_failure if self._lines_at_failure is not None else self._lines
         verdicts: list[TrackedExpectation | TrafficExpectation] = [*self.judged, *self._counted]
-        result = RunResult(self.scenario.metadata.name, self.seed, self.now, verdicts, lines[-LAST_EVENTS:])
+        result = RunResult(
+            self.scenario.metadata.name, self.seed, self.now, verdicts, lines[-LAST_EVENTS:], self._is_real
+        )
         if in_vain:
             raise StepTimeoutError(in_vain, result)
         return result
@@ -446,6 +449,8 @@ class StagedRun:
         spec = self.scenario.spec
         about = {"name": self.scenario.metadata.name, "about": spec.title, "until": spec.until}
         meta = {"scenario": about, "server": self.server, "seed": self.seed, "start": self.stage.sim.clock.timestamp()}
+        if self.seed == NO_SEED and not self._is_real:
+            meta["simulated"] = True
         if self._is_imported:
             meta[IMPORTED] = Source.COPY
         self._writer = RecordingWriter(

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from kubesim.api.consent import TRUSTED
+from kubesim.history.compare.recorded_run import read_run
 from kubesim.lessons.scenario import Line, RunResult, ScenarioError, load_scenario, run_scenario
 from kubesim.sim import run as run_on_virtual_time
 
@@ -202,3 +203,11 @@ def test_a_command_that_only_a_step_tolerates_is_a_warning_with_its_line(tmp_pat
     [(_, text)] = times(lines, "warning")
     assert text.endswith('deployments.apps "missing" not found')
     assert warnings == [f"{path}, line 8: {text}"]
+
+
+def test_a_run_with_a_negative_seed_is_not_taken_for_a_real_cluster(tmp_path):
+    path = tmp_path / "run.jsonl"
+    with path.open("wb") as recording:
+        result, _ = played(tmp_path, "  steps: [{at: 1s, say: Now.}]\n", seed=-1, trace_to=recording)
+    assert not result.is_real
+    assert read_run(path).is_simulated
