@@ -65,7 +65,7 @@ class StepRunner:
 
     async def _run_command(self, line: str) -> str:
         try:
-            await self._kubectl.run(line)
+            await self._kubectl.run(line, warn=lambda _: None)  # Generated steps may undo a paused rollout.
         except (ApiError, KubectlError) as error:
             return str(error)
         return ""

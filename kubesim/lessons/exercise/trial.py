@@ -159,7 +159,7 @@ async def solve(cluster: SimCluster, exercise: Exercise) -> list[str]:
     for line in exercise.spec.solution:
         try:
             with because(f"kubectl {line}"), lenient_syntax(exercise.start.consent.warn):
-                await kubectl.run(line)
+                await kubectl.run(line, warn=exercise.start.consent.warn)
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             problems.append(f'"kubectl {line}" failed: {error}')
         await cluster.run_for(COMMAND_SECONDS)

@@ -166,3 +166,10 @@ def test_a_seed_gives_one_valid_case_that_disrupts_only_what_is_allowed(tmp_path
     assert generate_case(careful, 24) == case
     assert {line.split()[0] for line in lines} >= {"scale", "patch", "rollout", "delete", "taint", "cordon", "drain"}
     assert {line.split()[2] for line in lines if "NoExecute" in line} == {"node-2"}
+
+
+def test_generated_steps_issue_no_warnings(tmp_path, recwarn):
+    lines = ("set env deployment/web A=1", "rollout pause deployment/web", "rollout undo deployment/web")
+    case = Case((Workload(DEPLOYMENT),), tuple(Command(line, DEPLOYMENT) for line in lines))
+    simulate(load_scenario(write_case(case, NODES, tmp_path)), 1)
+    assert not recwarn
