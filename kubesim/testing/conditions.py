@@ -38,16 +38,17 @@ class ConditionScope:
         self.listeners: list[Callable[[object], None]] = []
         self.cleanups: list[Callable[[], None]] = []
         self.due_effects: list[asyncio.Event] = []  # One for each `leads_to`; it is clear while an effect is due.
-        self.checks: list[tuple[str, Check]] = []  # The names and coroutines of `eventually` and the like.
+        # The name, coroutine and calling task of each `eventually` and the like.
+        self.checks: list[tuple[str, Check, asyncio.Task[Any] | None]] = []
         self.mistakes: list[str] = []
 
     async def decide(self) -> bool:
         """Evaluates the conditions again, and waits for those that are undecided. Returns whether there were any."""
-        # A check that a background loop awaits is no mistake, unlike one that is itself a forgotten task.
-        tasks = [task.get_coro() for task in asyncio.all_tasks()]
-        for name, check in self.checks:
+        for name, check, caller in self.checks:
             state = inspect.getcoroutinestate(check)
-            if state == inspect.CORO_CREATED or check in tasks:
+            if state == inspect.CORO_SUSPENDED and is_background_task(caller):
+                continue
+            if state != inspect.CORO_CLOSED:
                 self.mistakes.append(f"the test ended before `{name}(...)` was decided; add `await`")
             if state == inspect.CORO_CREATED:
                 check.close()
@@ -66,6 +67,19 @@ class ConditionScope:
             self.cleanups.pop()()
 
 
+def calling_task() -> asyncio.Task[Any] | None:
+    """The current task; None in a synchronous test."""
+    try:
+        return asyncio.current_task()
+    except RuntimeError:
+        return None
+
+
+def is_background_task(task: asyncio.Task[Any] | None) -> bool:
+    """Whether a task still runs beside the test, like the loop of a fixture."""
+    return task is not None and not task.done() and task is not asyncio.current_task()
+
+
 def current_scope() -> ConditionScope:
     """The scope of the current test. Outside a test, a scope that is never decided."""
     return SCOPE.get(None) or ConditionScope()
@@ -77,7 +91,7 @@ def must_be_awaited(function: Callable[Arguments, Check]) -> Callable[Arguments,
     @wraps(function)
     def call(*arguments: Arguments.args, **named: Arguments.kwargs) -> Check:
         check = function(*arguments, **named)
-        current_scope().checks.append((function.__name__, check))
+        current_scope().checks.append((function.__name__, check, calling_task()))
         return check
 
     return call
