@@ -199,10 +199,11 @@ async def env(session: Session) -> None:
 
     def containers(info: Info) -> list[Object]:
         found = _containers(info, _pattern(session))
-        if not found:
+        if not found and session.is_step:  # It prints no warnings, and a stored step may expect this refusal.
+            _no_container(session, info, quoted(_pattern(session)))
+        elif not found:
             problem = f'{info.resource.kind}/{info.name} does not have any containers matching "{_pattern(session)}"'
             session.warn(problem)
-            session.mistakes.append(problem)
         return [with_fields(each, {"env": _changed_env(session, info, each, added, removed) or None}) for each in found]
 
     if not command.switch("list"):

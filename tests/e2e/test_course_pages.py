@@ -101,3 +101,12 @@ def test_a_stopped_step_shows_its_last_state_and_a_reload_restores_it(
     browser.open(step)
     student.sees("my-work", FRAME)
     student.until(f"{FRAME}.querySelector('.parts .count')?.textContent.startsWith('2 of')")
+
+
+@pytest.mark.full("browser")
+def test_the_figure_of_an_embedded_lesson_gets_most_of_the_width(address: str, browser: Browser) -> None:
+    browser.open(address)
+    browser.resize(1024, 730)
+    browser.open(f"{address.partition('?')[0]}?lesson=node-failure&stop=6&embed")
+    Student(browser).sees("6 of", FRAME)
+    assert browser.run(f"{FRAME}.getElementById('figure').getBoundingClientRect().width") > 600

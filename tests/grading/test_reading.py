@@ -290,3 +290,7 @@ def test_no_file_name_in_an_archive_prevents_grading_the_other_students(
 def test_the_name_of_a_canvas_group_can_have_underscores(tmp_path: Path, group: str) -> None:
     files = {f"{group}_1234_56789_a.yaml": MANIFEST, f"{group}_LATE_1234_56790_b_1_2025_c.yaml": MANIFEST}
     assert [each.student for each in read(tmp_path, zipped(files))] == [group]
+
+
+def test_a_year_in_a_file_name_is_not_a_canvas_id(tmp_path: Path) -> None:
+    assert len(read(tmp_path, zipped({f"lab_a_1_2025_{name}.sh": SCRIPT for name in ("ana", "bo")}))) == 2

@@ -14,7 +14,10 @@ PLATFORM_NAMES = (
     # Canvas with anonymous grading: "LATE_anon_aB3xZ_56789_solve.sh". Ids that differ in letter case are different.
     re.compile(r"(?:LATE_)?anon_(?P<student>[0-9A-Za-z]{5})_\d{3,}_(?P<file>.+)"),
     # Canvas: "ruizana_LATE_1234_56789_solve.sh". A group's name can have underscores, and end in a number: "team_1".
-    re.compile(r"(?P<student>.+?(?:_\d\d?(?=_\d{3,}_\d{5,}_))?)_(?:(?:LATE|late)_)?(?P<id>\d+)_\d{3,}_(?P<file>.+)"),
+    re.compile(
+        r"(?![^_]+_(?!LATE_|late_)\D+_\d\d?_20\d\d_)"  # But "lab_a_1_2025_ana.sh" has a year, not an id.
+        r"(?P<student>.+?(?:_\d\d?(?=_\d{3,}_\d{5,}_))?)_(?:(?:LATE|late)_)?(?P<id>\d+)_\d{3,}_(?P<file>.+)"
+    ),
 )
 # What browsers, Canvas and file managers add to the name of a second copy: "a (1).txt", "a-1.txt".
 COPY_NUMBER = re.compile(r"(?: ?\(\d+\)|-\d+)(?=\.[^.]+$)")

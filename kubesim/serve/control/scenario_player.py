@@ -24,10 +24,10 @@ from kubesim.web.markdown import render, render_line, render_question
 
 LINES_MAX = 200
 ROUNDING_SECONDS = 0.001  # A stop's time is rounded, so its own step may begin a moment later.
-INVITATION = """The lesson's steps and its traffic have ended, so only you change this cluster. Look at its Pods:
+INVITATION = """The lesson's steps and its traffic have ended, so only you change this cluster. {first}:
 
 ```sh
-kubectl get pods -o wide
+{repair}kubectl get pods -o wide
 ```
 
 Change something, and watch the figure:
@@ -148,4 +148,9 @@ def invitation(cluster: SimCluster) -> str:
     if deployment := next((each for each in cluster.all(DEPLOYMENTS) if each.namespace == "default"), None):
         subject = f"deployment/{deployment.name}"
         change = f"kubectl scale {subject} --replicas={deployment.object['spec']['replicas'] + 2}"
-    return INVITATION.format(change=change, subject=subject)
+    first = "Look at its Pods"
+    repair = ""
+    if all(process.host.is_on and not process.is_running for process in cluster.apiserver_processes):
+        first = "Start its API server, and look at its Pods"
+        repair = "kubesim component start apiserver\nsleep 1\n"
+    return INVITATION.format(first=first, repair=repair, change=change, subject=subject)

@@ -104,6 +104,8 @@ WITH_BLOCKS = [f"lesson/{name}" for name, path in library().items() if any(block
 @pytest.mark.parametrize("step", ["", TRIED, *WITH_BLOCKS])
 def test_the_blocks_of_the_sandbox_and_of_try_it_yourself_succeed(visit: Visit, step: str) -> None:
     page = visit(step, seconds=5, ends_lesson=True)
+    if step == "lesson/apiserver-down":
+        page.type("kubesim component stop apiserver")
     invitation = page.ask("do/lesson")["prose"]["invitation"] if step else []
     for block in blocks_in([*invitation, *page.ask("about")["text"]]):
         click(page, block)
