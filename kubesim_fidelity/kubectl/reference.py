@@ -67,6 +67,7 @@ A **step** writes the same objects, and returns a list of lines. The scenario co
 
 - `delete` does not wait, and `rollout status` waits only with `--watch` or `--timeout`. `wait` and `drain` wait.
 - The first error is raised, with the file and line of a rejected field. Warnings are not printed.
+  `set env` fails if no container matches.
 - Repeating a command such as `rollout pause` is not an error; `drain` does not need `--delete-emptydir-data`.
 - `scale`, `patch`, `rollout pause` and `resume`, and `label` and `annotate` with `--overwrite` do not read the object
   first, so that a fault hits their write. They do not report that nothing changed.
