@@ -25,7 +25,7 @@ SECRET_TARGETS = (
     "writeOutputsToSecret.name",  # Tofu Controller
     "output.secret.name",  # Azure Key Vault
 )
-# Kind → the custom kinds that cause such an object of their own name, besides those that end in the kind.
+# Kind → the custom kinds that create such an object with the same name, besides those that end in the kind.
 NAMESAKES = {
     "Secret": ("Bundle", "KafkaUser", "ObjectBucketClaim", "OnePasswordItem"),
     "ConfigMap": ("Bundle", "ObjectBucketClaim"),

@@ -317,7 +317,8 @@ class SimulatedRuntime(RuntimeService):
 
     def start_stored_programs(self) -> None:
         """Starts the programs of those containers. They get their environment from a kubelet that knows its Pods."""
-        resumed, self._resumed = self._resumed, []
+        resumed = self._resumed
+        self._resumed = []
         for container in resumed:
             if container.state is ContainerState.RUNNING:
                 self._tell(container)

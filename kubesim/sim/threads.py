@@ -329,9 +329,11 @@ def initializer_of(executor: Any) -> Call | None:
     """The executor's initializer, with its arguments."""
     if hasattr(executor, "_create_worker_context"):  # Since Python 3.14.
         context = executor._create_worker_context()
-        function, arguments = context.initializer, context.initargs
+        function = context.initializer
+        arguments = context.initargs
     else:
-        function, arguments = executor._initializer, executor._initargs
+        function = executor._initializer
+        arguments = executor._initargs
     return None if function is None else partial(function, *arguments)
 
 

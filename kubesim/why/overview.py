@@ -33,7 +33,7 @@ from kubesim.why.state import describe_state
 EXPLAINED_MAX = 20  # Further objects are only named, which bounds the time of an overview.
 NAMESPACES_MAX = 20  # Of the other namespaces, this many are searched for objects in trouble.
 REFUSAL_SECONDS = 600
-ROUTING_KINDS = ("Service", "Ingress")  # They can have a fault of their own while their Pods are in trouble.
+ROUTING_KINDS = ("Service", "Ingress")  # They can have a separate fault while their Pods are failing.
 NUMBERS = re.compile(r"\d+(?: min \d+)?(?= ?(?:s|min|m|h|times?)\b)")
 
 
