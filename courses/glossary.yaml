@@ -7,6 +7,7 @@ Kubernetes:
   Back-off: A delay that grows after each failure, so that a component does not retry at full speed.
   Binding: The assignment of a Pod to a node. The scheduler creates it, and the API server then sets `spec.nodeName`.
   Condition: An entry in an object's status, such as `Ready`, whose value is `True`, `False` or `Unknown`.
+  ConfigMap: An object that holds configuration. A Pod reads it as environment variables or as files.
   Control loop: A loop that compares the desired state with the actual state and acts to reduce the difference. Every controller is one.
   Control plane: "The components that manage the cluster: the API server, etcd, the scheduler and the controller manager."
   Controller: A control loop for one kind of object. The ReplicaSet controller, for example, creates and deletes Pods until their number is right.
@@ -32,6 +33,7 @@ Kubernetes:
   Label and selector: A label is a key and a value on an object. A selector chooses objects by their labels.
   Leader election: The way in which several replicas of a component agree, through a Lease, on the one that is active.
   Lease: A small object that its holder renews regularly. It is used for heartbeats and leader election.
+  Namespace: A scope for the names of objects. Quotas and Roles apply to one namespace; some kinds, such as Node, belong to none.
   NetworkPolicy: An object that limits the connections to and from the Pods that it selects.
   Node: A machine that runs Pods, and the API object that represents it.
   Operator: A custom controller that manages an application, usually through a CustomResourceDefinition.
@@ -50,6 +52,7 @@ Kubernetes:
   resourceVersion: The version of an object, taken from etcd's revision. An update with an outdated one fails with a conflict.
   Rollout: The gradual replacement of a workload's Pods after its Pod template has changed.
   Scheduler: The component that chooses a node for each new Pod. It filters the nodes, scores the feasible ones, and binds the Pod.
+  Secret: An object that holds confidential data, such as a password. By default, it is stored without encryption.
   Service: A stable name and virtual IP address for a changing set of Pods.
   ServiceAccount: The identity that a Pod's processes use for requests to the API server.
   StatefulSet: A workload whose Pods have stable names and keep their volumes when they are replaced.
@@ -60,8 +63,10 @@ kubesim:
   Behaviour: What a simulated container does, described as data. kubesim does not run real images.
   Course: A sequence of lessons, practices and exercises, grouped into chapters.
   Exercise: A broken or unfinished cluster, with goals that check your solution.
-  Hollow and plausible: The two built-in container behaviours. Hollow containers start at once; plausible ones take time and cause events.
-  Lesson: A scenario of the built-in library, with a text and questions.
+  Figure: The diagram that a stop shows, such as the cluster or the stages of a request.
+  Healthy, hollow and plausible: The three built-in container behaviours. Plausible containers pull images and take time; healthy ones have their images, and their programs always work; hollow ones start at once.
+  Lab: An assignment in which you write one component of Kubernetes, and kubesim checks it.
+  Lesson: A scenario with a text and questions, from the built-in library or written by a teacher.
   Narration: The lines that describe a run, in the terminal or beside the diagram. Each says which component did what, and after which trigger.
   Practice: A guided exercise whose text shows the commands.
   Profile: A named cluster of `kubesim start`, as in minikube. A scheduler profile is a set of scheduler plugins, and the Python class `Profile` a set of container behaviours.
@@ -70,5 +75,6 @@ kubesim:
   Seed: The number from which all randomness of a run is derived. The same seed gives the same run.
   Service process: The background process that runs a profile's cluster. It is unrelated to the Kubernetes kind Service.
   Step: One timed action of a scenario, or one item of a course. The command `kubesim step` advances a paused clock.
+  Stop: A moment at which a lesson pauses, with a title, one or two sentences and a figure.
   Trace: The record of which component made each write, and what triggered it.
   Virtual time: The simulated clock. It jumps ahead whenever no component has work to do.

@@ -37,8 +37,8 @@ spec:
       say: At least two Pods stayed available throughout
   hints:
     - "`kubectl rollout status deployment/checkout` shows what the rollout is waiting for."
-    - The old Pods are still running, because a rolling update removes them only when new ones are ready. Do not delete
-      anything.
+    - The old Pods are still running, because no new Pod is ready and maxUnavailable (25% of three replicas) rounds
+      down to 0. Do not delete anything.
     - "`kubectl rollout history deployment/checkout` lists the Deployment's revisions."
     - "`kubectl rollout undo` rolls back to the previous revision."
   solution:

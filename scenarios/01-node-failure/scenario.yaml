@@ -13,11 +13,9 @@ spec:
   cluster:
     nodes: 3
   until: 8m
-  unfold: [replicaset-controller, scheduler]
   steps:
     - at: 0s
       open: controller-manager
-      say: A Deployment runs six replicas of a web server. The scheduler spreads them over three nodes.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: deployment.complete
@@ -37,29 +35,8 @@ spec:
             period of {grace:duration}.
           note: The node lifecycle controller watches the Leases, and measures their age.
     - at: 1m
-      say: node-2 is powered off. Watch how long the control plane takes to react.
       fault:
         crash: node-2
-      ask:
-        - question: When will its two Pods be replaced on other nodes?
-          choices:
-            - text: After almost 6 minutes
-              right: true
-              say: The node is marked Ready=Unknown after 50 s, and its Pods tolerate the taint for another 300 s.
-            - text: Within a few seconds
-              say: A node without power cannot report its failure. The control plane has to wait for a timeout.
-            - text: After about one minute
-              say: By then the node is marked Ready=Unknown and tainted, but no Pod has been evicted.
-        - question: node-2 is down but still shows as Ready. What do clients of the Service see?
-          after: 20s
-          choices:
-            - text: All of their requests time out
-              say: The other four Pods still serve requests.
-            - text: All of their requests still succeed
-              say: The failed Pods are still endpoints. Readiness probes are run by the kubelet, which is also down.
-            - text: A third of their requests time out
-              right: true
-              say: Two of the six endpoints are on node-2.
       stops:
         - see: fault
           mark: machine
@@ -119,7 +96,6 @@ spec:
             count, so the ReplicaSet is short of {pods:#Pod}.
           ask:
             question: When are the evicted Pods removed from the API?
-            after: 6m30s
             choices:
               - text: When their kubelet returns
                 right: true

@@ -13,11 +13,9 @@ spec:
   cluster:
     nodes: 3
   until: 2m30s
-  unfold: [replicaset-controller, scheduler]
   steps:
     - at: 0s
       open: controller-manager
-      say: The Deployment starts with three replicas.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: deployment.complete
@@ -36,7 +34,6 @@ spec:
             The Pods that exist are the **actual state**. A program called a **controller** compares the two states, and
             finds no difference.
     - at: 30s
-      say: Traffic grows, so you scale to ten replicas. Only spec.replicas changes.
       kubectl: scale deployment/web --replicas=10
       stops:
         - see: command
@@ -45,13 +42,12 @@ spec:
           say: You need more Pods, so you **scale** the Deployment with `kubectl scale`.
           ask:
             question: Does scaling create a new ReplicaSet?
-            after: 0s
             choices:
               - text: "No"
                 right: true
                 say: Only its number of replicas changes.
               - text: "Yes"
-                say: Only a change to the Pods themselves, such as a new image, creates a new ReplicaSet.
+                say: Only a change to the Pod template, such as a new image, creates a new ReplicaSet.
         - see: scaled replicaset
           mark: spec
           title: One number changes
@@ -81,7 +77,6 @@ spec:
             The **scheduler** has chosen a node for each new Pod. Each node's agent, the **kubelet**, has started the
             containers.
     - at: 1m15s
-      say: Traffic drops, so you scale to two replicas. Watch which Pods remain.
       kubectl: scale deployment/web --replicas=2
       stops:
         - see: scaled deployment
@@ -91,7 +86,6 @@ spec:
           say: You scale the Deployment down to {new:#replica}, but there are still {actual:#Pod}.
           ask:
             question: Which component chooses the Pods to delete?
-            after: 0s
             choices:
               - text: The kubelet on each node
                 say: A kubelet stops Pods that were deleted. It does not choose them.

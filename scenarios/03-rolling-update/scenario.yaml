@@ -13,11 +13,9 @@ spec:
   cluster:
     nodes: 3
   until: 3m
-  unfold: [deployment-controller]
   steps:
     - at: 0s
       open: controller-manager
-      say: Eight replicas run nginx 1.26.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: deployment.complete
@@ -40,7 +38,6 @@ spec:
             ready to serve traffic.
           ask:
             question: You change the image. When is the first old Pod deleted?
-            after: 55s
             choices:
               - text: When a new Pod is ready
                 say: That would be so if maxUnavailable were 0.
@@ -48,7 +45,6 @@ spec:
                 right: true
                 say: More Pods are available than the limit requires.
     - at: 1m
-      say: The new image starts a rollout. A new ReplicaSet scales up while the old one scales down.
       kubectl: set image deployment/web web=nginx:1.27
       stops:
         - see: created replicaset
@@ -95,7 +91,6 @@ spec:
             The Pods change only afterwards.
           ask:
             question: What happens to the old ReplicaSet in the end?
-            after: 0s
             choices:
               - text: It is deleted
                 say: A Deployment keeps ten old ReplicaSets by default.

@@ -16,7 +16,6 @@ spec:
   steps:
     - at: 0s
       open: node/node-1
-      say: The application cannot find its configuration and exits with code 1.
       kubectl: apply -f manifests/app.yaml
       stops:
         - see: kubelet.container.started
@@ -46,7 +45,6 @@ spec:
           say: The container has crashed again. This time, the kubelet waits {timer:duration}.
           ask:
             question: The container keeps crashing. What happens over the next hour?
-            after: 1m
             choices:
               - text: The delay doubles, up to five minutes
                 right: true
@@ -67,7 +65,6 @@ spec:
           note: The delay is reset once the container has run for ten minutes.
           ask:
             question: Which kubectl command shows what the application printed before it exited?
-            after: 7m
             accept: [logs]
             answer: kubectl logs POD --previous shows the output of the container's previous run.
         - after: 30s
@@ -77,7 +74,6 @@ spec:
             The Deployment only ensures that {replicas:#Pod} of the application exists. It does not replace this Pod,
             although the Pod is not **ready** to serve requests.
     - at: 8m
-      say: You add the missing variable. The new Pod template creates a new Pod, which has no backoff.
       kubectl: set env deployment/app PORT=8080
       stops:
         - see: pod_bound pod

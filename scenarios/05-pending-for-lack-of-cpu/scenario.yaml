@@ -19,7 +19,6 @@ spec:
     - at: 0s
       open: scheduler
       kubectl: apply -f manifests/batch.yaml
-      say: Five Pods request 800m CPU each. The cluster has two nodes with 2 CPUs each.
       stops:
         - see: attempt
           figure: scheduler
@@ -31,7 +30,6 @@ spec:
           note: In a manifest, CPU is often written in thousandths, so 500m is 0.5 CPU.
           ask:
             question: Five such Pods request 4 CPUs in total, which is what the two nodes have. Do they all get a node?
-            after: 0s
             choices:
               - text: "Yes"
                 say: A Pod cannot be split between two nodes.
@@ -49,7 +47,6 @@ spec:
           note: The scheduler adds up requests, not what the Pods really use.
           ask:
             question: You remove one replica. Which Pod is deleted?
-            after: 1m25s
             choices:
               - text: The oldest one
                 say: Old, healthy Pods are deleted last.
@@ -57,7 +54,6 @@ spec:
                 right: true
                 say: The ReplicaSet controller deletes unscheduled Pods first.
     - at: 1m30s
-      say: You scale down to four replicas.
       kubectl: scale deployment/batch --replicas=4
       stops:
         - see: gone pod
@@ -65,7 +61,6 @@ spec:
           title: Scale down
           say: The ReplicaSet controller deletes Pod {pod}, which had no node. No running Pod is affected.
     - at: 2m
-      say: You return to five replicas, with lower requests. The workers ignore SIGTERM and take 30 s to stop.
       kubectl:
         - patch deployment batch -p '{"spec":{"replicas":5,"template":{"spec":{"containers":[{"name":"worker","resources":{"requests":{"cpu":"600m"}}}]}}}}'
       stops:

@@ -15,7 +15,6 @@ spec:
   until: 3m
   steps:
     - at: 0s
-      say: A Deployment runs six replicas, and a DaemonSet runs an agent on every node.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: deployment.complete
@@ -30,7 +29,6 @@ spec:
             A **Deployment** keeps a number of identical Pods, its **replicas**, running. A **DaemonSet** runs one Pod
             on every node.
     - at: 20s
-      say: The PDB allows an eviction only if at most one of the six replicas is then unavailable.
       kubectl: apply -f manifests/budget.yaml
       stops:
         - see: created pdb
@@ -43,7 +41,6 @@ spec:
           note: A PDB does not block `kubectl delete pod`.
           ask:
             question: You drain node-2. What happens to its DaemonSet Pod?
-            after: 0s
             choices:
               - text: It keeps running there
                 right: true
@@ -53,7 +50,6 @@ spec:
               - text: It is removed last
                 say: With --ignore-daemonsets, drain skips it.
     - at: 30s
-      say: You drain node-2. After the first eviction, the next one has to wait until the replacement is ready.
       kubectl: drain node-2 --ignore-daemonsets
       stops:
         - see: node_cordoned node
@@ -92,7 +88,6 @@ spec:
           note: Without `--ignore-daemonsets`, the drain fails on such a node.
           ask:
             question: Suppose that a node crashes. What does the PDB do?
-            after: 1m
             choices:
               - text: It starts replacements sooner
                 say: A PDB does not create Pods.
@@ -102,7 +97,6 @@ spec:
               - text: It keeps five Pods available
                 say: A PDB can block evictions, but it cannot prevent failures.
     - at: 2m
-      say: Maintenance is finished. node-2 accepts new Pods again, but running Pods do not move back.
       kubectl: uncordon node-2
       stops:
         - see: node_uncordoned node

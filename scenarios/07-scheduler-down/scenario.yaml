@@ -16,7 +16,6 @@ spec:
   steps:
     - at: 0s
       open: scheduler
-      say: Three web servers run behind a Service.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: pod_bound pod
@@ -30,7 +29,6 @@ spec:
             and their nodes start them.
           note: A binding sets one field of the Pod, `spec.nodeName`.
     - at: 30s
-      say: The scheduler crashes.
       fault: {crash: scheduler}
       stops:
         - see: fault
@@ -38,7 +36,6 @@ spec:
           title: The scheduler crashes
           say: The scheduler crashes. The other components, and the {ready:#Pod}, are still running.
     - at: 40s
-      say: Running Pods do not depend on the scheduler.
       packet: {from: node-1, to: web, times: 10, answered: 10}
       stops:
         - after: 1s
@@ -50,7 +47,6 @@ spec:
             the scheduler.
           ask:
             question: You are about to scale from three Pods to six. What happens to the new Pods?
-            after: 8s
             choices:
               - text: They stay Pending, and no error is reported
                 right: true
@@ -60,7 +56,6 @@ spec:
               - text: A node with free space starts them
                 say: A node only starts the Pods that are bound to it.
     - at: 50s
-      say: You scale to six replicas, and the ReplicaSet controller creates three Pods.
       kubectl: scale deployment/web --replicas=6
       stops:
         - see: created pod
@@ -79,7 +74,6 @@ spec:
             Pods {unscheduled} stay **Pending**: they exist in the API, but have no node. No error is reported, because
             no scheduler has tried to bind them.
     - at: 1m20s
-      say: You add a DaemonSet. Its controller creates a Pod for each node, but the scheduler must bind them.
       kubectl: apply -f manifests/agent.yaml
       stops:
         - see: created pod
@@ -93,7 +87,6 @@ spec:
             none is ready.
           note: Each of these Pods is restricted to one node, but only the scheduler binds it.
     - at: 1m50s
-      say: A Pod that sets spec.nodeName bypasses the scheduler.
       kubectl: apply -f manifests/by-hand.yaml
       stops:
         - see: pod_ready pod
@@ -102,7 +95,6 @@ spec:
             You create Pod {pod} with `spec.nodeName` already set to {node}. It needs no binding, so it starts at once.
           ask:
             question: The scheduler is about to restart. What must you do to get the Pending Pods scheduled?
-            after: 25s
             choices:
               - text: Nothing
                 right: true
@@ -110,7 +102,6 @@ spec:
               - text: Delete them, so that they are created again
                 say: The scheduler works from the current state, so it does not matter when they were created.
     - at: 2m20s
-      say: The scheduler is restarted.
       fault: {restart: scheduler}
       stops:
         - see: fault

@@ -37,7 +37,6 @@ spec:
   steps:
     - at: 0s
       open: controller-manager
-      say: You create three Deployments, their Services, and a client Pod.
       kubectl: apply -f manifests/
       stops:
         - see: deployment.complete deployment/recreated
@@ -54,7 +53,6 @@ spec:
             time, and one of those delays each Pod's shutdown.
           ask:
             question: All three get a new image. Which are updated without any failed request?
-            after: 35s
             choices:
               - text: Only the rolling update with the delay
                 right: true
@@ -64,7 +62,6 @@ spec:
               - text: All three
                 say: With Recreate, there is a period with no Pods at all.
     - at: 40s
-      say: All three Deployments get the new image.
       kubectl:
         - set image deployment/graceful web=nginx:1.27
         - set image deployment/rolling web=nginx:1.27
@@ -87,7 +84,6 @@ spec:
             available. Still, a few requests fail.
           ask:
             question: Requests fail during the plain rolling update, although Pods are ready. Where are they sent?
-            after: 30s
             choices:
               - text: To old Pods that have stopped
                 right: true

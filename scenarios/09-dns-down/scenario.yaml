@@ -29,7 +29,6 @@ spec:
       failed: {max: 0}
   steps:
     - at: 0s
-      say: You create a web server, a Service with a fixed cluster IP, and a client Pod named customer.
       kubectl: apply -f manifests/
       stops:
         - see: deployment.complete
@@ -62,7 +61,6 @@ spec:
             The client Pod `customer` sends requests to the name `web`, and also to its cluster IP. Each letter shows
             which Pod has responded.
     - at: 20s
-      say: An administrator scales CoreDNS to zero replicas.
       kubectl: scale deployment coredns -n kube-system --replicas=0
       stops:
         - see: command
@@ -73,7 +71,6 @@ spec:
             Pods.
           ask:
             question: What will kubectl get pods show for the client and the web servers?
-            after: 0s
             choices:
               - text: Unready web servers
                 say: The web servers do not use DNS.
@@ -94,7 +91,6 @@ spec:
             still succeed.
           ask:
             question: What forwards a request from a cluster IP to a Pod?
-            after: 15s
             choices:
               - text: A cache in CoreDNS
                 say: A request to an IP address needs no DNS lookup.
@@ -109,7 +105,6 @@ spec:
             Pods {marked} are still ready, so `kubectl get pods` shows no problem. The missing Pods belong to another
             namespace, kube-system.
     - at: 40s
-      say: CoreDNS is scaled back to two replicas.
       kubectl: scale deployment coredns -n kube-system --replicas=2
       stops:
         - see: deployment.complete deployment/coredns

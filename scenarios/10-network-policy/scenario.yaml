@@ -27,9 +27,6 @@ spec:
       failed: {min: 90}
   steps:
     - at: 0s
-      say: >-
-        You create a web server and two clients, friend and stranger. A Pod accepts all traffic until a policy selects
-        it.
       kubectl: apply -f manifests/
       stops:
         - see: deployment.complete
@@ -45,7 +42,6 @@ spec:
           title: All traffic is allowed
           say: By default, every Pod can connect to every other Pod. Each letter is a response from that web server.
     - at: 20s
-      say: You apply a default-deny policy. It has no allow rules, so all incoming traffic is blocked.
       kubectl: apply -f policies/deny.yaml
       stops:
         - see: output
@@ -58,7 +54,6 @@ spec:
           note: "A selected Pod is **isolated**: it accepts only what a policy allows."
           ask:
             question: No incoming traffic is allowed. What will a client see?
-            after: 0s
             choices:
               - text: Connection refused
                 say: That would require a reply, and none is sent.
@@ -77,7 +72,6 @@ spec:
           say: Pods {marked} still show as ready, although no client can reach them.
           note: Health checks would keep working too, because a node can always reach its own Pods.
     - at: 40s
-      say: You apply a second policy, which allows traffic from the Pod friend.
       kubectl: apply -f policies/allow.yaml
       stops:
         - see: output
@@ -90,7 +84,6 @@ spec:
           note: Only the Pod `friend` has that label.
           ask:
             question: The default-deny policy still exists. Which client can connect?
-            after: 0s
             choices:
               - text: Only friend
                 right: true

@@ -17,7 +17,6 @@ spec:
   steps:
     - at: 0s
       open: node/node-1
-      say: You create a shop with two replicas, its Service, and a client. The Pod label has a typo, "shopp".
       kubectl: apply -f manifests/shop.yaml
       stops:
         - see: deployment.complete
@@ -37,7 +36,6 @@ spec:
             of Pods.
           note: It has only one container, `shell`.
     - at: 20s
-      say: The Pods are running. The client tries to connect.
       packet: {from: customer, to: shop, times: 5, answered: 0}
       stops:
         - see: client_request
@@ -51,7 +49,6 @@ spec:
           note: "`kubectl` is the command-line tool for a cluster."
           ask:
             question: The connection is refused. Which command shows why?
-            after: 5s
             choices:
               - text: kubectl get pods
                 say: It only shows healthy Pods.
@@ -71,7 +68,6 @@ spec:
             `app=shop`, but these Pods have `app=shopp`.
           note: Kubernetes reports no error, because matching Pods could be created later.
     - at: 40s
-      say: You change the selector to match the Pod label. No Pod is modified.
       kubectl: apply -f manifests/mended.yaml
       stops:
         - see: endpoints.all-ready
@@ -82,7 +78,6 @@ spec:
           say: You change the selector to `{selector}`. The same Pods become endpoints at once, without a restart.
           note: To fix the label instead, you would have to recreate the Deployment.
     - at: 45s
-      say: The client tries again.
       packet: {from: customer, to: shop, times: 5, answered: 5}
       stops:
         - see: client_request
@@ -92,7 +87,6 @@ spec:
           title: The shop responds
           say: The client tries again, and all {requests:#request} succeed. Each letter shows which Pod has responded.
     - at: 1m
-      say: Now you scale the shop to zero replicas.
       kubectl: scale deployment/shop --replicas=0
       stops:
         - see: command
@@ -101,7 +95,6 @@ spec:
           say: Now you scale the Deployment to zero **replicas**, or copies of the Pod. This will delete both Pods.
           ask:
             question: What does the client get when the shop has no Pods?
-            after: 0s
             choices:
               - text: HTTP 503 Service Unavailable
                 say: A Service forwards connections. It does not send HTTP responses.

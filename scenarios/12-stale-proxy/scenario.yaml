@@ -16,7 +16,6 @@ spec:
   steps:
     - at: 0s
       open: node/node-1
-      say: Four web servers run behind a Service.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: proxy_rules
@@ -28,7 +27,6 @@ spec:
             A Service has {endpoints:#ready Pod}. On every node, **kube-proxy** watches it and writes one rule for each
             Pod into the kernel.
     - at: 30s
-      say: The Service works from every node.
       packet: {from: node-1, to: web, times: 10, answered: 10}
       stops:
         - see: packet
@@ -37,7 +35,6 @@ spec:
           title: Connections
           say: A client on {node} opens {sent:#connection}. For each one, the rules of that node pick a Pod at random.
     - at: 40s
-      say: kube-proxy on node-1 loses its connection to the API server. The kubelet does not, so the node stays Ready.
       fault:
         partition: [kube-proxy/node-1, apiserver]
       stops:
@@ -48,7 +45,6 @@ spec:
             kube-proxy on {client_node} loses its connection to the API server. The kubelet does not, so the node stays
             Ready.
     - at: 50s
-      say: The existing rules keep working as long as the Pods do not change.
       packet: {from: node-1, to: web, times: 10, answered: 10}
       stops:
         - see: packet
@@ -58,7 +54,6 @@ spec:
           say: The kernel applies the rules without kube-proxy, so all {sent:#connection} are answered.
           ask:
             question: A rollout replaces every Pod. Which connections fail?
-            after: 8s
             choices:
               - text: Those from all nodes
                 say: Each node has separate rules.
@@ -68,7 +63,6 @@ spec:
               - text: Those to Pods on node-1
                 say: The other nodes have current rules.
     - at: 1m
-      say: A rollout restart replaces every Pod.
       kubectl: rollout restart deployment/web
       stops:
         - see: proxy_stale
@@ -79,7 +73,6 @@ spec:
             The new Pods have new addresses, but kube-proxy on {node} receives no watch events. Its rules still lead to
             {stale_pods:#deleted Pod}.
     - at: 2m
-      say: node-2 routes to the new Pods. node-1 still routes to the IPs of the deleted Pods.
       packet: {from: node-2, to: web, times: 10, answered: 10}
       stops:
         - see: packet
@@ -97,7 +90,6 @@ spec:
           say: On {node}, {failed} of {sent:#connection} go to an address that no Pod has.
           ask:
             question: Where does the API show this problem?
-            after: 20s
             choices:
               - text: Nowhere
                 right: true
@@ -105,7 +97,6 @@ spec:
               - text: In the conditions of node-1
                 say: The kubelet reports those, and it is healthy.
     - at: 3m
-      say: The connection is restored. After its backoff, kube-proxy lists Services and EndpointSlices again.
       fault:
         repair: [kube-proxy/node-1, apiserver]
       stops:
@@ -115,7 +106,6 @@ spec:
           say: >-
             The partition ends. On its next retry, kube-proxy lists the EndpointSlices and rewrites the rules.
     - at: 4m
-      say: The rules on node-1 are up to date again.
       packet: {from: node-1, to: web, times: 10, answered: 10}
       stops:
         - see: packet

@@ -16,7 +16,6 @@ spec:
   steps:
     - at: 0s
       open: controller-manager
-      say: The shop runs four replicas.
       kubectl: apply -f manifests/shop.yaml
       stops:
         - see: deployment.complete
@@ -34,7 +33,6 @@ spec:
             {available_min} must stay **available**: ready to serve traffic.
           note: The settings `maxSurge` and `maxUnavailable` define these limits.
     - at: 30s
-      say: You roll out a new revision. Its readiness probe uses the wrong port.
       kubectl: >-
         patch deployment shop -p '{"spec":{"template":{"spec":{"containers":[{"name":"web","image":"nginx:1.28",
         "readinessProbe":{"httpGet":{"port":8080}}}]}}}}'
@@ -47,7 +45,6 @@ spec:
             the wrong port.
           ask:
             question: The new Pods never become ready. How many of them are created?
-            after: 0s
             choices:
               - text: One
                 say: Deleting an old Pod makes room for a second new one.
@@ -65,7 +62,6 @@ spec:
             keep serving.
           ask:
             question: The rollout makes no progress for a long time. What does Kubernetes do?
-            after: 20s
             choices:
               - text: It restores the old revision
                 say: A Deployment never rolls back automatically.
@@ -83,11 +79,9 @@ spec:
           note: The default deadline is 10 minutes. If the new Pods became ready later, the rollout would continue.
           ask:
             question: Which kubectl rollout command restores the old revision?
-            after: 1m10s
             accept: [undo]
             answer: Run kubectl rollout undo deployment/shop.
     - at: 2m
-      say: You roll back to the previous revision.
       kubectl: rollout undo deployment/shop
       stops:
         - see: deployment.scale-down-unavailable

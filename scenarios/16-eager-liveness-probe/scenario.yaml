@@ -40,7 +40,6 @@ spec:
           note: "The application's log shows no error. The cause is in the Pod's events: `kubectl describe pod`."
           ask:
             question: Does the application get more time to start after each restart?
-            after: 1m30s
             choices:
               - text: "Yes"
                 say: Only the delay before a restart grows. The probe stays the same.
@@ -62,11 +61,9 @@ spec:
             although the application has never crashed.
           ask:
             question: Which kind of probe delays the liveness probe until the application has started?
-            after: 2m50s
             accept: [startup, startupProbe]
             answer: A startup probe. Liveness and readiness probes only begin after it has succeeded.
     - at: 3m
-      say: You add a startup probe that allows two minutes for loading.
       kubectl: apply -f manifests/startup-probe.yaml
       stops:
         - see: kubelet.container.startup-failing

@@ -17,7 +17,6 @@ spec:
   steps:
     - at: 0s
       open: apiserver
-      say: The application tries to list Pods, gets 403 Forbidden, and exits.
       kubectl: apply -f manifests/status-page.yaml
       stops:
         - see: request pod
@@ -49,7 +48,6 @@ spec:
             The status page exits with this error. The node restarts the container of Pod {pod} with longer and longer
             pauses, shown as CrashLoopBackOff.
     - at: 30s
-      say: You create a Role that allows listing Pods.
       kubectl: apply -f manifests/role.yaml
       stops:
         - see: request role
@@ -61,7 +59,6 @@ spec:
           note: Roles are part of **RBAC**, role-based access control. The API server stores them in etcd, its database.
           ask:
             question: Will the status page's next attempt succeed?
-            after: 0s
             choices:
               - text: "No"
                 right: true
@@ -74,7 +71,6 @@ spec:
           title: Still forbidden
           say: Authorization refuses the next attempt, too. The Role has not been granted to any account.
     - at: 1m
-      say: A RoleBinding grants the Role to the ServiceAccount.
       kubectl: apply -f manifests/binding.yaml
       stops:
         - see: request rolebinding
@@ -85,7 +81,6 @@ spec:
           note: A RoleBinding can also name users and groups.
           ask:
             question: Do you need to recreate the Pod for the permission to take effect?
-            after: 0s
             choices:
               - text: No, its token works as it is
                 right: true

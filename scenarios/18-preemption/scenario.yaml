@@ -15,11 +15,9 @@ spec:
   cluster:
     nodes: 2
   until: 2m
-  unfold: [scheduler]
   steps:
     - at: 0s
       open: scheduler
-      say: Four report Pods request 900m CPU each, on two nodes with 2 CPUs each.
       kubectl: apply -f manifests/report.yaml
       stops:
         - see: pod_ready pod
@@ -32,7 +30,6 @@ spec:
             **allocatable** CPU is the most that its Pods can request together.
           note: These Pods create reports. They have a low **priority**, a number that says how important a Pod is.
     - at: 30s
-      say: The checkout Pod requests one CPU. Each node has 200m free.
       kubectl: apply -f manifests/checkout.yaml
       stops:
         - see: created pod/checkout-*
@@ -44,7 +41,6 @@ spec:
           note: A Pod gets its priority from an object called a PriorityClass.
           ask:
             question: How many report Pods must be deleted to make room?
-            after: 0s
             choices:
               - text: One on each node
                 say: The checkout Pod needs room on only one node.
@@ -65,7 +61,6 @@ spec:
           note: The victim gets up to {seconds:duration} to stop, and its request counts until then.
           ask:
             question: A new report Pod replaces the preempted one. What happens to the new Pod?
-            after: 25s
             choices:
               - text: It waits without a node
                 right: true
@@ -82,7 +77,6 @@ spec:
           title: Room is free
           say: The victim has stopped, so the scheduler assigns Pod {pod} to {node}.
     - at: 1m
-      say: The traffic peak is over, and checkout is scaled to zero.
       kubectl: scale deployment/checkout --replicas=0
       stops:
         - see: pod_ended pod

@@ -18,7 +18,6 @@ spec:
   steps:
     - at: 0s
       open: apiserver
-      say: You create a namespace with a ResourceQuota.
       kubectl: apply -f manifests/team.yaml
       stops:
         - see: created resourcequota
@@ -29,7 +28,6 @@ spec:
             A **ResourceQuota** limits what all Pods of a namespace, a named group of objects, may use together. This
             one allows three Pods and one CPU.
     - at: 10s
-      say: The Deployment is accepted, because this quota applies to Pods, not to Deployments.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: created deployment
@@ -47,7 +45,6 @@ spec:
             others.
           ask:
             question: Two Pods are missing. Where do you find the reason?
-            after: 20s
             choices:
               - text: In the events of the Pending Pods
                 say: There are no Pending Pods. They were never created.
@@ -71,7 +68,6 @@ spec:
             condition ReplicaFailure, and retries later.
           note: "`kubectl describe replicaset` shows the reason in an event."
     - at: 40s
-      say: A Pod without a CPU request is rejected, because it cannot be counted against the CPU quota.
       kubectl: apply -f manifests/bare.yaml
       refused: "must specify requests.cpu"
       stops:
@@ -85,7 +81,6 @@ spec:
             is refused.
           ask:
             question: Does a quota of one CPU reserve one CPU for the namespace?
-            after: 10s
             choices:
               - text: "Yes"
                 say: Only the requests of scheduled Pods reserve capacity on a node.
@@ -93,7 +88,6 @@ spec:
                 right: true
                 say: A quota is an upper limit. The nodes may be full before it is reached.
     - at: 1m
-      say: You raise the quota. The ReplicaSet controller does not watch quotas, so it waits for its next retry.
       kubectl: patch resourcequota team -n team -p '{"spec":{"hard":{"pods":"10"}}}'
       stops:
         - after: 1s
@@ -107,7 +101,6 @@ spec:
             The controller does not watch quotas, so it waits for its next retry. That delay doubles after each failure.
           note: It can reach 16 minutes and 40 seconds.
     - at: 1m15s
-      say: A change to the Deployment triggers a new reconcile.
       kubectl: annotate deployment web -n team quota=raised
       stops:
         - see: pod_ready pod
@@ -115,8 +108,9 @@ spec:
           after: 1s
           title: A change triggers it
           say: >-
-            Any change to the Deployment makes the controller try again at once. Pods {pods} are created, and all
-            {replicas} replicas are ready.
+            The annotation is copied to the ReplicaSet, so its controller tries again at once. Pods {pods} are created,
+            and all {replicas} replicas are ready.
+          note: A label on the Deployment would not help, because it does not change the ReplicaSet.
   expect:
     - eventually:
         get: events

@@ -15,7 +15,6 @@ spec:
   until: 2m
   steps:
     - at: 0s
-      say: You create a shop with a ClusterIP Service.
       kubectl: apply -f manifests/shop.yaml
       stops:
         - see: deployment.complete
@@ -32,7 +31,6 @@ spec:
             Pod {marked} on {node} is an **ingress controller**. It accepts HTTP requests from outside the cluster and
             forwards them to Pods.
     - at: 20s
-      say: The ingress controller responds to external requests, but has no routing rules yet.
       packet: {from: outside, to: "http://node-1/"}
       stops:
         - see: client_request
@@ -44,7 +42,6 @@ spec:
             A request from outside reaches the controller. It has no routing rules yet, so it responds with {failure},
             Not Found.
     - at: 30s
-      say: An Ingress routes / to the shop, and /blog to a Service that does not exist yet.
       kubectl: apply -f manifests/ingress.yaml
       stops:
         - see: output
@@ -57,7 +54,6 @@ spec:
             not exist yet.
           ask:
             question: What is the response to a request for /blog?
-            after: 0s
             choices:
               - text: 503 Service Unavailable
                 right: true
@@ -87,7 +83,6 @@ spec:
             A request for `/blog` matches both rules, and the longer path wins. It leads to no Pod, so the controller
             responds with {failure}, Service Unavailable.
     - at: 1m
-      say: You deploy the blog. The Ingress does not change.
       kubectl: apply -f manifests/blog.yaml
       stops:
         - see: endpoints.all-ready
@@ -98,7 +93,6 @@ spec:
             You create the blog's Pod and Service. The controller finds the new endpoint, with no change to the Ingress.
           ask:
             question: A client requests /blog. By default, which path does a controller send to the Pod?
-            after: 0s
             choices:
               - text: /blog
                 right: true

@@ -17,12 +17,10 @@ spec:
   cluster:
     nodes: 3
   until: 1m
-  unfold: [scheduler]
   steps:
     - at: 0s
       open: scheduler
       kubectl: apply -f manifests/small.yaml
-      say: Six Pods request 400m CPU each, on three nodes with 2 CPUs each.
       stops:
         - see: created pod
           figure: scheduler
@@ -33,7 +31,6 @@ spec:
             node for each, which must have that much CPU left.
           ask:
             question: How does the default scheduler place the six Pods?
-            after: 0s
             choices:
               - text: Two on each of the three nodes
                 right: true
@@ -62,7 +59,6 @@ spec:
           say: The Pods are **spread** evenly over the nodes. If one node fails, most of them keep running.
     - at: 20s
       kubectl: apply -f manifests/big.yaml
-      say: The next Pod requests 1800m. The cluster has 3600m CPU free in total.
       stops:
         - see: created pod
           mark: queue
@@ -70,7 +66,6 @@ spec:
           say: Pod {pod} requests {request}. Together, the nodes have {total_free} free.
           ask:
             question: Will the scheduler move small Pods to make room?
-            after: 0s
             choices:
               - text: "Yes"
                 say: The scheduler places each Pod once and never rebalances.

@@ -28,7 +28,6 @@ spec:
             A **Deployment** keeps {replicas:#Pod} of a shop running. Their **image**, the packaged application, is
             `shop:1`, where 1 is the **tag** that names a version.
     - at: 20s
-      say: You roll out version 2, but its image was never pushed.
       kubectl: set image deployment/shop shop=example.com/shop:2
       stops:
         - see: kubelet.container.pulling
@@ -45,7 +44,6 @@ spec:
             that a pull has just failed.
           ask:
             question: Which kubectl command shows the registry's full error message?
-            after: 30s
             accept: [describe, events]
             answer: >-
               kubectl describe pod shows it under Events. There are no logs, because the container has not started.
@@ -67,7 +65,6 @@ spec:
             keeps serving.
           ask:
             question: The missing image is about to be pushed. When does the new Pod start?
-            after: 1m35s
             choices:
               - text: At the kubelet's next retry
                 right: true
@@ -77,7 +74,6 @@ spec:
               - text: Only after you delete it
                 say: The kubelet never stops retrying.
     - at: 2m
-      say: The build finishes and pushes the image.
       registry:
         publish: example.com/shop:2
         size: 40M

@@ -19,7 +19,6 @@ spec:
   steps:
     - at: 0s
       open: node/node-1
-      say: The Pod references a Secret that does not exist.
       kubectl: apply -f manifests/app.yaml
       stops:
         - see: kubelet.container.pulling
@@ -45,7 +44,6 @@ spec:
             **ImagePullBackOff**.
           ask:
             question: You are about to create the Secret. Must you also recreate the Pod?
-            after: 25s
             choices:
               - text: "Yes"
                 say: The Pod already references the Secret. You would only need a new Pod to change that reference.
@@ -53,7 +51,6 @@ spec:
                 right: true
                 say: The kubelet looks up the Secret on every retry.
     - at: 30s
-      say: You create the Secret.
       kubectl: apply -f manifests/secret.yaml
       stops:
         - see: created secret
@@ -72,7 +69,6 @@ spec:
             is now stored on {node}.
           ask:
             question: A second Pod on this node will use the same image, without the Secret. Does it start?
-            after: 55s
             choices:
               - text: "Yes"
                 say: Only older versions of Kubernetes allowed that.
@@ -80,7 +76,6 @@ spec:
                 right: true
                 say: The kubelet recorded that the image required credentials, so it checks with the registry again.
     - at: 90s
-      say: A second Pod on the same node uses the same image, but has no imagePullSecrets.
       kubectl: apply -f manifests/stranger.yaml
       stops:
         - see: pod_bound pod

@@ -54,7 +54,6 @@ spec:
             healthy.
           ask:
             question: The container is about to reach its memory limit. Can the application save its data first?
-            after: 50s
             choices:
               - text: Yes, it gets a warning
                 say: A deleted Pod gets time to exit. A container that exceeds its memory limit does not.
@@ -87,7 +86,6 @@ spec:
           note: The delay doubles after each kill. Only the last state shows that memory is the cause.
           ask:
             question: Would doubling the memory limit fix the problem?
-            after: 3m30s
             choices:
               - text: "No"
                 right: true
@@ -95,7 +93,6 @@ spec:
               - text: "Yes"
                 say: That only helps an application whose memory usage stops growing.
     - at: 4m
-      say: You roll out a version that fixes the leak.
       kubectl: set image deployment/cache cache=example.com/cache:2
       stops:
         - see: deployment.complete

@@ -27,7 +27,6 @@ spec:
             reports to the API that the node is **Ready**.
           note: The runtime here is containerd.
     - at: 30s
-      say: containerd crashes on node-1.
       fault:
         crash: runtime/node-1
       stops:
@@ -37,7 +36,6 @@ spec:
           say: The runtime on node-1 crashes. The kubelet keeps running, but can no longer reach it.
           ask:
             question: What will the status of node-1's Ready condition be?
-            after: 0s
             choices:
               - text: "True"
                 say: A node that cannot start containers is not Ready.
@@ -65,7 +63,6 @@ spec:
             stop with the runtime.
           ask:
             question: What happens if you delete a Pod on node-1 now?
-            after: 1m30s
             choices:
               - text: It stays Terminating and keeps running
                 right: true
@@ -73,7 +70,6 @@ spec:
               - text: It is removed after 30 s
                 say: The kubelet only confirms the deletion after the containers have stopped.
     - at: 2m30s
-      say: containerd is restarted.
       fault:
         restart: runtime/node-1
       stops:

@@ -28,7 +28,6 @@ spec:
             values. The ConfigMap `settings` does not exist.
           ask:
             question: What does kubectl logs show for this Pod?
-            after: 20s
             choices:
               - text: "An error: the container has not started"
                 right: true
@@ -42,7 +41,6 @@ spec:
             and retries about every ten seconds.
           note: The status is CreateContainerConfigError. Nothing has crashed, so the delay does not grow.
     - at: 30s
-      say: You create the ConfigMap, but its key is misspelled.
       kubectl: create configmap settings --from-literal=colour=blue
       stops:
         - see: created configmap
@@ -55,7 +53,6 @@ spec:
             The kubelet retries, and fails again. The Pod needs the key `color`, but the ConfigMap spells it `colour`.
           note: The status is the same as before. `kubectl describe pod` shows the message that names the key.
     - at: 1m
-      say: You add the correct key.
       kubectl: >-
         patch configmap settings --type=merge -p '{"data":{"color":"blue"}}'
       stops:
@@ -65,7 +62,6 @@ spec:
           say: You add the key `color`. The Pod itself is unchanged, and waits for the kubelet's next retry.
           ask:
             question: Suppose the value changes later, while the container runs. When does the application see it?
-            after: 45s
             choices:
               - text: Within about a minute of the change
                 say: That applies to a ConfigMap that is mounted as a volume.

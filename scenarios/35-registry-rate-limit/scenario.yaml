@@ -19,7 +19,6 @@ spec:
   steps:
     - at: 0s
       open: node/node-1
-      say: Both nodes pull the web server image, and one also pulls the cache image. That makes three pulls.
       kubectl:
         - apply -f manifests/web.yaml
         - create deployment cache --image=memcached:1.6
@@ -41,7 +40,6 @@ spec:
           note: The real limit allows more pulls, in a longer period.
           ask:
             question: The next Pod needs a fourth pull. What will it show?
-            after: 25s
             choices:
               - text: Pending, with FailedScheduling
                 say: The scheduler does not contact registries.
@@ -51,7 +49,6 @@ spec:
               - text: CrashLoopBackOff
                 say: That status only applies to a container that has already run.
     - at: 30s
-      say: A new Deployment needs another image.
       kubectl: create deployment queue --image=nats:2
       stops:
         - see: pod_waits pod
@@ -69,7 +66,6 @@ spec:
             The **kubelet**, the agent on {node}, waits {timer:duration} before it tries again. The status meanwhile is
             **ImagePullBackOff**, just as for a misspelled image name.
     - at: 1m
-      say: The web server image is cached on the nodes, so another replica starts without a pull.
       kubectl: scale deployment/web --replicas=3
       stops:
         - see: pod_ready pod/web-*
@@ -80,7 +76,6 @@ spec:
           note: The Pod's `imagePullPolicy` decides this. Here it is `IfNotPresent`.
           ask:
             question: With which imagePullPolicy would the third web server also have needed the registry?
-            after: 30s
             accept: [Always]
             answer: With Always, which is the default for images with the tag latest.
         - see: pod_waits pod/queue-*

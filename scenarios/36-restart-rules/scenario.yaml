@@ -39,7 +39,6 @@ spec:
           note: Kubernetes gives 42 no special meaning. The application's author chose it.
           ask:
             question: The Pod patient will exit with code 42. Where does its container run next?
-            after: 0s
             choices:
               - text: In the same Pod
                 right: true
@@ -71,7 +70,6 @@ spec:
             rule of `work` is **RestartAllContainers**.
           ask:
             question: A rule with RestartAllContainers restarts a Pod. Does its init container run again?
-            after: 58s
             choices:
               - text: "Yes"
                 right: true

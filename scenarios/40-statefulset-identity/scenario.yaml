@@ -17,7 +17,6 @@ spec:
   steps:
     - at: 0s
       open: controller-manager
-      say: A StatefulSet runs a database with two replicas. Each PVC is bound before its Pod starts.
       kubectl: apply -f manifests/db.yaml
       stops:
         - see: pod_bound pod/db-0
@@ -34,7 +33,6 @@ spec:
             Each Pod has a separate **PersistentVolumeClaim** (PVC), a request for storage. Its data stays there when
             the Pod is deleted.
     - at: 2m
-      say: You delete db-0. Its replacement has the same name and uses the same PVC.
       kubectl: delete pod db-0
       stops:
         - see: deleted pod/db-0
@@ -47,7 +45,6 @@ spec:
             The new Pod {pod} is also called db-0, and uses the same PVC. This is the **stable identity** of a
             StatefulSet.
     - at: 3m
-      say: The node with both Pods fails. The control plane cannot tell whether the databases are still running.
       fault: {crash: node-2}
       stops:
         - see: fault
@@ -63,7 +60,6 @@ spec:
           say: Pods {pods} have been evicted, and are Terminating. A Deployment would have replaced them at once.
           ask:
             question: Both Pods are Terminating, but no replacements are created. Why not?
-            after: 6m30s
             choices:
               - text: Their names are still in use
                 right: true
@@ -81,7 +77,6 @@ spec:
           note: "`kubectl delete --force` removes a Pod from the API without waiting for its node."
           ask:
             question: What is the risk of --force if the node is running but unreachable?
-            after: 0s
             choices:
               - text: None, because it kills the container
                 say: It only removes the Pod object from the API.
@@ -91,7 +86,6 @@ spec:
               - text: The data on the volume is deleted
                 say: The PVC and its data are kept.
     - at: 10m
-      say: An administrator confirms that node-2 is powered off and force deletes both Pods.
       kubectl:
         - delete pod db-0 --force --grace-period=0
         - delete pod db-1 --force --grace-period=0

@@ -26,7 +26,6 @@ spec:
   steps:
     - at: 0s
       open: controller-manager
-      say: You create three Jobs.
       kubectl: apply -f manifests/jobs.yaml
       stops:
         - see: pod_ready pod/flaky-*
@@ -40,7 +39,6 @@ spec:
           note: "`backoffLimit` is the number of retries."
           ask:
             question: The Job flaky has backoffLimit 3. How many Pods will it create?
-            after: 0s
             accept: [4, four]
             answer: "Four: the first attempt and three retries."
         - see: job.finished job/hopeless
@@ -76,7 +74,6 @@ spec:
             more Pods.
           ask:
             question: Why do the failed Pods still exist?
-            after: 1m50s
             choices:
               - text: They reserve resources
                 say: A terminated Pod reserves no CPU or memory.

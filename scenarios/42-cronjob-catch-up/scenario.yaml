@@ -40,7 +40,6 @@ spec:
           say: The Pod has completed, and the controller waits for 9:10. In a moment, the controller manager will crash.
           ask:
             question: The controller manager is down. Which component starts the report for 9:10?
-            after: 0s
             choices:
               - text: None, the run is missed
                 right: true
@@ -50,7 +49,6 @@ spec:
               - text: The scheduler
                 say: The scheduler assigns Pods to nodes. It does not run anything on a timetable.
     - at: 6m
-      say: The first report has run. Now the controller manager crashes.
       fault: {crash: controller-manager}
       stops:
         - see: fault
@@ -65,7 +63,6 @@ spec:
           say: >-
             It is almost 9:26, and the last run is still that of 9:05. No Job was created at 9:10, 9:15, 9:20 or 9:25.
     - at: 26m
-      say: The controller manager is restarted.
       fault: {restart: controller-manager}
       stops:
         - see: created job
@@ -77,7 +74,6 @@ spec:
             skipped.
           ask:
             question: Which field would skip a run that is more than 30 seconds late?
-            after: 0s
             choices:
               - text: activeDeadlineSeconds
                 say: That limits how long a Job may run.

@@ -17,7 +17,6 @@ spec:
   steps:
     - at: 0s
       open: controller-manager
-      say: You start with 60 queued messages, two workers and an HPA.
       kubectl:
         - apply -f manifests/queue-60.yaml
         - apply -f manifests/worker.yaml
@@ -39,11 +38,9 @@ spec:
             per worker with its target of {target_value}.
           ask:
             question: The queue grows to 300 messages. The target is 30 per worker. How many workers will there be?
-            after: 0s
             accept: [10, ten]
             answer: Ten. The HPA scales up in steps, one every 15 s.
     - at: 2m
-      say: The queue grows to 300 messages.
       kubectl: apply -f manifests/queue-300.yaml
       stops:
         - see: hpa.scale-limited hpa
@@ -61,7 +58,6 @@ spec:
             Within half a minute, the replicas have caught up with the load. {replicas} workers have {usage}
             messages each.
     - at: 5m
-      say: The queue drops back to 60 messages.
       kubectl: apply -f manifests/queue-60.yaml
       stops:
         - see: hpa.stabilized deployment
@@ -72,7 +68,6 @@ spec:
             The queue is short again, and {recommended} workers would be enough. But the solid line stays at {replicas}.
           ask:
             question: The queue is short again, but ten workers are still running. Why?
-            after: 2m
             choices:
               - text: Scale-down has a stabilization window
                 right: true

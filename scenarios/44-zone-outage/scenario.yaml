@@ -21,7 +21,6 @@ spec:
   steps:
     - at: 0s
       open: controller-manager
-      say: A topology spread constraint distributes six Pods over three zones.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: deployment.complete
@@ -36,16 +35,14 @@ spec:
           mark: pod/web-*
           title: The Pods are spread
           say: >-
-            The Deployment has a **topology spread constraint**, which makes the scheduler put equally many Pods in each
-            zone.
-          note: Without it, nothing limits how many Pods one zone has.
+            The Deployment has a **topology spread constraint**, which makes the scheduler prefer the zone with the
+            fewest of its Pods.
+          note: With `ScheduleAnyway`, as here, this is only a preference. `DoNotSchedule` would enforce it.
           ask:
             question: Zone b loses power. How many of the six Pods keep serving?
-            after: 0s
             accept: [4, four]
             answer: Four. Each zone had two Pods.
     - at: 1m
-      say: Zone b loses power.
       fault: {crash: b-1}
       stops: []
     - at: 1m
@@ -81,15 +78,13 @@ spec:
             again.
           ask:
             question: Power is restored in zone b. Do Pods move back there?
-            after: 0s
             choices:
               - text: Yes, to restore the spread
-                say: That requires a new rollout or a descheduler.
+                say: Kubernetes never moves a Pod. Only new Pods can be placed there.
               - text: No, they stay where they are
                 right: true
                 say: Spread constraints are only evaluated when a Pod is scheduled.
     - at: 10m
-      say: Power is restored in zone b.
       fault: {restart: b-1}
       stops: []
     - at: 10m
@@ -100,8 +95,8 @@ spec:
           mark: node/b-*
           title: Zone b stays empty
           say: >-
-            The nodes are Ready, but they have no Pods. The constraint applies only when a Pod is scheduled, so the next
-            rollout restores the spread.
+            The nodes are Ready, but they have no Pods. The constraint applies only when a Pod is scheduled.
+          note: Even a rollout may leave the zones uneven, because the old Pods still count while it runs.
   expect:
     - eventually:
         get: deployment/web

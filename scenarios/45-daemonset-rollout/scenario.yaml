@@ -24,7 +24,6 @@ spec:
   steps:
     - at: 0s
       open: controller-manager
-      say: The DaemonSet runs one agent on each of four nodes.
       kubectl: apply -f manifests/agent.yaml
       stops:
         - see: daemonset.in-sync
@@ -33,7 +32,6 @@ spec:
           title: One Pod on each node
           say: A **DaemonSet** runs one Pod on every node, such as a monitoring agent. This cluster has {nodes:#node}.
     - at: 1m
-      say: You roll out version 2. maxUnavailable is 1, so the nodes are updated one at a time.
       kubectl: set image daemonset/agent agent=example.com/agent:2
       stops:
         - see: deleted pod
@@ -54,7 +52,6 @@ spec:
           say: Node by node, all agents have been replaced. Next, you roll out version 3, which never becomes ready.
           ask:
             question: What prevents a version that never becomes ready from reaching all four nodes?
-            after: 0s
             choices:
               - text: Readiness and maxUnavailable
                 right: true
@@ -64,7 +61,6 @@ spec:
               - text: The rollout's progress deadline
                 say: A DaemonSet has no progress deadline.
     - at: 3m
-      say: You roll out version 3, which never becomes ready.
       kubectl: set image daemonset/agent agent=example.com/agent:3
       stops:
         - see: kubelet.container.not-ready
@@ -81,11 +77,9 @@ spec:
             rollout is stuck.
           ask:
             question: You roll back to version 2. How many Pods does that replace?
-            after: 0s
             accept: [1, one]
             answer: One. The other three still run version 2.
     - at: 6m
-      say: You roll back to version 2.
       kubectl: rollout undo daemonset/agent
       stops:
         - see: pod_ready pod

@@ -16,7 +16,6 @@ spec:
   until: 20m
   steps:
     - at: 0s
-      say: One Pod requests almost half of the node's CPU.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: pod_ready pod
@@ -30,7 +29,6 @@ spec:
           note: The Cluster Autoscaler is a program that adds and removes nodes.
           ask:
             question: What causes the Cluster Autoscaler to add nodes?
-            after: 0s
             choices:
               - text: High CPU usage on the node
                 say: It does not consider actual usage.
@@ -40,7 +38,6 @@ spec:
               - text: The number of replicas
                 say: Six small Pods would not need another node.
     - at: 1m
-      say: You scale to six replicas, but only two fit on the node.
       kubectl: scale deployment web --replicas=6
       stops:
         - see: scheduler.insufficient-resources
@@ -69,7 +66,6 @@ spec:
           title: The Pods are scheduled
           say: The scheduler assigns Pods {pods} to the new nodes. All {replicas} replicas are ready.
     - at: 6m
-      say: You scale to zero replicas for the night.
       kubectl: scale deployment web --replicas=0
       stops:
         - see: gone pod
@@ -80,7 +76,6 @@ spec:
           say: You scale to zero for the night. The new nodes are empty, but they are still there.
           ask:
             question: The new nodes are empty. Why have they not been removed?
-            after: 3m
             choices:
               - text: They must be unneeded for ten minutes
                 right: true

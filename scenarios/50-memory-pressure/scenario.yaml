@@ -22,7 +22,6 @@ spec:
   steps:
     - at: 0s
       open: node/node-1
-      say: You deploy a shop whose Pods have memory requests and limits that cover their usage.
       kubectl: apply -f manifests/shop.yaml
       stops:
         - see: deployment.complete
@@ -35,7 +34,6 @@ spec:
             it cannot exceed.
           note: Here both are 200Mi, and the Pods use much less.
     - at: 30s
-      say: You deploy a report generator with no requests, so it fits on any node.
       kubectl: apply -f manifests/report.yaml
       stops:
         - see: pod_ready pod
@@ -48,7 +46,6 @@ spec:
             memory every second.
           ask:
             question: When memory runs low, the node stops a Pod. Which one?
-            after: 0s
             choices:
               - text: The report generator
                 right: true
@@ -76,7 +73,7 @@ spec:
           mark: unscheduled
           title: The replacement waits
           say: The replacement, Pod {pod}, gets no node. node-1 has a **taint**, a mark that keeps Pods away.
-          note: This taint only keeps away Pods that have no requests and no limits. Their **QoS class** is BestEffort.
+          note: This taint keeps away every new Pod that does not tolerate it. The Pods of a DaemonSet do.
         - after: 2m
           mark: node/node-1
           title: A waiting period
@@ -90,7 +87,6 @@ spec:
           say: The condition and the taint are removed. Pod {pod} starts, and has the same leak.
           ask:
             question: What would a memory limit of 300Mi have changed?
-            after: 10m
             choices:
               - text: The kubelet evicts the Pod sooner
                 say: Linux enforces a memory limit by killing the container. The Pod is not evicted.

@@ -13,7 +13,6 @@ spec:
   cluster:
     nodes: 1
   until: 2m
-  unfold: [kubelet]
   steps:
     - at: 0s
       open: node/node-1
@@ -34,7 +33,6 @@ spec:
             command. Then it sends **SIGTERM**, a signal that asks the process to exit.
           ask:
             question: The shell in the Pod deaf ignores SIGTERM. How will it be stopped?
-            after: 25s
             choices:
               - text: It is killed right after SIGTERM
                 say: The kubelet first gives it time to exit.
@@ -44,7 +42,6 @@ spec:
               - text: It is not stopped
                 say: The kubelet sends SIGKILL, a signal that cannot be ignored.
     - at: 30s
-      say: You delete all three Pods. Each has a different grace period.
       kubectl: delete pod polite deaf late --wait=false
       stops:
         - see: deleted pod
@@ -65,7 +62,6 @@ spec:
             SIGTERM yet.
           ask:
             question: Does the kubelet wait for a preStop hook that takes longer than the grace period?
-            after: 2s
             choices:
               - text: "Yes"
                 say: The hook and the application share the grace period.

@@ -27,7 +27,6 @@ spec:
             as files, but this ConfigMap does not exist.
           ask:
             question: The ConfigMap of a volume is missing. Does the container start?
-            after: 0s
             choices:
               - text: It starts without the files
                 say: That only happens if the volume is marked as optional.
@@ -43,7 +42,6 @@ spec:
             **ContainerCreating**, which does not look like an error.
           ask:
             question: The Pod stays in ContainerCreating. Which kubectl command shows the reason?
-            after: 10s
             accept: [describe, events]
             answer: kubectl describe pod lists the Pod's events. The event FailedMount names the missing ConfigMap.
         - see: kubelet.volume.missing-source
@@ -58,7 +56,6 @@ spec:
           say: The delay doubles after each failure, and is now {wait:duration}. It can grow to about two minutes.
           ask:
             question: You are about to create the ConfigMap. What else do you need to do?
-            after: 55s
             choices:
               - text: Delete the Pod
                 say: That is not necessary. It would only skip the wait for the next retry.
@@ -66,7 +63,6 @@ spec:
                 right: true
                 say: The kubelet mounts the ConfigMap at its next retry.
     - at: 60s
-      say: You check the events and create the missing ConfigMap.
       kubectl: create configmap app-settings --from-literal=colour=blue
       stops:
         - see: created configmap

@@ -20,7 +20,6 @@ spec:
   steps:
     - at: 10s
       open: node/node-1
-      say: You find a Pod that has no Deployment, and delete it.
       kubectl: delete pod gateway-node-1 --wait=false
       stops:
         - see: remark
@@ -30,7 +29,6 @@ spec:
           say: "Pod {marked} has no Deployment: its owner is the node. You want to get rid of it with `kubectl delete`."
           ask:
             question: You delete this Pod. What happens to its container?
-            after: 0s
             choices:
               - text: It is stopped permanently
                 say: A static Pod cannot be controlled through the API.
@@ -57,7 +55,6 @@ spec:
             see, the **mirror Pod**.
           note: With kubeadm, the control plane itself runs as static Pods.
     - at: 60s
-      say: You drain its node.
       kubectl: drain node-1 --ignore-daemonsets
       stops:
         - see: node_cordoned node
@@ -67,7 +64,6 @@ spec:
             `kubectl drain` marks the node as cordoned and removes its Pods. It skips mirror Pods, so this one stays.
           ask:
             question: The Pod is still running. How do you remove it?
-            after: 30s
             choices:
               - text: Run kubectl delete pod with --force
                 say: That also deletes only the mirror Pod.

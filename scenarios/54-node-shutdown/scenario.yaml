@@ -32,7 +32,6 @@ spec:
           note: The kubelet's setting is `shutdownGracePeriod`.
           ask:
             question: node-1 shuts down. When are its Pods replaced?
-            after: 0s
             choices:
               - text: After almost six minutes
                 say: That applies to a node that stops without reporting it.
@@ -40,7 +39,6 @@ spec:
                 right: true
                 say: The kubelet reports them as terminated, so the ReplicaSet controller replaces them.
     - at: 30s
-      say: node-1 shuts down. Its kubelet reports the shutdown and terminates its Pods first.
       fault: {stop: node-1}
       stops:
         - see: condition_changed node/node-1
@@ -62,7 +60,6 @@ spec:
           note: The old Pod stays in the API with the phase Failed.
           ask:
             question: node-2 shuts down without this setting. When are its Pods replaced?
-            after: 0s
             choices:
               - text: Only when the node comes back
                 say: They are evicted after they have tolerated the taint for 300 s.
@@ -72,7 +69,6 @@ spec:
               - text: Also within a few seconds
                 say: The kubelet does not report that they have stopped.
     - at: 2m
-      say: node-2 shuts down. Its kubelet does not report the shutdown.
       fault: {stop: node-2}
       stops:
         - see: fault

@@ -24,13 +24,11 @@ spec:
   steps:
     - at: 0s
       open: etcd
-      say: At first, the link from the leader to etcd-1 is slow. A write does not wait for that member.
       fault:
         slow: [etcd-2, etcd-1]
         latency: 50ms
       stops: []
     - at: 1.5s
-      say: Three web servers receive ten requests per second.
       kubectl: apply -f manifests/web.yaml
       stops:
         - figure: raft
@@ -73,39 +71,18 @@ spec:
             does the API server get its response.
           note: The leader does not wait for etcd-1, which receives the entry later.
     - at: 5s
-      say: The link to etcd-1 is fast again.
       fault:
         repair: [etcd-2, etcd-1]
       stops: []
     - at: 1m
-      say: The machine of the leader, etcd-2, is powered off.
       fault:
         crash: etcd-2
-      ask:
-        - question: What do clients of the web servers notice?
-          choices:
-            - text: An outage during the election
-              say: Only requests to the Kubernetes API have to wait for the election.
-            - text: Nothing, all requests succeed
-              right: true
-              say: Application traffic depends on neither etcd nor the API server.
-        - question: The write timed out. What does that tell you about its outcome?
-          after: 9s
-          choices:
-            - text: It will be applied later
-              say: Only if it reached the Raft log of the new leader.
-            - text: It was not applied
-              say: A rejection would guarantee that, but a timeout does not.
-            - text: The outcome is unknown
-              right: true
-              say: It may have been committed with only the response lost. Read the object before you retry.
       stops:
         - see: raft.stopped
           title: The leader fails
           say: The machine of the leader, {name}, is powered off. The followers do not know that yet.
           note: Running Pods do not depend on etcd, so the web servers keep answering.
     - after: 0s
-      say: At the same moment, you scale the Deployment. The write is forwarded to the failed leader.
       kubectl: scale deployment/web --replicas=5
       refused: "etcdserver: request timed out, possibly due to previous leader failure"
       stops:
@@ -160,7 +137,6 @@ spec:
             committed, so check before you retry.
           note: The newer log entries are routine writes, such as the nodes' Leases.
     - at: 1m10s
-      say: After a timeout, check whether the write was applied and then retry. There is a new leader by now.
       kubectl: scale deployment/web --replicas=5
       stops:
         - see: raft_message
@@ -177,7 +153,6 @@ spec:
               - text: Lead again
                 say: Its term is over, and its log is incomplete.
     - at: 1m30s
-      say: The machine is back. etcd-2 rejoins as a follower and receives the log entries that it missed.
       fault:
         restart: etcd-2
       stops:

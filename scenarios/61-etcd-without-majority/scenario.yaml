@@ -23,7 +23,6 @@ spec:
   steps:
     - at: 0s
       open: etcd
-      say: Three web servers receive ten requests per second.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: deployment.complete
@@ -35,7 +34,6 @@ spec:
             others, as an entry in their **logs**.
           note: A **term** is a numbered period with at most one leader. Each cell is an entry, and shows its term.
     - at: 1m
-      say: One member fails. The other two are still a quorum, so etcd keeps working.
       fault:
         crash: etcd-1
       stops:
@@ -53,7 +51,6 @@ spec:
             You scale a Deployment. The write is **committed**, or final, because a **quorum** has stored it: more than
             half of the members.
     - at: 1m20s
-      say: A second member fails.
       fault:
         crash: etcd-2
       stops:
@@ -62,7 +59,6 @@ spec:
           say: "{name} fails, too. The last member has all the data."
           ask:
             question: The cluster runs web servers. What still works with one of three etcd members?
-            after: 0s
             choices:
               - text: Nothing at all
                 say: Running containers do not use etcd.
@@ -77,7 +73,6 @@ spec:
           say: "{name} asks for votes to become the leader, but has only {votes} of the {quorum} that it needs."
           note: It cannot tell whether the others are down, or only unreachable and still committing writes.
     - at: 1m30s
-      say: The last member has all the data, but it cannot commit a write without a quorum.
       kubectl: scale deployment/web --replicas=5
       refused: "etcdserver: request timed out"
       stops:
@@ -95,7 +90,6 @@ spec:
             The web servers still run and answer every request. But nothing can change: no Pod is created or replaced.
           note: A kubelet still restarts a crashed container.
     - at: 1m50s
-      say: One member returns. Quorum is restored, a leader is elected, and the control plane resumes.
       fault:
         restart: etcd-2
       stops:
@@ -115,11 +109,9 @@ spec:
           say: You repeat the command, and {running} members commit the write.
           ask:
             question: How many failures could an etcd cluster with four members tolerate?
-            after: 1m
             accept: [1, one]
             answer: One, the same as with three members. The quorum of four members is three.
     - at: 3m
-      say: The third member returns, so etcd can tolerate one failure again.
       fault:
         restart: etcd-1
       stops:

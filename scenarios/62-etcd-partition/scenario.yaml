@@ -32,7 +32,6 @@ spec:
           say: >-
             An entry is **committed**, or final, when a **quorum** has stored it: {quorum} of the {members} members.
     - at: 1m
-      say: The leader, etcd-2, can no longer reach the other members. All three keep running.
       fault:
         partition: [etcd-2, etcd-0]
         oneWay: true
@@ -51,7 +50,6 @@ spec:
             all members keep running.
           ask:
             question: Which side can commit writes during the partition?
-            after: 0s
             choices:
               - text: The side with the old leader
                 say: The leader needs a second member to store every write.
@@ -67,7 +65,6 @@ spec:
             The leader still receives writes, and appends them to its log. No other member stores them, so they are not
             committed.
     - at: 1m1.2s
-      say: The old leader has appended two writes that it cannot commit. Now nothing reaches it either.
       fault:
         partition: [etcd-2, etcd-0]
       stops: []
@@ -85,7 +82,6 @@ spec:
           title: The old leader steps down
           say: "{name} has had no answer from a quorum for too long, so it stops acting as leader."
     - at: 1m5s
-      say: The two connected members have a quorum and a new leader, so writes succeed.
       kubectl: scale deployment/web --replicas=5
       stops:
         - see: raft_message
@@ -95,7 +91,6 @@ spec:
           say: You scale a Deployment. The API server uses the connected members, which commit the write.
           ask:
             question: The partition ends. What happens to a write that is only in the old leader's log?
-            after: 55s
             choices:
               - text: It is discarded
                 right: true
@@ -103,7 +98,6 @@ spec:
               - text: It is merged
                 say: etcd does not merge logs. The new leader's log overwrites uncommitted entries.
     - at: 2m
-      say: The partition ends. The old leader sees a higher Raft term and follows the new leader.
       fault:
         repair: [etcd-2, etcd-0]
       stops:

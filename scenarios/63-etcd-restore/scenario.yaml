@@ -32,7 +32,6 @@ spec:
             etcd numbers every write, and Kubernetes calls that number the **resourceVersion**. A **watch** sends the
             cache every change with a higher number than its own.
     - at: 30s
-      say: The nightly backup saves a snapshot of etcd.
       etcd: save
       stops:
         - see: etcd_saved
@@ -40,7 +39,6 @@ spec:
           title: A snapshot
           say: A backup saves a **snapshot** of etcd, with all objects at resourceVersion {revision}.
     - at: 1m
-      say: After the backup, you deploy a shop.
       kubectl: apply -f manifests/shop.yaml
       stops:
         - see: deployment.complete
@@ -53,7 +51,6 @@ spec:
           ask:
             question: >-
               etcd is about to be restored from the snapshot, which has no shop. What happens to the shop's containers?
-            after: 28s
             choices:
               - text: They keep running
                 right: true
@@ -61,7 +58,6 @@ spec:
               - text: They are stopped
                 say: The nodes would have to receive a watch event for the deletion.
     - at: 1m30s
-      say: All etcd members lose their data. An administrator restores the snapshot but restarts nothing else.
       etcd: restore
       stops:
         - see: etcd_restored
@@ -71,12 +67,10 @@ spec:
             etcd loses its data, and an administrator restores the snapshot. Pods {stale_pods} no longer exist, and the
             resourceVersion goes back to {stored_version}.
     - at: 1m35s
-      say: The shop is still in every cache, but it no longer exists in etcd, so it cannot be updated.
       kubectl: scale deployment/shop --replicas=3
       refused: not found
       stops: []
     - at: 1m36s
-      say: Its containers are still running, because the kubelets have received no watch event.
       packet: {from: node-1, to: shop, times: 10, answered: 10}
       stops:
         - mark: cache
@@ -85,7 +79,6 @@ spec:
             A restore sends no watch events, so the cache still has Pods {stale_pods}: it is **stale**. The nodes'
             caches are stale too, so the containers keep running.
     - at: 1m40s
-      say: Objects from the snapshot can be updated, but the controllers wait for higher revisions and miss the change.
       kubectl: scale deployment/web --replicas=5
       stops:
         - see: command
@@ -97,7 +90,6 @@ spec:
             sends it.
           ask:
             question: No controller reacts. What would fix that?
-            after: 15s
             choices:
               - text: Running the command again
                 say: The change is already stored.
@@ -107,7 +99,6 @@ spec:
               - text: Restarting the web server Pods
                 say: The problem is in the caches of the control plane.
     - at: 2m
-      say: The administrator starts over and first stops the controllers, so that they do not act on stale caches.
       fault:
         stop: controller-manager
       stops:
@@ -119,9 +110,6 @@ spec:
             The administrator starts over, and first stops the controller manager, so that it cannot act on its stale
             cache.
     - after: 1s
-      say: >-
-        This time the restore bumps the revision above any earlier value and marks older revisions as compacted. Every
-        watch fails, and every cache relists.
       etcd: restore --bump-revision
       stops:
         - see: etcd_restored
@@ -133,9 +121,6 @@ spec:
             watch fails, so every component reads all objects again.
           note: The nodes find that the shop's Pods are missing, and stop their containers.
     - after: 9s
-      say: >-
-        The controller manager restarts. The restored Lease names a different leader, so it waits for that Lease to
-        expire.
       fault:
         restart: controller-manager
       stops:

@@ -44,7 +44,6 @@ spec:
             **space quota**, 2 GB by default.
           ask:
             question: One member is about to reach its quota. The other two have free space. Will writes still succeed?
-            after: 55s
             choices:
               - text: No, all members reject them
                 right: true
@@ -52,7 +51,6 @@ spec:
               - text: Yes, two of three are enough
                 say: Two members are enough if the third has failed, but they do not override its alarm.
     - at: 1m
-      say: The database of one member reaches its quota.
       fault:
         fill: etcd-0
       stops:
@@ -64,7 +62,6 @@ spec:
             One member reaches its quota, and raises the **NOSPACE alarm**. All members must store the same data, so
             etcd as a whole is full.
     - after: 1s
-      say: All members reject writes, even a change to the replica count.
       kubectl: scale deployment/web --replicas=5
       refused: "etcdserver: mvcc: database space exceeded"
       stops:
@@ -83,7 +80,6 @@ spec:
           say: Nothing can be scaled or repaired. But the running Pods still answer every request of their visitors.
           ask:
             question: You will delete an object. Is that enough to allow writes again?
-            after: 8s
             choices:
               - text: "Yes"
                 say: The old versions still take space, and the alarm stays on until an administrator turns it off.
@@ -91,7 +87,6 @@ spec:
                 right: true
                 say: An administrator must remove old versions, shrink the database file, and turn off the alarm.
     - at: 1m10s
-      say: A delete still works, as long as the object does not have to be updated first.
       kubectl: delete configmap/settings
       stops:
         - see: output
@@ -109,7 +104,6 @@ spec:
             that is left for the next one.
           note: When it ends, a node is normally marked as failed. But that is a write, too.
     - at: 1m30s
-      say: An administrator compacts the history, defragments the database, and disarms the alarm.
       fault:
         free: etcd-0
       stops:

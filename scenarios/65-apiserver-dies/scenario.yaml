@@ -27,7 +27,6 @@ spec:
             is connected to one of them.
           ask:
             question: apiserver-0 is about to crash. What must apiserver-1 do before it can serve its clients?
-            after: 55s
             choices:
               - text: Copy the data
                 say: The data is in etcd.
@@ -41,7 +40,6 @@ spec:
           say: >-
             Both API servers store their objects in the same database, **etcd**. So any of them can answer any request.
     - at: 1m
-      say: One API server process crashes. Its machine refuses connections, so clients notice immediately.
       fault:
         crash: apiserver/apiserver-0
       stops:
@@ -59,14 +57,12 @@ spec:
             After {elapsed:duration}, its clients, such as the controller manager, are connected to apiserver-1. This
             switch is called **failover**.
     - at: 1m5s
-      say: The other API server handles the request.
       kubectl: scale deployment/web --replicas=5
       stops:
         - see: deployment.complete
           title: One is enough
           say: You scale to {replicas} Pods, and they start as usual. One API server is enough.
     - at: 1m30s
-      say: The first API server restarts. Clients keep their existing connections to the second.
       fault:
         restart: apiserver/apiserver-0
       stops:
@@ -76,7 +72,6 @@ spec:
           title: Connections stay
           say: apiserver-0 restarts. Every component keeps its working connection to apiserver-1.
     - at: 2m
-      say: Now the machine of the second API server fails. Its clients get no error and must wait for a timeout.
       fault:
         crash: apiserver-1
       stops:
@@ -98,7 +93,6 @@ spec:
             for apiserver-1.
           ask:
             question: The controller manager is still connected to the failed machine. Will it miss this change?
-            after: 0s
             choices:
               - text: No, it receives it late
                 right: true

@@ -16,7 +16,6 @@ spec:
   steps:
     - at: 0s
       open: controller-manager
-      say: A Deployment runs three web servers.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: deployment.complete
@@ -27,7 +26,6 @@ spec:
             A **ReplicaSet** stores the **desired state**: {desired:#Pod} should run. A **controller** compares that
             with the Pods that exist, and removes any difference.
     - at: 30s
-      say: The controller manager is stopped.
       fault:
         stop: controller-manager
       stops:
@@ -38,7 +36,6 @@ spec:
             You stop the **controller manager**, the process that runs all built-in controllers. The Pods keep running.
           ask:
             question: What will kubectl scale print now?
-            after: 8s
             choices:
               - text: deployment.apps/web scaled
                 right: true
@@ -48,7 +45,6 @@ spec:
               - text: A connection refused error
                 say: kubectl only connects to the API server, which is running.
     - at: 40s
-      say: You scale to five replicas. The API server stores the desired state, but no controller reconciles it.
       kubectl: scale deployment/web --replicas=5
       stops:
         - see: scaled deployment
@@ -60,7 +56,6 @@ spec:
             The API server stores {new} replicas in the Deployment. No controller copies that number to its ReplicaSet,
             which stays at {desired}, and no Pod is created.
     - at: 50s
-      say: A standalone Pod needs no controller, only the scheduler and a kubelet.
       kubectl: run alone --image=nginx:1.27
       stops:
         - see: pod_ready pod
@@ -70,7 +65,6 @@ spec:
             You create Pod {pod} directly, and it starts. That needs only the **scheduler**, which chooses a node, and
             the node's agent, the **kubelet**.
     - at: 1m
-      say: node-2 fails. No controller is running to mark the node or evict its Pods.
       fault:
         crash: node-2
       stops:
@@ -81,7 +75,6 @@ spec:
           say: "{failed_node} is powered off. Its kubelet stops sending **heartbeats**, its regular reports to the API."
           ask:
             question: After 90 s without a heartbeat, what does kubectl get nodes show for node-2?
-            after: 1m30s
             choices:
               - text: It is not listed
                 say: The Node object has not been deleted.
@@ -97,7 +90,6 @@ spec:
             Normally, a controller marks the node after {grace:duration}. Now it still shows as Ready, and clients are
             still sent to a stopped Pod.
     - at: 3m
-      say: The controller manager restarts and reconciles the actual state with the desired state.
       fault:
         restart: controller-manager
       stops:

@@ -21,7 +21,6 @@ spec:
       failed: {max: 2}
   steps:
     - at: 0s
-      say: Three web servers receive a steady stream of requests.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: deployment.complete
@@ -37,7 +36,6 @@ spec:
           say: Visitors send requests to the {ready} web servers. Each letter is the Pod that has answered one request.
           ask:
             question: The only API server is about to be stopped. What do visitors of the web servers notice?
-            after: 28s
             choices:
               - text: Their connections are refused
                 say: Application traffic does not pass through the API server.
@@ -45,7 +43,6 @@ spec:
                 right: true
                 say: Their requests follow network rules that are already installed on each node.
     - at: 30s
-      say: The API server is stopped. kubectl now reports that the connection was refused.
       fault:
         stop: apiserver
       stops:
@@ -55,7 +52,6 @@ spec:
           say: The API server is stopped. kubectl can no longer connect, and no component can read or change an object.
           note: The scheduler and the controller manager are still running, but can do nothing.
     - at: 1m
-      say: Clients are not affected. The containers keep running, and the Service rules are still in place.
       packet: {from: node-1, to: web, times: 10, answered: 10}
       stops:
         - after: 30s
@@ -66,7 +62,6 @@ spec:
             plane**, do not need the API server.
           ask:
             question: If a container crashed now, would it be restarted?
-            after: 1m
             choices:
               - text: "Yes"
                 right: true
@@ -74,7 +69,6 @@ spec:
               - text: "No"
                 say: The kubelet, the node's agent, restarts containers without the API server.
     - at: 3m
-      say: After two and a half minutes, the API server restarts. All of its data is in etcd.
       fault:
         restart: apiserver
       stops:
@@ -94,7 +88,6 @@ spec:
             The controller that detects failed nodes could not reach the API server either, so it has marked no node as
             failed.
     - at: 4m
-      say: The API accepts changes again.
       kubectl: scale deployment/web --replicas=4
       stops:
         - see: pod_ready pod

@@ -16,7 +16,6 @@ spec:
   steps:
     - at: 0s
       open: node/node-2
-      say: Three web servers run, one on each node.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: deployment.complete
@@ -30,7 +29,6 @@ spec:
           note: A heartbeat shows that the kubelet is running. It renews an object called a Lease.
           ask:
             question: The kubelet on node-2 stops. What does the API say about the node 20 seconds later?
-            after: 25s
             choices:
               - text: It is still Ready
                 right: true
@@ -38,7 +36,6 @@ spec:
               - text: It is no longer Ready
                 say: That takes longer, because a heartbeat may only be late.
     - at: 30s
-      say: The kubelet on node-2 is stopped.
       fault:
         stop: kubelet/node-2
       stops:
@@ -56,7 +53,6 @@ spec:
             No heartbeat arrives from {failed_node}. A **controller**, a program that watches the API, waits for one
             during a **grace period** of {grace:duration}.
     - at: 1m
-      say: The container on node-2 still serves requests.
       packet: {from: node-1, to: web, times: 12, answered: 12}
       stops:
         - see: condition_changed node
@@ -80,7 +76,6 @@ spec:
             {seconds:duration} in total, and then it is **evicted**: deleted in the API.
           ask:
             question: After the eviction, a replacement starts. How many web server containers are running then?
-            after: 5m50s
             accept: [4, four]
             answer: Four. The container on node-2 is still running, because no kubelet has stopped it.
         - see: deleted pod
@@ -97,7 +92,6 @@ spec:
             container that still runs on {failed_node}.
           note: That is dangerous for an application that must not run twice, such as a database.
     - at: 7m
-      say: The evicted Pod's container is still running. Now the kubelet is restarted.
       fault:
         restart: kubelet/node-2
       stops:

@@ -15,7 +15,6 @@ spec:
   until: 2m
   steps:
     - at: 0s
-      say: The shop is running, and a client sends it five requests per second.
       kubectl: apply -f manifests/shop.yaml
       stops:
         - see: deployment.complete
@@ -36,7 +35,6 @@ spec:
             The Pod `customer` keeps sending requests, which the Service forwards to its Pods, the **endpoints**. Each
             letter shows which Pod has responded.
     - at: 1m
-      say: A colleague deploys the mailer.
       kubectl: apply -f manifests/mailer.yaml
       stops:
         - see: deployment.complete
@@ -54,7 +52,6 @@ spec:
             changed, and no Pod has crashed.
           ask:
             question: About half of the requests are refused, and all Pods are ready. What do you check first?
-            after: 15s
             choices:
               - text: The cluster's DNS server
                 say: The client has found the address, or there would be no connection to refuse.
@@ -73,7 +70,6 @@ spec:
           ask:
             question: >-
               The Service has four ready endpoints, but the shop has two Pods. Which field of the Service is wrong?
-            after: 25s
             accept: [selector, label, labels]
             answer: Its selector, app=shop. The mailer's Pods also have that label.
         - after: 10s
@@ -89,7 +85,6 @@ spec:
           say: Pods {marked} run no web server, so they refuse every connection that the Service sends to them.
           ask:
             question: How do you fix it?
-            after: 35s
             choices:
               - text: Run more Pods of the shop
                 say: Fewer requests would fail, but some still would.
@@ -99,11 +94,6 @@ spec:
                 right: true
                 say: The Service then selects only the shop's Pods.
     - at: 1m45s
-      say: >-
-        The bug: the Service selects app=shop, which also matches the mailer, and the mailer listens on no port.
-        `kubectl describe service shop` shows the selector and four endpoints, and
-        `kubectl get pods -l app=shop -o wide` shows their Pods. To fix it yourself, run
-        `kubesim start --scenario find-the-bug`.
       stops:
         - show: [deployment/shop, service/shop, deployment/shop-mailer]
           mark: service/shop

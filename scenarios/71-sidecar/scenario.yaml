@@ -15,7 +15,6 @@ spec:
   steps:
     - at: 0s
       open: node/node-1
-      say: In the first Job, the proxy is a regular container.
       kubectl: apply -f manifests/plain.yaml
       stops:
         - see: job.create-pods
@@ -32,7 +31,6 @@ spec:
           say: "Pod {pod} has two regular containers: `work` runs the task, and `proxy` is the helper."
           ask:
             question: The task exits after 20 seconds. What happens to the Job?
-            after: 0s
             choices:
               - text: It completes
                 say: A Pod only succeeds when all of its containers have exited successfully.
@@ -49,7 +47,6 @@ spec:
           title: The Job never completes
           say: The Job waits for the whole Pod, so it counts no completion.
     - at: 1m
-      say: In the second Job, the proxy is a sidecar.
       kubectl: apply -f manifests/sidecar.yaml
       stops:
         - see: created job
@@ -60,7 +57,6 @@ spec:
             containers** start before the regular ones.
           ask:
             question: The task normally waits until an init container has exited. When does it start with a sidecar?
-            after: 0s
             choices:
               - text: When the proxy has exited
                 say: That only applies to a regular init container.
@@ -78,7 +74,6 @@ spec:
           say: When `work` exits, the node's agent, the **kubelet**, stops the sidecar. The Pod has succeeded.
           note: The sidecar's exit code does not affect that result.
     - at: 1m50s
-      say: The Job with the sidecar is complete. The other is still running, more than a minute after its task exited.
       kubectl: get jobs
       stops:
         - see: output

@@ -27,7 +27,6 @@ spec:
           note: Its other key, `show`, is a script that prints what the container sees.
           ask:
             question: You will change the ConfigMap to blue. Does that make the Deployment replace its Pod?
-            after: 19s
             choices:
               - text: "Yes"
                 say: Only a change to the Pod template, the Deployment's description of its Pods, does that.
@@ -35,7 +34,6 @@ spec:
                 right: true
                 say: The Deployment refers to the ConfigMap by name, and the name has not changed.
     - at: 20s
-      say: All three values are red. You change the ConfigMap to blue.
       kubectl:
         - exec deployment/painter -- sh /paint/show
         - patch configmap paint -p '{"data":{"COLOUR":"blue"}}'
@@ -56,7 +54,6 @@ spec:
           say: You change `COLOUR` to blue. The Deployment has not changed, so it keeps its Pod.
           ask:
             question: More than a minute after the change, which of the three values are blue?
-            after: 1m35s
             choices:
               - text: All three
                 say: Environment variables are set once, when the container starts.
@@ -66,7 +63,6 @@ spec:
               - text: None
                 say: The kubelet, the node's agent, updates volumes about once a minute.
     - at: 2m
-      say: More than a minute has passed.
       kubectl: exec deployment/painter -- sh /paint/show
       stops:
         - see: output
@@ -80,7 +76,6 @@ spec:
           title: No warning
           say: The Deployment shows its Pod as ready. Nothing in the API reports that the Pod uses an outdated setting.
     - at: 2m10s
-      say: A rollout restart creates a new Pod, which reads all three values again.
       kubectl: rollout restart deployment/painter
       stops:
         - see: gone pod

@@ -30,7 +30,6 @@ spec:
             admission**, the plugin PodSecurity allows that.
           note: By default, **Pod Security Admission** restricts nothing.
     - at: 20s
-      say: You enforce the restricted level in the namespace.
       kubectl: label namespace default pod-security.kubernetes.io/enforce=restricted
       stops:
         - see: request namespace
@@ -42,7 +41,6 @@ spec:
             forbids running as root.
           ask:
             question: What happens to the existing Pod that runs as root?
-            after: 0s
             choices:
               - text: It is stopped
                 say: Admission checks requests, not running Pods.
@@ -55,7 +53,6 @@ spec:
           title: The Pod keeps running
           say: Pod {active_pods} still runs as root. Admission checks only requests, and this Pod is already stored.
     - at: 1m
-      say: Later, the Pod is deleted.
       kubectl: delete pods -l app=shop
       stops:
         - see: replicaset.scale-up
@@ -66,7 +63,6 @@ spec:
             create a replacement.
           ask:
             question: No replacement appears. Which object's events (recorded messages) give the reason?
-            after: 0s
             choices:
               - text: The replacement Pod's
                 say: The Pod is rejected, so it never exists.
@@ -88,7 +84,6 @@ spec:
             The controller keeps retrying, but the shop has no Pod. The outage began long after the change that caused
             it.
     - at: 1m20s
-      say: You update the Pod template to meet the restricted level.
       kubectl: apply -f manifests/hardened.yaml
       stops:
         - see: request pod

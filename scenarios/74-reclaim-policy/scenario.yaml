@@ -14,7 +14,6 @@ spec:
   until: 2m
   steps:
     - at: 0s
-      say: The PVC contracts uses a StorageClass with the Retain policy. The PVC cache uses the default policy.
       kubectl:
         - apply -f manifests/class.yaml
         - apply -f manifests/claims.yaml
@@ -45,7 +44,6 @@ spec:
           say: Pod {marked} saves a file on the disk of the PVC contracts. Next, you delete the Pod and both PVCs.
           ask:
             question: What happens to the volume of the PVC cache?
-            after: 0s
             choices:
               - text: It is deleted with its data
                 right: true
@@ -53,7 +51,6 @@ spec:
               - text: It is kept for a later claim
                 say: A volume is only kept if its reclaim policy is Retain.
     - at: 30s
-      say: You delete the Deployment and both PVCs.
       kubectl: delete -f manifests/claims.yaml
       stops:
         - see: command
@@ -66,7 +63,6 @@ spec:
           note: The deletion was a mistake, so you create both PVCs again.
           ask:
             question: Is the PVC contracts bound to its old volume again?
-            after: 0s
             choices:
               - text: Yes, because it has the same name
                 say: The PV references its claim by UID, and the new PVC has a different UID.
@@ -77,7 +73,6 @@ spec:
       kubectl: get pv -o custom-columns=CLAIM:.spec.claimRef.name,STATUS:.status.phase
       stops: []
     - at: 1m
-      say: The deletion was a mistake, so you recreate both PVCs.
       kubectl: apply -f manifests/claims.yaml
       stops:
         - see: deployment.complete

@@ -31,7 +31,6 @@ spec:
           say: Before Pod {pod} can start, the disk is **attached** to its node, as if it were plugged in.
           ask:
             question: A second Pod on the same node uses the same PVC. Does it start?
-            after: 0s
             choices:
               - text: Yes, Pods on a node can share it
                 right: true
@@ -39,7 +38,6 @@ spec:
               - text: No, only one Pod can use the volume
                 say: That access mode is ReadWriteOncePod.
     - at: 40s
-      say: A second Pod on the same node uses the same PVC.
       kubectl: apply -f manifests/neighbour.yaml
       stops:
         - see: pod_ready pod
@@ -49,7 +47,6 @@ spec:
           say: Pod {pod} runs too. ReadWriteOnce means one **node** at a time, and any number of Pods on that node.
           ask:
             question: A third Pod uses the PVC on node-2. Which status does `kubectl get pods` show for it?
-            after: 0s
             choices:
               - text: Running
                 say: The volume is still attached to node-1.
@@ -57,7 +54,6 @@ spec:
                 right: true
                 say: The Pod is scheduled, and its kubelet waits for the volume to be attached.
     - at: 1m
-      say: A third Pod uses the PVC from the other node.
       kubectl: apply -f manifests/stranger.yaml
       stops:
         - see: attach-detach.multi-attach pod
@@ -68,7 +64,6 @@ spec:
             ContainerCreating.
           note: The scheduler does not check where a disk is attached. The Pod's events report a Multi-Attach error.
     - at: 2m
-      say: You delete the Pods on node-1, so the volume can be attached to node-2.
       kubectl: delete deployment first neighbour
       stops:
         - see: gone pod

@@ -28,7 +28,6 @@ spec:
             A **Service** forwards connections to its **endpoints**, here one Pod. With the default type, **ClusterIP**,
             its only address is the cluster IP.
     - at: 20s
-      say: A cluster IP exists only in the forwarding rules of the nodes, so external clients cannot reach it.
       packet: {from: outside, to: 10.96.0.80, answered: 0}
       stops:
         - see: client_request
@@ -39,7 +38,6 @@ spec:
             A request from outside to the cluster IP fails. That address exists only in the forwarding rules of the
             nodes.
     - at: 30s
-      say: A NodePort Service also exposes a port on the nodes.
       kubectl: patch service web -p '{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":30080}]}}'
       stops:
         - see: output
@@ -51,7 +49,6 @@ spec:
             at a node's own address.
           ask:
             question: The only Pod is on node-1. Does a request to the node port on node-2 succeed?
-            after: 0s
             choices:
               - text: "Yes"
                 right: true
@@ -69,7 +66,6 @@ spec:
             {pod}.
           note: But users must know a node's address, and that node can fail.
     - at: 50s
-      say: A LoadBalancer Service adds an external IP that does not depend on any single node.
       kubectl: patch service web -p '{"spec":{"type":"LoadBalancer"}}'
       stops:
         - see: output
@@ -82,7 +78,6 @@ spec:
           note: Here, the add-on MetalLB assigns it. In a cloud, the provider does.
           ask:
             question: What would happen without MetalLB or a cloud provider?
-            after: 0s
             choices:
               - text: The change is rejected
                 say: The API server does not check whether a controller implements the Service.

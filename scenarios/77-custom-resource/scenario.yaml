@@ -14,7 +14,6 @@ spec:
   until: 1m30s
   steps:
     - at: 0s
-      say: The API server does not serve the kind Website yet.
       kubectl: apply -f manifests/blog.yaml
       refused: Website
       stops:
@@ -26,7 +25,6 @@ spec:
           say: >-
             Every object has a **kind**, such as Pod. You try to create a Website, but the API server has no such kind.
     - at: 10s
-      say: You create a CRD, which adds the kind to the API.
       kubectl: apply -f manifests/definition.yaml
       stops:
         - see: output
@@ -37,7 +35,6 @@ spec:
           say: You create a **CRD**, a CustomResourceDefinition. It adds the kind Website to the API.
           note: No component is changed or restarted.
     - at: 20s
-      say: You create a Website with two replicas.
       kubectl: apply -f manifests/blog.yaml
       stops:
         - see: output
@@ -48,7 +45,6 @@ spec:
             copies of a Pod.
           ask:
             question: How many Pods will be created?
-            after: 0s
             choices:
               - text: Two
                 say: No controller watches Websites, so the replicas field has no effect.
@@ -62,7 +58,6 @@ spec:
             The node stays empty. A **controller** is a program that makes the cluster match a desired state, and
             Websites have none.
     - at: 30s
-      say: For comparison, you create a Deployment, which has a controller.
       kubectl: create deployment shop --image=nginx:1.27 --replicas=2
       stops:
         - see: replicaset.scale-up
@@ -74,7 +69,6 @@ spec:
             For comparison, you create a Deployment with {desired} replicas. Built-in controllers, in the controller
             manager, create its Pods at once.
     - at: 40s
-      say: The API server still validates Websites against the schema in the CRD.
       kubectl: patch website blog --type=merge -p '{"spec":{"replicas":9}}'
       refused: less than or equal to 5
       stops:
@@ -86,7 +80,6 @@ spec:
             You ask for 9 replicas, but the CRD's **schema**, its rules for each field, allows at most 5. The API server
             rejects the change.
     - at: 1m
-      say: You delete the CRD and then recreate it.
       kubectl: delete -f manifests/definition.yaml
       stops:
         - see: command
@@ -95,7 +88,6 @@ spec:
           say: You delete the CRD, and will create it again a moment later.
           ask:
             question: Does the Website blog still exist afterward?
-            after: 0s
             choices:
               - text: Yes, it is a separate object
                 say: A custom resource cannot exist without its CRD.

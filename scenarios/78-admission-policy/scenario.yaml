@@ -16,7 +16,6 @@ spec:
   steps:
     - at: 0s
       open: apiserver
-      say: The policy defines the rule, and its binding denies requests that violate it.
       kubectl:
         - apply -f manifests/policy.yaml
         - apply -f manifests/binding.yaml
@@ -36,7 +35,6 @@ spec:
             A policy has no effect without a **binding**. This one makes the API server deny requests that violate the
             rule.
     - at: 10s
-      say: A cluster administrator creates a Deployment with four replicas.
       kubectl: create deployment web --image=nginx:1.27 --replicas=4
       refused: at most three replicas
       stops:
@@ -49,7 +47,6 @@ spec:
             allows this user everything.
           ask:
             question: The administrator has all permissions. Is the request accepted?
-            after: 0s
             choices:
               - text: "Yes"
                 say: Permissions control who can create Deployments, not what they may contain.
@@ -60,7 +57,6 @@ spec:
           title: Denied
           say: The last stage, **validating admission**, checks the policy and refuses the request. Nothing is stored.
     - at: 20s
-      say: A Deployment with three replicas is accepted.
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
       stops:
         - see: request deployment
@@ -70,7 +66,6 @@ spec:
             With three replicas, the Deployment passes every stage. The API server stores it in **etcd**, the cluster's
             database.
     - at: 40s
-      say: Now the administrator tries kubectl scale to get four replicas.
       kubectl: scale deployment/web --replicas=4
       stops:
         - see: request deployment
@@ -79,7 +74,6 @@ spec:
           say: Now the administrator asks for four replicas with `kubectl scale`. Look at the path of this request.
           ask:
             question: The policy matches the creation and update of `deployments`. Does it block `kubectl scale`?
-            after: 0s
             choices:
               - text: "Yes"
                 say: That request goes to deployments/scale, which the policy does not list.
@@ -92,7 +86,6 @@ spec:
             The path ends in `/scale`, a **subresource**: a separate address for one part of an object. The policy does
             not match it, so the change is stored.
     - at: 1m
-      say: You add deployments/scale to the policy.
       kubectl: >-
         patch validatingadmissionpolicy modest --type=json -p
         '[{"op":"add","path":"/spec/matchConstraints/resourceRules/0/resources/-","value":"deployments/scale"}]'

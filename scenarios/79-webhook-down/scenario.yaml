@@ -22,7 +22,6 @@ spec:
           say: >-
             Pod {pod} runs an **admission webhook**: a server that the API server can ask whether to accept an object.
     - at: 20s
-      say: You register the webhook. The API server now calls it for every new Pod.
       kubectl: apply -f manifests/configuration.yaml
       stops:
         - see: request validatingwebhookconfiguration
@@ -44,7 +43,6 @@ spec:
             You create a Pod. In its last check, **validating admission**, the API server calls the webhook, which
             allows the Pod.
     - at: 40s
-      say: The webhook is scaled to zero replicas.
       kubectl: scale deployment/webhook -n guard --replicas=0
       stops:
         - see: gone pod
@@ -54,7 +52,6 @@ spec:
           title: The webhook stops
           say: You scale the webhook to {desired:#replica}, so its only Pod is deleted.
     - at: 50s
-      say: You scale it back to one replica.
       kubectl: scale deployment/webhook -n guard --replicas=1
       stops:
         - see: scaled replicaset
@@ -63,7 +60,6 @@ spec:
           say: You scale it back to {desired:#replica}.
           ask:
             question: Does the webhook start again?
-            after: 0s
             choices:
               - text: Yes, its controller creates a Pod
                 say: The controller tries, but the webhook would have to admit that Pod.
@@ -79,7 +75,6 @@ spec:
             To admit the webhook's Pod, the API server calls the webhook, which is not running. Each needs the other
             first: a **deadlock**.
     - at: 1m
-      say: No other Pod can be created either.
       kubectl: run meanwhile --image=nginx:1.27
       refused: failed calling webhook
       stops:
@@ -88,7 +83,6 @@ spec:
           title: Every Pod is refused
           say: Your own Pod is refused for the same reason. No new Pod can be created in the whole cluster.
     - at: 1m5s
-      say: You exclude the webhook's namespace with a namespaceSelector.
       kubectl: >-
         patch validatingwebhookconfiguration guard -p '{"webhooks": [{"name": "guard.example.com", "namespaceSelector":
         {"matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": ["guard"]}]}}]}'
@@ -104,7 +98,6 @@ spec:
           say: This change is a request, too. It must pass the same stages.
           ask:
             question: Could a webhook that matches all resources also block this fix?
-            after: 0s
             choices:
               - text: "Yes"
                 say: Webhook configurations are exempt. Otherwise, the only fix would be to edit etcd directly.

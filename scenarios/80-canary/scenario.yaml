@@ -42,7 +42,6 @@ spec:
             A **Service** sends requests to its **endpoints**: the ready Pods whose labels match its **selector**,
             `app=shop`.
     - at: 20s
-      say: You create a second Deployment whose Pod also has the label app=shop.
       kubectl: apply -f manifests/canary.yaml
       stops:
         - see: created deployment
@@ -54,7 +53,6 @@ spec:
             of version 2.
           ask:
             question: The new Pod also has the label app=shop. What share of the requests does it receive?
-            after: 0s
             choices:
               - text: One half
                 say: A Service balances across Pods, not across Deployments.
@@ -81,7 +79,6 @@ spec:
           title: Still ready
           say: The canary's Pod still shows as ready. Only the responses to real requests reveal the bug.
     - at: 1m30s
-      say: You notice the errors and delete the canary.
       kubectl: delete deployment shop-canary
       stops:
         - see: gone pod
@@ -92,7 +89,6 @@ spec:
           say: You notice the errors and delete the canary. Only the Pods of version 1 remain as endpoints.
           ask:
             question: Would a rolling update, which replaces the Pods gradually, have stopped automatically?
-            after: 0s
             choices:
               - text: Yes, at the first HTTP errors
                 say: The Deployment controller does not monitor requests.

@@ -30,7 +30,6 @@ spec:
           title: The Service selects blue
           say: "A **Service** sends requests to its **endpoints**: the ready Pods whose labels match its **selector**."
     - at: 25s
-      say: You deploy green next to blue.
       kubectl: apply -f manifests/green.yaml
       stops:
         - see: created deployment
@@ -40,7 +39,6 @@ spec:
           say: You deploy the new version, `green`, next to the old one and at the same size.
           ask:
             question: The green Pods also have the label app=shop. Do they receive requests?
-            after: 0s
             choices:
               - text: Yes, half of them
                 say: The selector also requires colour=blue.
@@ -56,7 +54,6 @@ spec:
             Green is ready, but does not match `colour=blue`. The letters show that only the blue Pods respond, so you
             can test green safely.
     - at: 50s
-      say: You switch the Service's selector to green.
       kubectl: patch service shop -p '{"spec":{"selector":{"colour":"green"}}}'
       stops:
         - see: endpoints.all-ready
@@ -73,7 +70,6 @@ spec:
             The newest responses, on the right, come from the green Pods. No request has failed, because both versions
             were ready during the switch.
     - at: 1m20s
-      say: A customer reports a problem, so you switch back to blue.
       kubectl: patch service shop -p '{"spec":{"selector":{"colour":"blue"}}}'
       stops:
         - see: command
@@ -84,7 +80,6 @@ spec:
             blue again.
           ask:
             question: How many Pods have to start for this rollback?
-            after: 0s
             choices:
               - text: None
                 right: true

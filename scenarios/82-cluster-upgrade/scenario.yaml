@@ -34,7 +34,6 @@ spec:
           note: It consists of the API server, the scheduler, the controller manager and etcd.
           ask:
             question: Why is the control plane upgraded first?
-            after: 29s
             choices:
               - text: A kubelet must not be newer than the API server
                 right: true
@@ -42,9 +41,6 @@ spec:
               - text: It sends the new kubelet to the nodes
                 say: The kubelet is installed by the package manager on each node.
     - at: 30s
-      say: >-
-        `kubeadm upgrade apply` replaces the static Pod manifests of the control plane. The API server is unavailable
-        for a few seconds.
       fault: {stop: apiserver}
       stops:
         - see: fault
@@ -59,7 +55,6 @@ spec:
       fault: {restart: apiserver}
       stops: []
     - at: 1m10s
-      say: You drain the first node.
       kubectl: drain node-1 --ignore-daemonsets
       stops:
         - see: deleted pod
@@ -74,7 +69,6 @@ spec:
           title: The node is empty
           say: Both web servers now run on node-2, and no request has failed.
     - at: 1m40s
-      say: On that node, you run `kubeadm upgrade node`, install the new kubelet and restart it.
       fault: {restart: kubelet/node-1}
       stops:
         - see: fault
@@ -91,7 +85,6 @@ spec:
           say: You **uncordon** node-1, so it accepts Pods again. Next is node-2, which runs both web servers.
           ask:
             question: You are about to drain node-2. What can prevent both Pods from being evicted at once?
-            after: 8s
             choices:
               - text: The Deployment's update strategy
                 say: The strategy only applies when you change the Pods of the Deployment.
@@ -99,7 +92,6 @@ spec:
                 right: true
                 say: It sets how many Pods must stay available during a drain.
     - at: 2m
-      say: You drain the second node, which now runs both Pods.
       kubectl: drain node-2 --ignore-daemonsets
       stops:
         - see: eviction.refused

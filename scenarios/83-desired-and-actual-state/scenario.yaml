@@ -15,13 +15,10 @@ spec:
   cluster:
     nodes: 3
   until: 1m40s
-  unfold: [replicaset-controller]
   steps:
     - at: 0s
       open: controller-manager
       hide: [scheduler, etcd]
-      say: You declare a desired state of three Pods. Controllers compare it with the actual state, in the box at
-        the top. They reach the nodes only through the API server.
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
       stops:
         - see: created replicaset
@@ -48,7 +45,6 @@ spec:
             The {actual:?Pod starts and becomes|Pods start and become} ready. The two states match, so the controller
             has nothing to do.
     - at: 20s
-      say: You delete the Pod on node-2.
       kubectl: delete pods --field-selector spec.nodeName=node-2 --wait=false
       stops:
         - see: deleted pod
@@ -58,7 +54,6 @@ spec:
           note: The command selects it by the machine that it runs on.
           ask:
             question: What runs a few seconds later?
-            after: 0s
             choices:
               - text: Only the remaining Pods
                 say: You have changed the actual state. The desired state is the same as before.
@@ -96,7 +91,6 @@ spec:
             The controller only creates the Pod object. Other components choose a **node**, one of the cluster's
             machines, and start the containers.
     - at: 40s
-      say: The controller manager stops. It is the process that runs the controllers.
       fault:
         crash: controller-manager
       stops:
@@ -106,7 +100,6 @@ spec:
           say: The controller crashes, and loses all that it has observed. The Pods keep running.
           note: It is one of many controllers in a process called the controller manager.
     - at: 50s
-      say: You delete the Pod on node-1. No controller is running, so only two Pods remain.
       kubectl: delete pods --field-selector spec.nodeName=node-1 --wait=false
       stops:
         - see: gone pod
@@ -117,7 +110,6 @@ spec:
           note: The command selects the Pod by its node.
           ask:
             question: The controller starts again. Does it replace the Pod?
-            after: 18s
             choices:
               - text: Only after the next event
                 say: It does not wait for one. It starts by reading the current state.
@@ -127,7 +119,6 @@ spec:
               - text: No, it missed the event
                 say: A controller compares states, so it does not depend on any event.
     - at: 1m10s
-      say: The controller manager starts again.
       fault:
         restart: controller-manager
       stops:

@@ -17,10 +17,8 @@ spec:
     - at: 0s
       open: apiserver
       hide: [controller-manager, scheduler, etcd, nodes]
-      say: Every change to a cluster is an HTTP request to the API server. Watch the stages that a request passes.
       stops: []
     - at: 8s
-      say: kubectl sends a Pod to the API server. This is a dry run, which passes every stage but stores nothing.
       kubectl: run hello --image=nginx:1.27 --dry-run=server
       stops:
         - see: request pod
@@ -60,7 +58,6 @@ spec:
             API server responds without storing the Pod.
           note: A dry run returns the same status as the real request would.
     - at: 20s
-      say: The user jane sends the same request. She has no permissions.
       kubectl: run hello --image=nginx:1.27 --as=jane
       refused: forbidden
       stops:
@@ -72,7 +69,6 @@ spec:
             `--as` lets an administrator act as {user}.
           ask:
             question: Which stage refuses her request?
-            after: 0s
             choices:
               - text: Authentication
                 say: It only establishes who she is, and that succeeds.
@@ -89,7 +85,6 @@ spec:
             Kubernetes stores no users: a name comes with each request. Invalid credentials already fail authentication,
             with 401 Unauthorized.
     - at: 40s
-      say: You send a Pod with the name Hello_World. A name must not contain capital letters or underscores.
       kubectl: run Hello_World --image=nginx:1.27
       refused: Invalid value
       stops:
@@ -99,7 +94,6 @@ spec:
           say: The administrator sends a Pod named {name}. A Pod's name cannot have capitals or underscores.
           ask:
             question: Does mutating admission still add its fields?
-            after: 0s
             choices:
               - text: "Yes"
                 right: true
@@ -113,7 +107,6 @@ spec:
             field.
     - at: 1m
       hide: [controller-manager, scheduler, nodes]
-      say: A ConfigMap passes every stage. The API server stores it in etcd, the cluster's database.
       kubectl: create configmap settings --from-literal=color=blue
       stops:
         - see: request configmap
@@ -125,7 +118,6 @@ spec:
           note: Only the API server connects to etcd.
     - at: 1m20s
       hide: [scheduler]
-      say: You create a Deployment. The requests that follow come from other components, and pass the same stages.
       kubectl: create deployment web --image=nginx:1.27
       stops:
         - see: request pod

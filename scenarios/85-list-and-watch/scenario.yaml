@@ -13,15 +13,12 @@ spec:
   cluster:
     nodes: 3
   until: 1m40s
-  unfold: [scheduler]
   steps:
     - at: 0s
       open: apiserver
       hide: [controller-manager, etcd]
-      say: The scheduler and the kubelets never call each other. Each keeps a watch open on the API server.
       stops: []
     - at: 8s
-      say: You create a Pod. Watch events notify the scheduler, which assigns a node, and then that node's kubelet.
       kubectl: run first --image=nginx:1.27
       stops:
         - see: created pod
@@ -43,7 +40,6 @@ spec:
             and starts it.
           ask:
             question: You add a label to the Pod. How many of the three kubelets receive that change?
-            after: 10s
             choices:
               - text: All three
                 say: With thousands of nodes, that would be very expensive.
@@ -53,7 +49,6 @@ spec:
               - text: None
                 say: A watch reports every change to an object, even one that needs no action.
     - at: 20s
-      say: You add a label to the Pod. Every component that watches this Pod receives a watch event.
       kubectl: label pod first color=blue
       stops:
         - see: watch_event pod
@@ -66,7 +61,6 @@ spec:
             manager is one of them, and updates its **cache**: its copy of the Pods.
           note: Every change has a number, the **resourceVersion**.
     - at: 40s
-      say: The scheduler stops, and its watches end.
       fault:
         crash: scheduler
       stops:
@@ -77,7 +71,6 @@ spec:
           say: The scheduler has such a cache, too. Now it stops, so its watch ends and its cache is lost.
     - at: 50s
       hide: [etcd]
-      say: A Deployment adds a second Pod. It stays Pending, because the scheduler no longer watches Pods.
       kubectl: create deployment second --image=nginx:1.27
       stops:
         - see: created pod
@@ -86,7 +79,6 @@ spec:
           say: A Deployment adds Pod {pod}. It gets no node, because the scheduler receives no watch event.
           ask:
             question: The scheduler missed the new Pod's watch event. How does it find the Pod after a restart?
-            after: 18s
             choices:
               - text: The API server kept a queue for it
                 say: The API server keeps no state for a client that has disconnected.
@@ -94,7 +86,6 @@ spec:
                 right: true
                 say: A component first lists the current objects, and then watches for later changes.
     - at: 1m10s
-      say: The scheduler starts again.
       fault:
         restart: scheduler
       stops:

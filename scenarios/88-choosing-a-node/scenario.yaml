@@ -19,7 +19,6 @@ spec:
   steps:
     - at: 0s
       open: scheduler
-      say: Five idle Pods already run on the four nodes.
       kubectl: apply -f manifests/others.yaml
       stops:
         - see: pod_ready pod
@@ -31,16 +30,7 @@ spec:
             Each Pod **requests** an amount of CPU, which a browser draws as its width. What a node offers to Pods
             is its **allocatable** CPU.
     - at: 20s
-      say: The Pods of web request 1 CPU. They require a node with the label disk=ssd, and must not share a node.
       kubectl: apply -f manifests/web.yaml
-      ask:
-        - question: The Pods on node-1 request 3.5 of its 4 CPUs, but are idle. Does the new Pod fit there?
-          choices:
-            - text: Yes, because the CPUs are not in use
-              say: The scheduler does not measure usage.
-            - text: No, because too little is left to request
-              right: true
-              say: The scheduler adds up requests.
       stops:
         - see: created pod
           mark: queue
@@ -90,7 +80,6 @@ spec:
             Each node's agent, the **kubelet**, watches for Pods that are bound to its node. On {chosen}, it starts
             Pod {pod}.
     - at: 1m
-      say: You scale to two replicas. The first Pod's node is now ruled out.
       kubectl: scale deployment/web --replicas=2
       stops:
         - see: attempt
@@ -104,7 +93,6 @@ spec:
           title: One feasible node
           say: Only {only_node} passed the filters, so the scheduler binds Pod {pod} to it without scoring.
     - at: 1m30s
-      say: You scale to three replicas.
       kubectl: scale deployment/web --replicas=3
       stops:
         - see: created pod
@@ -113,7 +101,6 @@ spec:
           say: Pod {pod} has the same request and the same rules.
           ask:
             question: What happens to the third replica?
-            after: 0s
             choices:
               - text: It stays Pending
                 right: true
@@ -132,7 +119,6 @@ spec:
             reasons to the API server.
           note: "`kubectl describe pod` shows them."
     - at: 2m
-      say: You delete a Pod on node-1. The scheduler tries the Pending Pod again.
       kubectl: delete pod backup
       stops:
         - see: pod_ended pod

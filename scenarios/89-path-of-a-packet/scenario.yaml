@@ -15,11 +15,9 @@ spec:
   steps:
     - at: 0s
       open: node/node-1
-      say: Two web servers run on node-2 and node-3, and a client on node-1.
       kubectl: apply -f manifests/pods.yaml
       stops: []
     - at: 20s
-      say: A Service gives the web servers one address.
       kubectl: expose deployment web --port=80
       stops:
         - see: created service
@@ -42,16 +40,7 @@ spec:
           say: On every node, **kube-proxy** watches both objects, and writes forwarding rules into the kernel.
           note: The figure shows the rules of {client_node} only.
     - at: 30s
-      say: The client connects to the Service. The kernel of node-1 chooses a Pod.
       packet: {from: client, to: web, answered: 1}
-      ask:
-        - question: What forwards the client's packet?
-          choices:
-            - text: The kube-proxy process
-              say: Despite its name, it only writes the rules.
-            - text: The kernel of the client's node
-              right: true
-              say: The packet never reaches kube-proxy.
       stops:
         - see: packet
           mark: match
@@ -73,7 +62,6 @@ spec:
                 right: true
                 say: The kernel remembers its choice.
     - at: 35s
-      say: The choice is made again for each connection.
       packet: {from: client, to: web, times: 10, answered: 10}
       stops:
         - see: packet
@@ -84,7 +72,6 @@ spec:
             The kernel picks only once for each connection. Here, the client opens {sent:#connection}, which
             {sent:?reaches|reach} {reached:#Pod}.
     - at: 45s
-      say: kube-proxy on node-1 loses its connection to the API server.
       fault:
         partition: [kube-proxy/node-1, apiserver]
       stops:
@@ -94,7 +81,6 @@ spec:
           say: kube-proxy on {client_node} loses its connection to the API server.
           ask:
             question: Does the next connection reach a Pod?
-            after: 0s
             choices:
               - text: "Yes"
                 right: true
@@ -102,7 +88,6 @@ spec:
               - text: "No"
                 say: Packets do not pass through kube-proxy.
     - at: 50s
-      say: The rules stay in the kernel, so the Service still works.
       packet: {from: client, to: web, answered: 1}
       stops:
         - see: packet
@@ -111,7 +96,6 @@ spec:
           title: The rules remain
           say: The rules stay in the kernel, and the Pods have not changed. The Service still works.
     - at: 55s
-      say: You delete the web server on node-3. Its replacement gets a new IP address.
       kubectl: delete pods -l app=web --field-selector spec.nodeName=node-3
       stops:
         - see: proxy_stale
@@ -132,7 +116,6 @@ spec:
               - text: All
                 say: The other rule is still correct.
     - at: 1m5s
-      say: One rule on node-1 still leads to the deleted Pod.
       packet: {from: client, to: web, times: 10}
       stops:
         - see: packet
@@ -149,7 +132,6 @@ spec:
             {failed} of {sent:#connection} from {client_node} {failed:?fails|fail}. Clients on other nodes are not
             affected, because their rules are up to date.
     - at: 1m15s
-      say: The connection is restored, and kube-proxy receives the events that it missed.
       fault:
         repair: [kube-proxy/node-1, apiserver]
       stops:
@@ -158,7 +140,6 @@ spec:
           title: Up to date
           say: kube-proxy reconnects to the API server. It receives the changes that it missed, and rewrites the rules.
     - at: 1m30s
-      say: The rules on node-1 are up to date again.
       packet: {from: client, to: web, times: 10, answered: 10}
       stops:
         - see: packet

@@ -17,12 +17,10 @@ spec:
     - at: 0s
       open: apiserver
       hide: [scheduler, etcd]
-      say: The controller manager is stopped at first, so that you can see it start.
       fault:
         stop: controller-manager
       stops: []
     - at: 1s
-      say: You create three Pods and a Service. Each write has a higher resourceVersion than the one before.
       kubectl: apply -f manifests/web.yaml
       stops:
         - see: pod_ready pod
@@ -40,7 +38,6 @@ spec:
             changes.
           note: All kinds of objects share these numbers, so those of the Pods have gaps.
     - at: 20s
-      say: The controller manager starts. It lists the Pods into its cache, and then opens a watch.
       fault:
         restart: controller-manager
       stops:
@@ -58,7 +55,6 @@ spec:
             The controller manager **lists** the Pods once. The response has their state at resourceVersion {revision}.
           ask:
             question: How does it get later changes?
-            after: 0s
             choices:
               - text: It lists again every second
                 say: With thousands of Pods, that would overload the API server.
@@ -74,7 +70,6 @@ spec:
           say: "It opens a **watch**: a request that stays open, and delivers every change after {revision}."
           note: The code that lists, watches and updates the cache is called an informer.
     - at: 50s
-      say: You create a fourth Pod. Watch events update the cache, without any polling.
       kubectl: run d --image=nginx:1.27
       stops:
         - see: created pod
@@ -94,7 +89,6 @@ spec:
           say: >-
             Pod {pod} gets a node, starts and becomes ready. Each of these changes is one more event on the same watch.
     - at: 1m10s
-      say: One of the two API servers crashes, and the watches on it break.
       fault:
         crash: apiserver/apiserver-0
       stops:
@@ -105,18 +99,7 @@ spec:
           say: The connection breaks, and the watch ends. The controller manager waits a moment before it reconnects.
           note: One of this cluster's two API servers has crashed. The other one serves the same Pods.
     - at: 1m10.1s
-      say: You delete a Pod before the controller manager has reconnected, so its cache is stale.
       kubectl: delete pod b --force
-      ask:
-        - question: How does the controller manager find out that the Pod was deleted?
-          choices:
-            - text: It resumes the watch from its last resourceVersion
-              right: true
-              say: The other API server has the same recent changes, and sends those that it missed.
-            - text: It has to list all Pods again
-              say: That is necessary only if the API server has discarded those changes.
-            - text: It never does
-              say: A cache can be late, but it always catches up.
       stops:
         - see: gone pod
           mark: cache
