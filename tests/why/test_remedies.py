@@ -70,6 +70,22 @@ async def test_a_database_that_is_still_starting_has_no_wrong_address(cluster):
     assert (answer["problems"], answer["progressing"]) == ([], ["pod/db"])
 
 
+@pytest.mark.cluster(nodes=2)
+async def test_a_service_can_lead_to_a_starting_program_before_the_status_shows_its_container(cluster):
+    database = {"name": "db", "image": "postgres", "env": [{"name": "POSTGRES_PASSWORD", "value": "a"}]}
+    setup = {"name": "setup", "image": "postgres", "command": ["sleep", "30"]}
+    spec = {"nodeName": "node-2", "initContainers": [setup], "containers": [database]}
+    await run_all(cluster, "cordon node-2", "run client --image=postgres -- sleep 1d")
+    await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "db"}, "spec": spec})
+    publish = """patch service db -p '{"spec": {"publishNotReadyAddresses": true}}'"""
+    await run_all(cluster, "label pod db app=db", "expose pod db --port=5432", publish, seconds=25)
+    cluster.faults.partition("kubelet/node-2", "apiserver")
+    await cluster.kubectl.run("exec client -- sh -c 'sleep 10; pg_isready -h db; true'")
+    text, _ = await explain(cluster, "service/db")
+    assert "still starting" in text
+    cluster.faults.repair("kubelet/node-2", "apiserver")
+
+
 async def test_an_image_that_is_on_the_node_needs_another_pull_policy(cluster):
     cluster.registries.is_strict = cluster.registries.is_lifelike = True
     await run_all(cluster, "run first --image=shop:dev")

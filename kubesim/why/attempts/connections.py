@@ -209,7 +209,10 @@ def running_since(pod: Object) -> str:
 
 def _starting(past: History, case: Case, pod: Stored, service: Stored) -> Cause | None:
     """Explains a failure that ended by itself, in a Pod that had just started and has no readiness probe."""
-    seconds = (past.began_unix_ns + case.time_ns - parse_timestamp_ns(running_since(pod.object))) / 1e9
+    started = running_since(pod.object)
+    if not started:  # The kubelet had not reported the container yet.
+        return None
+    seconds = (past.began_unix_ns + case.time_ns - parse_timestamp_ns(started)) / 1e9
     status = case.attempt.failure.status
     is_unavailable = status == REFUSED or status.startswith("HTTP 5")
     has_probe = any(each.get("readinessProbe") or each.get("startupProbe") for each in pod.object["spec"]["containers"])
