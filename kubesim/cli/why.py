@@ -19,7 +19,8 @@ from kubesim.cli.why_overview import show_overview
 from kubesim.cli.why_printer import show
 from kubesim.serve.errors import ServiceError
 
-COMMAND = re.compile(r"(?<=`)kubesim (?:node|component|addons|ssh|why) [^`]*")
+# The part of a command that -p follows. `ssh` sends everything after the name of the node to its shell.
+COMMAND = re.compile(r"(?<=`)kubesim (?:ssh|(?:node|component|addons|why) [^`]*)")
 
 Body = dict[str, Any]
 

@@ -41,3 +41,9 @@ async def test_the_headline_names_the_node_failure_before_and_after_the_eviction
     assert "`kubesim node start node-2 -p class`" in printed(answer)
     await cluster.run_for(300)
     assert ask(cluster, "web")["summary"]["headline"].endswith("Before that, node-2 crashed.")
+
+
+def test_the_profile_precedes_the_node_in_an_ssh_command():
+    answer = {"remedies": ["`kubesim ssh node-1` opens a shell there."]}
+    add_profile(answer, "class")
+    assert answer["remedies"] == ["`kubesim ssh -p class node-1` opens a shell there."]
