@@ -484,7 +484,7 @@ def already_running(profile: Profile, pid: int, kubeconfig_file: Path | None) ->
         click.echo(f"node {settings.minikube_node} is started")
     if settings.port:
         write_kubeconfig(profile, settings.port, path)
-        profile.save(msgspec.structs.replace(settings, kubeconfig=str(path)))
+        profile.save(msgspec.structs.replace(profile.settings(), kubeconfig=str(path)))
     print_minikube_notes(profile)
     return 0
 

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.cli.main import main
+from kubesim.cli.start import already_running
 from kubesim.serve.profiles.profile import Profile, Settings
 
 
@@ -210,3 +211,16 @@ def test_an_invalid_history_size_is_refused(
     assert "--history" in said
     assert said.endswith(f": {sentence}\n")
     assert not home.exists()
+
+
+def test_a_second_start_keeps_the_settings_that_the_start_of_the_node_has_stored(
+    home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    profile = Profile(home, "kubesim")
+    profile.save(Settings(minikube_node="minikube", port=1234, off=("minikube",)))
+    started = Settings(minikube_node="minikube", port=1234)
+    monkeypatch.setattr("kubesim.serve.control.client.ask", lambda *_: profile.save(started))
+    monkeypatch.setattr("kubesim.cli.start.write_kubeconfig", lambda *_: None)
+    monkeypatch.setattr("kubesim.cli.start.print_minikube_notes", lambda _: None)
+    already_running(profile, 4242, None)
+    assert profile.settings().off == ()
