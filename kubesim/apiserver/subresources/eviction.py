@@ -41,9 +41,9 @@ async def evict(registry: Registry, context: RequestContext) -> Response:
     eviction, warnings = decode_unstored(EVICTION, context.request)
     if (eviction.get("metadata") or {}).get("name", context.request.name) != context.request.name:
         raise BadRequestError("name in URL does not match name in Eviction object")
+    eviction = await registry.admission.admit_unstored(context, eviction)
     options: Object = dict(eviction.get("deleteOptions") or {})
     is_dry = _is_dry_run(options, context)
-    await registry.admission.admit_unstored(context, eviction)
     for tries_left in reversed(range(TRIES_MAX)):
         pod = await registry.storage.get(registry.key(context))
         if pod is None:

@@ -249,3 +249,13 @@ async def test_a_webhook_receives_an_eviction_once(sim: Simulation, boot: Any) -
         await configure(api, VALIDATING_WEBHOOKS, hook("a.b.c", rules=[{**RULE, "resources": ["pods/*"]}]))
         await api.server.handle(Request("create", PODS, "default", "web", "eviction", {}, credential=api.credential))
         assert [(each["operation"], each["kind"]["kind"]) for each in heard] == [("CREATE", "Eviction")]
+
+
+async def test_a_mutating_webhook_changes_the_delete_options_of_an_eviction(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        operation = {"op": "add", "path": "/deleteOptions", "value": {"gracePeriodSeconds": 7}}
+        listen(sim, "a.b.c", lambda _: patch(operation))
+        await api.pod(node="n1")
+        await configure(api, MUTATING_WEBHOOKS, hook("a.b.c", rules=[{**RULE, "resources": ["pods/eviction"]}]))
+        await api.server.handle(Request("create", PODS, "default", "web", "eviction", {}, credential=api.credential))
+        assert api.server.latest(PODS, "web", "default").object["metadata"]["deletionGracePeriodSeconds"] == 7
