@@ -92,6 +92,7 @@ from kubesim.apiserver.watch_cache import WatchCache
 from kubesim.etcd.client import EtcdClient
 from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.messages import RangeRequest
+from kubesim.flags.configuration import ApiServerConfiguration
 from kubesim.sim import Simulation, Tasks
 
 # The resources that admission plugins read.
@@ -129,6 +130,7 @@ class ApiServer:
         schema: Schema | None = None,
         run_metrics_server: Callable[[], bool] | None = None,
         rejections: RejectionLog | None = None,
+        config: ApiServerConfiguration | None = None,
     ) -> None:
         self.sim = sim
         self.name = name
@@ -151,6 +153,7 @@ class ApiServer:
             self._served_resources,
             self.schema,
             self._kind_of,
+            config or ApiServerConfiguration(),
         )
         self._plugins = [make(context) for make in plugins] + authorizing_plugins(context, self._authorizer)
         self._tracer = RequestTracer(sim, name, self._authorizer, self._watch_caches)

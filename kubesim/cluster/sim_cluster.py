@@ -13,7 +13,7 @@ separate host for its kubelet and container runtime, and so does each member of 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from pathlib import Path
@@ -43,6 +43,7 @@ from kubesim.cluster.reader import ClusterReader
 from kubesim.cluster.waiting import STALLED_SECONDS, Waiter
 from kubesim.controllers import ALL_CONTROLLERS, ALLOCATING_CONTROLLERS, ControllerManager
 from kubesim.etcd.balancer import Etcd, make_etcd
+from kubesim.flags.extra_config import ExtraConfig
 from kubesim.kubectl import Kubectl
 from kubesim.kubelet import Kubelet, NodeConfig, default_nodes
 from kubesim.proxy import PodNetwork, ProxyConfig
@@ -86,6 +87,8 @@ class SimCluster(ClusterReader):
         etcd: A factory for a custom or external etcd client, called with the simulation and the source endpoint.
         apiservers: The number of API servers. With more than one, each has a separate host behind a load balancer.
         rate_limits: Whether the controllers and the scheduler apply their real client-side rate limits to all requests.
+        extra_config: Flags of the components, as for `kubesim start --extra-config`:
+            `{"controller-manager.node-monitor-grace-period": "20s"}`. An invalid value raises ValueError.
 
     Attributes:
         kubectl: The built-in kubectl, authenticated as the cluster administrator.
@@ -117,7 +120,9 @@ class SimCluster(ClusterReader):
         etcd: Callable[[Simulation, str], Etcd] | None = None,
         apiservers: int = 1,
         rate_limits: bool = False,
+        extra_config: Mapping[str, object] | None = None,
     ) -> None:
+        self.extra_config = ExtraConfig(extra_config)  # Each component reads it when it starts.
         self.sim = Simulation(seed, epoch=epoch, chance=chance)
         self.faults = self.sim.faults
         self.behavior = behavior
@@ -405,7 +410,7 @@ class SimCluster(ClusterReader):
             elects = "leader-election" not in without
             manager = partial(ControllerManager, sim, self._controller_client, controllers=kinds, leader_elect=elects)
             make = partial(manager, trust=self.trust, check_policy=self._check_policy)
-            self._install(host, "controller-manager", make)
+            self._install(host, "controller-manager", lambda: make(config=self.extra_config.controller_manager))
         if "scheduler" not in without:
             scheduler = ClientCertificate("system:kube-scheduler")
             self._install(
@@ -428,6 +433,7 @@ class SimCluster(ClusterReader):
             trust=self.trust,
             run_metrics_server=self._run_metrics_server,
             rejections=self._rejections,
+            config=self.extra_config.apiserver,
         )
 
     def _run_metrics_server(self) -> bool:

@@ -28,6 +28,7 @@ from kubesim.client.rate_limit import (
 )
 from kubesim.client.workqueue import WorkQueue
 from kubesim.controllers.reconcile_tracing import CURRENT_RECONCILE, RECONCILE, trace_next_decision
+from kubesim.flags.configuration import ControllerManagerConfiguration
 from kubesim.sim import Decision, DecisionScope, Effect, Rule, Simulation, Tasks
 
 CheckPolicy = Callable[[Object], list[Object]]
@@ -79,6 +80,7 @@ class ControllerContext(msgspec.Struct, frozen=True):
     trust: Trust  # Signs tokens and certificates.
     check_policy: CheckPolicy | None = None  # Returns warnings about the expressions of an admission policy.
     queues: list[WorkQueue[str]] = []  # The work queues of all controllers in the process, for tracing.
+    config: ControllerManagerConfiguration = ControllerManagerConfiguration()
 
 
 class Controller:

@@ -4,7 +4,7 @@ A cluster can have several replicas of kube-controller-manager. The one that hol
 kube-system/kube-controller-manager runs the controllers, and the others stand by until the Lease expires. The
 controllers share one set of informers, but each has its own ServiceAccount and RBAC permissions.
 
-Left out: the flags that select and tune controllers.
+Left out: the flags that select controllers, and most of those that tune them.
 Upstream: cmd/kube-controller-manager/app.
 """
 
@@ -52,6 +52,7 @@ from kubesim.controllers.volume import (
     PersistentVolumeBinder,
     VolumeProtectionController,
 )
+from kubesim.flags.configuration import ControllerManagerConfiguration
 from kubesim.sim import Simulation, Tasks
 
 ALL_CONTROLLERS: tuple[type[Controller], ...] = (
@@ -115,6 +116,7 @@ class ControllerManager:
         host: str = "control-plane",
         trust: Trust | None = None,
         check_policy: CheckPolicy | None = None,
+        config: ControllerManagerConfiguration | None = None,
     ) -> None:
         self.sim = sim
         self.controllers: tuple[Controller, ...] = ()  # Empty until this replica becomes the leader.
@@ -122,7 +124,8 @@ class ControllerManager:
         self.informers = Informers(sim, self._client)  # Replaced each time this replica becomes the leader.
         self._client_for = client_for
         self._controller_classes = tuple(controllers)
-        self._leader_elect = leader_elect
+        self._config = config or ControllerManagerConfiguration()
+        self._leader_elect = leader_elect and self._config.leader_election.leader_elect
         self._releases_lease = releases_lease
         self._check_policy = check_policy
         self._trust = trust or virtual_trust(sim.chance.seed)
@@ -134,11 +137,15 @@ class ControllerManager:
             await self._run_controllers()
             return
         recorder = EventRecorder(self.sim, self._client, NAME)
+        election = self._config.leader_election
         elector = LeaderElector(
             self.sim,
             self._client,
             name=NAME,
             identity=self._identity,
+            lease_seconds=int(election.lease_duration),
+            renew_deadline_seconds=election.renew_deadline,
+            retry_seconds=election.retry_period,
             recorder=recorder,
             releases=self._releases_lease,
         )
@@ -166,4 +173,6 @@ class ControllerManager:
     ) -> ControllerContext:
         client = self._client_for(controller_class.service_account or controller_class.name)
         recorder = EventRecorder(self.sim, client, controller_class.event_source or controller_class.name)
-        return ControllerContext(self.sim, client, informers, recorder, self._trust, self._check_policy, queues)
+        return ControllerContext(
+            self.sim, client, informers, recorder, self._trust, self._check_policy, queues, self._config
+        )

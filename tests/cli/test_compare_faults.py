@@ -9,7 +9,7 @@ from pkgutil import resolve_name
 import pytest
 from msgspec.structs import replace
 
-from kubesim.apiserver.admission import default_toleration_seconds
+from kubesim.flags.extra_config import ExtraConfig
 from kubesim.kubelet.back_off import BackOff
 from tests.cli.conftest import Call
 
@@ -32,12 +32,13 @@ def result(target, change):
     return value(target, lambda *arguments, **keywords: change(original(*arguments, **keywords)))
 
 
-def toleration(seconds):
-    def plant(patch):
-        for entry in default_toleration_seconds.DEFAULTS:
-            patch.setitem(entry, "tolerationSeconds", seconds)
+def flag(key, text):
+    """Sets a flag that the scenario does not ask for."""
+    return returns("cluster.sim_cluster.ExtraConfig", ExtraConfig({key: text}))
 
-    return plant
+
+def toleration(seconds):
+    return flag("apiserver.default-unreachable-toleration-seconds", seconds)
 
 
 def back_off(first, most):
@@ -60,14 +61,14 @@ def without_spared(found):
     return replace(found, victims=found.victims + found.spared, spared=()) if hasattr(found, "victims") else found
 
 
-HEALTH = "controllers.node_lifecycle.health"
+GRACE = "controller-manager.node-monitor-grace-period"
 DEPLOYMENT = "controllers.deployment"
 # The lesson, the fault, and words of the expectation or the state that must be reported.
 FAULTS = {
     "eviction after 240 s": ("node-failure", toleration(240), "tolerated the taint for 300 s"),
     "eviction after 305 s": ("node-failure", toleration(305), "stay Terminating"),
-    "node grace period of 40 s": ("kubelet-down", value(f"{HEALTH}.MONITOR_GRACE_PERIOD_NS", 40 * SECOND), "heartbeat"),
-    "node grace period of 60 s": ("node-failure", value(f"{HEALTH}.MONITOR_GRACE_PERIOD_NS", 60 * SECOND), "Lease"),
+    "node grace period of 40 s": ("kubelet-down", flag(GRACE, "40s"), "heartbeat"),
+    "node grace period of 60 s": ("node-failure", flag(GRACE, "60s"), "Lease"),
     "first back-off of 60 s": ("crash-loop", back_off(60.0, 300.0), "the back-off doubles"),
     "first back-off of 5 s": ("crash-loop", back_off(5.0, 300.0), "the back-off doubles"),
     "back-off without a limit": ("crash-loop", back_off(10.0, 3000.0), "maximum back-off"),

@@ -22,6 +22,7 @@ from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.auth.users import User
 from kubesim.apiserver.explanation import Explanation
 from kubesim.apiserver.kinds.kind import Kind
+from kubesim.flags.configuration import ApiServerConfiguration
 from kubesim.sim import Decision
 
 CREATE = "CREATE"
@@ -111,6 +112,7 @@ class PluginContext(msgspec.Struct, frozen=True):
     served: Callable[[], Iterable[Resource]]  # The kinds that are served now.
     schema: Schema
     kind_of: Callable[[Resource], Kind]
+    config: ApiServerConfiguration = ApiServerConfiguration()
 
 
 class AdmissionPlugin:

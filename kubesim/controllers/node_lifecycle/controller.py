@@ -1,7 +1,7 @@
 """The monitoring loop of the node lifecycle controller.
 
-A node cannot report its own crash, so the controller looks for missing heartbeats. Every 5 s it checks whether each
-node's Lease or status has been updated. After 50 s without a heartbeat (`health.py`), it:
+A node cannot report its own crash, so the controller looks for missing heartbeats. By default, it checks every 5 s
+whether each node's Lease or status has been updated. After 50 s without a heartbeat (`health.py`), it:
 
 1. sets the node's conditions to Unknown,
 2. queues the node for a NoExecute taint (`tainter.py`), which starts the eviction of its Pods,
@@ -32,12 +32,7 @@ from kubesim.api.views import Node
 from kubesim.controllers.consistency import newest_version
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
 from kubesim.controllers.node_lifecycle import rules
-from kubesim.controllers.node_lifecycle.health import (
-    MONITOR_PERIOD_SECONDS,
-    NodeHealth,
-    new_node_health,
-    plan_node_health,
-)
+from kubesim.controllers.node_lifecycle.health import NodeHealth, new_node_health, plan_node_health
 from kubesim.controllers.node_lifecycle.reporter import HealthReporter, decide_no_schedule
 from kubesim.controllers.node_lifecycle.tainter import NoExecuteTainter
 from kubesim.controllers.node_lifecycle.writer import NodeWriter
@@ -61,6 +56,7 @@ class NodeLifecycleController(Controller):
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
+        self._config = context.config.node_lifecycle
         self._writer = NodeWriter(self.client, self.recorder, self.sim)
         self._health: dict[str, NodeHealth] = {}
         self._nodes_to_retry: dict[str, None] = {}  # Nodes whose Pods could not all be marked as not ready.
@@ -72,7 +68,7 @@ class NodeLifecycleController(Controller):
         self._leases = self.informers.of(LEASES)
         self._pods = pods_by_node(self.informers)
         self._reporter = HealthReporter(self._writer, self._pods)
-        self._tainter = NoExecuteTainter(self.sim, self._nodes, self._writer)
+        self._tainter = NoExecuteTainter(self.sim, self._nodes, self._writer, self._config)
         self._nodes.add_handler(on_add=self._node_added, on_update=self._node_updated, on_delete=self._node_deleted)
         self._pods.add_handler(on_add=self._pod_added, on_update=self._pod_updated)
 
@@ -115,11 +111,11 @@ class NodeLifecycleController(Controller):
         while True:
             with because("timer node-lifecycle/monitor"):
                 await self._monitor_node_health()
-            await self._sleep_until_next_check()  # Sleeps for 5 s, unless the simulator skips idle time.
+            await self._sleep_until_next_check()  # Sleeps for one period, unless the simulator skips idle time.
 
     async def _sleep_until_next_check(self) -> None:
         """Sleeps for one period. Upstream has no counterpart to the rest, which supports skipping idle time."""
-        were_checks_skipped = await self.sim.loop.sleep_period(MONITOR_PERIOD_SECONDS, self._is_idle)
+        were_checks_skipped = await self.sim.loop.sleep_period(self._config.monitor_period, self._is_idle)
         if were_checks_skipped:
             # The heartbeats of healthy nodes were skipped too. They must not count as missed.
             for health in self._health.values():
@@ -127,10 +123,14 @@ class NodeLifecycleController(Controller):
                     health.probe_ns = self.sim.loop.now_ns
 
     def _is_idle(self) -> bool:
-        """Whether every node is marked as unreachable, or has sent a heartbeat since the last possible fault."""
-        since_ns = self.sim.loop.idle.last_activity_ns + round(MONITOR_PERIOD_SECONDS * NANOSECONDS_PER_SECOND)
+        """Whether every node is marked as unreachable, or has sent a heartbeat since the last possible fault.
+
+        A grace period that can expire between two heartbeats needs every check.
+        """
+        since_ns = self.sim.loop.idle.last_activity_ns + round(self._config.monitor_period * NANOSECONDS_PER_SECOND)
         is_known = all(health.is_unreachable or health.probe_ns > since_ns for health in self._health.values())
-        return is_known and not self._nodes_to_retry
+        can_expire = any(health.grace_seconds < health.overdue_seconds for health in self._health.values())
+        return is_known and not can_expire and not self._nodes_to_retry
 
     async def _monitor_node_health(self) -> None:
         """Checks the heartbeats of all nodes once, then adjusts the eviction rates of the zones."""
@@ -157,7 +157,7 @@ class NodeLifecycleController(Controller):
                 self._writer.record_node_event(
                     node, "RegisteredNode", f"Node {name} event: Registered Node {name} in Controller"
                 )
-                health = new_node_health(node, self.sim.loop.now_ns, offset_ns)
+                health = new_node_health(node, self.sim.loop.now_ns, offset_ns, self._config)
                 self._health[name] = health
                 # Removes any NoExecute taint that a previous leader added.
                 await self._mark_node_as_reachable(health, rules.NODE_REGISTERED())
@@ -257,7 +257,7 @@ class NodeLifecycleController(Controller):
                 else:
                     not_ready += 1
                 zones[health.zone] = ZoneCount(ready, not_ready)
-        plan = plan_disruption(zones, self._zone_states)
+        plan = plan_disruption(zones, self._zone_states, self._config)
         self._zone_states = plan.states
         self._zone_counts = zones
         if plan.enters_full_disruption:

@@ -1,7 +1,7 @@
 """Tracks the heartbeats of a node, and decides when to mark it Ready=Unknown. No I/O.
 
 A kubelet sends two kinds of heartbeat: it renews its Lease every 10 s, and it posts the node status every 5 minutes or
-after a change. If neither arrives for 50 s, the node's conditions are set to Unknown.
+after a change. If neither arrives for 50 s, the node's conditions are set to Unknown. These times are the defaults.
 
 The timestamps in a heartbeat come from the node's clock, which may be wrong. So the controller only checks whether a
 timestamp has changed, and measures the time since that change with its own clock.
@@ -14,13 +14,12 @@ from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Node
 from kubesim.controllers.node_lifecycle.zones import EXCLUDED_LABEL, get_zone_key
+from kubesim.flags.configuration import RENEW_FRACTION, HeartbeatConfiguration, NodeLifecycleConfiguration
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import parse_timestamp_ns
 
-MONITOR_PERIOD_SECONDS = 5.0  # --node-monitor-period
-OVERDUE_NS = 12 * NANOSECONDS_PER_SECOND  # A heartbeat is due every 10 s.
-MONITOR_GRACE_PERIOD_NS = 50 * NANOSECONDS_PER_SECOND  # --node-monitor-grace-period
-STARTUP_GRACE_PERIOD_NS = 60 * NANOSECONDS_PER_SECOND  # --node-startup-grace-period: until the first status update.
+OVERDUE_INTERVALS = 1.2  # A heartbeat is overdue after this many renewal intervals, which allows for jitter.
+DEFAULT_LEASE_SECONDS = HeartbeatConfiguration().lease_duration_seconds
 
 READY = "Ready"
 # NetworkUnavailable is not listed, because the kubelet does not own that condition.
@@ -31,12 +30,14 @@ class NodeHealth:
     """The last observed state of one node, and the time of its last heartbeat."""
 
     __slots__ = (
-        "grace_period_ns",
+        "config",
+        "grace_seconds",
         "heartbeat",
         "is_counted",
         "is_settled",
         "lease",
         "lease_key",
+        "lease_seconds",
         "node",
         "probe_ns",
         "ready",
@@ -44,15 +45,17 @@ class NodeHealth:
         "zone",
     )
 
-    def __init__(self, node: Stored, probe_ns: int) -> None:
+    def __init__(self, node: Stored, probe_ns: int, config: NodeLifecycleConfiguration) -> None:
+        self.config = config
         self.node = node
         self.lease: Stored | None = None
         self.lease_key = f"kube-node-lease/{node.name}"
+        self.lease_seconds = DEFAULT_LEASE_SECONDS
         self.renew_time: str | None = None  # The latest renewTime of the Lease since the last status heartbeat.
         self.heartbeat: str | None = None  # The Ready condition's lastHeartbeatTime, or None without that condition.
         self.ready = ""  # The Ready condition's status: "True", "False" or "Unknown".
         self.probe_ns = probe_ns  # When the last heartbeat was observed, by the controller's clock.
-        self.grace_period_ns = MONITOR_GRACE_PERIOD_NS
+        self.grace_seconds = self.config.monitor_grace_period
         self.zone = ""
         self.is_counted = True  # Whether the node counts towards the state of its zone.
         self.is_settled = False  # The node was ready and on time at the last check and has not changed since.
@@ -60,12 +63,12 @@ class NodeHealth:
     @property
     def deadline_ns(self) -> int:
         """The time at which the node is marked Ready=Unknown, unless another heartbeat arrives."""
-        return self.probe_ns + self.grace_period_ns
+        return self.probe_ns + round(self.grace_seconds * NANOSECONDS_PER_SECOND)
 
     @property
-    def grace_seconds(self) -> int:
-        """The length of the grace period."""
-        return self.grace_period_ns // NANOSECONDS_PER_SECOND
+    def overdue_seconds(self) -> float:
+        """The time within which a healthy kubelet renews this node's Lease."""
+        return self.lease_seconds * RENEW_FRACTION * OVERDUE_INTERVALS
 
     @property
     def is_unreachable(self) -> bool:
@@ -73,8 +76,8 @@ class NodeHealth:
         return self.ready == "Unknown" and self.heartbeat is not None
 
     def is_overdue(self, now_ns: int) -> bool:
-        """Whether the node has missed a heartbeat."""
-        return now_ns >= self.probe_ns + OVERDUE_NS
+        """Whether the node has missed a heartbeat, or its grace period has expired even earlier."""
+        return now_ns - self.probe_ns >= round(min(self.overdue_seconds, self.grace_seconds) * NANOSECONDS_PER_SECOND)
 
     def is_still_healthy(self, lease: Stored | None, now_ns: int) -> bool:
         """Whether the node is ready, unchanged and not overdue. Observes the Lease if it has changed."""
@@ -90,7 +93,9 @@ class NodeHealth:
         if lease is None:
             return
         # Read the raw dict: building a view for every heartbeat would be slow.
-        renew_time: str = lease.object["spec"].get("renewTime") or ""
+        spec = lease.object["spec"]
+        self.lease_seconds = spec.get("leaseDurationSeconds") or DEFAULT_LEASE_SECONDS
+        renew_time: str = spec.get("renewTime") or ""
         if self.renew_time is None or is_later(renew_time, self.renew_time):
             self.renew_time = renew_time
             self.probe_ns = now_ns
@@ -108,14 +113,14 @@ class NodeHealth:
                 self.renew_time = None
             self.ready = "Unknown"
             self.heartbeat = None
-            self.grace_period_ns = STARTUP_GRACE_PERIOD_NS
+            self.grace_seconds = self.config.startup_grace_period
             return
         if ready.last_heartbeat_time != self.heartbeat:
             self.probe_ns = now_ns
             self.renew_time = None  # The node's clock may have been set back.
         self.ready = ready.status
         self.heartbeat = ready.last_heartbeat_time
-        self.grace_period_ns = MONITOR_GRACE_PERIOD_NS
+        self.grace_seconds = self.config.monitor_grace_period
 
     def observe_own_write(self, node: Stored) -> None:
         """Records the status that the controller has written, which is not a heartbeat."""
@@ -124,9 +129,9 @@ class NodeHealth:
         self.renew_time = renew_time
 
 
-def new_node_health(node: Stored, now_ns: int, unix_offset_ns: int) -> NodeHealth:
+def new_node_health(node: Stored, now_ns: int, unix_offset_ns: int, config: NodeLifecycleConfiguration) -> NodeHealth:
     """Starts tracking a node. If it has never posted a status, its grace period starts at its creation."""
-    health = NodeHealth(node, now_ns)
+    health = NodeHealth(node, now_ns, config)
     health.zone = get_zone_key(node.view(Node))
     conditions = node.view(Node).status.conditions
     if not any(condition.type == READY for condition in conditions):

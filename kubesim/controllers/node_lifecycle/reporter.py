@@ -8,7 +8,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.views import Node, Pod
 from kubesim.client.informer import Informer
 from kubesim.controllers.node_lifecycle import rules
-from kubesim.controllers.node_lifecycle.health import MONITOR_PERIOD_SECONDS, NodeHealth
+from kubesim.controllers.node_lifecycle.health import NodeHealth
 from kubesim.controllers.node_lifecycle.writer import NodeWriter
 from kubesim.controllers.pods import NODE_INDEX, is_pod_terminal
 from kubesim.controllers.taints import UNSCHEDULABLE, get_desired_no_schedule_keys
@@ -61,8 +61,9 @@ def decide_heartbeat(health: NodeHealth, now_ns: int) -> Decision:
     if not health.is_overdue(now_ns):
         return rules.HEARTBEAT_ON_TIME()
     remaining_seconds = (health.deadline_ns - now_ns) / NANOSECONDS_PER_SECOND
-    checks = max(1, math.ceil(remaining_seconds / MONITOR_PERIOD_SECONDS))
-    return rules.HEARTBEAT_OVERDUE(grace_seconds=health.grace_seconds, wait_seconds=checks * MONITOR_PERIOD_SECONDS)
+    period_seconds = health.config.monitor_period
+    checks = max(1, math.ceil(remaining_seconds / period_seconds))
+    return rules.HEARTBEAT_OVERDUE(grace_seconds=health.grace_seconds, wait_seconds=checks * period_seconds)
 
 
 def decide_pods(health: NodeHealth, now_ns: int) -> Decision:

@@ -104,6 +104,14 @@ ZONE_DISRUPTED = Rule(
     "ready.",
     controlled_by="--unhealthy-zone-threshold, --large-cluster-size-threshold",
 )
+RATE_IS_ZERO = Rule(
+    "node.no-execute.rate-zero",
+    Effect.WAITS,
+    brief="{flag} is 0, so evictions are paused",
+    text="The node controller does not taint Node {name} to evict its Pods, because {flag} is 0.",
+    remedy="Start the controller manager with a higher {flag}.",
+    controlled_by="--node-eviction-rate, --secondary-node-eviction-rate",
+)
 ADD_NO_EXECUTE = Rule(
     "node.no-execute.add",
     Effect.ACTS,

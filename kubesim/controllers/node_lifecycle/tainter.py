@@ -18,8 +18,9 @@ from kubesim.controllers.consistency import newest_version
 from kubesim.controllers.node_lifecycle import rules
 from kubesim.controllers.node_lifecycle.rate_limited_queue import RateLimitedQueue
 from kubesim.controllers.node_lifecycle.writer import NodeWriter
-from kubesim.controllers.node_lifecycle.zones import EVICTION_QPS, ZoneCount, decide_paused
+from kubesim.controllers.node_lifecycle.zones import ZoneCount, decide_paused
 from kubesim.controllers.taints import NOT_READY_NO_EXECUTE, UNREACHABLE_NO_EXECUTE, TaintKey, TaintPlan
+from kubesim.flags.configuration import NodeLifecycleConfiguration
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Simulation, because
 
 PASS_PERIOD_NS = 100_000_000
@@ -34,7 +35,10 @@ TAINTS_BY_READY = {
 class NoExecuteTainter:
     """Keeps one rate-limited queue of nodes per zone, and processes the queues every 100 ms."""
 
-    def __init__(self, sim: Simulation, nodes: Informer, writer: NodeWriter) -> None:
+    def __init__(
+        self, sim: Simulation, nodes: Informer, writer: NodeWriter, config: NodeLifecycleConfiguration
+    ) -> None:
+        self._config = config
         self._sim = sim
         self._nodes = nodes
         self._writer = writer
@@ -86,7 +90,7 @@ class NoExecuteTainter:
                 if node is None or has_taint(node, UNREACHABLE_NO_EXECUTE) or has_taint(node, NOT_READY_NO_EXECUTE):
                     continue
                 if seconds is None:
-                    self._writer.decide(node, decide_paused(zone, zones))
+                    self._writer.decide(node, decide_paused(zone, zones, self._config))
                 else:
                     wait = seconds + PASS_PERIOD_NS / NANOSECONDS_PER_SECOND
                     self._writer.decide(node, rules.TAINT_QUEUED(interval_seconds=1 / queue.rate, wait_seconds=wait))
@@ -125,7 +129,7 @@ class NoExecuteTainter:
     def _zone_queue(self, zone: str) -> RateLimitedQueue:
         queue = self._queues.get(zone)
         if queue is None:
-            queue = self._queues[zone] = RateLimitedQueue(self._sim.clock, EVICTION_QPS)
+            queue = self._queues[zone] = RateLimitedQueue(self._sim.clock, self._config.eviction_rate)
         return queue
 
 

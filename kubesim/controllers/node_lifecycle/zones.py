@@ -1,7 +1,7 @@
 """Pure functions that set the eviction rate of each zone.
 
 When many nodes fail at once, the cause is more likely a network partition than the nodes, and evicting their Pods would
-make the outage worse. So the rate depends on the state of the zone:
+make the outage worse. So the rate depends on the state of the zone. With the default flags:
 
 - Normal: one node is tainted every 10 s.
 - Partial disruption (more than two nodes and at least 55% are not ready): one node every 100 s, or none in a zone of up
@@ -22,12 +22,9 @@ import msgspec
 
 from kubesim.api.views import Node
 from kubesim.controllers.node_lifecycle import rules
+from kubesim.flags.configuration import NodeLifecycleConfiguration
 from kubesim.sim import Decision
 
-EVICTION_QPS = 0.1
-SECONDARY_EVICTION_QPS = 0.01
-LARGE_CLUSTER_NODES = 50
-UNHEALTHY_SHARE = 0.55
 NOT_READY_NODES_MIN = 2  # Up to this many not-ready nodes never cause a partial disruption.
 
 # If a node has both labels, the deprecated one decides.
@@ -69,27 +66,29 @@ def get_zone_key(node: Node) -> str:
     return f"{region}:\x00:{zone}" if region or zone else ""
 
 
-def compute_zone_state(count: ZoneCount) -> ZoneState:
+def compute_zone_state(count: ZoneCount, config: NodeLifecycleConfiguration) -> ZoneState:
     """Returns the state of a zone with these node counts."""
     if count.ready == 0 and count.not_ready > 0:
         return ZoneState.FULL_DISRUPTION
     share = count.not_ready / max(1, count.ready + count.not_ready)
-    if count.not_ready > NOT_READY_NODES_MIN and share >= UNHEALTHY_SHARE:
+    if count.not_ready > NOT_READY_NODES_MIN and share >= config.unhealthy_zone_threshold:
         return ZoneState.PARTIAL_DISRUPTION
     return ZoneState.NORMAL
 
 
-def eviction_rate(state: ZoneState, size: int) -> float:
+def eviction_rate(state: ZoneState, size: int, config: NodeLifecycleConfiguration) -> float:
     """Returns how many nodes per second may be tainted NoExecute in a zone of `size` nodes."""
     if state is ZoneState.PARTIAL_DISRUPTION:
-        return SECONDARY_EVICTION_QPS if size > LARGE_CLUSTER_NODES else 0.0
-    return EVICTION_QPS
+        return config.secondary_eviction_rate if size > config.large_cluster_size_threshold else 0.0
+    return config.eviction_rate
 
 
-def plan_disruption(zones: Mapping[str, ZoneCount], before: Mapping[str, ZoneState]) -> DisruptionPlan:
+def plan_disruption(
+    zones: Mapping[str, ZoneCount], before: Mapping[str, ZoneState], config: NodeLifecycleConfiguration
+) -> DisruptionPlan:
     """Compares the current zone states with those of the previous check."""
     old_states = {zone: before.get(zone, ZoneState.INITIAL) for zone in zones}
-    new_states = {zone: compute_zone_state(count) for zone, count in zones.items()}
+    new_states = {zone: compute_zone_state(count, config) for zone, count in zones.items()}
     all_disrupted = all(state is ZoneState.FULL_DISRUPTION for state in new_states.values())
     all_were_disrupted = all(state is ZoneState.FULL_DISRUPTION for state in old_states.values())
     if all_disrupted and all_were_disrupted:
@@ -97,18 +96,26 @@ def plan_disruption(zones: Mapping[str, ZoneCount], before: Mapping[str, ZoneSta
     if all_disrupted:
         return DisruptionPlan(new_states, dict.fromkeys(new_states, 0.0), enters_full_disruption=True)
     rates = {
-        zone: eviction_rate(state, zones[zone].ready + zones[zone].not_ready)
+        zone: eviction_rate(state, zones[zone].ready + zones[zone].not_ready, config)
         for zone, state in new_states.items()
         if all_were_disrupted or state is not old_states[zone]
     }
     return DisruptionPlan(new_states, rates, leaves_full_disruption=all_were_disrupted)
 
 
-def decide_paused(zone: str, zones: Mapping[str, ZoneCount]) -> Decision:
+def decide_paused(zone: str, zones: Mapping[str, ZoneCount], config: NodeLifecycleConfiguration) -> Decision:
     """Returns the reason why the eviction rate of a zone is 0."""
     if not any(count.ready for count in zones.values()):
         return rules.ALL_NODES_NOT_READY()
     ready, not_ready = zones.get(zone, ZoneCount())
+    is_unhealthy = compute_zone_state(ZoneCount(ready, not_ready), config) is ZoneState.PARTIAL_DISRUPTION
+    if not is_unhealthy and config.eviction_rate == 0:
+        return rules.RATE_IS_ZERO(flag="--node-eviction-rate")
+    if is_unhealthy and ready + not_ready > config.large_cluster_size_threshold:
+        return rules.RATE_IS_ZERO(flag="--secondary-node-eviction-rate")
     return rules.ZONE_DISRUPTED(
-        not_ready=not_ready, nodes=ready + not_ready, threshold=UNHEALTHY_SHARE, large_size=LARGE_CLUSTER_NODES
+        not_ready=not_ready,
+        nodes=ready + not_ready,
+        threshold=config.unhealthy_zone_threshold,
+        large_size=config.large_cluster_size_threshold,
     )

@@ -13,6 +13,7 @@ from pydantic import BeforeValidator, Field, field_validator, model_validator
 from pydantic.alias_generators import to_snake
 
 from kubesim.api.selectors import parse_label_selector
+from kubesim.flags.extra_config import ExtraConfig
 from kubesim.lessons.scenario.containers import ContainerBehavior
 from kubesim.lessons.scenario.kubelets import KubeletSettings
 from kubesim.lessons.scenario.layout import HiddenComponent, OpenComponent
@@ -106,6 +107,11 @@ class ClusterSpec(Model):
         description="Apply the real client-side rate limits: 20 requests a second (burst 30) for each controller, "
         "50 (burst 100) for the scheduler.",
     )
+    extra_config: dict[str, str | bool | int | float] = Field(
+        default={},
+        description="Flags of the components, as for `kubesim start --extra-config`: "
+        "`{controller-manager.node-monitor-grace-period: 20s}`. `kubesim manual flags` lists them.",
+    )
     kubelet: KubeletSettings | None = Field(
         default=None, description="The kubelet configuration of nodes that do not set their own."
     )
@@ -116,6 +122,11 @@ class ClusterSpec(Model):
     addons: list[str] = Field(
         default=[], description="Addons to enable at the start, as `kubesim addons list` names them."
     )
+
+    @field_validator("extra_config")
+    @classmethod
+    def _valid_flags(cls, flags: dict[str, object]) -> dict[str, str]:
+        return ExtraConfig(flags).flags
 
     @model_validator(mode="after")
     def _some_nodes(self) -> Self:

@@ -4,6 +4,7 @@ from typing import Any
 
 from kubesim.api.stored import Stored
 from kubesim.controllers.node_lifecycle.health import NodeHealth, new_node_health, plan_node_health
+from kubesim.flags.configuration import NodeLifecycleConfiguration
 
 SECOND = 1_000_000_000
 CREATED = "2024-01-13T09:00:00Z"
@@ -26,7 +27,7 @@ def lease(renewed: str) -> Stored:
 
 
 def watched(stored: Stored, at_seconds: int = 0) -> NodeHealth:
-    health = new_node_health(stored, at_seconds * SECOND, UNIX_OFFSET_NS)
+    health = new_node_health(stored, at_seconds * SECOND, UNIX_OFFSET_NS, NodeLifecycleConfiguration())
     health.observe_node(stored, at_seconds * SECOND)
     return health
 

@@ -10,6 +10,7 @@ from kubesim.controllers.node_lifecycle import NodeLifecycleController
 from kubesim.controllers.node_lifecycle.controller import plan_beta_labels
 from kubesim.controllers.node_lifecycle.health import NodeHealth, is_later
 from kubesim.controllers.node_lifecycle.zones import EXCLUDED_LABEL, get_zone_key
+from kubesim.flags.configuration import NodeLifecycleConfiguration
 from tests.controllers.requests import create, patch, patch_status
 
 CONTROLLERS = (NodeLifecycleController,)
@@ -27,7 +28,7 @@ def no_execute(node):
 
 @pytest.mark.parametrize(("label", "key"), [(ZONE, ":\x00:x"), ("topology.kubernetes.io/region", "x:\x00:")])
 def test_a_node_moves_to_the_zone_of_its_current_labels(label, key):
-    health = NodeHealth(Stored(1, {"metadata": {"name": "a"}}), 0)
+    health = NodeHealth(Stored(1, {"metadata": {"name": "a"}}), 0, NodeLifecycleConfiguration())
     health.observe_node(Stored(2, {"metadata": {"name": "a", "labels": {label: "x"}}}), 1)
     assert (health.zone, health.ready) == (key, "Unknown")
 
@@ -69,7 +70,7 @@ def test_after_a_status_update_a_lease_from_a_clock_that_was_set_back_counts_aga
 
     conditions = [{"type": "Ready", "status": "True", "lastHeartbeatTime": "x"}]
     node = Stored(1, {"metadata": {"name": "a"}, "status": {"conditions": conditions}})
-    health = NodeHealth(node, 0)
+    health = NodeHealth(node, 0, NodeLifecycleConfiguration())
     health.observe_lease(lease(12), 1)
     health.observe_lease(lease(10), 2)
     assert health.probe_ns == 1
