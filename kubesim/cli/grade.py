@@ -166,7 +166,8 @@ def grade(
 
 def labs_named(names: Sequence[str]) -> list[Path]:
     """The lab.py of each name or directory, or nothing if the names are those of exercises."""
-    from kubesim.lessons.scenario.library import files_in, library_folder
+    from kubesim.lessons.scenario.library import files_in
+    from kubesim.lessons.scenario.location import library_folder
 
     built_in = files_in(library_folder("labs"), "lab.py")
     paths = [lab_file(name, built_in) for name in names]

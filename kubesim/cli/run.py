@@ -95,7 +95,7 @@ class SpeedType(click.ParamType[float | None]):
 )
 @click.option("--mqtt", metavar="URL", help="Publish to this MQTT broker, for instance mqtt://HOST:1883/classroom.")
 @click.option(
-    "--set", "overrides", metavar="K=V", multiple=True, help="Override a field, for instance cluster.nodes=5."
+    "--set", "overrides", metavar="K=V", multiple=True, help="Change a parameter, or a field such as cluster.nodes=5."
 )
 @click.option(
     "--tell",
@@ -142,11 +142,13 @@ def run(
 
     A NAME.tab.json file, saved with "Download" in the browser version, is replayed, and its exercise is checked.
 
-    The exit code is 0 if all expectations pass, 1 if one fails, and 2 if the scenario is invalid.
+    The exit code is 0 if all expectations pass, 1 if one fails, and 2 if the scenario is invalid. If you change a
+    parameter of a built-in lesson, differences from the lesson are not failures.
 
     \b
     Example:
       kubesim run node-failure
+      kubesim run node-failure --set toleration=30
       kubesim run node-failure --seed 7 --trace run.jsonl.gz
       kubesim run node-failure --report node-failure.html
       kubesim run my-scenario/ --set cluster.nodes=5 --speed 10
@@ -176,6 +178,8 @@ def run(
         if (name := scenario.removeprefix("lesson/")) in library() and loaded.path == library()[name]:
             mark_step_done(home_of_environment(), f"lesson/{name}")
         return 0
+    if loaded.variation.is_changed_lesson and not error:
+        return 0 if loaded.variation.may_differ else FAILED
     sys.stdout.flush()
     click.echo(f"{error}To reproduce it: {command_line(scenario, seed, overrides)}", err=True)
     return FAILED
@@ -233,6 +237,7 @@ class RunPrinter:
         self.timeline.title(loaded.scenario, options.seed)
         self._is_read = not quiet and sys.stdout.isatty()
         self._quiz = Quiz(self.timeline) if asks and self._is_read and sys.stdin.isatty() else None
+        self._is_changed_lesson = loaded.variation.is_changed_lesson
         self._speed = options.speed
         self._started = wall_seconds()
 
@@ -268,8 +273,8 @@ class RunPrinter:
         if notes:
             self.timeline.paragraph()
             self.timeline.paragraph(" ".join(notes), "dim")
-        self.timeline.verdicts(result, wall_seconds() - self._started)
-        if not result.ok:
+        self.timeline.verdicts(result, wall_seconds() - self._started, is_changed_lesson=self._is_changed_lesson)
+        if not result.ok and not self._is_changed_lesson:
             failed = [entry for entry in result.judged if entry.verdict is Verdict.FAILED]
             self.timeline.failures(failed, result.last_lines)
 

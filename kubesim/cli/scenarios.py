@@ -12,6 +12,7 @@ from kubesim.cli.service_options import profile_options
 from kubesim.cli.trust import consent_for
 from kubesim.cli.visible import visible
 from kubesim.lessons.scenario import ScenarioError, find_scenario, load_library, load_scenario
+from kubesim.lessons.scenario.parameters import as_text
 from kubesim.system.processes import quote_path
 
 
@@ -58,7 +59,7 @@ def on_a_real_cluster(name: str) -> dict[str, object]:
 @click.argument("name", metavar="NAME", shell_complete=scenario_names)
 @click.option("--answers", is_flag=True, help="Show the answers to the lesson's questions instead.")
 def show(name: str, *, answers: bool) -> None:
-    """Show a scenario's lesson and its file, without running it.
+    """Show a scenario's lesson, its file and its parameters, without running it.
 
     \b
     Example:
@@ -68,7 +69,7 @@ def show(name: str, *, answers: bool) -> None:
     try:
         path = find_scenario(name)
         consent = consent_for(path)
-        load_scenario(path, runs_code=False, consent=consent)
+        loaded = load_scenario(path, runs_code=False, consent=consent)
         consent.check_read(path.parent / ("answers.md" if answers else "lesson.md"))
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None
@@ -82,6 +83,12 @@ def show(name: str, *, answers: bool) -> None:
     if lesson.is_file():
         click.echo(visible(lesson.read_text(encoding="utf-8")))
     click.echo(visible(path.read_text(encoding="utf-8")), nl=False)
+    if loaded.parameters:  # As comments, so that the output still ends with a valid file.
+        click.echo(f"\n# Change a parameter with: kubesim run {visible(name)} --set NAME=VALUE")
+    width = max(map(len, loaded.parameters), default=0)
+    for key, each in loaded.parameters.items():
+        title = " ".join(each.title.split())
+        click.echo(visible(f"#   {key:<{width}}  {title}: {each.allowed} (default {as_text(each.default)})"))
 
 
 @scenarios.command("save")

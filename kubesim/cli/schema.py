@@ -49,6 +49,7 @@ def schema_text(kind: str) -> str:
     from kubesim.lessons.exercise.course import Course
     from kubesim.lessons.exercise.schema import ExerciseFile
     from kubesim.lessons.scenario.containers import ContainerBehavior
+    from kubesim.lessons.scenario.parameters import Parameter
     from kubesim.lessons.scenario.schema import Scenario
 
     if kind == "course":
@@ -61,6 +62,9 @@ def schema_text(kind: str) -> str:
         found = {"anyOf": [*forms, one, {"type": "object", "additionalProperties": one}], "$defs": parts}
     else:
         found = _with_short_forms(_as_written(Scenario if kind == "scenario" else ExerciseFile))
+    if kind == "scenario":  # The short form allows any value.
+        parameters = found["$defs"]["Spec"]["properties"]["parameters"]["anyOf"][0]
+        parameters["additionalProperties"] = {"anyOf": [_as_written(Parameter), {}]}
     text = json.dumps({"$schema": DRAFT, **found}, indent=1)
     return MANUAL_LINK.sub(r"\1 (`kubesim manual \2\3`)", text) + "\n"
 
@@ -104,7 +108,7 @@ def _with_short_forms(whole: Schema) -> Schema:
         "items": {"$ref": "#/$defs/Step"},
         "description": "The steps that forEach repeats.",
     }
-    spec["parameters"] = {"type": "object", "description": "Values for ${NAME}; --set parameters.NAME=… changes one."}
+    spec["parameters"] = {"type": "object", "description": "Values for ${NAME}; --set NAME=… changes one."}
     for fields in (part.get("properties", {}) for part in parts.values()):
         for name, field in fields.items():
             told = {key: field.pop(key) for key in ("description", "default", "title") if key in field}

@@ -12,7 +12,7 @@ from rich.text import Text
 from kubesim.cli.markdown_text import styled
 from kubesim.cli.terminal import Terminal, prose_width, wrapped
 from kubesim.cli.visible import visible
-from kubesim.history.narration.events import Line
+from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.formats import clock
 from kubesim.sim import Clock
 from kubesim.sim.clock import wall_seconds
@@ -77,7 +77,7 @@ class Timeline:
         """Prints one line of the narration. Questions are left to `Quiz`."""
         if line.style == "ask":
             return
-        if self._quiet and line.style not in ("met", "failed"):
+        if self._quiet and line.style not in ("met", "failed") and line.type != What.VERDICT:
             self.show_progress(line.seconds)
             return
         self.end_progress()
@@ -139,7 +139,7 @@ class Timeline:
         first = f"{mark:>{ACTOR_COLUMN - 2}}  " if mark else ""
         self._console.print("\n".join(wrapped(text, self._width, first, " " * len(first))), style=style)
 
-    def verdicts(self, result: RunResult, wall: float) -> None:
+    def verdicts(self, result: RunResult, wall: float, *, is_changed_lesson: bool = False) -> None:
         """Prints how many expectations were met, and how long the run took."""
         from kubesim.lessons.scenario import Verdict
 
@@ -148,6 +148,9 @@ class Timeline:
         total = len(result.judged)
         style = "bold green" if result.ok else "bold red"
         told = f"{met} of {total} expectations met" if total else "no expectations were given"
+        if is_changed_lesson and total:
+            style = "bold"
+            told = f"This run differs from the lesson in {total - met or 'none'} of its {total} checks"
         length = clock(result.seconds).strip().partition(".")[0]
         if ":" in length:
             length += " minutes"

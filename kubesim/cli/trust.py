@@ -11,7 +11,7 @@ import click
 from kubesim.api.consent import TRUSTED, Consent, is_inside
 from kubesim.cli.visible import visible
 from kubesim.lessons.scenario import Loaded, ScenarioError, find_scenario, load_scenario
-from kubesim.lessons.scenario.library import library_folder
+from kubesim.lessons.scenario.location import library_folder
 from kubesim.serve.profiles.home import home_of_environment
 
 TRUSTED_LIST = "trusted-folders"  # A file in the data directory, with one directory per line.

@@ -67,7 +67,9 @@ async def documents(session: Session) -> list[Document]:
 def step_manifests(command: Command, terminal: StepTerminal) -> list[Manifest]:
     """The objects of -f for a step."""
     paths = _paths(command, terminal) if command.switch("recursive") else command.values("filename")
-    return [each for path in paths for each in read_manifests(terminal.folder / path, terminal.consent)]
+    return [
+        each for path in paths for each in read_manifests(terminal.folder / path, terminal.consent, terminal.expand)
+    ]
 
 
 def _read(session: Session, path: str) -> bytes:

@@ -62,13 +62,20 @@ class Kubectl:
     """Runs kubectl commands as `client`'s user, with files below `folder` and a default namespace.
 
     `config` is its kubeconfig, unless a command names a file; `kubectl config` changes it. `consent` decides whether
-    a step may read manifests outside `folder`.
+    a step may read manifests outside `folder`, and `expand` substitutes a scenario's parameters in their text.
     """
 
     def __init__(
-        self, client: Client, folder: Path | None = None, namespace: str = "default", *, consent: Consent = TRUSTED
+        self,
+        client: Client,
+        folder: Path | None = None,
+        namespace: str = "default",
+        *,
+        consent: Consent = TRUSTED,
+        expand: Callable[[str], str] = str,
     ) -> None:
         self._consent = consent
+        self._expand = expand
         self.client = client
         self.folder = folder or Path()
         self.config = own_config(namespace)
@@ -148,7 +155,7 @@ class Kubectl:
         self.check(command)
         # Print the lines of a write command together, or they would be interleaved with the controllers' activity.
         is_write = command.verb.name != "drain" and bool({"dry-run", "field-manager"} & command.verb.flags.keys())
-        terminal = StepTerminal(self.folder, None if is_write else tell, self._consent)
+        terminal = StepTerminal(self.folder, None if is_write else tell, self._consent, self._expand)
         session = Session(self, command, terminal, is_step=True)
         try:
             await _carry_out(session)

@@ -12,7 +12,7 @@ import codecs
 import json
 import re
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -78,7 +78,7 @@ class Manifest(NamedTuple):
         return line
 
 
-def read_manifests(path: Path, consent: Consent = TRUSTED) -> list[Manifest]:
+def read_manifests(path: Path, consent: Consent = TRUSTED, expand: Callable[[str], str] = str) -> list[Manifest]:
     """All objects in a file, or in every .yaml, .yml and .json file of a directory, sorted by file name."""
     consent.check_read(path)
     files = [path]
@@ -89,7 +89,7 @@ def read_manifests(path: Path, consent: Consent = TRUSTED) -> list[Manifest]:
     manifests = []
     for file in files:
         consent.check_read(file)
-        manifests += parse_manifests(read_text(file), str(file))
+        manifests += parse_manifests(expand(read_text(file)), str(file))
     if not manifests:
         raise ManifestError(f"{path}: the file contains no Kubernetes objects")
     return manifests

@@ -100,12 +100,19 @@ class Terminal:
 class StepTerminal(Terminal):
     """The terminal of a scenario step, which may be untrusted: it cannot write files or read outside its directory.
 
-    Only the manifests of -f may be elsewhere, with the user's `consent`.
+    Only the manifests of -f may be elsewhere, with the user's `consent`. `expand` substitutes parameters in them.
     """
 
-    def __init__(self, folder: Path, tell: Callable[[str], object] | None, consent: Consent = TRUSTED) -> None:
+    def __init__(
+        self,
+        folder: Path,
+        tell: Callable[[str], object] | None,
+        consent: Consent = TRUSTED,
+        expand: Callable[[str], str] = str,
+    ) -> None:
         super().__init__(folder)
         self.consent = consent
+        self.expand = expand
         self.lines: list[str] = []
         self._tell = tell
 

@@ -23,7 +23,8 @@ from kubesim.api.consent import RUNS_PYTHON, TRUSTED, Consent
 from kubesim.labs.definition import Lab, Stage
 from kubesim.labs.errors import LabError
 from kubesim.lessons.scenario import ScenarioError
-from kubesim.lessons.scenario.library import NUMBER, files_in, find_file, library_folder
+from kubesim.lessons.scenario.library import NUMBER, files_in, find_file
+from kubesim.lessons.scenario.location import library_folder
 
 FILE = "lab.py"
 COMMON_HINTS = Path(__file__).with_name("hints")

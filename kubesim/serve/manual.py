@@ -16,7 +16,8 @@ from typing import NamedTuple
 
 from markdown_it.token import Token
 
-from kubesim.lessons.scenario.library import NUMBER, library_folder
+from kubesim.lessons.scenario.library import NUMBER
+from kubesim.lessons.scenario.location import library_folder
 from kubesim.web.markdown import PARSER, SAFE_LINK
 
 CONTENTS = "README"

@@ -39,7 +39,8 @@ def play_scenario(target: str, planned: Planned) -> Outcome:
         for entry in result.judged
         if entry.verdict is Verdict.MET and entry.at_seconds is not None
     }
-    return Outcome(seed=planned.seed, settings=planned.settings, failure="\n".join(failed), figures=met)
+    failure = "" if loaded.variation.may_differ else "\n".join(failed)
+    return Outcome(seed=planned.seed, settings=planned.settings, failure=failure, figures=met)
 
 
 def overrides_of(planned: Planned) -> list[str]:

@@ -19,7 +19,8 @@ from kubesim.kubectl.command import unknown
 from kubesim.lessons.exercise.library import exercises, practices
 from kubesim.lessons.glossary import read_glossary
 from kubesim.lessons.scenario import ScenarioError
-from kubesim.lessons.scenario.library import files_in, library, library_folder
+from kubesim.lessons.scenario.library import files_in, library
+from kubesim.lessons.scenario.location import library_folder
 
 LEVELS = {1: "easy", 2: "medium", 3: "hard"}
 PLURAL = re.compile(r"(?<=\w{3})(ies|s)$")

@@ -5,7 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from kubesim.lessons.exercise.formats import READERS
-from kubesim.lessons.scenario.library import files_in, find_file, library_folder, split_step
+from kubesim.lessons.scenario.library import files_in, find_file, split_step
+from kubesim.lessons.scenario.location import library_folder
 
 FILE = "exercise.yaml"
 

@@ -6,15 +6,14 @@ step keeps its source YAML node, which gives errors their line number.
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 import yaml
 
 from kubesim.kubectl import Manifest
+from kubesim.lessons.scenario.parameters import PLACEHOLDER
 
-PLACEHOLDER = re.compile(r"\$\{(\w+)\}")
 STEPS_MAX = 10_000
 BEGINS_A_LOOP = ("at", "after", "when", "timeout", "say")
 AFTER_THE_FAULTS = ("etcd", "packet", "stops")
@@ -44,22 +43,22 @@ def expand_scenario(document: Manifest) -> tuple[Manifest, list[str]]:
     return Manifest(document.object | {"spec": spec}, document.source, node), problems
 
 
-def substitute_parameters(value: Any, parameters: Mapping[str, Any]) -> Any:
+def substitute_parameters(value: Any, parameters: Mapping[str, Any], as_text: Callable[[Any], str] = str) -> Any:
     """Replaces `${NAME}` with the parameter's value. Unknown names are kept, because they may be for a shell."""
     if not parameters:
         return value
     if isinstance(value, list):
-        return [substitute_parameters(each, parameters) for each in value]
+        return [substitute_parameters(each, parameters, as_text) for each in value]
     if isinstance(value, dict):
         return {
-            str(substitute_parameters(key, parameters)): substitute_parameters(each, parameters)
+            str(substitute_parameters(key, parameters, as_text)): substitute_parameters(each, parameters, as_text)
             for key, each in value.items()
         }
     if not isinstance(value, str):
         return value
     if whole := PLACEHOLDER.fullmatch(value):
         return parameters.get(whole[1], value)  # Preserves the type of a number or a list.
-    return PLACEHOLDER.sub(lambda found: str(parameters.get(found[1], found[0])), value)
+    return PLACEHOLDER.sub(lambda found: as_text(parameters.get(found[1], found[0])), value)
 
 
 class Expansion:

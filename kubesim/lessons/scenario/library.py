@@ -1,7 +1,6 @@
 """Finds scenarios: the built-in ones, and any file or directory of the user's.
 
-The built-in library is scenarios/ in a checkout and kubesim/_scenarios in a wheel. A scenario's name is that of its
-directory without the number: `01-node-failure` is `node-failure`.
+A scenario's name is that of its directory without the number: `01-node-failure` is `node-failure`.
 """
 
 from __future__ import annotations
@@ -12,19 +11,13 @@ import re
 from pathlib import Path
 
 from kubesim.lessons.scenario.load import ScenarioError, load_scenario
+from kubesim.lessons.scenario.location import library_folder
 from kubesim.lessons.scenario.schema import Scenario
 
-PACKAGE = Path(__file__).resolve().parents[2]
 NUMBER = re.compile(r"^\d+-")
 FILE = "scenario.yaml"
 # The command for each kind of step of a course. A step is named KIND/NAME.
 STEP_COMMANDS = {"lesson": "kubesim run", "exercise": "kubesim exercise start", "practice": "kubesim exercise start"}
-
-
-def library_folder(name: str = "scenarios") -> Path:
-    """The directory of a built-in library: scenarios, exercises or courses."""
-    installed = PACKAGE / f"_{name}"
-    return installed if installed.is_dir() else PACKAGE.parent / name
 
 
 def library() -> dict[str, Path]:

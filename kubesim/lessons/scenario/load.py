@@ -8,17 +8,17 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import nullcontext, suppress
 from functools import partial
 from pathlib import Path
+from types import MappingProxyType
 from typing import Any, NamedTuple, TypeVar
 
 import yaml
 from pydantic import ValidationError
 
-from kubesim.api import go_yaml
-from kubesim.api.consent import TRUSTED, Consent
+from kubesim.api.consent import TRUSTED, Consent, is_inside
 from kubesim.api.schema import Schema
 from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.kubectl import Kubectl, KubectlError, Manifest, ManifestError, compose, parse_command
@@ -27,14 +27,18 @@ from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.manifests import read_text
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.lessons.scenario.check import CheckError, parse_check
-from kubesim.lessons.scenario.expansion import expand_scenario
+from kubesim.lessons.scenario.expansion import expand_scenario, substitute_parameters
 from kubesim.lessons.scenario.kubelets import configuration
+from kubesim.lessons.scenario.location import library_folder
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.nodes import scheduler_of
+from kubesim.lessons.scenario.overrides import SPEC_FIELDS, OverrideError, parse_override, with_fields_overridden
+from kubesim.lessons.scenario.parameters import Parameter, as_text, expand_manifest, is_declaration
 from kubesim.lessons.scenario.paths import problem_with
 from kubesim.lessons.scenario.problems import problems_of
 from kubesim.lessons.scenario.schema import Check, ClusterSpec, Expectation, Metadata, Scenario, Spec, Step
 from kubesim.lessons.scenario.stops import Stop, problem_with_figure, problem_with_stop
+from kubesim.lessons.scenario.variation import Variation, variation_of, with_true_texts
 from kubesim.scheduler import ConfigurationError
 
 AnyModel = TypeVar("AnyModel", bound=Model)
@@ -53,6 +57,9 @@ class Loaded(NamedTuple):
     path: Path
     document: Manifest
     consent: Consent = TRUSTED
+    parameters: Mapping[str, Parameter] = MappingProxyType({})  # The declared ones.
+    values: Mapping[str, Any] = MappingProxyType({})  # Of these parameters, in this run.
+    variation: Variation = Variation()
 
     @property
     def folder(self) -> Path:
@@ -63,20 +70,30 @@ class Loaded(NamedTuple):
         """`FILE, line N` of a field."""
         return f"{self.document.source}, line {self.document.line_at(map(str, path))}"
 
+    def expand(self, manifest: str) -> str:
+        """Substitutes the declared parameters in the text of a manifest."""
+        return expand_manifest(manifest, self.values)
+
 
 def load_scenario(
     path: Path, overrides: Sequence[str] = (), *, runs_code: bool = True, consent: Consent = TRUSTED
 ) -> Loaded:
-    """Loads and validates a scenario. `overrides` are `--set` values such as `cluster.nodes=5`.
+    """Loads and validates a scenario. `overrides` are `--set` values such as `replicas=3` or `cluster.nodes=5`.
 
     Without `runs_code`, the scenario's Python code is neither run nor checked. `consent` is asked before Python is
     imported or a file outside the scenario's directory is read.
     """
-    document = read_document(path, "scenario")
-    data: Any = document.object
-    for override in overrides:
-        data = _overridden(data, override)
-    document, problems = expand_scenario(document._replace(object=data))
+    written = read_document(path, "scenario")
+    declared = _declared_parameters(written)
+    try:
+        changes = [parse_override(each, list(_parameters_in(written)), declared) for each in overrides]
+        data = with_fields_overridden(written.object, changes)
+    except OverrideError as error:
+        raise ScenarioError(str(error)) from None
+    defaults = {name: each.value_of(each.default) for name, each in declared.items()}
+    chosen = {each.parameter: each.value for each in changes if each.parameter}
+    values = defaults | {name: declared[name].value_of(value) for name, value in chosen.items()}
+    document, problems = expand_scenario(written._replace(object=substitute_parameters(data, values, as_text)))
     for part in (Stop, Step):  # A run serializes these. Built first, their schemas are reused in that of the file.
         part.model_rebuild()
     try:
@@ -84,9 +101,37 @@ def load_scenario(
     except ValidationError as error:
         problems += problems_of(error, document, Scenario)
         scenario = _sound_parts(document.object)
-    loaded = Loaded(scenario, path, document, consent)
+    loaded = Loaded(scenario, path, document, consent, declared, values)
     _refuse([*problems, *_problems_in(loaded, runs_code=runs_code)])
-    return loaded
+    if not changes:
+        return loaded
+    unchanged = substitute_parameters(written.object.get("spec"), defaults, as_text)
+    variation = variation_of(changes, declared, unchanged, is_library=is_inside(path, library_folder()))
+    return loaded._replace(scenario=with_true_texts(scenario, variation), variation=variation)
+
+
+def _parameters_in(document: Manifest) -> dict[str, Any]:
+    spec = document.object.get("spec")
+    parameters = spec.get("parameters") if isinstance(spec, dict) else None
+    return {str(name): each for name, each in parameters.items()} if isinstance(parameters, dict) else {}
+
+
+def _declared_parameters(document: Manifest) -> dict[str, Parameter]:
+    declared = {}
+    problems = []
+    for name, entry in _parameters_in(document).items():
+        if not is_declaration(entry):
+            continue
+        field = f"spec.parameters.{name}"
+        if name in SPEC_FIELDS or not re.fullmatch(r"\w+", name):
+            rule = "a parameter's name has only letters, digits and _, and differs from the fields of spec"
+            problems.append(f"{document.locate(field)}: {field}: {rule}")
+        try:
+            declared[name] = Parameter.model_validate(entry)
+        except ValidationError as error:
+            problems += problems_of(error, document, Parameter, below=field)
+    _refuse(problems)
+    return declared
 
 
 def _sound_parts(data: dict[str, Any]) -> Scenario:
@@ -261,33 +306,6 @@ def targets(scenario: Scenario) -> list[str]:
     return [*nodes, *control_plane, *members, *processes]
 
 
-def _overridden(data: dict[str, Any], override: str) -> dict[str, Any]:
-    name, equals, text = override.partition("=")
-    if not equals or not name:
-        raise ScenarioError(f'--set takes FIELD=VALUE, for instance --set cluster.nodes=5, not "{override}"')
-    try:
-        value = go_yaml.load(text, go_yaml.OptionLoader)
-    except (yaml.YAMLError, ValueError):
-        value = text
-    parts = name.removeprefix("spec.").split(".")
-    declared = data["spec"].get("parameters", {}) if isinstance(data.get("spec"), dict) else {}
-    if parts[0] == "parameters" and parts[1:] and isinstance(declared, dict) and parts[1] not in declared:
-        raise ScenarioError(f"--set {name}: {unknown(f'parameter {parts[1]!r}', parts[1], list(map(str, declared)))}")
-    changed: dict[str, Any] = _with_value(data, ["spec", *parts], value)
-    return changed
-
-
-def _with_value(data: Any, path: list[str], value: Any) -> Any:
-    """Returns a copy with one field changed. A number in the path is a list index."""
-    name = path[0]
-    rest = path[1:]
-    if isinstance(data, list) and name.isdigit() and int(name) < len(data):
-        at = int(name)
-        return [*data[:at], _with_value(data[at], rest, value) if rest else value, *data[at + 1 :]]
-    known = data if isinstance(data, dict) else {}
-    return {**known, name: _with_value(known.get(name), rest, value) if rest else value}
-
-
 def _check_name(loaded: Loaded) -> None:
     folder = loaded.path.resolve().parent.name
     name = loaded.scenario.metadata.name
@@ -335,7 +353,7 @@ def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
         # With -R, the step itself reports invalid files, because it may expect that error.
         ignoring = suppress(KubectlError, ManifestError) if command.switch("recursive") else nullcontext()
         with ignoring, lenient_syntax(loaded.consent.warn):
-            step_manifests(command, StepTerminal(loaded.folder, None, loaded.consent))
+            step_manifests(command, StepTerminal(loaded.folder, None, loaded.consent, loaded.expand))
     except KubectlError as error:
         raise ScenarioError(f'{where}: {field}: "{line}": {error}') from None
     except ManifestError as error:

@@ -57,15 +57,16 @@ def words_of(problem: ErrorDetails) -> str:
     return words
 
 
-def problems_of(error: ValidationError, document: Manifest, model: type[BaseModel]) -> list[str]:
+def problems_of(error: ValidationError, document: Manifest, model: type[BaseModel], below: str = "") -> list[str]:
     """Lists all errors in a document in line order, each with its file, line and field.
 
     Of several errors for one value, only the deepest is kept: the others come from other branches of a union type.
+    `below` is the path of the model in the document.
     """
     found = sorted(error.errors(), key=lambda each: (document.line_of(field_of(each)), -len(each["loc"])))
     told: dict[str, str] = {}
     for problem in found:
-        field = field_of(problem)
+        field = ".".join(filter(None, (below, field_of(problem))))
         if not any(known == field or known.startswith(f"{field}.") for known in told):
             near = _near(problem, model) if problem["type"] == "extra_forbidden" else ""
             where = document.locate(field)

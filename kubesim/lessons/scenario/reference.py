@@ -12,6 +12,7 @@ from typing import Any, Literal, get_args, get_origin
 from pydantic import BaseModel
 from pydantic_core import PydanticUndefined
 
+from kubesim.lessons.scenario.parameters import Parameter
 from kubesim.lessons.scenario.schema import Scenario
 
 INTRODUCTION = """\
@@ -61,8 +62,26 @@ its questions, and what the components decide. `--tell story` prints every chang
 
 ```yaml
 spec:
-  parameters: {NODES: 3}            # kubesim run FOLDER --set parameters.NODES=5
-  cluster: {nodes: "${NODES}"}
+  parameters:
+    replicas: {title: The number of replicas, default: 6, min: 1, max: 12}
+    grace: {title: The grace period, default: 50s, values: [20s, 50s, 2m]}
+  cluster:
+    extraConfig: {controller-manager.node-monitor-grace-period: "${grace}"}
+```
+
+`kubesim run FOLDER --set replicas=3` changes a [parameter](#parameter), and `kubesim scenarios show` lists them.
+`${NAME}` is replaced everywhere below `spec`, and in the manifests that steps read with `-f`. Other names are left for
+the shell. In a manifest, the value is inserted as text, so `"${NAME}"` is always a string. To keep the manifest valid
+for kubectl, put the placeholder in a comment that replaces the field's value:
+
+```yaml
+replicas: 6  # kubesim: ${replicas}
+```
+
+The short form `parameters: {NODES: 3}` allows any value, and does not reach manifests. Exercises have only this form.
+
+```yaml
+spec:
   steps:
     - forEach: {NODE: nodes}        # or a list: {ZONE: [a, b]}
       steps:
@@ -72,9 +91,19 @@ spec:
     - fault: [{crash: node-1}, {crash: node-2}]
 ```
 
-`${NAME}` is replaced everywhere below `spec`, but not in manifests. Undeclared names are left for the shell. A
-loop may have its own time and `say`. Messages and recordings number the steps after expansion, with one
-step for each fault.
+A loop may have its own time and `say`. Messages and recordings number the steps after expansion, with one step for each
+fault.
+
+## Changed lessons
+
+Written stops and expectations describe one run. If `--set` changes the cluster, the steps, the traffic or the length of
+a built-in lesson, the run shows automatic stops, and lists unmet expectations as differences from the lesson.
+
+| scenario | `--set` changes | written stops | exit code if an expectation is not met |
+|---|---|---|---|
+| built-in | a parameter | only for its `stopsFor` | 0, also if a command is refused |
+| built-in | only fields | no | 1 |
+| your own | anything | yes, unless `stopsFor` lacks the value | 1 |
 
 ## Scenarios that you did not write
 
@@ -101,7 +130,7 @@ PLAIN = re.compile(r"[\w.]+")
 
 def reference() -> str:
     """The whole page."""
-    return "\n".join([INTRODUCTION, *(section(model) for model in reachable(Scenario))])
+    return "\n".join([INTRODUCTION, *(section(model) for model in (*reachable(Scenario), Parameter))])
 
 
 def reachable(model: type[BaseModel], seen: set[type[BaseModel]] | None = None) -> Iterator[type[BaseModel]]:

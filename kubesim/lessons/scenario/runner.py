@@ -44,6 +44,7 @@ from kubesim.lessons.scenario.registries import RegistryAction, act
 from kubesim.lessons.scenario.schema import Check, Fault, Step
 from kubesim.lessons.scenario.stops import kinds_named_by
 from kubesim.lessons.scenario.traffic import Load, traffic_expectations
+from kubesim.lessons.scenario.verdicts import Verdicts
 from kubesim.presentation.picture.heartbeats import HEARTBEAT, HEARTBEAT_NODES_MAX, is_heartbeat
 from kubesim.presentation.picture.layout import announce_figure, announce_layout
 from kubesim.sim import Record, Simulation, Tasks, because
@@ -146,7 +147,7 @@ class StagedRun:
         self.stage = stage
         self._inject = inject
         self._run_until = stage.run_until
-        self._kubectl = Kubectl(stage.client, loaded.folder, consent=loaded.consent)
+        self._kubectl = Kubectl(stage.client, loaded.folder, consent=loaded.consent, expand=loaded.expand)
         self.judged = track_expectations(self.scenario.spec.expect, self.scenario.spec.until, stage.sim.clock)
         self._checked_kinds = {each.kind for one in self.judged for each in one.check.resources}
         self.narrator = Narrator(self._told, "everything" if everything else "story")
@@ -165,7 +166,9 @@ class StagedRun:
         self.has_started = asyncio.Event()
         self._judging = False
         self._counted: list[TrafficExpectation] = []
-        self._ticked: set[int] = set()  # Expectations that have been reported as met.
+        self._verdicts = Verdicts(
+            self.narrator, self._keep_last_lines, is_changed_lesson=loaded.variation.is_changed_lesson
+        )
         self.recording_meta: Object = {}  # More entries for the first line of the recording.
         self.viewer: Viewer | None = None
         self._events: frozenset[str] = frozenset()  # The trace records that are recorded.
@@ -202,7 +205,8 @@ class StagedRun:
                 in_vain = await self._take_steps(tasks)
             cluster.observer.flush()
             self._judge()
-            self._report_final_verdicts()
+            for entry in self.judged:
+                self._verdicts.report_at_end(entry, self.scenario.spec.expect[entry.index].check, self.now)
             self._count(loads)
         finally:
             for look_away in looking_on:
@@ -241,6 +245,9 @@ class StagedRun:
                     self.narrator.say("", f"continuing after waiting {step.timeout:g} s for {missing}", "warning")
             elif missing := await self._wait_for(step.when, until - self.now):
                 in_vain = f"a step waited until the end of the run for {missing}"
+                if self.loaded.variation.may_differ:
+                    self._verdicts.report_difference(in_vain)
+                    return ""
                 self.narrator.say("", f"✘ {in_vain}", "failed")
                 return f"{self.loaded.locate('spec', 'steps', number, 'when')}: steps.{number}.when: {in_vain}"
             started = self.now
@@ -340,12 +347,15 @@ class StagedRun:
             await self._kubectl.run(line, show, warn=warn)
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             self.stage.observer.flush()
-            if step.refused and any(step.refused in text for text in (str(error), *printed)):
+            is_expected = step.refused and any(step.refused in text for text in (str(error), *printed))
+            if is_expected or self.loaded.variation.may_differ:
                 self.narrator.say("", REFUSED + str(error).replace(folder, ""), "output")
                 return
             how = f'was refused, but not with "{step.refused}"' if step.refused else "was refused"
             raise ScenarioError(f'{where}: steps.{number}.kubectl: "kubectl {line}" {how}: {error}') from error
-        if step.refused:
+        if step.refused and self.loaded.variation.may_differ:
+            self._verdicts.report_difference(f'"kubectl {line}" was accepted')
+        elif step.refused:
             raise ScenarioError(f'{where}: steps.{number}.refused: "kubectl {line}" was accepted, not refused')
 
     # -- traffic ----------------------------------------------------------------------------------------
@@ -363,11 +373,7 @@ class StagedRun:
                 self._writer.line(time_ns, {"traffic": load.report.summary()})
             for entry in traffic_expectations(load, self.now):
                 self._counted.append(entry)
-                met = entry.verdict is Verdict.MET
-                if not met and self._lines_at_failure is None:
-                    self._lines_at_failure = list(self._lines)
-                share = f" ({entry.seen})" if entry.written else ""
-                self.narrator.verdict(f"{'✔' if met else '✘'} {entry.text}{share}", "met" if met else "failed")
+                self._verdicts.report_traffic(entry)
 
     # -- observing ------------------------------------------------------------------------------------
 
@@ -400,35 +406,12 @@ class StagedRun:
         before = entry.verdict
         entry.judge(self.now, self.stage.observer.latest)
         if entry.verdict is not before and not entry.is_of_the_end:
-            self._report_verdict(entry)
+            self._verdicts.report(entry)
 
-    def _report_verdict(self, entry: TrackedExpectation) -> None:
-        kind = entry.check.resource.kind
-        was_ticked = entry.index in self._ticked
-        if entry.verdict is Verdict.MET and not was_ticked:
-            self._ticked.add(entry.index)
-            self.narrator.verdict(f"✔ {entry.text}", "met", kind)
-        elif entry.verdict is Verdict.FAILED:
-            if self._lines_at_failure is None:
-                self.narrator.flush()
-                self._lines_at_failure = list(self._lines)
-            self.narrator.verdict(f"✘ {'no longer met: ' if was_ticked else ''}{entry.text}", "failed", kind)
-
-    def _report_final_verdicts(self) -> None:
-        """Reports the verdicts that the end decides, and warns of expectations whose object never existed."""
-        for entry in self.judged:
-            is_unchecked = self.now < entry.from_seconds and entry.by_seconds < entry.from_seconds
-            if is_unchecked:
-                entry.fail_unchecked(self.now)
-            if entry.is_of_the_end or is_unchecked:
-                self._report_verdict(entry)
-            check = self.scenario.spec.expect[entry.index].check
-            is_named = bool(entry.check.name or check.selector)
-            if entry.verdict is Verdict.MET and check.where and is_named and not entry.has_subject:
-                what = f"{check.get} with {check.selector}" if check.selector else check.get
-                self.narrator.say(
-                    "", f'"{entry.text}" proves nothing: there was no {what} at any time during the run', "warning"
-                )
+    def _keep_last_lines(self) -> None:
+        if self._lines_at_failure is None:
+            self.narrator.flush()
+            self._lines_at_failure = list(self._lines)
 
     def _told(self, line: Line) -> None:
         if line.ask is None:
@@ -547,6 +530,8 @@ class ScenarioRun(StagedRun):
             await etcd.cluster.restore(self._snapshot, 0 if action == "restore" else REVISIONS_BUMPED)
 
     async def _send(self, number: int, packet: PacketStep) -> str:
+        if self.loaded.variation.may_differ:
+            packet = packet.model_copy(update={"answered": None})
         try:
             return await send(self.cluster, packet)
         except ValueError as error:

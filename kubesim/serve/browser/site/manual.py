@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from kubesim.lessons.scenario.library import library_folder
+from kubesim.lessons.scenario.location import library_folder
 from kubesim.serve.browser.site.bundle import write
 from kubesim.serve.browser.site.manual_sources import PageSource
 from kubesim.serve.browser.site.notices import own_text

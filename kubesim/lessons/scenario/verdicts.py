@@ -1,0 +1,65 @@
+"""Adds the verdicts on a run's expectations to its narration."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from kubesim.history.narration.narrator import Narrator
+from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
+from kubesim.lessons.scenario.schema import Check
+
+
+class Verdicts:
+    """Narrates verdicts, and calls `before_failure` before it narrates a failure.
+
+    A changed lesson gets only its differences: a check can pass there although its description is false.
+    """
+
+    def __init__(self, narrator: Narrator, before_failure: Callable[[], None], *, is_changed_lesson: bool) -> None:
+        self._narrator = narrator
+        self._before_failure = before_failure
+        self._is_changed_lesson = is_changed_lesson
+        self._ticked: set[int] = set()  # Expectations that have been reported as met.
+
+    def report(self, entry: TrackedExpectation) -> None:
+        """Narrates an expectation whose verdict has changed."""
+        kind = entry.check.resource.kind
+        was_ticked = entry.index in self._ticked
+        if self._is_changed_lesson:
+            if entry.verdict is Verdict.FAILED:
+                self.report_difference(f'it expects "{entry.text}" {entry.limits}. Seen: {entry.seen}')
+        elif entry.verdict is Verdict.MET and not was_ticked:
+            self._ticked.add(entry.index)
+            self._narrator.verdict(f"✔ {entry.text}", "met", kind)
+        elif entry.verdict is Verdict.FAILED:
+            self._before_failure()
+            self._narrator.verdict(f"✘ {'no longer met: ' if was_ticked else ''}{entry.text}", "failed", kind)
+
+    def report_traffic(self, entry: TrafficExpectation) -> None:
+        """Narrates an expectation about requests."""
+        text = f"{entry.text} ({entry.seen})" if entry.written else entry.text
+        if self._is_changed_lesson:
+            if entry.verdict is Verdict.FAILED:
+                self.report_difference(f'it expects "{entry.text}". Seen: {entry.seen}')
+        elif entry.verdict is Verdict.MET:
+            self._narrator.verdict(f"✔ {text}", "met")
+        else:
+            self._before_failure()
+            self._narrator.verdict(f"✘ {text}", "failed")
+
+    def report_at_end(self, entry: TrackedExpectation, check: Check, now: float) -> None:
+        """Narrates a verdict that the end of the run decides, and warns if the object of `check` never existed."""
+        is_unchecked = now < entry.from_seconds and entry.by_seconds < entry.from_seconds
+        if is_unchecked:
+            entry.fail_unchecked(now)
+        if entry.is_of_the_end or is_unchecked:
+            self.report(entry)
+        is_vacuous = check.where and (entry.check.name or check.selector) and not entry.has_subject
+        if entry.verdict is Verdict.MET and is_vacuous and not self._is_changed_lesson:
+            what = f"{check.get} with {check.selector}" if check.selector else check.get
+            warning = f'"{entry.text}" proves nothing: there was no {what} at any time during the run'
+            self._narrator.say("", warning, "warning")
+
+    def report_difference(self, text: str) -> None:
+        """Narrates how a changed lesson differs from the original."""
+        self._narrator.verdict(f"≠ differs from the lesson: {text}", "warning")
