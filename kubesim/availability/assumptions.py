@@ -22,7 +22,7 @@ from kubesim.api.stored import Object
 from kubesim.availability import webhooks
 from kubesim.availability.adaptations import adapt_workloads, sysctl_mistakes
 from kubesim.availability.demands import MALFORMED
-from kubesim.availability.dry_run import hides_rejection
+from kubesim.availability.dry_run import hides_rejection, with_policy_exemptions
 from kubesim.availability.findings import Mistake, Untested
 from kubesim.availability.helm_hooks import without_hook_copies
 from kubesim.availability.hook_order import installation_mistakes
@@ -144,13 +144,14 @@ def plan_installation(
     selection = select_objects(objects)
     written = without_hook_copies(selection.installed)
     selected, adaptations = adapt_workloads(written, selection.custom, schedulers)
+    originals = {key_of(obj): obj for obj, adapted in zip(written, selected, strict=True) if obj != adapted}
+    selected = with_policy_exemptions(written, selected)
     check_limits(selected)
     # A malformed object needs nothing: the API server will reject it with an exact message.
     well_formed = [obj for obj in selected if _is_well_formed(obj)]
     prerequisites = supply_prerequisites(well_formed, existing, selection.custom)
     own = {key_of(obj): obj for obj in selected}
     added = {key_of(obj): obj for each in prerequisites for obj in each.objects}
-    originals = {key_of(obj): obj for obj, adapted in zip(written, selected, strict=True) if obj != adapted}
     has_policies = any(obj["kind"].endswith("AdmissionPolicy") for obj in selected)
     late = originals if has_policies else {}  # Their dry runs need the policies.
     ordered = sorted((own | added).values(), key=lambda obj: (_install_rank(obj), key_of(obj) in late))

@@ -2,17 +2,42 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 
 from kubesim.api.errors import ApiError
 from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
 from kubesim.api.wire import Options
+from kubesim.availability.demands import MALFORMED
 from kubesim.client.client import Client
 from kubesim.interop.importing.objects import resource_of
 
 DRY_RUN = Options(dry_run=True, field_validation="Strict")
 POD_NAME = "kubesim-dry-run"
+ADAPTED = "kubesim.dev/adapted"  # The label that exempts an adapted workload from validating admission policies.
+BINDING = "ValidatingAdmissionPolicyBinding"
+TEMPLATES = ("spec.template", "spec.jobTemplate", "spec.jobTemplate.spec.template")
+
+
+def with_policy_exemptions(originals: Sequence[Object], adapted: Sequence[Object]) -> list[Object]:
+    """Lets the application's policies judge only the original workloads, because they may require a removed field."""
+    if originals == adapted or not any(obj["kind"] == BINDING for obj in adapted):
+        return list(adapted)
+    return [_with_exemption(obj, is_adapted=obj != original) for original, obj in zip(originals, adapted, strict=True)]
+
+
+def _with_exemption(obj: Object, *, is_adapted: bool) -> Object:
+    with suppress(*MALFORMED):
+        if obj["kind"] == BINDING:
+            written = field(obj, "spec.matchResources.objectSelector.matchExpressions") or ()
+            expressions = [*written, {"key": ADAPTED, "operator": "DoesNotExist"}]
+            return with_fields(obj, {"matchExpressions": expressions}, "spec", "matchResources", "objectSelector")
+        if is_adapted:
+            templates = [path.split(".") for path in TEMPLATES if field(obj, path)]
+            for path in ((), *templates):
+                obj = with_fields(obj, {ADAPTED: "true"}, *path, "metadata", "labels")
+    return obj
 
 
 async def hides_rejection(client: Client, original: Object, adapted: Object) -> bool:

@@ -1,5 +1,6 @@
 """An application that depends on its cluster is tested under stated assumptions, together with its own webhooks."""
 
+from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -7,8 +8,8 @@ import pytest
 from click.testing import CliRunner
 
 from kubesim.api import json_codec
-from kubesim.api.resources import DEPLOYMENTS
-from kubesim.availability.assumptions import BEHAVIOR, install, plan_installation
+from kubesim.api.resources import DEPLOYMENTS, PODS
+from kubesim.availability.assumptions import BEHAVIOR, RejectedError, install, plan_installation
 from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
 from kubesim.kubectl.manifests import parse_manifests
@@ -56,6 +57,20 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: shared}
 spec: {volumeName: filer, accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}
+"""
+POLICY = """
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: volcano}
+spec:
+  matchConstraints:
+    resourceRules: [{apiGroups: ["*"], apiVersions: [v1], operations: [CREATE], resources: [%s]}]
+  validations: [{expression: "object.%s.schedulerName == 'volcano'"}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: volcano}
+spec: {policyName: volcano, validationActions: [Deny]}
 """
 WEBHOOK = """
 apiVersion: admissionregistration.k8s.io/v1
@@ -105,6 +120,17 @@ def test_a_pod_that_selects_a_zone_waits_for_it_by_design(search):
     report = search(WEB % "nodeSelector: {topology.kubernetes.io/zone: eu-west-1a}")
     assert (report["findings"], report["nodes"], report["zones"]) == ([], 5, 3)
     assert "it selects the zone that is lost" in " ".join(report["notes"])
+
+
+@pytest.mark.parametrize("rule", [("deployments", "spec.template.spec"), ("pods", "spec")])
+@pytest.mark.parametrize(("scheduler", "pods"), [("volcano", 1), ("other", 0)])
+async def test_a_policy_judges_a_workload_as_it_was_written(rule, scheduler, pods):
+    manifests = parse_manifests(WEB % f"schedulerName: {scheduler}" + POLICY % rule)
+    async with SimCluster(nodes=1, behavior=BEHAVIOR) as cluster:
+        with suppress(RejectedError):
+            await install(cluster, [each.object for each in manifests])
+        await cluster.run_for(5)
+        assert len(cluster.all(PODS)) == pods
 
 
 async def test_what_a_kubelet_has_to_allow_is_assumed():
