@@ -10,8 +10,21 @@ spec:
     It marks the node as unreachable, waits five more minutes, evicts the Pods and creates replacements.
   replayable: true
   seed: 1
+  parameters:
+    toleration:
+      title: Seconds for which Pods tolerate an unreachable node
+      default: 300
+      min: 0
+      max: 300
+      stopsFor: [30, 60, 90, 120]
+    grace: {title: The node controller's grace period, default: 50s, min: 20s, max: 2m, stopsFor: [40s, 90s]}
+    replicas: {title: The number of replicas, default: 6, min: 1, max: 60}
+    nodes: {title: The number of nodes, default: 3, min: 2, max: 10}
   cluster:
-    nodes: 3
+    nodes: ${nodes}
+    extraConfig:
+      controller-manager.node-monitor-grace-period: ${grace}
+      apiserver.default-unreachable-toleration-seconds: ${toleration}
   until: 8m
   steps:
     - at: 0s

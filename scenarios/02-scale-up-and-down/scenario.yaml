@@ -10,6 +10,8 @@ spec:
     Pods until the actual state matches. When scaling down, fixed rules decide which Pods are deleted first.
   replayable: true
   seed: 1
+  parameters:
+    replicas: {title: The replicas after scaling up, default: 10, min: 4, max: 100}
   cluster:
     nodes: 3
   until: 2m30s
@@ -34,7 +36,7 @@ spec:
             The Pods that exist are the **actual state**. A program called a **controller** compares the two states, and
             finds no difference.
     - at: 30s
-      kubectl: scale deployment/web --replicas=10
+      kubectl: scale deployment/web --replicas=${replicas}
       stops:
         - see: command
           mark: spec

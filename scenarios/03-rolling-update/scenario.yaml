@@ -10,8 +10,17 @@ spec:
     (maxSurge) and at most two replicas are unavailable (maxUnavailable). Both limits default to 25%.
   replayable: true
   seed: 1
+  parameters:
+    maxSurge: {title: Extra Pods during the update, default: 25%, values: [0, 1, 25%, 50%, 100%]}
+    maxUnavailable: {title: Unavailable Pods during the update, default: 25%, values: [0, 1, 25%, 50%, 100%]}
+    strategy: {title: The strategy, default: RollingUpdate, values: [RollingUpdate, Recreate]}
+    newVersion:
+      title: How the new version behaves
+      default: ready
+      values: {ready: {}, never-ready: {"nginx:1.27": {readyAfter: 1h}}}
   cluster:
     nodes: 3
+    images: ${newVersion}
   until: 3m
   steps:
     - at: 0s

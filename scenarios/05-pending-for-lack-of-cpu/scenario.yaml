@@ -12,8 +12,11 @@ spec:
   replay:
     freeCpu: 3600m
   seed: 1
+  parameters:
+    nodes: {title: The number of nodes, default: 2, min: 1, max: 10}
+    strategy: {title: The Deployment's strategy, default: Recreate, values: [Recreate, RollingUpdate]}
   cluster:
-    nodes: 2
+    nodes: ${nodes}
   until: 4m
   steps:
     - at: 0s

@@ -10,8 +10,11 @@ spec:
     may be unavailable at the same time, so the application keeps serving.
   replayable: true
   seed: 1
+  parameters:
+    nodes: {title: The number of nodes, default: 3, min: 2, max: 10}
+    maxUnavailable: {title: Pods that the PDB allows to be unavailable, default: 1, min: 0, max: 6}
   cluster:
-    nodes: 3
+    nodes: ${nodes}
   until: 3m
   steps:
     - at: 0s

@@ -11,6 +11,9 @@ spec:
     requests per second to the Service of each.
   replayable: true
   seed: 1
+  parameters:
+    rate: {title: Requests per second to the Deployment rolling, default: 10, min: 1, max: 100}
+    sleep: {title: Seconds of the preStop sleep, default: 5, min: 0, max: 25}
   cluster:
     nodes: 3
   until: 90s
@@ -26,7 +29,7 @@ spec:
       from: pod/customer
       to: http://rolling/
       at: 20s
-      rate: 10
+      rate: "${rate}"
       failed: {min: 1, max: 15}
     - name: to-recreated
       from: pod/customer

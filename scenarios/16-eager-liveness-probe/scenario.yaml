@@ -10,6 +10,8 @@ spec:
     of three, so the kubelet keeps restarting the container before it has finished loading.
   replayable: true
   seed: 1
+  parameters:
+    initialDelay: {title: Seconds before the first liveness probe, default: 0, min: 0, max: 120}
   cluster:
     nodes: 1
   until: 5m

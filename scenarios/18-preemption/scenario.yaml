@@ -12,8 +12,14 @@ spec:
   replay:
     freeCpu: "4"
   seed: 1
+  parameters:
+    nodes: {title: The number of nodes, default: 2, min: 1, max: 10}
+    preemptionPolicy:
+      title: The policy of the high priority
+      default: PreemptLowerPriority
+      values: [PreemptLowerPriority, Never]
   cluster:
-    nodes: 2
+    nodes: ${nodes}
   until: 2m
   steps:
     - at: 0s

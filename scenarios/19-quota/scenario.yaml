@@ -12,6 +12,8 @@ spec:
   replay:
     namespaces: [team]
   seed: 1
+  parameters:
+    annotateAt: {title: When the Deployment is annotated, default: 1m15s, min: 1m, max: 1h}
   cluster:
     nodes: 2
   until: 1m45s
@@ -100,7 +102,7 @@ spec:
           say: >-
             The controller does not watch quotas, so it waits for its next retry. That delay doubles after each failure.
           note: It can reach 16 minutes and 40 seconds.
-    - at: 1m15s
+    - at: ${annotateAt}
       kubectl: annotate deployment web -n team quota=raised
       stops:
         - see: pod_ready pod

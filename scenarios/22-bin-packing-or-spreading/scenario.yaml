@@ -14,8 +14,15 @@ spec:
     minNodes: 3
     freeCpu: "6"
   seed: 1
+  parameters:
+    nodes: {title: The number of nodes, default: 3, min: 1, max: 10}
+    scheduler:
+      title: The scheduler configuration
+      default: default
+      values: {default: "", packing: most-allocated.yaml, packing-with-spreading: most-allocated-with-spreading.yaml}
   cluster:
-    nodes: 3
+    nodes: ${nodes}
+    schedulerConfig: ${scheduler}
   until: 1m
   steps:
     - at: 0s

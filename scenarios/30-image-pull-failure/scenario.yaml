@@ -9,7 +9,11 @@ spec:
     A Deployment is updated to an image tag that was never pushed. The old Pods keep serving while the kubelet retries
     the pull with increasing delays. Once the tag is pushed, the rollout completes automatically.
   seed: 1
+  parameters:
+    runtime: {title: The container runtime, default: containerd, values: [containerd, docker, cri-o]}
+    imagePullPolicy: {title: The pull policy, default: IfNotPresent, values: [IfNotPresent, Always, Never]}
   cluster:
+    runtime: ${runtime}
     nodes: 2
     registries:
       - publish: example.com/shop:1

@@ -9,12 +9,16 @@ spec:
     A private registry requires credentials. A Pod supplies them by referencing a Secret in imagePullSecrets. If the
     Secret does not exist, the kubelet reports a warning and tries an anonymous pull, which the registry denies.
   seed: 1
+  parameters:
+    runtime: {title: The container runtime, default: containerd, values: [containerd, docker, cri-o]}
+    password: {title: The password in the Secret, default: right, values: {right: wombat, wrong: other}}
   cluster:
+    runtime: ${runtime}
     nodes: 1
     registries:
       - private: registry.example.com
         username: team
-        password: wombat
+        password: ${password}
   until: 3m
   steps:
     - at: 0s

@@ -23,6 +23,8 @@ spec:
             wait $!
       "example.com/cache:2": {image: "busybox:1.37", command: [sleep, "3600"]}
   seed: 1
+  parameters:
+    limit: {title: The memory limit, default: 96Mi, values: [64Mi, 96Mi, 192Mi, 512Mi]}
   cluster:
     nodes: 1
     images:

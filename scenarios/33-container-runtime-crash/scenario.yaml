@@ -9,7 +9,11 @@ spec:
     containerd crashes on node-1. The containers keep running under their shim processes, but the kubelet cannot start,
     stop or list containers. After about 30 seconds it reports that the runtime is down, and the node becomes NotReady.
   seed: 1
+  parameters:
+    runtime: {title: The container runtime, default: containerd, values: [containerd, docker, cri-o]}
+    restartAt: {title: When the runtime starts again, default: 2m30s, min: 35s, max: 1h}
   cluster:
+    runtime: ${runtime}
     nodes: 2
   until: 4m
   steps:
@@ -69,7 +73,7 @@ spec:
                 say: The kubelet needs the runtime to stop a container.
               - text: It is removed after 30 s
                 say: The kubelet only confirms the deletion after the containers have stopped.
-    - at: 2m30s
+    - at: ${restartAt}
       fault:
         restart: runtime/node-1
       stops:

@@ -10,6 +10,8 @@ spec:
     container until the ConfigMap exists and has the referenced key.
   replayable: true
   seed: 1
+  parameters:
+    optional: {title: Whether the key is optional, default: false, values: [false, true]}
   cluster:
     nodes: 1
   until: 2m

@@ -9,7 +9,10 @@ spec:
     Docker Hub limits anonymous pulls per IP address, and all nodes of this cluster share one public address. Here the
     limit is three pulls in five minutes, so the fourth gets HTTP 429. Images that are already on a node do not count.
   seed: 1
+  parameters:
+    runtime: {title: The container runtime, default: containerd, values: [containerd, docker, cri-o]}
   cluster:
+    runtime: ${runtime}
     nodes: 2
     registries:
       - limit: docker.io

@@ -16,6 +16,8 @@ spec:
       "example.com/hopeless:1": {image: "busybox:1.37", command: [sh, -c, sleep 3; exit 42]}
       "example.com/good:1": {image: "nginx:1.27", command: [sleep, "10"]}
   seed: 1
+  parameters:
+    restartPolicy: {title: The restart policy of the Job flaky, default: Never, values: [Never, OnFailure]}
   cluster:
     nodes: 2
     images:

@@ -9,10 +9,13 @@ spec:
     A CronJob creates a report every five minutes. The controller manager is down for twenty minutes, so four scheduled
     runs are missed. After its restart, only the most recent one is started; the others are skipped.
   seed: 1
+  parameters:
+    restartAt: {title: When the controller manager starts again, default: 26m, min: 6m, max: 34m}
+    duration: {title: How long a report takes, default: 20s, min: 1s, max: 20m}
   cluster:
     nodes: 1
     images:
-      "example.com/report:1": {runsFor: 20s}
+      "example.com/report:1": {runsFor: "${duration}"}
   until: 35m
   steps:
     - at: 0s
@@ -62,7 +65,7 @@ spec:
           title: Four runs are missed
           say: >-
             It is almost 9:26, and the last run is still that of 9:05. No Job was created at 9:10, 9:15, 9:20 or 9:25.
-    - at: 26m
+    - at: ${restartAt}
       fault: {restart: controller-manager}
       stops:
         - see: created job

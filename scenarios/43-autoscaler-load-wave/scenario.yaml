@@ -10,6 +10,8 @@ spec:
     to 300 messages and shrinks again three minutes later. The HPA scales up quickly, but scales down only after a
     stabilization window of five minutes.
   seed: 1
+  parameters:
+    dropAt: {title: When the load drops, default: 5m, min: 2m, max: 8m}
   cluster:
     nodes: 3
     addons: [custom-metrics]
@@ -57,7 +59,7 @@ spec:
           say: >-
             Within half a minute, the replicas have caught up with the load. {replicas} workers have {usage}
             messages each.
-    - at: 5m
+    - at: ${dropAt}
       kubectl: apply -f manifests/queue-60.yaml
       stops:
         - see: hpa.stabilized deployment

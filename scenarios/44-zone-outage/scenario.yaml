@@ -9,6 +9,9 @@ spec:
     Six Pods are spread over three zones with two nodes each. Zone b loses power. Its nodes stop sending heartbeats,
     become NotReady and are tainted one at a time. Five minutes later, their Pods are replaced in the other zones.
   seed: 1
+  parameters:
+    returnAt: {title: When the zone returns, default: 10m, min: 1m, max: 11m}
+    whenUnsatisfiable: {title: The spread constraint, default: ScheduleAnyway, values: [ScheduleAnyway, DoNotSchedule]}
   cluster:
     nodes:
       - {name: a-1, labels: {topology.kubernetes.io/zone: a}}
@@ -84,10 +87,10 @@ spec:
               - text: No, they stay where they are
                 right: true
                 say: Spread constraints are only evaluated when a Pod is scheduled.
-    - at: 10m
+    - at: ${returnAt}
       fault: {restart: b-1}
       stops: []
-    - at: 10m
+    - at: ${returnAt}
       fault: {restart: b-2}
       stops:
         - see: fault

@@ -16,6 +16,13 @@ spec:
       "example.com/agent:2": {image: "nginx:1.27"}
       "example.com/agent:3": {image: "nginx:1.28", command: [sleep, "3600"]}
   seed: 1
+  parameters:
+    maxSurge: {title: Nodes with an extra Pod during an update, default: 0, min: 0, max: 4}
+    maxUnavailable: {title: Nodes without an available Pod, default: 1, min: 0, max: 4}
+    probe:
+      title: The readiness probe
+      default: http
+      values: {http: {httpGet: {path: /, port: 80}, periodSeconds: 1}, none: null}
   cluster:
     nodes: 4
     images:

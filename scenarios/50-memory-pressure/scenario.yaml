@@ -10,6 +10,9 @@ spec:
     available on the node, the kubelet evicts a Pod. Which one?
   replayable: false
   seed: 3
+  parameters:
+    limit: {title: The memory limit of report, default: none, values: [none, 300Mi, 1Gi]}
+    leak: {title: The memory that it leaks per second, default: 10Mi, values: [10Mi, 100Mi, 1Gi]}
   cluster:
     nodes:
       - name: node-1
@@ -17,7 +20,7 @@ spec:
     images:
       example.com/report:1.0:
         memory: 50Mi
-        leak: 10Mi
+        leak: ${leak}
   until: 12m
   steps:
     - at: 0s

@@ -10,6 +10,8 @@ spec:
     retries the mount with exponential backoff: after half a second, one second, two seconds and so on.
   replayable: true
   seed: 1
+  parameters:
+    optional: {title: Whether the volume is optional, default: false, values: [false, true]}
   cluster:
     nodes: 1
   until: 3m

@@ -9,9 +9,11 @@ spec:
     A three-member etcd cluster tolerates one failure. After two failures it has no quorum, the majority that Raft needs
     to commit a write. The API then accepts no writes and serves no consistent reads, but running Pods keep running.
   seed: 1
+  parameters:
+    members: {title: The number of etcd members, default: 3, values: [3, 5]}
   cluster:
     nodes: 3
-    etcdMembers: 3
+    etcdMembers: ${members}
   until: 4m
   traffic:
     - name: visitors

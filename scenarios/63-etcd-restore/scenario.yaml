@@ -9,6 +9,8 @@ spec:
     Restoring etcd from a snapshot discards all later writes and sets its revision counter back. But every component has
     a cache, and its watch waits for changes after a revision that the restored etcd has not reached yet.
   seed: 1
+  parameters:
+    restoreAt: {title: When the second restore begins, default: 2m, min: 2m, max: 10m}
   cluster:
     nodes: 3
     etcdMembers: 3
@@ -98,7 +100,7 @@ spec:
                 say: Their watches wait for numbers that etcd has not reached again.
               - text: Restarting the web server Pods
                 say: The problem is in the caches of the control plane.
-    - at: 2m
+    - at: ${restoreAt}
       fault:
         stop: controller-manager
       stops:

@@ -9,9 +9,12 @@ spec:
     API servers are stateless: all data is in etcd. You can therefore run two behind a load balancer. When one fails,
     its clients reconnect to the other and resume their watches from the last resourceVersion they received.
   seed: 1
+  parameters:
+    etcdMembers: {title: The number of etcd members, default: 1, values: [1, 3, 5]}
   cluster:
     nodes: 3
     apiservers: 2
+    etcdMembers: ${etcdMembers}
   until: 4m
   steps:
     - at: 0s

@@ -72,7 +72,8 @@ class Loaded(NamedTuple):
 
     def expand(self, manifest: str) -> str:
         """Substitutes the declared parameters in the text of a manifest."""
-        return expand_manifest(manifest, self.values)
+        changed = {name for name, each in self.parameters.items() if self.values[name] != each.value_of(each.default)}
+        return expand_manifest(manifest, self.values, changed)
 
 
 def load_scenario(

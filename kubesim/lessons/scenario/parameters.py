@@ -16,6 +16,8 @@ from kubesim.lessons.scenario.model import Model
 PLACEHOLDER = re.compile(r"\$\{(\w+)\}")
 # A field with a comment that replaces its value: `replicas: 3  # kubesim: ${replicas}`.
 COMMENTED_FIELD = re.compile(r"^(?P<key>[ -]*\w[\w./-]*: )[^\n#]*# kubesim: (?P<value>.*)$", re.MULTILINE)
+# A comment that adds a field, if one of its parameters is changed: `# kubesim: optional: ${optional}`.
+COMMENTED_LINE = re.compile(r"^(?P<indent> *)# kubesim: (?P<field>.*)$", re.MULTILINE)
 
 
 class Parameter(Model):
@@ -94,10 +96,15 @@ def as_text(value: Any) -> str:
     return value if isinstance(value, str) else json_codec.dumps(value, default=str).decode()
 
 
-def expand_manifest(text: str, values: Mapping[str, Any]) -> str:
+def expand_manifest(text: str, values: Mapping[str, Any], changed: set[str]) -> str:
     """Substitutes parameters in the text of a manifest. Other names are kept, because they may be for a shell."""
     if not values:
         return text
+
+    def uncomment(line: re.Match[str]) -> str:
+        return line[0] if changed.isdisjoint(PLACEHOLDER.findall(line[0])) else line["indent"] + line["field"]
+
+    text = COMMENTED_LINE.sub(uncomment, text)
     text = COMMENTED_FIELD.sub(r"\g<key>\g<value>", text)
     return PLACEHOLDER.sub(lambda found: as_text(values.get(found[1], found[0])), text)
 

@@ -72,10 +72,12 @@ spec:
 `kubesim run FOLDER --set replicas=3` changes a [parameter](#parameter), and `kubesim scenarios show` lists them.
 `${NAME}` is replaced everywhere below `spec`, and in the manifests that steps read with `-f`. Other names are left for
 the shell. In a manifest, the value is inserted as text, so `"${NAME}"` is always a string. To keep the manifest valid
-for kubectl, put the placeholder in a comment that replaces the field's value:
+for kubectl, put the placeholder in a comment. After a field, it replaces the value. On a separate line, it adds a field
+to runs that change the parameter:
 
 ```yaml
 replicas: 6  # kubesim: ${replicas}
+# kubesim: minReadySeconds: ${delay}
 ```
 
 The short form `parameters: {NODES: 3}` allows any value, and does not reach manifests. Exercises have only this form.

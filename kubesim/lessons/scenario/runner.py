@@ -50,6 +50,7 @@ from kubesim.presentation.picture.layout import announce_figure, announce_layout
 from kubesim.sim import Record, Simulation, Tasks, because
 
 LAST_EVENTS = 5
+COMMAND_SECONDS_MIN = 90  # Longer than the API server's request timeout.
 HEARTBEAT_RUN_SECONDS_MAX = 3600  # The recording of a longer run has only the gaps between heartbeats.
 NO_SEED = -1  # The seed of a run on a real cluster, whose randomness kubesim does not control.
 ADDONS_SECONDS = 30  # Addons start before the scenario's time begins.
@@ -308,7 +309,7 @@ class StagedRun:
         for line in step.kubectl:
             self.narrator.say("you", f"kubectl {line}", "step")
             with because(f"kubectl {line}"), lenient_syntax(self.loaded.consent.warn):
-                await self._command(number, step, line)
+                await self._command_within_run(number, step, line)
         for action in step.registry:
             self.narrator.say("registry", self._act_on_registry(action), "fault")
         if step.fault is not None:
@@ -329,6 +330,19 @@ class StagedRun:
     async def _send(self, _: int, packet: PacketStep) -> str:
         """Skips the step: the proxy rules and routes of a real cluster cannot be read."""
         return f"{packet.from_} → {packet.to}: skipped on a real cluster"
+
+    async def _command_within_run(self, number: int, step: Step, line: str) -> None:
+        """In a changed lesson, a command such as `drain` can wait forever. It is interrupted at the next step."""
+        spec = self.scenario.spec
+        later = (each.at for each in spec.steps[number + 1 :] if each.at is not None and each.at > self.now)
+        limit = max(next(later, spec.until) - self.now, COMMAND_SECONDS_MIN)
+        try:
+            async with asyncio.timeout(limit if self.loaded.variation.may_differ else None) as timeout:
+                await self._command(number, step, line)
+        except TimeoutError:
+            if not timeout.expired():
+                raise
+            self.narrator.say("", f"the command has not finished after {limit:.0f} s, and is interrupted", "warning")
 
     async def _command(self, number: int, step: Step, line: str) -> None:
         where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))

@@ -27,7 +27,7 @@ class Verdicts:
         was_ticked = entry.index in self._ticked
         if self._is_changed_lesson:
             if entry.verdict is Verdict.FAILED:
-                self.report_difference(f'it expects "{entry.text}" {entry.limits}. Seen: {entry.seen}')
+                self.report_difference(f'it expects "{entry.text}" {entry.limits}')
         elif entry.verdict is Verdict.MET and not was_ticked:
             self._ticked.add(entry.index)
             self._narrator.verdict(f"✔ {entry.text}", "met", kind)
@@ -40,7 +40,7 @@ class Verdicts:
         text = f"{entry.text} ({entry.seen})" if entry.written else entry.text
         if self._is_changed_lesson:
             if entry.verdict is Verdict.FAILED:
-                self.report_difference(f'it expects "{entry.text}". Seen: {entry.seen}')
+                self.report_difference(f'it expects "{entry.text}" (seen: {entry.seen})')
         elif entry.verdict is Verdict.MET:
             self._narrator.verdict(f"✔ {text}", "met")
         else:

@@ -5,7 +5,7 @@ metadata:
   labels:
     app: web
 spec:
-  replicas: 6
+  replicas: 6  # kubesim: ${replicas}
   selector:
     matchLabels:
       app: web

@@ -4,6 +4,8 @@ metadata:
   name: web
 spec:
   replicas: 8
+  # kubesim: strategy: {rollingUpdate: {maxSurge: ${maxSurge}, maxUnavailable: ${maxUnavailable}}}
+  # kubesim: strategy: {type: ${strategy}}
   selector:
     matchLabels:
       app: web

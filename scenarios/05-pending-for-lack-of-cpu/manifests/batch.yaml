@@ -5,7 +5,7 @@ metadata:
 spec:
   replicas: 5
   strategy:
-    type: Recreate
+    type: Recreate  # kubesim: ${strategy}
   selector:
     matchLabels:
       app: batch

@@ -3,6 +3,6 @@ kind: PodDisruptionBudget
 metadata:
   name: web
 spec:
-  maxUnavailable: 1
+  maxUnavailable: 1  # kubesim: ${maxUnavailable}
   selector:
     matchLabels: {app: web}

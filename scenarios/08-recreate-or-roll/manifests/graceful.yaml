@@ -19,7 +19,7 @@ spec:
           ports: [{containerPort: 80}]
           lifecycle:
             preStop:
-              sleep: {seconds: 5}
+              sleep: {seconds: 5}  # kubesim: {seconds: ${sleep}}
 ---
 apiVersion: v1
 kind: Service

@@ -18,3 +18,4 @@ spec:
             exec:
               command: [cat, /tmp/loaded]
             periodSeconds: 5
+            # kubesim: initialDelaySeconds: ${initialDelay}

@@ -3,6 +3,7 @@ kind: PriorityClass
 metadata:
   name: customers-wait
 value: 10000
+# kubesim: preemptionPolicy: ${preemptionPolicy}
 ---
 apiVersion: apps/v1
 kind: Deployment

@@ -15,3 +15,4 @@ spec:
       containers:
         - name: shop
           image: example.com/shop:1
+          # kubesim: imagePullPolicy: ${imagePullPolicy}

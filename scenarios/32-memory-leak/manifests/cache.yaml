@@ -19,4 +19,4 @@ spec:
             requests:
               memory: 48Mi
             limits:
-              memory: 96Mi
+              memory: 96Mi  # kubesim: ${limit}

@@ -21,3 +21,4 @@ spec:
                 configMapKeyRef:
                   name: settings
                   key: color
+                  # kubesim: optional: ${optional}

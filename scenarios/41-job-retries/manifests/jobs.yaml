@@ -6,7 +6,7 @@ spec:
   backoffLimit: 3
   template:
     spec:
-      restartPolicy: Never
+      restartPolicy: Never  # kubesim: ${restartPolicy}
       containers:
         - {name: work, image: "example.com/flaky:1"}
 ---

@@ -13,7 +13,7 @@ spec:
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
-          whenUnsatisfiable: ScheduleAnyway
+          whenUnsatisfiable: ScheduleAnyway  # kubesim: ${whenUnsatisfiable}
           labelSelector:
             matchLabels: {app: web}
       containers:

@@ -3,6 +3,7 @@ kind: DaemonSet
 metadata:
   name: agent
 spec:
+  # kubesim: updateStrategy: {rollingUpdate: {maxSurge: ${maxSurge}, maxUnavailable: ${maxUnavailable}}}
   selector:
     matchLabels: {app: agent}
   template:
@@ -13,6 +14,4 @@ spec:
       containers:
         - name: agent
           image: example.com/agent:1
-          readinessProbe:
-            httpGet: {path: /, port: 80}
-            periodSeconds: 1
+          readinessProbe: {httpGet: {path: /, port: 80}, periodSeconds: 1}  # kubesim: ${probe}

@@ -15,3 +15,4 @@ spec:
       containers:
         - name: report
           image: example.com/report:1.0
+          # kubesim: resources: {limits: {memory: ${limit}}}

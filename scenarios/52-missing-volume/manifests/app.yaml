@@ -19,3 +19,4 @@ spec:
         - name: settings
           configMap:
             name: app-settings
+            # kubesim: optional: ${optional}
