@@ -268,6 +268,8 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
         sys.exit(BAD_INPUT)
     except (KeyboardInterrupt, click.Abort):
         click.echo("\ninterrupted", err=True)
+        # If an exec() was interrupted, as in namedtuple, `python -m` would kill itself with SIGINT. This resets that.
+        exec("")
         sys.exit(INTERRUPTED)
     except Exception as error:
         click.echo(f"Error: this is a bug in kubesim: {type(error).__name__}: {error}", err=True)
