@@ -150,7 +150,7 @@ class Timeline:
         told = f"{met} of {total} expectations met" if total else "no expectations were given"
         if is_changed_lesson and total:
             style = "bold"
-            told = f"This run differs from the lesson in {total - met or 'none'} of its {total} checks"
+            told = f"Same result as the lesson in {met} of {total} checks"
         length = clock(result.seconds).strip().partition(".")[0]
         if ":" in length:
             length += " minutes"

@@ -153,12 +153,13 @@ def test_every_documented_command_is_accepted_by_the_cli() -> None:
 
 
 def simulated() -> list[str]:
-    """Commands that make a cluster of their own. Lessons are run plainly elsewhere (tests/lessons/scenario)."""
+    """Commands that make a cluster of their own. Other tests run the lessons plainly, and with `--set`."""
     found = [
         each.text
         for each in commands()
         if each.is_concrete
         and not (each.words[0] == "run" and len(each.words) == 2)
+        and not (each.words[0] == "run" and "--set" in each.words and each.page.endswith("lesson.md"))
         and each.words[:2] != ["scenarios", "save"]
         and each.words[0] != "start"
         and (
@@ -174,7 +175,7 @@ def test_a_command_that_needs_no_cluster_runs(text: str, tmp_path: Path, monkeyp
     monkeypatch.chdir(tmp_path)
     done = CliRunner().invoke(kubesim, shlex.split(text)[1:], standalone_mode=False)
     assert done.exception is None
-    assert done.return_value in (0, 1, None), "1: somebody does not answer, or an experiment breaks an expectation"
+    assert done.return_value in ((0,) if text.startswith("kubesim run ") else (0, 1, None)), "1: no answer"
 
 
 def snippets() -> Iterator[tuple[str, str]]:

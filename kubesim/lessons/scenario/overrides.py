@@ -61,7 +61,7 @@ def _path_of(name: str, parameters: Collection[str]) -> tuple[str, ...]:
         return path
     if path[0] in parameters:
         return ("parameters", *path)
-    near = difflib.get_close_matches(path[0], [*parameters, *SPEC_FIELDS], n=1, cutoff=0.75)
+    near = difflib.get_close_matches(path[0], [*parameters, *SPEC_FIELDS], n=1, cutoff=0.8)
     known = f"the parameters are {', '.join(parameters)}" if parameters else "this scenario has no parameters"
     hint = f'did you mean "{near[0]}"?' if near else known
     raise OverrideError(f"--set {name}: spec.{path[0]}: there is no such field or parameter; {hint}")

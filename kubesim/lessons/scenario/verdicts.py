@@ -8,6 +8,8 @@ from kubesim.history.narration.narrator import Narrator
 from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
 from kubesim.lessons.scenario.schema import Check
 
+DIFFERS = "≠ differs from the lesson"
+
 
 class Verdicts:
     """Narrates verdicts, and calls `before_failure` before it narrates a failure.
@@ -27,7 +29,7 @@ class Verdicts:
         was_ticked = entry.index in self._ticked
         if self._is_changed_lesson:
             if entry.verdict is Verdict.FAILED:
-                self.report_difference(f'it expects "{entry.text}" {entry.limits}')
+                self._narrator.verdict(f'{DIFFERS} {entry.limits}, where it checks "{entry.text}"', "warning")
         elif entry.verdict is Verdict.MET and not was_ticked:
             self._ticked.add(entry.index)
             self._narrator.verdict(f"✔ {entry.text}", "met", kind)
@@ -40,7 +42,7 @@ class Verdicts:
         text = f"{entry.text} ({entry.seen})" if entry.written else entry.text
         if self._is_changed_lesson:
             if entry.verdict is Verdict.FAILED:
-                self.report_difference(f'it expects "{entry.text}" (seen: {entry.seen})')
+                self._narrator.verdict(f'{DIFFERS}, which checks "{entry.text}": {entry.seen}', "warning")
         elif entry.verdict is Verdict.MET:
             self._narrator.verdict(f"✔ {text}", "met")
         else:
@@ -61,5 +63,5 @@ class Verdicts:
             self._narrator.say("", warning, "warning")
 
     def report_difference(self, text: str) -> None:
-        """Narrates how a changed lesson differs from the original."""
-        self._narrator.verdict(f"≠ differs from the lesson: {text}", "warning")
+        """Narrates how a step of a changed lesson differs from the original."""
+        self._narrator.verdict(f"{DIFFERS}: {text}", "warning")

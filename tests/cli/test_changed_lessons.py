@@ -1,0 +1,112 @@
+"""A lesson that `--set` has changed shows the effect of the change, and none of the sentences that may be false."""
+
+import itertools
+import re
+
+import pytest
+
+from kubesim.lessons.scenario import library, load_scenario
+from kubesim.lessons.scenario.parameters import as_text
+from tests.tiers import full_cases
+
+# A pattern for the output of each "Try" line with --set. tests/e2e/test_documentation.py runs the other lines.
+EFFECTS = {
+    "node-failure toleration=30": r"tolerate the taint for 30 s.* 2:15\S+ Eviction",
+    "node-failure grace=20s": r"1:15\S+ Ready=Unknown.*grace period of 20 s",
+    "node-failure nodes=2": "has 3 of 6 desired Pods.*6 of 6 replicas",
+    "scale-up-and-down replicas=40": "40 of 40 replicas",
+    "scale-up-and-down replicas=70": "stays Pending.*Insufficient cpu",
+    "rolling-update maxSurge=1 maxUnavailable=0": "maxSurge allows 9 Pods",
+    "rolling-update newVersion=never-ready": "0 of 4 Pods available",
+    "rolling-update strategy=Recreate": "from 8 to 0",
+    "pending-for-lack-of-cpu nodes=3": "5 of 5 replicas.*kubectl scale",
+    "pending-for-lack-of-cpu strategy=RollingUpdate": "The rollout waits",
+    "drain maxUnavailable=0": "Eviction refused.*has not finished.*uncordoned",
+    "drain nodes=2": "(granted the request.*){3}node-2 drained",
+    "recreate-or-roll rate=50": "of 3450 requests",
+    "recreate-or-roll sleep=0": 'differs from the lesson[^"]*"no requests from to-graceful failed"',
+    "eager-liveness-probe initialDelay=60": "up to date and available. 3:00",
+    "preemption nodes=3": r"binds Pod E \S+ to node-3",
+    "preemption preemptionPolicy=Never": "its preemptionPolicy is Never",
+    "quota annotateAt=19m until=20m": r"17:01\S+ Pod creation",
+    "bin-packing-or-spreading scheduler=packing": r"\(big\) is ready",
+    "bin-packing-or-spreading scheduler=packing-with-spreading": "Pod stays Pending",
+    "image-pull-failure runtime=docker": "Error response from daemon",
+    "image-pull-failure runtime=cri-o": "reading manifest 2",
+    "image-pull-failure imagePullPolicy=Never": "ErrImageNeverPull",
+    "private-registry password=wrong": "401 Unauthorized",
+    "private-registry runtime=docker": "Error response from daemon",
+    "memory-leak limit=192Mi": r"2:40\S+ Container restart.*limit of 192Mi",
+    "container-runtime-crash runtime=docker": "Container restart",
+    "container-runtime-crash restartAt=8m until=9m": r"No eviction.* 8:0\S+ Node ready",
+    "missing-configuration optional=true": "1 of 1 replica.*kubectl create configmap",
+    "registry-rate-limit runtime=docker": "daemon: toomanyrequests",
+    "job-retries restartPolicy=OnFailure": "its containers restarted 3 times",
+    "cronjob-catch-up restartAt=16m": "09:15:00Z was due.*09:20:00Z was due",
+    "cronjob-catch-up duration=7m restartAt=6m": r"11:5\S+ Scheduled run.* 18:5\S+ Scheduled run",
+    "autoscaler-load-wave dropAt=3m": r"8:00\S+ Autoscaling",
+    "zone-outage whenUnsatisfiable=DoNotSchedule": "A topology spread constraint excluded",
+    "zone-outage returnAt=4m": "Eviction cancelled.*differs from the lesson.*replaced in other zones",
+    "daemonset-rollout maxSurge=1 maxUnavailable=0": r"Pod E \S+ is ready.*selected Pod A",
+    "daemonset-rollout probe=none": "agent:3.*DaemonSet ready.*rollout undo",
+    "memory-pressure limit=300Mi": "OOMKilled.*limit of 300Mi",
+    "memory-pressure leak=1Gi": "before the kubelet could evict",
+    "missing-volume optional=true": "1 of 1 replica.*kubectl create configmap",
+    "etcd-without-majority members=5": "5 of 5 replicas.*restart etcd-2.*was accepted",
+    "etcd-restore restoreAt=3m until=5m": "Ready=Unknown.*Eviction cancelled",
+    "apiserver-dies etcdMembers=3": "7 of 7 replicas",
+}
+
+
+@pytest.fixture
+def run(call):
+    def changed(line, *options):
+        name, *changes = line.split()
+        done = call("run", name, *(f"--set={each}" for each in changes), *options)
+        return done._replace(out=" ".join(done.out.split()))
+
+    return changed
+
+
+def test_every_suggested_change_has_a_tested_effect():
+    text = "".join(path.with_name("lesson.md").read_text(encoding="utf-8") for path in library().values())
+    lines = re.findall(r"^    kubesim run ([^#\n]*--set[^#\n]*)", text, re.MULTILINE)
+    assert {line.replace("--set ", "").strip() for line in lines} == set(EFFECTS)
+
+
+@pytest.mark.parametrize("line", full_cases("library", EFFECTS, in_ci=["drain maxUnavailable=0"]))
+def test_a_suggested_change_succeeds_and_shows_its_effect(run, line):
+    done = run(line)
+    assert (done.code, done.err) == (0, "")
+    assert re.search(EFFECTS[line], done.out), done.out
+    assert not set("✔✘") & set(done.out)
+
+
+@pytest.mark.full("library")
+@pytest.mark.timeout(600)
+def test_written_stops_resolve_for_all_values_that_keep_them(run):
+    lines = []
+    for name, path in library().items():
+        choices = [
+            [f"{key}={as_text(value)}" for value in (each.default, *each.stops_for)]
+            for key, each in load_scenario(path).parameters.items()
+            if each.stops_for
+        ]
+        lines += [" ".join((name, *changes)) for changes in itertools.product(*choices) if changes]
+    assert lines
+    for line in lines:
+        done = run(line)
+        assert (done.code, done.err) == (0, ""), line
+        assert "automatic stops" not in done.out
+
+
+def test_a_changed_field_gets_automatic_stops_and_keeps_its_exit_code(run):
+    done = run("preemption cluster.nodes=3")
+    assert (done.code, done.err) == (1, "")
+    assert "This run has cluster.nodes=3, so automatic stops replace the lesson's text." in done.out
+    assert 'differs from the lesson between 30 s and 31 s, where it checks "a report Pod is preempted"' in done.out
+    assert "victim" not in done.out
+
+
+def test_show_lists_the_parameters(call):
+    assert "a whole number from 0 to 300 (default 300)" in call("scenarios", "show", "node-failure").out

@@ -1,0 +1,113 @@
+"""Declared parameters, `--set`, and the texts that a change keeps."""
+
+import re
+
+import pytest
+
+from kubesim.kubectl.manifests import parse_manifests
+from kubesim.lessons.scenario import ScenarioError, library, load_scenario
+
+SCENARIO = """\
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata: {name: mine}
+spec:
+  title: Mine
+  about: "It is ${size}."
+  until: 10s
+  parameters:
+    size: %s
+  steps:
+    - stops: [{title: A stop, say: Its text.}]
+"""
+NUMBER = "{title: The size, default: 3, min: 1, max: 5}"
+DURATION = "{title: The size, default: 1m, min: 10s, max: 2m}"
+
+
+@pytest.fixture
+def load(tmp_path):
+    def loaded(parameter, *overrides):
+        (tmp_path / "scenario.yaml").write_text(SCENARIO % parameter)
+        return load_scenario(tmp_path / "scenario.yaml", overrides)
+
+    return loaded
+
+
+@pytest.mark.parametrize(
+    ("parameter", "override", "text"),
+    [
+        (NUMBER, "size=5", "5"),
+        (NUMBER, "parameters.size=1", "1"),
+        (DURATION, "size=20", "20s"),
+        ("{title: T, default: 1m, values: [1m, 2m]}", "size=120s", "2m"),
+        ("{title: T, default: false, values: [false, true]}", "size=yes", "true"),
+        ("{title: T, default: '1.9', values: ['1.9', '1.10']}", "size=1.10", "1.10"),
+        ("{title: T, default: small, values: {small: null, large: {cpu: 2}}}", "size=large", '{"cpu":2}'),
+    ],
+)
+def test_a_value_reaches_the_scenario_and_its_manifests(load, parameter, override, text):
+    loaded = load(parameter, override)
+    assert loaded.scenario.spec.about == f"It is {text}."
+    assert loaded.expand("a: ${size}\nb: ${HOME}") == f"a: {text}\nb: ${{HOME}}"
+
+
+@pytest.mark.parametrize("value", ["3", "{min: 1, max: 2}", "{title: A stop, say: Its text.}"])
+def test_the_short_form_allows_any_value_and_does_not_reach_manifests(load, value):
+    loaded = load(value, "size=99")
+    assert (loaded.scenario.spec.about, loaded.expand("${size}")) == ("It is 99.", "${size}")
+
+
+@pytest.mark.parametrize("end", ["\n", "\r\n"])
+def test_a_comment_replaces_a_value_or_adds_a_field(load, end):
+    text = f"  - a: 3  # kubesim: ${{size}}{end}    # kubesim: b: ${{size}}{end}"
+    assert load(NUMBER, "size=4").expand(text) == f"  - a: 4{end}    b: 4{end}"
+    assert load(NUMBER).expand(text) == f"  - a: 3{end}    # kubesim: b: 3{end}"
+
+
+@pytest.mark.parametrize(
+    ("parameter", "override", "message"),
+    [
+        (NUMBER, "size=6", "--set size=6: expected a whole number from 1 to 5 (The size)"),
+        (NUMBER, "size=true", "expected a whole number"),
+        (DURATION, "size=", "expected a duration from 10s to 2m"),
+        (NUMBER, "sizes=2", 'did you mean "size"?'),
+        (NUMBER, "replicas=2", "the parameters are size"),
+        (NUMBER, "size.default=2", "is set as a whole"),
+        (NUMBER, "steps.1.at=2", "there is no item 1"),
+        ("{title: T, default: 3}", "size=3", "line 9: spec.parameters.size: a parameter needs either values"),
+        ("{title: T, default: 3, values: [1, 2]}", "size=1", "3 is not one of 1, 2"),
+        ("{default: 1, values: [1]}", "size=1", "size.title: this field is required"),
+        ("{title: T, default: 1Gi, min: 1Gi, max: 2Gi}", "size=1Gi", "whole numbers or durations"),
+    ],
+)
+def test_a_mistake_is_explained(load, parameter, override, message):
+    with pytest.raises(ScenarioError, match=re.escape(message)):
+        load(parameter, override)
+
+
+def test_an_author_keeps_the_stops_unless_they_are_limited_to_other_values(load):
+    limited = NUMBER.replace("}", ", stopsFor: [4]}")
+    runs = [load(NUMBER, "size=5", "until=20s"), load(limited, "size=4"), load(limited, "size=5")]
+    assert [bool(each.scenario.spec.steps[0].stops) for each in runs] == [True, True, False]
+    assert not any(each.variation.may_differ for each in runs)
+
+
+@pytest.mark.parametrize("override", ["seed=2", "cluster.nodes=3", "grace=50", "until=480s", "steps.0.stops=null"])
+def test_a_lesson_is_unchanged_by_its_own_values_a_seed_or_a_text(override):
+    assert not load_scenario(library()["node-failure"], [override]).variation.is_changed_lesson
+
+
+def test_the_name_of_a_flag_keeps_its_dot():
+    flag = "controller-manager.node-monitor-period"
+    loaded = load_scenario(library()["drain"], [f"cluster.extraConfig.{flag}=2s"])
+    assert loaded.scenario.spec.cluster.extra_config == {flag: "2s"}
+
+
+@pytest.mark.full("library")
+def test_the_manifests_of_the_library_are_written_with_the_defaults():
+    for path in library().values():
+        loaded = load_scenario(path)
+        for file in path.parent.glob("manifests/*.yaml") if loaded.parameters else ():
+            text = file.read_text(encoding="utf-8")
+            written, expanded = ([each.object for each in parse_manifests(one)] for one in (text, loaded.expand(text)))
+            assert written == expanded, file
