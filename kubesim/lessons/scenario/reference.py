@@ -132,7 +132,7 @@ PLAIN = re.compile(r"[\w.]+")
 
 def reference() -> str:
     """The whole page."""
-    return "\n".join([INTRODUCTION, *(section(model) for model in (*reachable(Scenario), Parameter))])
+    return "\n".join([INTRODUCTION, *(section(model) for model in (*reachable(Scenario), *reachable(Parameter)))])
 
 
 def reachable(model: type[BaseModel], seen: set[type[BaseModel]] | None = None) -> Iterator[type[BaseModel]]:

@@ -5,8 +5,7 @@ from __future__ import annotations
 from functools import cache
 from hashlib import sha256
 
-from kubesim.lessons.scenario.library import PACKAGE
-from kubesim.lessons.scenario.location import library_folder
+from kubesim.lessons.scenario.location import PACKAGE, library_folder
 
 LIBRARIES = ("scenarios", "exercises", "courses")
 MANUAL = "kubesim/_docs/"  # Part of a wheel, but not of a build.

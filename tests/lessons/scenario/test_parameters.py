@@ -92,7 +92,7 @@ def test_an_author_keeps_the_stops_unless_they_are_limited_to_other_values(load)
     assert not any(each.variation.may_differ for each in runs)
 
 
-@pytest.mark.parametrize("override", ["seed=2", "cluster.nodes=3", "grace=50", "until=480s", "steps.0.stops=null"])
+@pytest.mark.parametrize("override", ["seed=2", "cluster.nodes=3", "grace=50", "until=480s", "steps.1.stops=null"])
 def test_a_lesson_is_unchanged_by_its_own_values_a_seed_or_a_text(override):
     assert not load_scenario(library()["node-failure"], [override]).variation.is_changed_lesson
 
