@@ -15,6 +15,7 @@ MODULES = {
     "scheduling": ("scheduling",),
     "clusters": ("large", "huge"),
     "workloads": ("rollout", "idle_objects"),
+    "traffic": ("traffic",),
     "sets": ("set_growth",),
     "control_plane": ("control_plane",),
     "search": ("search",),
@@ -28,7 +29,7 @@ DEFAULT = tuple(name for name in BENCHMARKS if name not in ON_REQUEST)
 # These measure only CPU time and memory, so two versions can run at once on one CPU.
 CPU_BOUND = (
     "lesson", "commands", "testing", "application", "idle-time", "explaining", "writes", "https", "scheduling", "large",
-    "rollout",
+    "rollout", "traffic",
 )  # fmt: skip
 # These need no baseline: each checks the ratio of two measurements in one run against a limit.
 WITHOUT_BASELINE = ("huge", "idle-objects", "set-growth", "control-plane", "search", "growth")
