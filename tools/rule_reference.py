@@ -14,6 +14,7 @@ COMPONENTS = {
     "controllers": "Controllers",
     "scheduler": "Scheduler",
     "kubelet": "kubelet",
+    "runtime": "Container runtime",
     "apiserver": "API server",
     "etcd": "etcd",
     "proxy": "kube-proxy",

@@ -23,6 +23,7 @@ from kubesim.api.traffic import (
 NO_ADDRESS = "no address"  # The status of a lookup whose name has only other records.
 MASK = "***"  # Replaces what comes from a Secret.
 STILL_STARTING = " yet, because the program is still starting"  # The end of the reason for a closed port.
+QUEUE_FULL = "the request queue is full"  # The reason for a refusal by an overloaded container.
 TEXT_LENGTH_MAX = 200
 BODY_BYTES_MAX = 1000
 TITLE = re.compile(r"<title>([^<]*)</title>", re.IGNORECASE)

@@ -12,7 +12,7 @@ from typing import Any
 
 import msgspec
 
-from kubesim.api.attempts import STILL_STARTING
+from kubesim.api.attempts import QUEUE_FULL, STILL_STARTING
 from kubesim.api.traffic import (
     ANSWERED,
     CONNECTED,
@@ -38,6 +38,7 @@ from kubesim.containers.web_servers import Page
 from kubesim.runtime.cri import Container, ContainerState
 from kubesim.runtime.http_handler import answer_http, page_for
 from kubesim.runtime.program_runner import run_program
+from kubesim.runtime.request_queue import Handling
 from kubesim.runtime.simulated_runtime import SimulatedRuntime
 from kubesim.sim import Simulation
 
@@ -49,6 +50,7 @@ NO_HTTP = (
 
 LOOPBACK = "127.0.0.1"
 ANY_ADDRESS = "0.0.0.0"
+EXITED_FIRST = "the program exited before it responded"
 
 
 class PodPorts:
@@ -78,9 +80,10 @@ class PodPorts:
             await self._runtime.refresh(uid, everything=has_tls or isinstance(connection.data, bytes))
             await self._runtime.prepare_port(uid, connection.port)
             for container in self._runtime.pod_status(uid).running():
+                began = self._sim.clock.now()
                 reply = await self._try(connection, uid, container)
                 if reply is not None:
-                    return await self._in_time(connection, container, reply)
+                    return await self._in_time(connection, container, reply, began)
         if uids and connection.destination != self._address:
             words = f"no process listens on port {connection.port}"
             running = self._runtime.pod_status(uids[0]).running()
@@ -92,15 +95,17 @@ class PodPorts:
             words = f"no process listens on port {connection.port} of {self._node}"
         return self._without(connection, REFUSED, words, uids[0] if uids else "")
 
-    async def _in_time(self, connection: Connection, container: Container, reply: Reply) -> Reply:
+    async def _in_time(self, connection: Connection, container: Container, reply: Reply, began: float) -> Reply:
         """Returns the reply after the program's latency. If the program exits first, the connection is reset."""
         seconds = container.behaviour.answer_seconds
-        if not seconds or connection.probing or reply.outcome != ANSWERED:
+        if container.behaviour.request_cpu_milliseconds:  # The time in the queue is part of the latency.
+            seconds -= self._sim.clock.now() - began
+        if seconds <= 0 or connection.probing or reply.outcome != ANSWERED:
             return reply
         await asyncio.sleep(seconds)
         if container.state is ContainerState.RUNNING:
             return reply
-        return self._without(connection, RESET, "the program exited before it responded")
+        return self._without(connection, RESET, EXITED_FIRST)
 
     def _by_host_port(self, connection: Connection) -> Connection:
         """Redirects a connection to a `hostPort` to the Pod that declares it, like the CNI plugin portmap."""
@@ -179,6 +184,11 @@ class PodPorts:
             if reason := asked.distrust(certificates):
                 refused = self._without(connection, UNTRUSTED, reason, uid)
                 return msgspec.structs.replace(refused, certificates=certificates)
+        handling = Handling.DONE if connection.probing else await self._runtime.wait_for_cpu(container)
+        if handling is Handling.REFUSED:
+            return self._without(connection, REFUSED, QUEUE_FULL, uid)
+        if handling is Handling.ABORTED:
+            return self._without(connection, RESET, EXITED_FIRST)
         request = HttpRequest(asked.method, asked.path, asked.headers, connection.source, asked.body)
         answer = await answer_http(
             self._sim.clock, self._runtime, container, handler, request, self._sockets, probing=connection.probing
@@ -186,7 +196,7 @@ class PodPorts:
         if answer is None and container.state is ContainerState.RUNNING:
             return self._without(connection, LOST, "the program accepted the request but never responds")
         if answer is None:
-            return self._without(connection, RESET, "the program exited before it responded")
+            return self._without(connection, RESET, EXITED_FIRST)
         return self._reply(
             connection, uid, container, ANSWERED, code=answer.code, headers=answer.headers, body=answer.body,
             certificates=certificates,

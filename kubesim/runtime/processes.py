@@ -36,6 +36,7 @@ from kubesim.runtime.cri import (
     RuntimePod,
     Sandbox,
 )
+from kubesim.runtime.request_queue import Handling, RequestQueue
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, Simulation
 
 EXIT_CODE_KILLED = 137
@@ -67,8 +68,11 @@ class Processes:
 
     def __init__(
         self, sim: Simulation, tell: Callable[[Container], None], jitter: Random,
-        postpone_exit: Callable[[Container, Callable[[], None]], bool],
+        postpone_exit: Callable[[Container, Callable[[], None]], bool], *, node: str, cpu_milli: int,
     ) -> None:  # fmt: skip
+        self._node = node
+        self._cpu_milli = cpu_milli
+        self._queues: dict[str, RequestQueue] = {}  # By container ID; created by the first request.
         self._postpone_exit = postpone_exit
         self._postponed: set[str] = set()  # The IDs of containers whose exit is decided but not reported yet.
         self._sim = sim
@@ -111,7 +115,9 @@ class Processes:
         )
 
     def limits_changed(self, container: Container) -> None:
-        """Schedules the OOM kill for the current memory limit, unless the container exits first."""
+        """Applies the CPU limit, and schedules the OOM kill for the memory limit unless the container exits first."""
+        if (queue := self._queues.get(container.id)) is not None:
+            queue.limit_changed()
         process = self._processes.get(container.id)
         if process is not None and process.oom_timer is not None:
             process.oom_timer.cancel()
@@ -202,6 +208,8 @@ class Processes:
 
     def forget(self, container: Container) -> None:
         """Cancels the container's timers and wakes the callers that wait for its exit."""
+        if (queue := self._queues.pop(container.id, None)) is not None:
+            queue.close()
         ending = self._ending.pop(container.id, None)
         if ending is not None:
             ending.cancel()
@@ -216,6 +224,9 @@ class Processes:
 
     def drop_all(self) -> None:
         """Cancels all timers when the node is powered off."""
+        for queue in self._queues.values():
+            queue.close()
+        self._queues.clear()
         for ending in self._ending.values():
             ending.cancel()
         self._ending.clear()
@@ -245,7 +256,8 @@ class Processes:
         if container.cpu_milliseconds:
             cpu += round(self._rate(container, now_ns))
         memory += added_memory(container)
-        cpu_limit = container.limit("cpu")
+        queue = self._queues.get(container.id)
+        cpu_limit = container.limit("cpu") if queue is None else queue.capacity_milli
         memory_limit = container.limit("memory")
         return ContainerStats(
             cpu if cpu_limit is None else min(cpu, cpu_limit),
@@ -255,13 +267,21 @@ class Processes:
             behaviour.processes + int(behaviour.processes_per_second * seconds),
         )
 
+    async def handle_request(self, container: Container, sandbox: Sandbox) -> Handling:
+        """Waits until a running container has spent the `requestCpu` of its behaviour on a request."""
+        if container.id not in self._queues:
+            pod = f"Pod {sandbox.namespace}/{sandbox.name}"
+            report = partial(self._sim.decisions.record, f"runtime/{self._node}", pod)
+            count_cpu = partial(self.count_cpu, container)
+            self._queues[container.id] = RequestQueue(self._sim, container, self._cpu_milli, count_cpu, report)
+        return await self._queues[container.id].handle()
+
     def count_request(self, container: Container) -> None:
-        """Accounts for a served request: its CPU time, leaked memory and a possible exit."""
+        """Accounts for a served request: the default CPU time, leaked memory and a possible exit."""
         behaviour = container.behaviour
         container.requests += 1
-        typical = REQUEST_CPU_MILLISECONDS if container.explains_empty_log else 0.0
-        if milliseconds := behaviour.request_cpu_milliseconds or typical:
-            self.count_cpu(container, milliseconds)
+        if container.explains_empty_log and not behaviour.request_cpu_milliseconds:
+            self.count_cpu(container, REQUEST_CPU_MILLISECONDS)
         last = behaviour.exit_after_requests
         if last is not None and container.requests >= last:
             self._sim.loop.call_soon(self._exit_by_itself, container)  # The response is sent first.

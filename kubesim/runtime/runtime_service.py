@@ -99,6 +99,7 @@ class RuntimeService(ImageService):
     def __init__(
         self, sim: Simulation, node: str, profile: Profile, *, pod_cidr: str, present_images: Iterable[str] = (),
         registries: Registries | None = None, disk_bytes: int = 62 << 30, disks: Disks | None = None,
+        cpu_milli: int = 2000,
     ) -> None:  # fmt: skip
         self.is_hollow = profile.is_hollow or not profile.emits_events
         self.reports_creating = profile.reports_creating
@@ -117,7 +118,7 @@ class RuntimeService(ImageService):
         self.on_pod_cidr: Callable[[str], object] = lambda _: None  # Called when the Pod CIDR changes.
         self._network = PodNetwork(pod_cidr)
         self._pods: dict[str, RuntimePod] = {}
-        self._processes = Processes(sim, self._tell, self._jitter, self._postpone_exit)
+        self._processes = Processes(sim, self._tell, self._jitter, self._postpone_exit, node=node, cpu_milli=cpu_milli)
         self.catch_up = CatchUp()
         self._message_sources: dict[str, RunningContainer] = {}  # For containers that are about to exit.
         self._dependencies = Dependencies(sim, node, self.exit)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 
-from kubesim.api.quantity import value
+from kubesim.api.quantity import milli, value
 from kubesim.containers.profile import PROFILES, Profile
 from kubesim.runtime.containerd import Containerd
 from kubesim.runtime.cri_o import CriO
@@ -58,6 +58,7 @@ def make_runtime(
     runtime = kind(
         sim, node.name, profile, pod_cidr=node.pod_network(), present_images=images, registries=registries,
         disk_bytes=value(node.capacity.get("ephemeral-storage", "62Gi")), disks=disks,
+        cpu_milli=milli(node.capacity.get("cpu", "2")),
     )  # fmt: skip
     if runtime.is_hollow:
         runtime.version = HOLLOW_VERSION

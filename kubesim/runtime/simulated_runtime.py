@@ -50,6 +50,7 @@ from kubesim.runtime.live_programs import LivePrograms, reads_volumes
 from kubesim.runtime.log_reader import LogReader, Options
 from kubesim.runtime.port_forward import forward, page_at
 from kubesim.runtime.registry import Registries
+from kubesim.runtime.request_queue import Handling
 from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.runtime.streaming import StreamingServer
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
@@ -76,10 +77,11 @@ class SimulatedRuntime(RuntimeService):
     def __init__(
         self, sim: Simulation, node: str, profile: Profile, *, pod_cidr: str, present_images: Iterable[str] = (),
         registries: Registries | None = None, disk_bytes: int = 62 << 30, disks: Disks | None = None,
+        cpu_milli: int = 2000,
     ) -> None:  # fmt: skip
         super().__init__(
             sim, node, profile, pod_cidr=pod_cidr, present_images=present_images, registries=registries,
-            disk_bytes=disk_bytes, disks=disks,
+            disk_bytes=disk_bytes, disks=disks, cpu_milli=cpu_milli,
         )  # fmt: skip
         self._sockets = Sockets(sim.network, node)
         self._environment_of: EnvironmentOf | None = None
@@ -338,6 +340,15 @@ class SimulatedRuntime(RuntimeService):
             self.running_container(unknown).forwarded_ports.add(port)
         await forward(self._sim.clock, self, pod_uid, port, session, self._sockets.connect_here)
 
+    async def wait_for_cpu(self, container: Container) -> Handling:
+        """Passes a request through the container's queue, if its behaviour has a `requestCpu`."""
+        if container.behaviour.request_cpu_milliseconds <= 0:
+            return Handling.DONE
+        sandbox = self.pod_status(container.pod_uid).sandbox()
+        if sandbox is None or container.state is not ContainerState.RUNNING:
+            return Handling.ABORTED
+        return await self._processes.handle_request(container, sandbox)
+
     async def answer_http(self, pod_uid: str, port: int, request: HttpRequest) -> HttpAnswer | None:
         """A Pod's HTTP response on a port; None if the connection is refused."""
         await self.refresh(pod_uid)
@@ -347,6 +358,8 @@ class SimulatedRuntime(RuntimeService):
             is_open = any(self.probe_tcp(each, port) for each in self.pod_status(pod_uid).running())
             return HttpAnswer(501, {}, f"{protocol_notice(port)}\n".encode()) if is_open else None
         if self.running_container(found[0]).binds_to_loopback(port):
+            return None
+        if await self.wait_for_cpu(found[0]) is not Handling.DONE:
             return None
         return await answer_http(self._sim.clock, self, *found, request, self._sockets)
 

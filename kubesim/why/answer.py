@@ -31,6 +31,7 @@ from kubesim.why.ingress_backends import with_backends
 from kubesim.why.observations import fixed_node
 from kubesim.why.omissions import omissions
 from kubesim.why.outages import api_outage
+from kubesim.why.overload import with_overload
 from kubesim.why.past import History
 from kubesim.why.recent import earlier_actions
 from kubesim.why.relevance import cause_first, distinct, distinct_remedies, is_pod_failure, unreported
@@ -134,6 +135,7 @@ def why(past: History, resource: Resource, key: str, *, attempts: bool = True) -
     if stored is not None and attempts:
         reasons = with_attempts(past, stored, reasons, partial(blockers_of, past))
         reasons = with_findings(past, stored, reasons)
+        reasons = with_overload(past, stored, reasons)
     reasons = with_specific_remedies(past, reasons)
     reasons += [] if stored is None else distinct(omissions(past, stored))
     changes = distinct(each for each in changes if each not in reasons)

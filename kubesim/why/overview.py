@@ -1,7 +1,7 @@
 """Lists what is wrong in a namespace: one problem for each root cause, with the objects that it affects.
 
-`health.py` selects the objects whose status shows trouble, and `why` explains one object of each. `connectivity.py` and
-`references/namespace.py` find the faults that no status shows.
+`health.py` selects the objects whose status shows trouble, and `why` explains one object of each. `connectivity.py`,
+`overload.py` and `references/namespace.py` find the faults that no status shows.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from kubesim.why.connectivity import network_findings
 from kubesim.why.findings import Finding
 from kubesim.why.health import CHECKED_KINDS, Health, Suspect
 from kubesim.why.outages import CONTROL_PLANE_PROCESSES, api_outage, node_outage, outage
+from kubesim.why.overload import overload_findings
 from kubesim.why.past import History
 from kubesim.why.references.namespace import reference_findings
 from kubesim.why.references.permissions import REFUSED, Denial, request_of
@@ -53,6 +54,7 @@ def overview(past: History, namespace: str) -> Object:
     suspects = list(health.suspects())
     findings = _new_findings(past, health, suspects, namespace)
     faults = [each for each in findings if not each.may_be_intended]
+    faults += overload_findings(past, namespace)
     problems = [
         *_status_problems(past, suspects),
         *(_problem_of(past, health, each, namespace) for each in faults[:EXPLAINED_MAX]),
@@ -137,7 +139,7 @@ def _troubled_namespaces(past: History, namespace: str) -> list[str]:
 
 def _has_trouble(past: History, namespace: str) -> bool:
     faults = (each for each in reference_findings(past, namespace) if not each.may_be_intended)
-    return any(Health(past, namespace).suspects()) or any(faults)
+    return any(Health(past, namespace).suspects()) or any(faults) or any(overload_findings(past, namespace))
 
 
 def _status_problems(past: History, suspects: list[Suspect]) -> list[Problem]:

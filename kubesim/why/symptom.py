@@ -22,6 +22,7 @@ from kubesim.why.answer import Answer, blockers_of
 from kubesim.why.attempts import Case, allowed_connection, describe_attempt, describe_sender, explain_attempt
 from kubesim.why.attempts.connections import running_since
 from kubesim.why.attempts.explanation import DEFAULT_PORTS
+from kubesim.why.overload import describe_overload
 from kubesim.why.packet import Sender, Target, TraceError, describe_certificate, look_up, send, sender_of
 from kubesim.why.past import History
 from kubesim.why.statement import Statement
@@ -38,6 +39,7 @@ class Trial(NamedTuple):
     notes: tuple[str, ...] = ()
     reply: Reply | None = None  # Of a connection that was accepted.
     is_rejected: bool = False  # Whether the server accepted the connection, but not the request.
+    pods: tuple[str, ...] = ()  # The keys of the Pods that responded to a request.
 
 
 def parse_target(text: str) -> Target:
@@ -102,7 +104,8 @@ async def _try_connection(cluster: ObservedCluster, sender: Sender, text: str, t
         notes.append(f"The Pod sees the source address {first.source}, not {connection.source}.")
     outcome = _describe_outcome(describe_sender(sender.node, pod), text, target, replies)
     is_rejected = first.code >= 400 or (bool(target.path) and first.outcome != ANSWERED)
-    return Trial(text, outcome=outcome, notes=tuple(notes), reply=first, is_rejected=is_rejected)
+    pods = dict.fromkeys(f"{each.namespace}/{each.pod}" for each in replies if each.pod and target.path)
+    return Trial(text, outcome=outcome, notes=tuple(notes), reply=first, is_rejected=is_rejected, pods=tuple(pods))
 
 
 def _running_sender(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
@@ -188,5 +191,9 @@ def explain_trial(past: History, trial: Trial) -> Answer:
         reasons = list(
             map(Statement, allowed_connection(past, trial.reply.source, trial.reply.address, trial.reply.port))
         )
+    pods = filter(None, (past.get("Pod", key) for key in trial.pods))
+    if overload := describe_overload(past, pods):  # The trial has bypassed the request queue.
+        now = f"A request to {trial.target} reaches a Pod, but may be slow or fail."
+        reasons.insert(0, overload)
     notes = list(map(Statement, trial.notes))
     return Answer(object=trial.target, now=now, reasons=reasons, notes=notes, seconds=past.now_ns / 1e9, begins=0)

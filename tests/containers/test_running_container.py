@@ -97,8 +97,8 @@ async def test_requests_use_cpu_and_can_leak_memory(sim: Simulation) -> None:
     limits = {"resources": {"limits": {"cpu": "300m", "memory": "64Mi"}}}
     container = await started(made, ports=[{"containerPort": 80}], **limits)
     for _ in range(10):
+        await asyncio.gather(made.wait_for_cpu(container), asyncio.sleep(1))
         ask(made, container)
-        await asyncio.sleep(1)
     assert made.container_stats(container)[:2] == (10 + 20, 20 << 20)
     for _ in range(45):
         ask(made, container)

@@ -16,6 +16,7 @@ from urllib.parse import urlsplit
 
 import msgspec
 
+from kubesim.api.attempts import QUEUE_FULL
 from kubesim.api.resources import PODS
 from kubesim.api.selectors import parse_label_selector
 from kubesim.api.traffic import ANSWERED, CLIENT_REQUEST, LOST, Addresses, Connection, HttpCall, Name, Reply, kernel_of
@@ -28,6 +29,7 @@ from kubesim.sim import Tasks
 
 OUTSIDE = "outside"
 NO_NAME_OUTSIDE = "name not found outside the cluster (send from a node or a Pod)"
+OVERLOADED = "refused (queue full)"
 IN_FLIGHT_MAX = 10_000
 QUIET_SECONDS = 2.0  # An outage is over after this long without a failure.
 SAMPLE_SECONDS = 0.09  # The minimum time between two recorded results, until there are SAMPLES_MAX of them.
@@ -201,6 +203,8 @@ class Load:
         self._record(failure, reply)
         if reply is not None and reply.outcome == ANSWERED and self.traffic.answers:
             self._note_answer(reply)
+        if reply is not None and reply.reason == QUEUE_FULL:
+            failure = OVERLOADED
         if failure or reply is None:
             self._note_failure(failure)
             return

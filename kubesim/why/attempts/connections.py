@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from kubesim.api.attempts import STILL_STARTING
+from kubesim.api.attempts import QUEUE_FULL, STILL_STARTING
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import AT_ROUTE, AT_SERVICE, LOST, NO_TLS, REFUSED, RESET, UNTRUSTED
-from kubesim.history.decision_text import format_list, format_seconds
+from kubesim.history.decision_text import describe_decision, format_list, format_seconds
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.attempts.case import Case, Cause, named, target_pod, target_service
 from kubesim.why.observations import selected_pods
 from kubesim.why.outages import node_outage
+from kubesim.why.overload import current_overloads, overload_at
 from kubesim.why.past import History
 from kubesim.why.state import ready_endpoints
 
@@ -136,6 +137,8 @@ def _at_pod(past: History, case: Case, then: Stored, service: Stored | None) -> 
     node = past.get("Node", then.object["spec"]["nodeName"])
     if failure.status == LOST and node is not None and node_outage(past, node.name):
         return Cause(f"It was sent to {name} on {node.name}.", blocked=node)
+    if (overloaded := _overloaded(past, case, then, pod)) is not None:
+        return overloaded
     if then.metadata.deletion_timestamp:
         return _terminating(then, name, service)
     is_starting = failure.reason.endswith(STILL_STARTING)
@@ -155,6 +158,22 @@ def _at_pod(past: History, case: Case, then: Stored, service: Stored | None) -> 
     if failure.status == REFUSED and past.inspection is not None:
         persists = persists and (then.key, failure.port) not in past.inspection.open_ports
     return Cause(text, _remedy(failure.reason, case), persists=persists)
+
+
+def _overloaded(past: History, case: Case, then: Stored, pod: Stored | None) -> Cause | None:
+    """Explains a request that a full queue refused, or that timed out in the queue."""
+    failure = case.attempt.failure
+    name = named("Pod", then.key)
+    is_refused = failure.reason == QUEUE_FULL
+    is_late = failure.status == LOST and not failure.reason
+    record = overload_at(past, then, case.time_ns) if is_refused or is_late else None
+    if record is None:
+        return Cause(f"The request queue of {name} was full.", persists=False) if is_refused else None
+    demand = record.values["demand"]
+    capacity = record.values["capacity"]
+    text = f"{name} was overloaded: its requests needed about {demand}m CPU, and it could use {capacity}m."
+    persists = pod is not None and bool(current_overloads(past, pod))
+    return Cause(text, describe_decision(record).remedy, persists=persists)
 
 
 def _still_forwards(past: History, service: Stored, pod: Stored, port: int) -> bool:

@@ -1,0 +1,94 @@
+"""Reports overloaded containers. Their Pods are Running and ready, so no status shows the problem."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from msgspec.structs import replace
+
+from kubesim.api.stored import Stored
+from kubesim.runtime.request_queue import OVERLOADED
+from kubesim.sim import DecisionRecord, subject_name
+from kubesim.why.findings import Finding
+from kubesim.why.observations import ROOT_CAUSE, selected_pods, selects
+from kubesim.why.ownership import is_active, is_controlled_by, owner_of
+from kubesim.why.past import History
+from kubesim.why.references.network import backends
+from kubesim.why.standing import latest_decisions
+from kubesim.why.statement import Statement, statement_of
+
+WORKLOAD_KINDS = ("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job")
+REPORT_DELAY_NS = 10**9  # An overload is recorded at most this long after a request was refused.
+
+
+def current_overloads(past: History, pod: Stored) -> list[DecisionRecord]:
+    """The records about the containers of a Pod that are overloaded now."""
+    name = subject_name(pod)
+    if not is_active(pod) or not any(each.rule == OVERLOADED for each in past.decisions(name)):
+        return []
+    return [each for each in latest_decisions(past, name) if each.rule == OVERLOADED]
+
+
+def overload_at(past: History, pod: Stored, time_ns: int) -> DecisionRecord | None:
+    """The record about a container of a Pod that was overloaded at a time."""
+    records = past.decisions(subject_name(pod))
+    latest = {each.slot: each for each in records if each.time_ns <= time_ns}
+    delayed = [each for each in records if time_ns < each.time_ns <= time_ns + REPORT_DELAY_NS]
+    return next((each for each in (*latest.values(), *delayed) if each.rule == OVERLOADED), None)
+
+
+def describe_overload(past: History, pods: Iterable[Stored]) -> Statement | None:
+    """Describes the container with the highest demand, and sums up all that are overloaded; None if none is."""
+    records = [record for pod in pods for record in current_overloads(past, pod)]
+    if not records:
+        return None
+    statement = statement_of(past, max(records, key=lambda each: each.values["demand"]))
+    text = statement.text
+    if len(records) > 1:
+        demand = sum(each.values["demand"] for each in records)
+        capacity = sum(each.values["capacity"] for each in records)
+        text += f" In total, {len(records)} overloaded containers need about {demand}m CPU, and can use {capacity}m."
+    return replace(statement, text=text, depth=ROOT_CAUSE)
+
+
+def with_overload(past: History, stored: Stored, reasons: list[Statement]) -> list[Statement]:
+    """Adds the overload of the Pods behind an object. It is the cause, unless something else blocks the object."""
+    overload = describe_overload(past, _pods_behind(past, stored))
+    if overload is None:
+        return reasons
+    others = [each for each in reasons if each.rule != OVERLOADED.id]
+    if any(each.is_blocking for each in others):
+        return [*others, overload]
+    return [replace(overload, is_cause=True), *others]
+
+
+def _pods_behind(past: History, stored: Stored) -> list[Stored]:
+    kind = stored.object["kind"]
+    if kind == "Service":
+        return selected_pods(past, stored)
+    if kind == "Ingress":
+        pods = {pod.uid: pod for _, service in backends(past, stored) for pod in selected_pods(past, service)}
+        return list(pods.values())
+    if kind in WORKLOAD_KINDS:
+        return [pod for pod in _overloaded_pods(past, stored.namespace) if is_controlled_by(past, pod, stored)]
+    return []
+
+
+def _overloaded_pods(past: History, namespace: str) -> Iterator[Stored]:
+    """Reads the decisions first, so that no other Pod has to be decoded."""
+    for key in past.keys("Pod", f"{namespace}/"):
+        if any(each.rule == OVERLOADED for each in past.decisions(f"Pod {key}")):
+            pod = past.get("Pod", key)
+            if pod is not None and current_overloads(past, pod):
+                yield pod
+
+
+def overload_findings(past: History, namespace: str) -> Iterator[Finding]:
+    """Yields one finding for each controller that has overloaded Pods. It also names their Services."""
+    by_owner: dict[str, list[Stored]] = {}
+    for pod in _overloaded_pods(past, namespace):
+        by_owner.setdefault((owner_of(past, pod) or pod).uid, []).append(pod)
+    for pods in by_owner.values():
+        services = [each for each in past.living_in("Service", namespace) if selects(each, pods[0])]
+        if overload := describe_overload(past, pods):
+            yield Finding(overload.text, (*pods, *services), overload.remedy)
