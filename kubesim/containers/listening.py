@@ -132,6 +132,7 @@ def configures_nginx(main: MainProcess, spec: ContainerSpec) -> bool:
     return listener is not None and listener.serves == "nginx"
 
 
+@lru_cache(maxsize=4096)
 def _has_proxy_pass(main: MainProcess) -> bool:
     """Whether the command or the image has a configuration that makes nginx a proxy."""
     files = main.known.files if main.known is not None else ()

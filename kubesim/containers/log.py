@@ -62,7 +62,9 @@ class ContainerLog:
 
     def advance(self, unix_ns: int, steps: int) -> bool:
         """Computes at most `steps` steps towards a time; returns whether the log is complete up to that time."""
-        self.is_behind = all(self._step(unix_ns) for _ in range(steps))
+        while steps and self._step(unix_ns):
+            steps -= 1
+        self.is_behind = not steps
         return not self.is_behind
 
     def _step(self, unix_ns: int) -> bool:

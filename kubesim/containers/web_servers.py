@@ -10,6 +10,7 @@ import json
 import posixpath
 import re
 from collections.abc import Callable, Mapping, Sequence
+from functools import lru_cache
 from html import escape
 from typing import NamedTuple, Protocol
 from urllib.parse import unquote
@@ -18,7 +19,7 @@ from kubesim.containers.behaviour import Answer
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import HttpHandling
-from kubesim.sim.clock import date_of
+from kubesim.sim.clock import NANOSECONDS_PER_SECOND, date_of
 
 TYPES = {
     "css": "text/css", "gif": "image/gif", "htm": "text/html", "html": "text/html", "jpg": "image/jpeg",
@@ -109,12 +110,17 @@ def whoami(request: HttpRequest, hostname: str) -> HttpAnswer:
 
 def combined(request: HttpRequest, answer: HttpAnswer, unix_ns: int) -> str:
     """The combined log format."""
-    moment = date_of(unix_ns)
+    date = _log_date(unix_ns // NANOSECONDS_PER_SECOND)
     agent = request.headers.get("user-agent", "-")
     return (
-        f'{request.client} - - [{moment:%d/%b/%Y:%H:%M:%S +0000}] "{request.method} {request.path} HTTP/1.1" '
+        f'{request.client} - - [{date}] "{request.method} {request.path} HTTP/1.1" '
         f'{answer.code} {len(answer.body)} "-" "{agent}" "-"\n'
     )
+
+
+@lru_cache(maxsize=16)
+def _log_date(unix_seconds: int) -> str:
+    return f"{date_of(unix_seconds * NANOSECONDS_PER_SECOND):%d/%b/%Y:%H:%M:%S +0000}"
 
 
 def quiet(_request: HttpRequest, _answer: HttpAnswer, _unix_ns: int) -> str:

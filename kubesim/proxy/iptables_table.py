@@ -10,6 +10,7 @@ Upstream: iptablesJumpChains and syncProxyRules in pkg/proxy/iptables/proxier.go
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import lru_cache
 
 from kubesim.proxy.iptables import EXTERNAL, FIREWALL, MARK_MASQ, NODE_PORTS, SERVICES, PortRules, Rules
 from kubesim.proxy.iptables_rule import AFTER_DNAT, Rule, threshold
@@ -116,12 +117,13 @@ class IptablesEvaluator:
         """Traverses a chain. Returns the terminating target, or "" if the packet returns to the calling chain."""
         chains = self._filter if table == FILTER else self._nat
         for rule in chains.get(chain, ()):
-            if not self._matches(rule):
-                continue
             target = rule.target
+            jumps_to_empty_chain = target in chains and not chains[target]
+            if jumps_to_empty_chain or not self._matches(rule):
+                continue
             if target in chains:
                 position = len(self._hits)
-                self._hits.append(Hit(table, chain, rule.text(chain)))
+                self._hits.append(_hit(table, chain, rule))
                 if outcome := self._run(table, target):
                     return outcome
                 if len(self._hits) == position + 1:
@@ -129,7 +131,7 @@ class IptablesEvaluator:
                 continue
             if target == "RETURN":
                 return ""
-            self._hits.append(Hit(table, chain, rule.text(chain)))
+            self._hits.append(_hit(table, chain, rule))
             if target == "MARK":
                 self._marked = True
             elif target == "DNAT":
@@ -176,6 +178,11 @@ class IptablesEvaluator:
 
     def _is_local(self, address: str) -> bool:
         return address == self._node or address.startswith("127.")
+
+
+@lru_cache(maxsize=4096)
+def _hit(table: str, chain: str, rule: Rule) -> Hit:
+    return Hit(table, chain, rule.text(chain))
 
 
 def _merge_rules(rules: Iterable[PortRules]) -> tuple[Rules, Rules]:

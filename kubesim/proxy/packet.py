@@ -7,6 +7,7 @@ rest. So one packet here represents a whole connection. All addresses are IPv4.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import lru_cache
 from typing import NamedTuple
 
 import msgspec
@@ -86,6 +87,7 @@ class ConnectionState:
         self._turns.clear()
 
 
+@lru_cache(maxsize=4096)
 def number_of(address: str) -> int:
     """Converts an IPv4 address to an integer, or returns -1 if it is invalid."""
     parts = address.split(".")
@@ -95,6 +97,7 @@ def number_of(address: str) -> int:
     return -1 if max(a, b, c, d) > 255 else a << 24 | b << 16 | c << 8 | d
 
 
+@lru_cache(maxsize=4096)
 def in_cidr(address: str, cidr: str) -> bool:
     """Whether an address is in a CIDR such as 10.244.0.0/16, or equals a plain address."""
     network, slash, length = cidr.partition("/")
