@@ -19,6 +19,7 @@ from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Effect, Rule, Simulati
 
 WAIT_MAX_NS = NANOSECONDS_PER_SECOND  # A request that would have to wait this long is refused.
 OVERLOAD_WAIT_NS = WAIT_MAX_NS // 2  # A queue of this length is reported as an overload.
+BURST_NS = 3 * NANOSECONDS_PER_SECOND  # A shorter busy period is not, unless it fills the queue.
 CHECK_SECONDS = 1.0
 DEMAND_WINDOW_NS = 10 * NANOSECONDS_PER_SECOND  # The demand is an average over at most this time.
 RECOVERY_NS = 5 * NANOSECONDS_PER_SECOND  # An overload is over when the queue has been short for this long.
@@ -173,7 +174,8 @@ class RequestQueue:
         while self._arrivals_ns and self._arrivals_ns[0] < now_ns - DEMAND_WINDOW_NS:
             self._arrivals_ns.popleft()
         is_long = len(self._requests) > 1 and self._wait_ns() >= OVERLOAD_WAIT_NS
-        if (is_long or self._has_refused) and now_ns > self._busy_since_ns:
+        busy_ns = now_ns - self._busy_since_ns
+        if (is_long and busy_ns >= BURST_NS) or (self._has_refused and busy_ns > 0):
             self._report_overload(now_ns)
         elif self._overload is not None and now_ns - self._overloaded_ns >= RECOVERY_NS:
             self._overload = None
