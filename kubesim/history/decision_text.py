@@ -56,7 +56,7 @@ def _values_of(record: DecisionRecord, now_ns: int | None) -> dict[str, Any]:
     kind, _, key = record.subject.partition(" ")
     namespace, _, name = key.rpartition("/")
     fields = {"kind": kind, "name": name, "namespace": namespace, "part": record.decision.part}
-    fields["waits_for"] = format_list([short_name(each) for each in record.decision.waits_for])
+    fields["waits_for"] = format_blockers(record.decision.waits_for)
     if record.until_ns is not None:
         since_ns = record.time_ns if now_ns is None else now_ns
         fields["wait"] = format_seconds(max(0, record.until_ns - since_ns) / 1e9)
@@ -77,6 +77,14 @@ def format_list(items: Sequence[Any]) -> str:
     if len(words) < 2:
         return "".join(words)
     return f"{', '.join(words[:-1])} and {words[-1]}"
+
+
+def format_blockers(subjects: Sequence[str]) -> str:
+    """`Pod a, Pod b, Pod c and others`. A decision names only the first few, so their number is unknown."""
+    names = [short_name(each) for each in subjects]
+    if len(names) > LISTED_MAX + 1:
+        names[LISTED_MAX:] = ["others"]
+    return format_list(names)
 
 
 def format_seconds(seconds: float) -> str:

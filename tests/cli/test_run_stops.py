@@ -153,6 +153,16 @@ def test_the_listed_moments_can_be_pasted_and_all_resolve(call, scenario):
     assert done.out.count("Your sentence.") == listing.count("- see:")
 
 
+def test_the_moments_of_system_objects_are_listed_with_their_names(call, scenario):
+    step = "    - at: 5s\n      kubectl: create deployment dns -n kube-system --image=nginx\n"
+    path = str(scenario(step))
+    assert "pod/dns-*" not in call("narrate", path, "--moments").out
+    listing = call("narrate", path, "--moments", "--step=1", "--tell=everything").out
+    assert "see: pod_bound pod/dns-*" in listing
+    done = call("run", str(scenario(step + textwrap.indent(listing, " " * 6))))
+    assert (done.code, done.err) == (0, "")
+
+
 def test_routine_moments_and_other_steps_can_be_left_out(call, scenario):
     path = str(scenario("    - {at: 5s, kubectl: get pod a}\n"))
     brief, full = (

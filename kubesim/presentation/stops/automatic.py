@@ -19,6 +19,8 @@ from kubesim.history.narration.meaning import facts_of_change
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import state_of
 from kubesim.presentation.stops.news import (
+    CONSEQUENCES,
+    RECOVERIES,
     REPORTED_RULES,
     RESULTS,
     News,
@@ -342,6 +344,8 @@ class AutomaticStops:
             return not seen[news.key]
         if seen[news.key] or seen[news.type] >= news.limit:
             return False
+        if news.type.startswith(CONSEQUENCES):
+            return True
         is_result = news.type.startswith(RESULTS)
         if seen[Rank.NOTABLE] >= NOTABLE_MAX and (seen[news.type] or not is_result):
             return False
@@ -352,10 +356,19 @@ class AutomaticStops:
         self._in_lesson.update((None, news.type))
         if news.rank is Rank.ESSENTIAL:
             self._in_step.update((news.type, key) for key in news.identities)
+        for recovery, problem in RECOVERIES.items():
+            if news.type.startswith(recovery):
+                self._forget(news.type.replace(recovery, problem, 1))
         if news.type == What.POD_READY:
             self._explained.difference_update(map(group_of, news.objects))
         elif news.is_wait and news.type.startswith(("scheduler.", "kubelet.container.", "kubelet.volume.")):
             self._explained.add(news.group)
+
+    def _forget(self, type_: str) -> None:
+        """Lets the step show news of a type again."""
+        for key in list(self._in_step):
+            if key == type_ or (isinstance(key, tuple) and key[0] == type_):
+                del self._in_step[key]
 
     def _cue_of(self, news: News) -> Cue:
         self._last_index = max(self._last_index, news.index)

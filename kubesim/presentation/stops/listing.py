@@ -18,6 +18,7 @@ from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.list_and_watch import ListAndWatchFigure
 from kubesim.presentation.picture.actors import CLIENTS, component_of
 from kubesim.presentation.stops.news import OUTCOME_RULES
+from kubesim.presentation.stops.news_text import app_of
 from kubesim.presentation.stops.occurrences import RECORD_TYPES, Occurrence, is_known_type, occurrences_of
 from kubesim.presentation.stops.selection import Cue, Selector, StopSpec
 from kubesim.presentation.stops.storyboard import values_of
@@ -97,14 +98,16 @@ def _summary(step: Mapping[str, Any]) -> str:
 
 def _listed(moment: Moment, step: _Step, lists_all: bool) -> Iterator[Occurrence]:
     for each in occurrences_of(moment):
-        is_selectable = is_known_type(each.type) and not each.namespace.startswith("kube-")
-        if is_selectable and each.type not in HIDDEN_TYPES and (lists_all or not _is_routine(each, moment, step)):
+        is_selectable = is_known_type(each.type) and each.type not in HIDDEN_TYPES
+        if each.namespace.startswith("kube-") and not each.key:
+            continue
+        if is_selectable and (lists_all or not _is_routine(each, moment, step)):
             yield each
 
 
 def _is_routine(occurrence: Occurrence, moment: Moment, step: _Step) -> bool:
     type_, values = occurrence.type, occurrence.values
-    if occurrence.is_quiet or type_.startswith(ROUTINE_TYPES):
+    if occurrence.is_quiet or type_.startswith(ROUTINE_TYPES) or occurrence.namespace.startswith("kube-"):
         return True
     if isinstance(moment.source, DecisionRecord):
         return moment.source.rule.effect is Effect.SETTLED and not type_.startswith(SETTLED_RESULTS)
@@ -121,15 +124,25 @@ def _is_routine(occurrence: Occurrence, moment: Moment, step: _Step) -> bool:
 
 def _selector_of(occurrence: Occurrence) -> tuple[str, str]:
     """Returns a `see` and a `where` that select an occurrence. A rule needs neither a kind nor values."""
-    if "." in occurrence.type:
+    is_rule = "." in occurrence.type
+    if occurrence.namespace.startswith("kube-"):  # It is selected only by its name.
+        see = f"{occurrence.type} {occurrence.kind.lower()}/{_name_pattern(occurrence.name)}"
+    elif is_rule:
         return occurrence.type, ""
-    see = f"{occurrence.type} {occurrence.kind.lower()}".strip()
+    else:
+        see = f"{occurrence.type} {occurrence.kind.lower()}".strip()
     try:
         see = see if Selector(see, {}).matches(occurrence) else occurrence.type
     except CheckError:  # The kind is not built in.
         see = occurrence.type
-    values = ((name, occurrence.values.get(name)) for name in DISTINCTIONS)
+    values = ((name, occurrence.values.get(name)) for name in DISTINCTIONS if not is_rule)
     return see, ", ".join(f"{name}: {_json(value)}" for name, value in values if isinstance(value, str | int))
+
+
+def _name_pattern(name: str) -> str:
+    """`coredns-*` for a generated name, which depends on the seed."""
+    app = app_of(name)
+    return name if app == name else f"{app}-*"
 
 
 def _with_letters(values: Mapping[str, Any], cluster: ClusterState) -> dict[str, Any]:

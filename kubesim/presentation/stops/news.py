@@ -59,7 +59,7 @@ ROUTINE_RULES = (
 OUTCOME_RULES = (
     "deployment.complete", "statefulset.in-sync", "daemonset.in-sync", "job.outcome.", "kubelet.node.ready",
     "kubelet.pressure.cleared", "taint-eviction.taint-removed", "admission.mutation.policy",
-    "admission.mutation.webhook", "admission.mutation.limit-range",
+    "admission.mutation.webhook", "admission.mutation.limit-range", "runtime.load.recovered",
 )  # fmt: skip
 # Refusals that depend on a count of Pods, which is too low while they are being created. They are treated as waits.
 COUNTING_RULES = ("pdb.requires-all-pods",)
@@ -72,10 +72,21 @@ REPEATED_RULES = {
 }  # fmt: skip
 # What a long lesson shows again, because it is how a step turns out.
 RESULTS = (
-    *OUTCOME_RULES, "replicaset.scale-up", "statefulset.create-pod", "scheduler.", "pod_", "raft.elected", "etcd_",
+    *OUTCOME_RULES, "replicaset.scale-up", "statefulset.create-pod", "pod_", "raft.elected", "etcd_",
     "hpa.", "job.back-off", "kubelet.container.crash-loop", "cronjob.", "node.heartbeat.", "text ", "created ",
     "condition_changed ",
 )  # fmt: skip
+# What decides whether an application is available. No number of earlier stops hides it.
+CONSEQUENCES = (
+    "scheduler.",
+    "runtime.load.",
+    "taint-eviction.taint-removed",
+    "hpa.scale",
+    "text warning traffic/",
+    "text change traffic/",
+)
+# After a stop has shown the end of a problem (the key), its return (the value) is news again.
+RECOVERIES = {"runtime.load.recovered": "runtime.load.overloaded", "text change traffic/": "text warning traffic/"}
 WORKLOADS_MAX = 2  # A step shows the same thing for this many workloads.
 
 # Lines that say nothing new, or that a decision explains better.

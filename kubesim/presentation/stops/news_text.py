@@ -8,7 +8,7 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import Any
 
-from kubesim.history.decision_text import format_list, format_seconds, short_name
+from kubesim.history.decision_text import format_blockers, format_list, format_seconds, short_name
 from kubesim.history.narration.events import REFUSED, Fact, Line, What, values
 from kubesim.history.narration.words import describe_reasons, headline, text_of
 from kubesim.presentation.picture.actors import CONTROLLER_MANAGER, component_of
@@ -27,56 +27,76 @@ COMMON_WORD = re.compile(r"(The|An?|All|No|In|Unless|Container|Sidecar|Volume|Pr
 
 # By the longest prefix of a rule's identifier or of an event type.
 TITLES = {
-    "admission": "Request rejected", "admission.mutation": "Mutating admission", "attach-detach": "Volume attachment",
-    "attach-detach.detach": "Volume detached", "attach-detach.multi": "Multi-attach error",
-    "cluster-autoscaler.drain": "Eviction", "cluster-autoscaler.scale-down": "Cluster scale-down",
-    "cluster-autoscaler.scale-down.unneeded": "Unneeded node", "cluster-autoscaler.scale-up": "Cluster scale-up",
-    "cluster-autoscaler.scale-up.node-booting": "Waiting for a node", "cronjob": "CronJob",
-    "cronjob.create": "Scheduled run", "cronjob.job": "Job deleted", "csr": "Certificate request",
+    "admission": "Request rejected", "admission.mutation": "Mutating admission",
+    "admission.mutation.webhook-skipped": "Webhook skipped", "attach-detach": "Volume attachment",
+    "attach-detach.attach-failed": "Attachment failed", "attach-detach.detach": "Volume detached",
+    "attach-detach.force": "Forced detach", "attach-detach.multi": "Multi-attach error",
+    "attach-detach.out-of-service": "Forced detach", "attach-detach.still-mounted": "Waiting to detach",
+    "attach-detach.unmount": "Waiting to detach", "client_moved": "Failover", "cluster-autoscaler.drain": "Eviction",
+    "cluster-autoscaler.scale-down": "Node not removed", "cluster-autoscaler.scale-down.remove": "Cluster scale-down",
+    "cluster-autoscaler.scale-down.unneeded": "Unneeded node", "cluster-autoscaler.scale-up": "No node added",
+    "cluster-autoscaler.scale-up.add": "Cluster scale-up",
+    "cluster-autoscaler.scale-up.node-booting": "Waiting for a node", "clusterrole": "ClusterRole aggregation",
+    "cronjob": "CronJob", "cronjob.create": "Scheduled run", "cronjob.job": "Job deleted", "csr": "Certificate request",
     "daemonset": "DaemonSet", "daemonset.in-sync": "DaemonSet ready", "daemonset.pod": "Pod deleted",
-    "daemonset.sync": "One Pod per node", "deletion": "Finalizers", "deployment": "Rollout",
-    "deployment.complete": "All replicas available", "deployment.progress": "Progress deadline",
-    "deployment.recreate": "Recreate strategy", "deployment.revision.new": "New revision",
-    "deployment.revision.rollback": "Rollback", "deployment.rolling-update-waits": "The rollout waits",
-    "deployment.scale-down": "Old ReplicaSet scaled down", "deployment.scale-up": "New ReplicaSet scaled up",
-    "endpoints": "No endpoints", "endpoints.some": "Fewer endpoints", "eviction": "Eviction",
-    "eviction.refused": "Eviction refused", "gc": "Garbage collection", "hpa": "No scaling", "hpa.scale": "Autoscaling",
-    "hpa.out-of-range": "Autoscaling", "hpa.scale-limited": "Autoscaling",
-    "hpa.stabilized": "Stabilization window", "job": "Job", "job.back-off": "Job backoff", "job.create": "Pod creation",
-    "job.outcome": "Job failed", "job.outcome.completions": "Job complete", "job.outcome.success": "Job complete",
+    "daemonset.sync": "DaemonSet Pods", "deletion": "Finalizers", "deployment": "Rollout",
+    "deployment.complete": "All replicas available", "deployment.paused": "Rollout paused",
+    "deployment.progress": "Progress deadline", "deployment.recreate": "Recreate strategy",
+    "deployment.revision.new": "New revision", "deployment.revision.rollback": "Rollback",
+    "deployment.rolling-update-waits": "The rollout waits", "deployment.scale-down": "Old ReplicaSet scaled down",
+    "deployment.scale-up": "New ReplicaSet scaled up", "endpoints": "No endpoints",
+    "endpoints.mirroring": "Mirroring ends", "endpoints.named-port": "Named port missing",
+    "endpoints.none-ready": "No ready endpoints", "endpoints.some": "Service endpoints", "etcd": "etcd",
+    "etcd_disarmed": "Alarm disarmed", "etcd_elected": "New leader", "etcd_full": "NOSPACE alarm",
+    "etcd_restored": "Snapshot restored", "etcd_saved": "Snapshot saved", "etcd_without_leader": "No leader",
+    "etcd_without_majority": "No quorum", "eviction": "Eviction", "eviction.refused": "Eviction refused",
+    "eviction_due": "Toleration", "gc": "Garbage collection", "gc.orphaned": "Dependent kept",
+    "gc.other-owner": "Dependent kept", "heartbeat_missed": "No heartbeat", "heartbeat_resumed": "Heartbeats resume",
+    "hpa": "No scaling", "hpa.out-of-range": "Autoscaling", "hpa.scale": "Autoscaling",
+    "hpa.scale-failed": "Scaling failed", "hpa.scale-limited": "Autoscaling", "hpa.stabilized": "Stabilization window",
+    "job": "Job", "job.back-off": "Job backoff", "job.create": "Pod creation", "job.outcome": "Job failed",
+    "job.outcome.completions": "Job complete", "job.outcome.success": "Job complete",
     "kubelet.admission": "Pod rejected", "kubelet.container": "Container not ready",
     "kubelet.container.crash-loop": "CrashLoopBackOff", "kubelet.container.image-pull": "ImagePullBackOff",
-    "kubelet.container.pull-secret": "ImagePullBackOff", "kubelet.container.pulling": "Image pull",
     "kubelet.container.missing": "Missing configuration", "kubelet.container.pre-stop": "preStop hook",
-    "kubelet.container.startup": "Startup probe", "kubelet.container.stopping": "Grace period",
-    "kubelet.node": "Node not ready", "kubelet.node.ready": "Node ready", "kubelet.pod": "The Pod waits",
-    "kubelet.pressure": "Node pressure", "kubelet.pressure.cleared": "Pressure cleared",
-    "kubelet.pressure.transition": "Transition period", "kubelet.probe": "Probe failure",
-    "kubelet.resize": "Pod resize", "kubelet.restart": "Container restart", "kubelet.static": "Static Pod",
+    "kubelet.container.probe-error": "Probe error", "kubelet.container.pull-secret": "ImagePullBackOff",
+    "kubelet.container.pulling": "Image pull", "kubelet.container.sidecar-stops": "Sidecar stops last",
+    "kubelet.container.startup": "Startup probe", "kubelet.container.still-ready": "Probe failure",
+    "kubelet.container.stopping": "Grace period", "kubelet.node": "Node not ready", "kubelet.node.ready": "Node ready",
+    "kubelet.pod": "The Pod waits", "kubelet.pod.containers-remain": "Some containers exited",
+    "kubelet.post-start": "postStart hook", "kubelet.pressure": "Node pressure",
+    "kubelet.pressure.cleared": "Pressure cleared", "kubelet.pressure.transition": "Transition period",
+    "kubelet.probe": "Probe failure", "kubelet.probe.liveness-error": "Probe error",
+    "kubelet.readiness-gate": "Readiness gate", "kubelet.resize": "The resize waits",
+    "kubelet.resize.accepted": "Pod resize", "kubelet.restart": "Container restart", "kubelet.static": "Static Pod",
     "kubelet.stop": "Container killed", "kubelet.termination": "Pod terminated",
     "kubelet.termination.evicted": "Node-pressure eviction", "kubelet.termination.failed": "Pod failed",
-    "kubelet.volume": "Volume not mounted", "namespace": "Namespace deletion", "node.heartbeat": "Ready=Unknown",
+    "kubelet.volume": "Volume not mounted", "leader-election.renewal": "Leadership lost",
+    "namespace": "Namespace deletion", "node-ipam": "No Pod CIDR", "node.heartbeat": "Ready=Unknown",
     "node.no-execute": "Eviction delayed", "node.no-execute.add": "NoExecute taint",
-    "node.pod-readiness": "Pods not ready", "pdb": "PodDisruptionBudget", "pod-gc": "Pod garbage collection",
-    "pod-gc.kubelet": "Still Terminating", "pod-ranking": "Pod deletion", "preemption": "No preemption",
-    "preemption.victim": "Preemption", "provisioner": "Dynamic provisioning", "provisioner.delete": "Volume deleted",
-    "pv": "PersistentVolume", "pv.release": "Volume released", "pv.retain": "Volume retained",
-    "pvc": "PersistentVolumeClaim", "pvc-protection": "PVC protection", "raft": "Leader election",
-    "raft.elected": "New leader", "raft.lost": "Quorum lost", "raft.pre-vote": "Election timeout", "raft.vote": "Vote",
-    "replicaset": "ReplicaSet", "replicaset.scale-up": "Pod creation", "replicaset.request": "Request failed",
-    "resourcequota": "Quota used up", "scheduler": "Pod stays Pending", "scheduler.preempting": "Node nominated",
-    "statefulset": "The StatefulSet waits", "statefulset.create": "Pod creation", "statefulset.pvc": "PVC for a Pod",
-    "statefulset.in-sync": "StatefulSet ready", "statefulset.scale": "Pod deletion",
-    "statefulset.update-pod": "Rolling update", "statefulset.replace": "Pod deletion", "taint-eviction": "Eviction",
-    "taint-eviction.countdown": "Toleration", "taint-eviction.taint-removed": "Eviction cancelled",
-    "taint-eviction.tolerates": "No eviction", "ttl-after-finished": "TTL after finished",
-    "client_moved": "Failover", "etcd": "etcd", "etcd_elected": "New leader", "etcd_full": "NOSPACE alarm",
-    "etcd_disarmed": "Alarm disarmed", "etcd_restored": "Snapshot restored", "etcd_saved": "Snapshot saved",
-    "etcd_without_leader": "No leader", "etcd_without_majority": "No quorum", "eviction_due": "Toleration",
-    "heartbeat_missed": "No heartbeat", "heartbeat_resumed": "Heartbeats resume", "pod_bound": "Scheduling",
-    "pod_ready": "Ready", "pod_unready": "Not ready", "pod_ended": "Pod terminated", "pod_waits": "The Pod waits",
-    "pod_restarted": "Container restart", "node_tainted": "NoExecute taint", "node_cordoned": "Node cordoned",
-    "node_uncordoned": "Node uncordoned", "template_changed": "New Pod template", "request_refused": "Request denied",
+    "node.no-execute.rate-zero": "No eviction", "node.pod-readiness": "Pods not ready",
+    "node_cordoned": "Node cordoned", "node_tainted": "NoExecute taint", "node_uncordoned": "Node uncordoned",
+    "pdb": "PodDisruptionBudget", "pod-gc": "Pod garbage collection", "pod-gc.kubelet": "Still Terminating",
+    "pod-ranking": "Pod deletion", "pod_bound": "Scheduling", "pod_ended": "Pod terminated", "pod_ready": "Ready",
+    "pod_restarted": "Container restart", "pod_unready": "Not ready", "pod_waits": "The Pod waits",
+    "preemption": "No preemption", "preemption.victim": "Preemption", "provisioner": "Dynamic provisioning",
+    "provisioner.delete": "Volume deleted", "provisioner.selector": "No provisioning", "pv": "PersistentVolume",
+    "pv.release": "Volume released", "pv.retain": "Volume retained", "pvc": "PersistentVolumeClaim",
+    "pvc-protection": "PVC protection", "raft": "Leader election", "raft.damaged": "Damaged log",
+    "raft.deposed": "Leader steps down", "raft.elected": "New leader", "raft.lost": "Leader steps down",
+    "raft.pre-vote": "Election timeout", "raft.vote": "Vote refused", "raft.vote.granted": "Vote",
+    "replicaset": "ReplicaSet", "replicaset.request": "Request failed", "replicaset.scale-up": "Pod creation",
+    "request_refused": "Request denied", "resourcequota": "Quota used up", "runtime.load": "Container overloaded",
+    "runtime.load.recovered": "Container recovered", "scheduler": "Pod stays Pending",
+    "scheduler.preempting": "Node nominated", "servicecidr": "ServiceCIDR deletion",
+    "statefulset": "The StatefulSet waits", "statefulset.create": "Pod creation",
+    "statefulset.in-sync": "StatefulSet ready", "statefulset.pvc": "PVC for a Pod",
+    "statefulset.replace": "Pod deletion", "statefulset.scale": "Pod deletion",
+    "statefulset.update-pod": "Rolling update", "taint-eviction": "Eviction", "taint-eviction.countdown": "Toleration",
+    "taint-eviction.delete-failed": "Eviction failed", "taint-eviction.taint-removed": "Eviction cancelled",
+    "taint-eviction.tolerates": "No eviction", "template_changed": "New Pod template",
+    "ttl-after-finished": "TTL after finished", "vac-protection": "VolumeAttributesClass protection",
+    "volume-expansion": "Volume not expanded", "workqueue": "No more retries",
 }  # fmt: skip
 
 # They replace the text of frequent rules, by prefix. The first whose values are all known is used.
@@ -86,7 +106,9 @@ SENTENCES = {
         "{kind} {name} has too few Pods, so its controller creates {created}.",
     ),
     "pod-ranking.all": ("{owner} needs {desired:#Pod}, so its controller deletes {subjects}.",),
-    "daemonset.sync-nodes": ("The DaemonSet controller creates {created}, because {name} needs one Pod on each node.",),
+    "daemonset.sync-nodes": (
+        "The DaemonSet controller creates {created}, because {name} needs one Pod on each eligible node.",
+    ),
     "job.create-pods": ("The Job controller creates {created} for Job {name}.",),
     "statefulset.create-pod": ("The StatefulSet controller creates {created} with the stable name `{pod}`.",),
     "deployment.complete": (
@@ -129,7 +151,8 @@ SENTENCES = {
         "The toleration of {seconds:duration} expires, so the taint eviction controller evicts {subjects}.",
     ),
     "node.pod-readiness.mark-not-ready": (
-        "The node controller marks {subjects} as not ready, so Services stop sending traffic to {count:?it|them}.",
+        "The node controller marks {subjects} as not ready, so Services normally stop sending traffic to "
+        "{count:?it|them}.",
     ),
 }
 
@@ -182,12 +205,15 @@ def spec_of_script(lines: Sequence[Line]) -> StopSpec:
     errors = [line.text.removeprefix(REFUSED) for line in lines if line.text.startswith(REFUSED)]
     if faults:
         title = FAULT_TITLES.get(faults[-1].verb, "Fault" if faults[-1].verb else faults[-1].actor.capitalize())
+        if len({line.verb for line in faults}) > 1:
+            title = "Faults"
         told = [_of_fault(line) for line in faults[:FAULTS_MAX]]
         told += [f"kubesim injects {len(faults) - FAULTS_MAX} more."] if len(faults) > FAULTS_MAX else []
     elif commands:
         words = list(takewhile(str.isalpha, LEADING_FLAGS.sub(r"\1", commands[0]).split()[:3]))
         title = " ".join(word for n, word in enumerate(words) if n < 2 or words[1] in ("rollout", "set"))
-        told = [f"You run {format_list([code_span(each) for each in commands])}{', which fails' if errors else ''}."]
+        failure = ", which fails" if len(commands) == 1 else ", and kubectl reports an error"
+        told = [f"You run {format_list([code_span(each) for each in commands])}{failure if errors else ''}."]
     elif packets:
         route, _, result = packets[0].partition(": ")
         sender, _, receiver = route.partition(" → ")
@@ -235,7 +261,7 @@ def _listed(names: Sequence[str]) -> str:
     return f"{', '.join(names[:-1])} and {names[-1]}" if len(names) == LISTED_MAX else format_list(names)
 
 
-def _app_of(pod: str) -> str:
+def app_of(pod: str) -> str:
     """`web` for `web-7887448d46-krrfl`."""
     return re.sub(r"(-[bcdfghjklmnpqrstvwxz2456789]{5,10}){1,2}$", "", pod)
 
@@ -250,15 +276,15 @@ def _of_decisions(news: News, now: float) -> str:
     kind, _, key = record.subject.partition(" ")
     namespace, _, name = key.rpartition("/")
     fields: dict[str, Any] = {"kind": kind, "name": name, "namespace": namespace, "part": record.decision.part}
-    fields["waits_for"] = format_list([short_name(each) for each in record.decision.waits_for])
+    fields["waits_for"] = format_blockers(record.decision.waits_for)
     if record.until_ns is not None:
         fields["wait"] = format_seconds(max(0.0, record.until_ns / 1e9 - now))
     fields |= record.values
     known = fields | {"subjects": _named(news.objects), "count": len(news.objects)}
     if created := [each.object for each in news.written if each.what is What.CREATED and each.kind == "Pod"]:
         known["created"] = _named(created)
-    known["app"] = _app_of(name)
-    known["preemptor_app"] = _app_of(str(fields.get("preemptor", "")))
+    known["app"] = app_of(name)
+    known["preemptor_app"] = app_of(str(fields.get("preemptor", "")))
     for field, value in record.values.items():  # A sentence must be true of all the decisions.
         if any(each.values.get(field) != value or each.rule != record.rule for each in records):
             known.pop(field, None)
@@ -271,7 +297,7 @@ def _of_decisions(news: News, now: float) -> str:
         text = fill_markdown(record.rule.text, fields, allows_empty=True)
     except SentenceError:  # Only in a damaged recording.
         return escape_markdown(_capitalized(f"{describe_actor(record.by)} applies the rule {record.rule.id}."))
-    if record.rule.effect is Effect.ACTS or NAMES_ACTOR.search(text) or record.by.startswith("etcd"):
+    if record.rule.effect is Effect.ACTS or NAMES_ACTOR.search(text) or record.by.startswith(("etcd", "runtime/")):
         return text
     text = text[0].lower() + text[1:] if COMMON_WORD.match(text) else text
     return f"{escape_markdown(_capitalized(describe_actor(record.by)))} reports that {text}"
@@ -284,11 +310,18 @@ def _others(news: News, text: str) -> str:
         each for each in news.written if each.kind == "Pod" and each.what in (What.CREATED, What.DELETED, What.GONE)
     ]
     if news.type.startswith("deployment.") and pods:
-        verb = "creates" if pods[0].what is What.CREATED else "deletes"
-        return f"The ReplicaSet controller {verb} {_named(each.object for each in pods)}."
+        created = [each.object for each in pods if each.what is What.CREATED]
+        deleted = [each.object for each in pods if each.what is not What.CREATED]
+        actions = [f"{verb} {_named(keys)}" for verb, keys in (("creates", created), ("deletes", deleted)) if keys]
+        return f"The ReplicaSet controller {', and '.join(actions)}."
     if not others or not isinstance(news.sources[0], DecisionRecord) or _named([first, *others]) in text:
         return ""
-    verb = "It also deletes" if news.type == "pod-ranking" else "This also affects"
+    if news.type == "pod-ranking":
+        verb = "It also deletes"
+    elif all(each.values == news.sources[0].values for each in news.sources if isinstance(each, DecisionRecord)):
+        verb = "This also affects"
+    else:  # Their nodes or numbers are not those of the text.
+        verb = "The situation is similar for"
     return "" if first.startswith("Member ") else f"{verb} {escape_markdown(_named(others))}."
 
 
@@ -305,6 +338,8 @@ def _of_facts(news: News) -> tuple[str, str]:
         return title, escape_markdown(_capitalized(f"{actor} that {who} {'are' if is_many else 'is'} ready."))
     if what in USER_VERBS:
         actor = actor or ("the scheduler" if what is What.POD_BOUND else _unknown_writer(fact))
+        if what in (What.SCALED, What.NODE_TAINTED):  # The sentence has the values of one fact.
+            who = _named(each.object for each in facts if each.values == fact.values)
         done = USER_VERBS[what].format_map(dict(fact.values) | {"who": who, "nodes": _nodes_of(facts)})
         return title, escape_markdown(_capitalized(f"{actor} {done}."))
     if what is What.REPORTED:
@@ -314,14 +349,16 @@ def _of_facts(news: News) -> tuple[str, str]:
         title = f"{fact.get('type')}={fact.get('status')}"
         reason = f" ({fact.get('reason')})" if fact.get("reason") else ""
         text = f"{actor or 'the control plane'} sets {title}{reason} on {who}."
-        if fact.get("type") == "DisruptionTarget":
+        if fact.get("type") == "DisruptionTarget" and fact.get("status") == "True":
             title = "Preemption" if fact.get("reason") == "PreemptionByScheduler" else "Eviction"
         return title, escape_markdown(_capitalized(text))
     why = f", because {describe_reasons(fact.why)}" if fact.why else ""
     actor = actor or ("the control plane" if what is What.POD_UNREADY else "the kubelet")
     text = f"{actor} reports that {short_name(fact.object)} {text_of(fact)}{why}."
     others = [key for key in news.objects if key != fact.object]
-    return title, escape_markdown(_capitalized(text + (f" This also affects {_named(others)}." if others else "")))
+    return title, escape_markdown(
+        _capitalized(text + (f" The situation is similar for {_named(others)}." if others else ""))
+    )
 
 
 def _nodes_of(facts: Sequence[Fact]) -> str:

@@ -166,3 +166,51 @@ def test_the_nodes_of_bound_pods_are_listed_in_the_order_of_the_pods(nodes, word
         rows.append(write(3, n, name=name, verb="MODIFIED"))
         rows[-1]["object"]["spec"]["nodeName"] = node
     assert said([*rows, end(9)])[0][-1][1].endswith(f" to {words}.")
+
+
+@pytest.mark.parametrize(
+    ("rule", "title"),
+    [
+        ("endpoints.some-ready", "Service endpoints"),  # A scale-up reaches it, too.
+        ("kubelet.container.still-ready", "Probe failure"),
+        ("cluster-autoscaler.scale-up.max-size", "No node added"),
+        ("taint-eviction.delete-failed", "Eviction failed"),
+        ("raft.lost-quorum", "Leader steps down"),  # The other members may have a quorum.
+    ],
+)
+def test_a_title_does_not_claim_what_did_not_happen(rule, title):
+    assert titles(stops_of([step(0), *decision(1, 1, rule, "waits"), end(9)], draws=False)[0])[-1] == title
+
+
+def test_a_shortened_list_of_blockers_is_not_counted():
+    declared, decided = decision(1, 1, "a.waits", "waits", "The scheduler waits for {waits_for}.")
+    decided["decision"]["waitsFor"] = [f"Job default/{name}" for name in "abcde"]
+    assert (1, "The scheduler waits for Job a, Job b, Job c and others.") in said([step(0), declared, decided, end(9)])[
+        0
+    ]
+
+
+@pytest.mark.parametrize(("node", "words"), [("x", "This also affects"), ("y", "The situation is similar for")])
+def test_the_cause_of_one_pod_is_not_attributed_to_another(node, words):
+    first = decision(1, 1, "a.b", "acts", "Node {node} restarted.", "Pod default/web-0", node="x")
+    second = decision(1, 2, "a.b", "acts", "Node {node} restarted.", "Pod default/web-1", node=node)
+    assert (1, f"Node x restarted. {words} Pod web-1.") in said([step(0), *first, *second, end(9)])[0]
+
+
+@pytest.mark.parametrize("rule", ["scheduler.taint", "runtime.load.overloaded"])
+def test_a_long_lesson_still_shows_pending_and_overloaded_pods(rule):
+    rows = [step(0)]
+    for number in range(1, 15):
+        rows += decision(2 * number, number, "a.refuses", "refuses", subject=f"Pod default/app{number}")
+    rows += decision(40, 15, rule, "waits", subject="Pod default/web")
+    rows += decision(50, 16, rule, "waits", subject="Pod default/db")
+    assert [seconds for seconds, _ in said([*rows, end(99)])[0]][-2:] == [40, 50]
+
+
+def test_a_recovery_is_not_the_last_word_if_the_overload_returns():
+    rows = [step(0)]
+    for number in range(1, 20, 2):
+        rows += decision(10 * number, number, "runtime.load.overloaded", "waits")
+        rows += decision(10 * number + 10, number + 1, "runtime.load.recovered", "settled")
+    found = titles(stops_of([*rows[:-2], end(300)], draws=False)[0])
+    assert found == ["Container overloaded", "Container recovered", "Container overloaded"]
