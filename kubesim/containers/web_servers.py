@@ -19,7 +19,8 @@ from kubesim.containers.behaviour import Answer
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import HttpHandling
-from kubesim.sim.clock import NANOSECONDS_PER_SECOND, date_of
+from kubesim.sim import NANOSECONDS_PER_SECOND
+from kubesim.sim.clock import date_of
 
 TYPES = {
     "css": "text/css", "gif": "image/gif", "htm": "text/html", "html": "text/html", "jpg": "image/jpeg",
