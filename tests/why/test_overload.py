@@ -29,7 +29,7 @@ async def test_an_overload_is_the_cause_until_it_ends(cluster):
     [problem] = await problems(cluster)
     assert problem["objects"] == ["deployment/web", "service/web"]
     assert NUMBERS in problem["cause"]
-    answer = await explain_symptom(cluster, {"object": "http://web", "from": "node-1"})
+    answer = await explain_symptom(cluster, {"object": "http://web", "from": "deploy/web"})
     assert NUMBERS in answer["summary"]["headline"]
     assert "succeeds" not in answer["now"]
 
