@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import io
 import re
 import shlex
 import shutil
@@ -85,7 +84,6 @@ SCENARIO = """\
   steps:  # A step does something to the cluster. Its stops explain the result, one for each press of Next.
     - at: 0s
       kubectl: apply -f start.yaml
-      say: A user creates a Deployment.  # A live cluster shows this instead of the stops.
       stops:
         - see: deployment.complete  # The moment to stop at. `kubesim narrate DIRECTORY --moments` lists them all.
           figure: cluster  # The figure of this stop and the following ones.
@@ -94,7 +92,6 @@ SCENARIO = """\
           say: The **Deployment** {name} runs {replicas:#Pod}.  # The run fills in the values in braces.
     - at: 30s
       kubectl: delete pods -l app=web
-      say: The user deletes its Pods.
       stops:
         - see: deleted pod
           all: true  # Stops at the last such moment of the step, and {pods} lists them all.
@@ -211,7 +208,7 @@ def scenario(folder: Path) -> None:
     """
     name = name_of(folder)
     write(folder, {**with_schema("scenario", HEAD.format(kind="Scenario", name=name) + SCENARIO), "start.yaml": START})
-    write(folder, {"lesson.md": LESSON.format(name=name), "answers.md": ANSWERS, "narration.txt": narration(folder)})
+    write(folder, {"lesson.md": LESSON.format(name=name), "answers.md": ANSWERS})
     click.echo(NEXT_COMMANDS.format(file=folder / "scenario.yaml", directory=quote_path(folder), name=name))
 
 
@@ -275,20 +272,6 @@ def name_of(folder: Path) -> str:
         raise click.UsageError(f'"{folder.name}" is not a valid name: use lowercase letters, digits and "-"')
     check_is_empty(folder)
     return name
-
-
-def narration(folder: Path) -> str:
-    """The scenario's narration. The library's tests compare every run with this file."""
-    from kubesim.cli.timeline import Timeline
-    from kubesim.lessons.scenario import load_scenario, run_scenario
-    from kubesim.sim import run
-
-    loaded = load_scenario(folder / "scenario.yaml")
-    told = io.StringIO()
-    timeline = Timeline(told)
-    timeline.title(loaded.scenario, loaded.scenario.spec.seed)
-    run(lambda: run_scenario(loaded, timeline.show_line))
-    return told.getvalue()
 
 
 def write(folder: Path, files: dict[str, str]) -> None:

@@ -1,6 +1,6 @@
 """The hooks for pre-commit, which passes several files at once. They need no shell, because Windows has no `sh`.
 
-python -m kubesim.cli.pre_commit scenario|exercise FILE…
+python -m kubesim.cli.pre_commit scenario|exercise [--strict] FILE…
 """
 
 from __future__ import annotations
@@ -15,9 +15,10 @@ COMMANDS = {"scenario": ("run", "--quiet", "--no-ask"), "exercise": ("exercise",
 
 def check_files(kind: str, files: Sequence[str]) -> int:
     """Checks the files until one fails, and returns its exit code."""
-    for file in files:
+    options = [each for each in files if each == "--strict"]  # pre-commit passes the hook's `args` first.
+    for file in (each for each in files if each not in options):
         path = os.path.join(os.curdir, file)  # Otherwise a name that starts with a dash would be an option.
-        if code := subprocess.call([sys.executable, "-P", "-m", "kubesim.cli.main", *COMMANDS[kind], path]):
+        if code := subprocess.call([sys.executable, "-P", "-m", "kubesim.cli.main", *COMMANDS[kind], *options, path]):
             return code
     return 0
 

@@ -39,7 +39,8 @@ from kubesim.sim import run as run_on_virtual_time
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:
-    from kubesim.cli.stop_printer import OmissionPrinter, StopPrinter
+    from kubesim.cli.stop_printer import StopPrinter
+    from kubesim.lessons.scenario.commentary import OrderedCommentary
     from kubesim.serve.bridge.run_bus import RunBus
 
 
@@ -108,6 +109,7 @@ class SpeedType(click.ParamType[float | None]):
 @click.option("--no-ask", is_flag=True, help="Skip the lesson's questions (the default without a terminal).")
 @click.option("--log", "log", type=click.Choice(["text", "json"]), help="Write structured logs to standard error.")
 @click.option("--quiet", is_flag=True, help="Print only the results of the expectations, and warnings.")
+@click.option("--strict", is_flag=True, help="Also fail if a stop is omitted, or names an object that never exists.")
 @click.option(
     "--untrusted",
     is_flag=True,
@@ -132,6 +134,7 @@ def run(
     no_ask: bool,
     log: str | None,
     quiet: bool,
+    strict: bool,
     untrusted: bool,
     shared: Path | None,
 ) -> int:
@@ -174,6 +177,8 @@ def run(
             click.echo(f"Warning: {lost}", err=True)
     if result is not None:
         telling.sum_up(result, has_report=report_file is not None)
+    if strict and telling.omits_stops and not error:
+        error = "Error: with --strict, every stop must resolve; see the warnings above\n"
     if result is not None and result.ok and not error:
         if (name := scenario.removeprefix("lesson/")) in library() and loaded.path == library()[name]:
             mark_step_done(home_of_environment(), f"lesson/{name}")
@@ -225,15 +230,16 @@ class RunPrinter:
         shows_stops = options.tell == "stops" and not quiet
         self.timeline = Timeline(sys.stdout, quiet=quiet, shows_stops=shows_stops)
         self.stops: StopPrinter | None = None
-        self.omissions: OmissionPrinter | None = None
+        self.commentary: OrderedCommentary | None = None
+        self._loaded = loaded
         if shows_stops:
             from kubesim.cli import stop_printer  # It imports the figures.
 
             self.stops = stop_printer.StopPrinter(loaded, self.timeline, self._ask, is_paced=options.speed is not None)
-        elif quiet and any(step.stops for step in loaded.scenario.spec.steps):
-            from kubesim.cli import stop_printer
+        elif loaded.scenario.spec.has_stops:
+            from kubesim.lessons.scenario import commentary
 
-            self.omissions = stop_printer.OmissionPrinter(loaded)
+            self.commentary = commentary.OrderedCommentary(loaded, self._show, is_paced=options.speed is not None)
         self.timeline.title(loaded.scenario, options.seed)
         self._is_read = not quiet and sys.stdout.isatty()
         self._quiz = Quiz(self.timeline) if asks and self._is_read and sys.stdin.isatty() else None
@@ -243,11 +249,21 @@ class RunPrinter:
 
     def tell(self, line: Line) -> None:
         """Processes the next line of the narration."""
-        if self.omissions is not None:
-            self.omissions.tell(line)
         if self.stops is not None:
             self.stops.tell(line)
-        elif line.ask is not None:
+        elif self.commentary is not None:
+            self.commentary.tell(line)
+        else:
+            self._show(line)
+
+    @property
+    def omits_stops(self) -> bool:
+        """Whether a written stop has caused a warning."""
+        viewer = self.stops or self.commentary
+        return viewer is not None and bool(viewer.storyboard.omissions)
+
+    def _show(self, line: Line) -> None:
+        if line.ask is not None:
             self._ask(line.ask)
         else:
             self.timeline.show_line(line)
@@ -257,9 +273,15 @@ class RunPrinter:
         self._speed = None  # The loop has ended.
         if self.stops is not None:
             self.stops.end(is_complete=is_complete)
+        if self.commentary is not None:
+            self._quiz = self._quiz if is_complete else None
+            self.commentary.end()
         self.timeline.end_progress()
-        if self.omissions is not None and is_complete:
-            self.omissions.end()
+        if self.commentary is not None and is_complete:
+            from kubesim.cli.stop_printer import warn_about
+
+            for omission in self.commentary.storyboard.omissions:
+                warn_about(self._loaded, omission)
 
     def sum_up(self, result: RunResult, *, has_report: bool) -> None:
         """Prints the results and suggests further options."""
@@ -354,12 +376,12 @@ def play(
     loaded: Loaded, telling: RunPrinter, options: RunOptions, outlets: RecordingSinks
 ) -> tuple[RunResult | None, str]:
     """Runs the scenario at maximum or the given speed. Returns its result, and a message if an error ended it."""
-    viewer = telling.stops or telling.omissions
+    viewer = telling.stops or telling.commentary
 
     def begin(cluster: SimCluster) -> None:
         telling.timeline.follow(cluster.sim.clock, loaded.scenario.spec.until)
         if outlets.bus is not None:
-            outlets.bus.follow(cluster)
+            outlets.bus.follow(cluster, loaded)
         if options.speed is not None:
             pace_when_booted(cluster, options.speed)
         if options.log is not None:
@@ -383,7 +405,7 @@ def play(
     try:
         result = run_on_virtual_time(main)
     except KeyboardInterrupt:
-        telling.stops = None  # The remaining stops could answer an open question.
+        telling.stops = telling.commentary = None  # The remaining stops could answer an open question.
         raise
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None

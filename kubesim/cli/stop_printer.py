@@ -23,33 +23,8 @@ from kubesim.presentation.stops.storyboard import Stop
 UPDATE_SECONDS = 0.25  # Of virtual time.
 
 
-class OmissionPrinter:
-    """Follows the rows of a run that prints no stops, and warns about omitted ones at its end."""
-
-    def __init__(self, loaded: Loaded) -> None:
-        self._loaded = loaded
-        self._stops = LiveStops(loaded)
-        self.events = self._stops.events
-        self._updated = 0.0
-
-    def add(self, row: Object) -> None:
-        """Processes the next row."""
-        self._stops.add(row)
-
-    def tell(self, line: Line) -> None:
-        """Discards the stops that are certain by the time of a narration line, so that moments do not accumulate."""
-        if line.seconds >= self._updated + UPDATE_SECONDS:
-            self._updated = line.seconds
-            self._stops.storyboard.take()
-
-    def end(self) -> None:
-        """Prints the warnings of a complete run."""
-        self._stops.storyboard.take(is_complete=True)
-        for omission in self._stops.storyboard.omissions:
-            _warn(self._loaded, omission)
-
-
-def _warn(loaded: Loaded, omission: Omission) -> None:
+def warn_about(loaded: Loaded, omission: Omission) -> None:
+    """Prints the warning about an omitted stop."""
     sys.stdout.flush()
     click.echo(f"Warning: {visible(describe_omission(loaded, omission))}", err=True)
 
@@ -65,7 +40,7 @@ class StopPrinter:
         self._ask = ask
         self._is_paced = is_paced
         self._stops = LiveStops(loaded)
-        self._storyboard = self._stops.storyboard
+        self.storyboard = self._stops.storyboard
         self.events = self._stops.events
         self._verdicts: list[Line] = []
         self._output: dict[str, float] = {}  # The current command's lines, each with its first time.
@@ -87,14 +62,14 @@ class StopPrinter:
         """Prints the stops that are certain by the time of a narration line."""
         if not self._is_paced and line.seconds >= self._updated + UPDATE_SECONDS:
             self._updated = line.seconds
-            self._print(self._storyboard.take())
+            self._print(self.storyboard.take())
             self._timeline.show_progress(line.seconds)
 
     def end(self, *, is_complete: bool) -> None:
         """Prints the remaining stops, and then the expectations. Stops that an error has prevented get no warning."""
-        stops = self._storyboard.take(is_complete=True)
+        stops = self.storyboard.take(is_complete=True)
         if not is_complete:
-            del self._storyboard.omissions[self._warned :]
+            del self.storyboard.omissions[self._warned :]
         self._print(stops, asks=is_complete)
         if self._verdicts:
             self._timeline.paragraph()
@@ -109,10 +84,10 @@ class StopPrinter:
     def _update(self) -> None:
         self._timer = None
         now = asyncio.get_running_loop().time() - (self._origin or 0.0)
-        self._storyboard.advance(now)
-        self._print(self._storyboard.take())
+        self.storyboard.advance(now)
+        self._print(self.storyboard.take())
         sys.stdout.flush()
-        if (due := self._storyboard.due) is not None:
+        if (due := self.storyboard.due) is not None:
             self._wake_in(max(due - now, UPDATE_SECONDS))
 
     def _print(self, stops: Sequence[Stop], *, asks: bool = True) -> None:
@@ -120,12 +95,12 @@ class StopPrinter:
             self._print_stop(stop)
             if stop.named_words.ask is not None and asks:
                 self._ask(stop.named_words.ask)
-        lines, self._storyboard.lines = self._storyboard.lines, []
+        lines, self.storyboard.lines = self.storyboard.lines, []
         self._print_lines(lines)
-        for omission in self._storyboard.omissions[self._warned :]:
+        for omission in self.storyboard.omissions[self._warned :]:
             self._timeline.end_progress()
-            _warn(self._loaded, omission)
-        self._warned = len(self._storyboard.omissions)
+            warn_about(self._loaded, omission)
+        self._warned = len(self.storyboard.omissions)
 
     def _print_stop(self, stop: Stop) -> None:
         words = stop.named_words

@@ -121,10 +121,11 @@ class TemplateFormatter(Formatter):
     def format_field(self, value: Any, format_spec: str) -> str:
         if format_spec.startswith(("#", "?")):
             count = len(value) if isinstance(value, list | tuple) else value
-            if format_spec.startswith("#"):
-                return pluralize(count, format_spec[1:])
             singular, _, plural = format_spec[1:].partition("|")
-            return singular if count == 1 else plural
+            word = singular if count == 1 else plural
+            if format_spec.startswith("?"):
+                return word
+            return f"{count} {word}" if plural else pluralize(count, singular)
         if format_spec == "duration":
             return format_seconds(value)
         if format_spec == "list":

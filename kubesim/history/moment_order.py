@@ -47,7 +47,8 @@ class Moment(msgspec.Struct, frozen=True):
 class MomentOrder:
     """Takes the rows of a recording one by one, and returns its moments in order."""
 
-    def __init__(self) -> None:
+    def __init__(self, delay_seconds: float = LINE_DELAY_SECONDS) -> None:
+        self.delay_seconds = delay_seconds
         self._pending: list[tuple[Position, Source]] = []
         self._rules: dict[str, Rule] = {}
         self._decisions: dict[int, DecisionRecord] = {}
@@ -94,7 +95,7 @@ class MomentOrder:
         self._pending.sort(key=itemgetter(0))
         moments = []
         for position, source in self._pending:
-            if now is not None and position[0] / 1e6 >= now - LINE_DELAY_SECONDS:
+            if now is not None and position[0] / 1e6 >= now - self.delay_seconds:
                 break
             self._seconds = max(self._seconds, position[0] / 1e6)
             moments.append(Moment(self._seconds, source))
@@ -104,7 +105,7 @@ class MomentOrder:
     @property
     def due(self) -> float | None:
         """A time after which `take` returns the next moment; None if there is none."""
-        return self._pending[0][0][0] / 1e6 + LINE_DELAY_SECONDS if self._pending else None
+        return self._pending[0][0][0] / 1e6 + self.delay_seconds if self._pending else None
 
     def _write(self, row: Mapping[str, Any]) -> Write:
         self._revision = row.get("rev", self._revision + 1)

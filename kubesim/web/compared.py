@@ -199,7 +199,8 @@ class Passage(NamedTuple):
 
 def side_by_side(a: Sequence[Object], b: Sequence[Object], nodes: Sequence[str]) -> list[Passage]:
     """Aligns the two narrations, ignoring generated names and the names of `nodes`."""
-    ours, theirs = ([line for line in lines if line["style"] not in ASIDE] for lines in (a, b))
+    ours = comparable(a, b)
+    theirs = comparable(b, a)
     names = re.compile("|".join(rf"\b{re.escape(node)}\b" for node in sorted(nodes, key=len, reverse=True)) or "(?!)")
     left, right = ([sign_of(line, names) for line in lines] for lines in (ours, theirs))
     passages: list[Passage] = []
@@ -210,6 +211,13 @@ def side_by_side(a: Sequence[Object], b: Sequence[Object], nodes: Sequence[str])
         else:
             passages.append(Passage(tuple(ours[a_from:a_to]), tuple(theirs[b_from:b_to]), is_same=False))
     return passages
+
+
+def comparable(lines: Sequence[Object], others: Sequence[Object]) -> list[Object]:
+    """Returns the lines to align. Commentary that only one side has is not a difference between the clusters."""
+    texts = {line.get("text") for line in others}
+    shown = (line for line in lines if line["style"] not in ASIDE)
+    return [line for line in shown if line["style"] not in ("say", "ask") or line["text"] in texts]
 
 
 def sign_of(line: Object, names: re.Pattern[str]) -> tuple[str, str]:

@@ -8,19 +8,29 @@ from collections.abc import Sequence
 import msgspec
 
 from kubesim.api.stored import Object
+from kubesim.history.moment_order import line_of
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE
-from kubesim.presentation.stops.storyboard import Stop, stops_of
+from kubesim.presentation.stops.commentary import place_commentary
+from kubesim.presentation.stops.storyboard import Stop
 from kubesim.web.explanations import explain_stops
-from kubesim.web.markdown import render_inline, render_question
+from kubesim.web.markdown import render_inline, render_line, render_question
 
 # A line must not break inside "5 min 46 s" or "Pod B".
 JOINING_SPACE = re.compile(r"(?<=\d) (?=(?:ms|s|min|h)\b)|(?<=\d min) (?=\d+ s\b)|(?<=\bPod) (?=[A-Z]\d*\b)")
 
 
-def lesson_data(rows: Sequence[Object], changes: Sequence[Object]) -> Object:
+def lesson_data(rows: Sequence[Object], stops: Sequence[Stop], changes: Sequence[Object]) -> Object:
     """Returns the stops of a recording, and the explanations of their objects. `changes` are those of the page."""
-    stops, _ = stops_of(rows)
     return {"stops": list(map(stop_row, stops)), "explanations": explain_stops(rows, stops, changes)}
+
+
+def with_commentary(rows: Sequence[Object], stops: Sequence[Stop], lines: Sequence[Object]) -> list[Object]:
+    """Inserts the written stops into the lines of the page's log. They change no view."""
+    result = list(lines)
+    for index, line in place_commentary(rows, stops, list(map(line_of, lines))):
+        turn = result[index - 1]["turn"] if index else 0
+        result.insert(index, render_line(line.as_row()) | {"turn": turn, "isStop": True})
+    return result
 
 
 def stop_row(stop: Stop) -> Object:

@@ -92,7 +92,7 @@ def frame_of(data: Object, place: int) -> Frame:
     changes = (change for change in data["changes"] if change["t"] < time_of(line) or change.get("rev", 0) <= newest)
     headline = headline_of(line)
     said = [each for each in lines[:place] if each["style"] == "say" and time_of(each) == time_of(line)]
-    if said and line["style"] in ("step", "fault"):
+    if said and not said[-1].get("isStop") and line["style"] in ("step", "fault"):
         headline = Headline(said[-1]["text"], line["text"])  # Prefer the scenario author's description.
     return Frame(time_of(line), Picture(data["shown"], [*lines[:end], *changes]), headline)
 

@@ -22,8 +22,7 @@ spec:
       open: node/node-1
       kubectl: delete pod gateway-node-1 --wait=false
       stops:
-        - see: remark
-          show: [pod/gateway-node-1]
+        - show: [pod/gateway-node-1]
           mark: pod/gateway-node-1
           title: A Pod without a controller
           say: "Pod {marked} has no Deployment: its owner is the node. You want to get rid of it with `kubectl delete`."

@@ -44,7 +44,7 @@ def test_a_new_scenario_runs_successfully(call: Call, tmp_path: Path) -> None:
     assert call("new", "scenario", str(folder)).code == 0
     outcome = call("run", str(folder), "--tell", "story")
     assert outcome.code == 0
-    assert outcome.out.startswith((folder / "narration.txt").read_text())
+    assert "The Deployment web runs 2 Pods." in outcome.out
     assert "kubesim run mine" in call("scenarios", "show", str(folder)).out
     assert "1. Scale" in call("scenarios", "show", str(folder), "--answers").out
 

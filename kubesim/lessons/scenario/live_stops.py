@@ -5,18 +5,22 @@ from __future__ import annotations
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.api.traffic import CLIENT_REQUEST
+from kubesim.history.moment_order import LINE_DELAY_SECONDS
+from kubesim.history.narration.events import Line
 from kubesim.history.recording import ATTEMPT
 from kubesim.lessons.scenario.load import Loaded
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
+from kubesim.presentation.stops.commentary import lines_of
 from kubesim.presentation.stops.occurrences import RECORD_TYPES, record_events
 from kubesim.presentation.stops.selection import Omission, Selector
-from kubesim.presentation.stops.storyboard import Storyboard
+from kubesim.presentation.stops.storyboard import Stop, Storyboard
 
 
 class LiveStops:
     """Feeds a storyboard with the rows of a run. `events` are the trace records that the run must produce for it."""
 
-    def __init__(self, loaded: Loaded) -> None:
+    def __init__(self, loaded: Loaded, delay_seconds: float = LINE_DELAY_SECONDS) -> None:
+        self._steps = loaded.scenario.spec.steps
         figures: set[str] = set()
         selected: set[str] = set()
         figure = DEFAULT_FIGURE
@@ -31,7 +35,7 @@ class LiveStops:
         events = {event for event in record_events() if RECORD_TYPES.get(event, event) in selected}
         # The default figure needs its records only to draw.
         self.events = frozenset(events.union(*(FIGURES[name].events for name in figures - {DEFAULT_FIGURE})))
-        self.storyboard = Storyboard(draws=False, figures=figures)
+        self.storyboard = Storyboard(draws=False, figures=figures, delay_seconds=delay_seconds)
         self._has_written_stops = bool(figures)
 
     def add(self, row: Object) -> None:
@@ -42,6 +46,15 @@ class LiveStops:
         if self._has_written_stops and "verb" not in row:
             row = json_codec.loads(json_codec.dumps(row))  # `where` must see the same values as in a recording.
         self.storyboard.add(row)
+
+    def lines_of(self, stop: Stop) -> list[Line]:
+        """Returns the narration of a stop, unless the runner narrates its step's own text."""
+        step = self._steps[stop.step]
+        return [] if step.say or step.questions else lines_of(stop)
+
+    def take_lines(self, *, is_complete: bool = False) -> list[Line]:
+        """Returns the narration of the stops that have become known since the last call."""
+        return [line for stop in self.storyboard.take(is_complete=is_complete) for line in self.lines_of(stop)]
 
 
 def describe_omission(loaded: Loaded, omission: Omission) -> str:

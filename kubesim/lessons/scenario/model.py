@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from pydantic import BaseModel, ConfigDict
 from pydantic.alias_generators import to_camel
+from pydantic.config import JsonDict
+
+DEPRECATED: JsonDict = {"deprecated": True}  # Such a field still works, but the reference does not list it.
 
 
 class Model(BaseModel):

@@ -11,7 +11,7 @@ from typing import Annotated, Any, NamedTuple, Self
 
 from pydantic import BeforeValidator, ConfigDict, Field, model_validator
 
-from kubesim.lessons.scenario.model import Model
+from kubesim.lessons.scenario.model import DEPRECATED, Model
 from kubesim.lessons.scenario.values import Lines, Seconds, as_list
 
 
@@ -44,7 +44,7 @@ class Question(Model):
 
     question: str = Field(min_length=1, description="The question.")
     after: Seconds = Field(
-        0, description="Asked this long after its step starts; default: after the step's `say`, before it acts."
+        0, description="Asked this long after its step starts. Put it at a stop instead.", json_schema_extra=DEPRECATED
     )
     choices: list[Choice] = Field(default=[], max_length=9, description="If omitted, the answer is free text.")
     accept: Lines = Field(

@@ -12,6 +12,7 @@ from typing import Any, Literal, get_args, get_origin
 from pydantic import BaseModel
 from pydantic_core import PydanticUndefined
 
+from kubesim.lessons.scenario.model import DEPRECATED
 from kubesim.lessons.scenario.parameters import Parameter
 from kubesim.lessons.scenario.schema import Scenario
 
@@ -42,21 +43,24 @@ This page is generated: `make reference`.
 
 ```yaml
 - at: 1m
-  say: node-2 is powered off.
-  ask:
-    question: When are its Pods replaced?
-    choices:
-      - {text: Within seconds, say: A node without power cannot report its failure.}
-      - {text: After about six minutes, right: true}
-    answer: The node is marked Ready=Unknown after 50 s, and its Pods tolerate the taint for another 300 s.
   fault: {crash: node-2}
+  stops:
+    - see: fault
+      title: The node fails
+      say: node-2 is powered off.
+      ask:
+        question: When are its Pods replaced?
+        choices:
+          - {text: Within seconds, say: A node without power cannot report its failure.}
+          - {text: After about six minutes, right: true}
+        answer: The node is marked Ready=Unknown after 50 s, and its Pods tolerate the taint for another 300 s.
 ```
 
 In a terminal and on a page the run pauses at a question. Without a terminal, or with `--no-ask`, questions are
 skipped. Answers change neither the run nor its exit code.
 
-`kubesim run` and the page show a lesson as [stops](../stops.md). A step without `stops` gets automatic ones: its `say`,
-its questions, and what the components decide. `--tell story` prints every change instead.
+`kubesim run` and the page show a lesson as [stops](../stops.md). A step without `stops` gets automatic ones.
+`--tell story` prints every change between the written stops.
 
 ## Parameters and loops
 
@@ -159,6 +163,7 @@ def section(model: type[BaseModel]) -> str:
     rows = [
         f"| `{field.alias or name}` | {type_words(model, name)} | {default_words(field)} | {field.description or ''} |"
         for name, field in model.model_fields.items()
+        if field.json_schema_extra != DEPRECATED
     ]
     about = " ".join((model.__doc__ or "").split())
     return "\n".join(

@@ -176,6 +176,7 @@ class StagedRun:
         self.wait_for_answer: Callable[[Question], Awaitable[None]] | None = None
         # Called with the number of a step that is due, and before the end. Its duration delays all later steps.
         self.before_step: Callable[[int], Awaitable[None]] | None = None
+        self.on_step: Callable[[], Awaitable[None]] | None = None  # Called when a step is recorded, before it acts.
         self._delay_seconds = 0.0
         self.step_lock = asyncio.Lock()  # Held during a step, so that the run can be cancelled between two steps.
 
@@ -213,8 +214,8 @@ class StagedRun:
             for look_away in looking_on:
                 look_away()
             self.narrator.end()
-        if self._writer is not None:
             self._recording.close()
+        if self._writer is not None:
             self._write_appendix(self._writer)
             self._writer.line(self._since(cluster.sim.clock.now_ns()), {"end": True})
         lines = self._lines_at_failure if self._lines_at_failure is not None else self._lines
@@ -294,6 +295,8 @@ class StagedRun:
             if step.stops is not None and not self._is_real:  # A real cluster records no decisions to select.
                 row["stops"] = [stop.model_dump(exclude_defaults=True) for stop in step.stops]
             self._writer.line(self._since(self.stage.sim.clock.now_ns()), row)
+        if self.on_step is not None:
+            await self.on_step()
         if (layout := self.scenario.spec.layout_at(number)) != self._layout:
             self._layout = layout
             announce_layout(self.stage.sim.trace, layout)

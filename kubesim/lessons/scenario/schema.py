@@ -17,7 +17,7 @@ from kubesim.flags.extra_config import ExtraConfig
 from kubesim.lessons.scenario.containers import ContainerBehavior
 from kubesim.lessons.scenario.kubelets import KubeletSettings
 from kubesim.lessons.scenario.layout import HiddenComponent, OpenComponent
-from kubesim.lessons.scenario.model import Model
+from kubesim.lessons.scenario.model import DEPRECATED, Model
 from kubesim.lessons.scenario.packets import PacketStep
 from kubesim.lessons.scenario.questions import Question, Questions
 from kubesim.lessons.scenario.registries import RegistryActions
@@ -224,8 +224,8 @@ class Step(Model):
     timeout: Seconds | None = Field(
         None, description="With `when`: run the step anyway after this long. Without it, an unmet `when` fails the run."
     )
-    say: str = Field("", description="The teacher's commentary.")
-    ask: Questions = Field(default=[], description="Questions at which a terminal or a page waits.")
+    say: str = Field("", description="Introduces a step that has no `stops`.")
+    ask: Questions = Field(default=[], description="Questions for a step that has no `stops`.")
     kubectl: Lines = Field(default=[], description="kubectl commands, without the word kubectl.")
     fault: Fault | None = Field(None, description="A fault to inject or repair, or a list of them.")
     registry: RegistryActions = Field(default=[], description="Changes to the image registries.")
@@ -237,8 +237,7 @@ class Step(Model):
     refused: str = Field("", description="The command must fail, with this text in its error or output.")
     stops: list[Stop] | None = Field(
         None,
-        description="The stops that the page and `run` show for this step, instead of its `say` and `ask`; `[]` shows "
-        "none. Default: its `say`, its questions, and automatic stops.",
+        description="The text and the questions of this step; `[]` shows none. Default: automatic stops.",
     )
     figure: str = Field(
         "",
@@ -248,8 +247,7 @@ class Step(Model):
     open: OpenComponent | None = Field(
         None,
         description="The component that Details shows from this step on: `controller-manager`, "
-        "`scheduler`, `apiserver`, `etcd`, `node/NAME` or `none`. Default: that of the previous step, and for the "
-        "first step the component that `unfold` names.",
+        "`scheduler`, `apiserver`, `etcd`, `node/NAME` or `none`. Default: that of the previous step.",
     )
     hide: list[HiddenComponent] | None = Field(
         None, description="The components that Details hides from this step on; `[]` shows all of them again."
@@ -269,7 +267,7 @@ class Step(Model):
 
     @property
     def questions(self) -> list[Question]:
-        """The questions for a run that shows no stops."""
+        """The questions that are asked at a fixed time."""
         return [*self.ask, *filter(None, (stop.timed_question for stop in self.stops or ()))]
 
 
@@ -461,13 +459,15 @@ class Spec(Model):
     seed: int = Field(1, description="The random seed. The same seed gives an identical run.")
     cluster: ClusterSpec = Field(default_factory=ClusterSpec, description="Default: three nodes.")
     until: Seconds = Field(description="How long the run lasts.")
-    unfold: Lines = Field(
-        default=[],
-        description="Components that the lesson is about. They choose the first step's default for `open`.",
-    )
+    unfold: Lines = Field(default=[], description="Use `open` in the first step instead.", json_schema_extra=DEPRECATED)
     steps: list[Step] = Field(min_length=1, description="The steps in time order; at least one.")
     traffic: list[Traffic] = Field(default=[], description="Background load.")
     expect: list[Expectation] = Field(default=[], description="The expectations.")
+
+    @property
+    def has_stops(self) -> bool:
+        """Whether its author has written any stop."""
+        return any(step.stops for step in self.steps)
 
     def layout_at(self, number: int) -> dict[str, object]:
         """Returns `open` and `hide` as they apply to a step, leaving out those that nothing has set."""

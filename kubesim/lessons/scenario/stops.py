@@ -40,10 +40,7 @@ class Stop(Model):
         "previous stop, and at first the workloads.",
     )
     output: bool = Field(False, description="Show the output of the latest kubectl command on the page.")
-    ask: Question | None = Field(
-        None,
-        description="A question about what happens next. With `after`, `--tell story` and a live cluster ask it too.",
-    )
+    ask: Question | None = Field(None, description="A question about what happens next.")
 
     @model_validator(mode="after")
     def _consistent(self) -> Self:

@@ -2,4 +2,5 @@
 
 `selection` finds the moments that an author has chosen, and `automatic` chooses moments for any other step.
 `storyboard` fills in their sentences and computes their figures, for the terminal and for the page.
+`commentary` turns written stops into narration lines.
 """

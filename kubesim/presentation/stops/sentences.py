@@ -111,6 +111,9 @@ class _Formatter(TemplateFormatter):
     def format_field(self, value: Any, format_spec: str) -> str:
         if not format_spec and isinstance(value, list):
             format_spec = "list"
+        conjunction = ""
+        if format_spec.startswith("list "):
+            format_spec, _, conjunction = format_spec.partition(" ")
         is_number_format = NUMBER_FORMAT.fullmatch(format_spec)
         if not (is_number_format or format_spec in FORMATS or format_spec.startswith(("#", "?"))):
             problem = unknown(f"format {format_spec!r}", format_spec, FORMATS)
@@ -125,5 +128,12 @@ class _Formatter(TemplateFormatter):
             raise ValueError("it is neither a number nor a list")
         if not format_spec and isinstance(value, float):
             return f"{value:.3f}".rstrip("0").removesuffix(".")
+        if conjunction:
+            return self._join(value, conjunction)
         text = super().format_field(value, format_spec)
         return text if format_spec.startswith("?") else self._escape(text)  # Those words are the author's.
+
+    def _join(self, items: Sequence[Any], conjunction: str) -> str:
+        """Lists all items, because "and 4 more" would be English."""
+        *first, last = (self._escape(str(item)) for item in items)
+        return f"{', '.join(first)} {conjunction} {last}" if first else last

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -55,19 +56,23 @@ class Stop(msgspec.Struct, frozen=True):
     revision: int = 0  # Of the last write before it. Several stops can share an instant.
     is_script: bool = False  # It shows the `say`, an action or a question of a step without written stops.
     shown: Sequence[str] = ()  # Its `show`.
+    commentary: Words | None = None  # Of a written stop, for a reader without its figure: Pods have their full names.
 
 
 class Storyboard:
     """Takes rows one by one, and returns each stop as soon as later rows cannot change it.
 
     Without `draws`, stops have no frames. Then `figures` may name the only figures whose values the stops use.
+    It waits `delay_seconds` for merged narration lines, which only automatic stops and `Stop.lines` need in order.
     """
 
-    def __init__(self, *, draws: bool = True, figures: Collection[str] = FIGURES) -> None:
+    def __init__(
+        self, *, draws: bool = True, figures: Collection[str] = FIGURES, delay_seconds: float = LINE_DELAY_SECONDS
+    ) -> None:
         self.omissions: list[Omission] = []
         self.lines: list[Line] = []  # The narration since the last stop.
         self._draws = draws
-        self._order = MomentOrder()
+        self._order = MomentOrder(delay_seconds)
         self._cluster = ClusterState()
         self._figures = {name: FIGURES[name](self._cluster) for name in FIGURES if draws or name in figures}
         self._figure = DEFAULT_FIGURE
@@ -95,7 +100,7 @@ class Storyboard:
     def due(self) -> float | None:
         """After `take`, the time after which it may return more, even if no row is added until then."""
         chosen = self._chooser.due
-        times = (self._order.due, None if chosen is None else chosen + LINE_DELAY_SECONDS)
+        times = (self._order.due, None if chosen is None else chosen + self._order.delay_seconds)
         return min((each for each in times if each is not None), default=None)
 
     def add(self, row: Mapping[str, Any]) -> None:
@@ -124,7 +129,7 @@ class Storyboard:
             self._unobserved.append(moment)
             self._count += 1
         if not is_complete:
-            stops += self._stops_of(self._chooser.take(self._seconds - LINE_DELAY_SECONDS))
+            stops += self._stops_of(self._chooser.take(self._seconds - self._order.delay_seconds))
             self._observe(self._moments_before(self._chooser.settled - (DRAWN_MOMENTS_MAX if self._draws else 0)))
             return stops
         stops += self._end_step(self._seconds, continues=False)
@@ -197,7 +202,7 @@ class Storyboard:
             self._observe(moments)
         self._cluster.now = cue.seconds
         try:
-            words, named_words = self._words(cue, figure, focus)
+            words, named_words, commentary = self._words(cue, figure, focus)
         except SentenceError as error:
             return Omission(cue.place or 0, str(error))
         for target in filter(is_target, (spec.mark, *focus.shown)):
@@ -222,6 +227,7 @@ class Storyboard:
             self._cluster.revision,
             _is_script(cue),
             focus.shown,
+            commentary,
         )
 
     def _observe(self, moments: Iterable[Moment], recorder: FrameRecorder | None = None) -> None:
@@ -293,19 +299,20 @@ class Storyboard:
         actors = [*_fault_targets(cue), *(each.by.partition("/")[0] for each in cue.selected if each.by)]
         return [each for each in map(component_of, actors) if each in figure.marks][:1]
 
-    def _words(self, cue: Cue, figure: Figure | None, focus: Focus) -> tuple[Words, Words]:
+    def _words(self, cue: Cue, figure: Figure | None, focus: Focus) -> tuple[Words, Words, Words | None]:
         cluster = self._cluster
 
         def letter(key: str) -> str:
-            return cluster.letter_of(key) or (found[1] if (found := POD_KEY.fullmatch(key)) else key)
+            return cluster.letter_of(key) or _pod_name(key)
 
         def with_name(key: str) -> str:
             return f"{letter(key)} ({cluster.suffix_of(key)})" if cluster.letter_of(key) else letter(key)
 
         if cue.place is None:
-            return _with_letters(cue, letter), _with_letters(cue, with_name)
+            return _with_letters(cue, letter), _with_letters(cue, with_name), None
         values = values_of(cue, figure, focus) | {"elapsed": cue.seconds - self._began}
-        return fill_words(cue.spec, values, letter), fill_words(cue.spec, values, with_name)
+        fill = partial(fill_words, cue.spec, values)
+        return fill(letter), fill(with_name), fill(_pod_name)
 
     def _command_of(self, cue: Cue, lines: Sequence[Line]) -> tuple[str, Sequence[str]]:
         """Returns the command that a stop shows, and its output."""
@@ -331,6 +338,10 @@ class Storyboard:
             elif not output or line.seconds <= max(cue.seconds, output[0].seconds) + INSTANT_SECONDS:
                 output.append(line)
         return [line.text.removeprefix(REFUSED) for line in output]
+
+
+def _pod_name(key: str) -> str:
+    return found[1] if (found := POD_KEY.fullmatch(key)) else key
 
 
 def _fault_targets(cue: Cue) -> list[str]:

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from kubesim.api import json_codec
 from kubesim.cluster import SimCluster
+from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.live_stops import LiveStops
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.mqtt import Connection
 from kubesim.serve.bridge.publisher import Publisher
@@ -18,10 +21,13 @@ class RunBus:
         self._topics = Topics(address.prefix, name)
         self._connection = Connection(address, self._topics)
         self._publisher: Publisher | None = None
+        self._stops: LiveStops | None = None
+        self._seconds = 0.0  # When the stops were last resolved.
         self._began = False
 
-    def follow(self, cluster: SimCluster) -> None:
-        """Publishes this cluster."""
+    def follow(self, cluster: SimCluster, loaded: Loaded) -> None:
+        """Publishes this cluster, and the written stops of its scenario as narration lines."""
+        self._stops = LiveStops(loaded) if loaded.scenario.spec.has_stops else None
         self._publisher = Publisher(cluster, self._topics, self._connection.outbox)
         self._connection.start()
 
@@ -31,6 +37,13 @@ class RunBus:
         if not self._began:
             self._began = True
             self._publisher.start()
+        if self._stops is not None:
+            row = json_codec.loads(line)
+            self._stops.add(row)
+            if row["t"] > self._seconds or "end" in row:
+                self._seconds = 0 if row.get("initial") else row["t"]
+                for told in self._stops.take_lines(is_complete="end" in row):
+                    self._publisher.write(json_codec.dumps({"t": row["t"], "line": told.as_row()}))
         return self._publisher.write(line)
 
     def close(self) -> str:

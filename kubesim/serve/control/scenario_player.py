@@ -65,7 +65,7 @@ class Player:
             self._invitation["prose"]["invitation"] = render(invitation(self._cluster))
         return self._invitation or self._sheet
 
-    async def play(self, loaded: Loaded) -> dict[str, Any]:
+    async def play(self, loaded: Loaded, *, shows_stops: bool = True) -> dict[str, Any]:
         """Runs a scenario and returns each expectation's result. Raises ConflictError while another is running."""
         name = loaded.scenario.metadata.name
         if self._playing:
@@ -78,7 +78,12 @@ class Player:
             run = ScenarioRun(loaded, self._log_line, cluster=self._cluster)
             run.wait_for_answer = self._wait_for_answer
             run.step_lock = self._step_lock
-            result = await run.play()
+            if shows_stops and loaded.scenario.spec.has_stops:
+                from kubesim.lessons.scenario.commentary import LiveCommentary  # It imports the figures.
+
+                result = await LiveCommentary(loaded, self._log_line).play(run)
+            else:
+                result = await run.play()
             self._log("scenario_ends", scenario=name, ok=result.ok)
         finally:
             self._playing = ""
@@ -86,11 +91,11 @@ class Player:
         expectations = [{"expectation": entry.text, "verdict": entry.verdict.value} for entry in result.judged]
         return {"scenario": name, "held": result.ok, "seconds": round(result.seconds, 3), "expectations": expectations}
 
-    async def play_first(self, loaded: Loaded) -> None:
+    async def play_first(self, loaded: Loaded, *, shows_stops: bool = True) -> None:
         """Runs the scenario that a cluster was started with. A failure is only logged."""
         announce_figure(self._cluster.sim.trace, "cluster")
         try:
-            await self.play(loaded)
+            await self.play(loaded, shows_stops=shows_stops)
         except (ScenarioError, NotReachedError, SimulationError) as error:
             self._sheet["end"] = f"The lesson stopped: {error}"
             self._log("scenario_failed", scenario=loaded.scenario.metadata.name, error=str(error))
@@ -98,7 +103,7 @@ class Player:
     async def play_for(self, loaded: Loaded, seconds: float) -> None:
         """Runs the first `seconds` of a lesson, and then hands the cluster over. A step that has begun is finished."""
         async with Tasks("lesson") as tasks:
-            tasks.spawn(self.play_first(loaded), "steps")
+            tasks.spawn(self.play_first(loaded, shows_stops=False), "steps")
             await asyncio.sleep(seconds)
             self.hand_over(loaded)
             await asyncio.sleep(ROUNDING_SECONDS)

@@ -13,6 +13,7 @@ import pytest
 from kubesim.cli.timeline import Timeline
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.scenario import Line, RunResult, find_scenario, load_scenario
+from kubesim.lessons.scenario.commentary import OrderedCommentary
 from kubesim.lessons.scenario.runner import HEARTBEAT_RUN_SECONDS_MAX, ScenarioRun
 from kubesim.sim import run as run_on_virtual_time
 from kubesim.testing.checks import Violation, Watching, check_settled
@@ -29,6 +30,7 @@ class Played:
     lines: list[Line]
     trace: bytes
     violations: list[Violation]
+    story: list[Line]  # The lines and the stops.
 
     @property
     def recording(self) -> list[dict[str, Any]]:
@@ -47,9 +49,16 @@ def play(name: str, seed: int | None = None, permute_seed: int | None = None) ->
 @cache
 def _play(name: str, seed: int, permute_seed: int | None) -> Played:
     loaded, lines, trace = load_scenario(find_scenario(name)), [], io.BytesIO()
+    story: list[Line] = []
+    commentary = OrderedCommentary(loaded, story.append)
+
+    def tell(line: Line) -> None:
+        lines.append(line)
+        commentary.tell(line)
 
     async def main() -> tuple[RunResult, list[Violation]]:
-        run = ScenarioRun(loaded, lines.append, seed=seed, trace_to=trace)
+        run = ScenarioRun(loaded, tell, seed=seed, trace_to=trace)
+        run.viewer = commentary
         watching = Watching.of(run.cluster)
         run.cluster.observer.listen(watching.see)
         async with run.cluster:
@@ -58,11 +67,12 @@ def _play(name: str, seed: int, permute_seed: int | None) -> Played:
             return result, [*watching.violations, *await check_settled(run.cluster)]
 
     result, violations = run_on_virtual_time(main, permute_seed=permute_seed)
+    commentary.end()
     # In a longer lesson, checking the invariants can change which idle time is skipped.
     if permute_seed is None and loaded.scenario.spec.until <= HEARTBEAT_RUN_SECONDS_MAX:
         is_same = shared_recording(name, seed, trace.getvalue) == trace.getvalue()
         assert is_same, f"an earlier run of {name} with seed {seed} has a different recording"
-    return Played(result, lines, trace.getvalue(), violations)
+    return Played(result, lines, trace.getvalue(), violations, story)
 
 
 def check_lesson(name: str, config: pytest.Config) -> None:
@@ -71,7 +81,7 @@ def check_lesson(name: str, config: pytest.Config) -> None:
     assert played.result.ok, played.failures
     assert not played.violations, played.violations
     path = find_scenario(name).with_name("narration.txt")
-    text = narration(name, played.lines)
+    text = narration(name, played.story)
     if config.getoption("--write-narrations"):
         path.write_text(text, encoding="utf-8")
     pinned = path.read_text(encoding="utf-8")

@@ -60,10 +60,11 @@ def test_other_seeds_and_another_order_of_tasks_give_the_same_outcome(played: An
 
 @pytest.mark.parametrize("name", NAMES)
 def test_a_lesson_stops_for_two_or_three_questions(played: Any, name: str) -> None:
-    asked = [Question.model_validate(line.ask) for line in played(name).lines if line.ask]
+    asked = [Question.model_validate(line.ask) for line in played(name).story if line.ask]
     steps = load_scenario(library()[name]).scenario.spec.steps
-    assert len(asked) == sum(len(step.questions) for step in steps) >= 2
-    for question in (*asked, *(stop.ask for step in steps for stop in step.stops or () if stop.ask)):
+    assert not any(step.say or step.questions for step in steps), "a lesson has one text, in its stops"
+    assert len(asked) == sum(bool(stop.ask) for step in steps for stop in step.stops) >= 2
+    for question in asked:
         assert any(question.reply(given).right for given in (*question.lettered, *question.accept))
         assert question.reply("").text
 

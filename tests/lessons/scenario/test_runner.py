@@ -173,7 +173,7 @@ def test_an_error_in_a_loop_is_reported_once_with_its_source_line(
         played(tmp_path, LOOP.replace(right, wrong))
 
 
-def test_a_story_asks_only_those_questions_of_stops_that_have_a_time(tmp_path: Path) -> None:
+def test_the_runner_asks_only_those_questions_of_stops_that_have_a_time(tmp_path: Path) -> None:
     stops = "[{title: A, say: a, ask: {question: Timed, after: 2s}}, {title: B, say: b, ask: {question: Untimed}}]"
     _, lines = played(tmp_path, f"  steps: [{{at: 3s, say: Look, stops: {stops}}}]\n")
     assert times(lines, "ask") == [(5, "Timed")]

@@ -22,6 +22,7 @@ def fill(template, values=VALUES):
     [
         ("{n:#Pod} and {zero:#Pod}", "1 Pod and 0 Pods"),
         ("{pods} {pods:?is|are}", "a and b are"),
+        ("{n:#Knoten|Knoten}, {pods:#Kopie|Kopien}: {pods:list und}", "1 Knoten, 2 Kopien: a und b"),
         ("{x} s, {x:duration}", "45.1 s, 45 s"),
         ("{name} `{name}`", r"a\_b `a_b`"),
         ("{n:?**one**|many} {n:?`a`|`b`}", "**one** `a`"),
@@ -39,6 +40,7 @@ def test_a_placeholder_is_filled_in(template, text):
         "{none}",
         "{empty}",
         "{name:list}",
+        "{name:list und}",
         "{name:#Pod}",
         "{name:?is|are}",
         "{name:duration}",

@@ -73,7 +73,8 @@ export class Run {
       { turn: 0, t: 0, shows: data.shown, views: data.views },
       ...this.changes.filter((each) => each.initial),
     ];
-    this.history = new History(initial, [...later, ...this.lines, ...(data.details ?? [])]);
+    const narrated = this.lines.filter((line) => !line.isStop);
+    this.history = new History(initial, [...later, ...narrated, ...(data.details ?? [])]);
     this.byRevision = Map.groupBy(later, (change) => change.rev);
     this.#groupLines();
     this.#placeChanges();

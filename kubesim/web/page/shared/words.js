@@ -33,7 +33,7 @@ const many = (number, word) => `${number} ${word}${number === 1 ? "" : "s"}`;
 export function news(run, moment, isMoving, open) {
   const { t, beat, picture } = moment;
   // What the author says in a silence, with no deed, stands until something happens.
-  const remark = run.lines.findLast((line) => line.style === "say" && line.seconds > beat.t && line.seconds < t && line.number > beat.line.number);
+  const remark = run.lines.findLast((line) => line.style === "say" && !line.isStop && line.seconds > beat.t && line.seconds < t && line.number > beat.line.number);
   if (moment.step) return { what: moment.step.what, why: moment.step.why ?? "" };
   if (moment.isOver) return ending(run, picture);
   if (remark) { const [what, ...why] = remark.text.split(/(?<=[.?!]) /); return { what, why: why.join(" ") }; }
@@ -49,7 +49,7 @@ export function news(run, moment, isMoving, open) {
 // A beat in the words of the narrator; a step of the scenario in those of its author.
 function told(run, { line, lines }) {
   const more = lines.length > 1 ? `, and ${lines.length - 1} more` : "";
-  const said = run.lines.findLast((other) => other.style === "say" && other.number < line.number && other.seconds === line.seconds);
+  const said = run.lines.findLast((other) => other.style === "say" && !other.isStop && other.number < line.number && other.seconds === line.seconds);
   if (said && (["step", "fault"].includes(line.style) || line.actor === "packet")) return { what: said.text, why: `${line.actor}: ${line.text}${more}` };
   const what = line.type?.startsWith("heartbeat_") ? `${line.actor} ${line.text}` : line.text;
   if (line.headline) return { what: more ? line.headline.replace(/\.$/, `${more}.`) : line.headline, why: [what, line.because].filter(Boolean).join(" ← ") };
