@@ -110,7 +110,6 @@ spec:
                 say: It still stores the previous Pod template.
         - see: scaled replicaset
           all: true
-          after: 0s
           mark: history
           title: The steps repeat
           say: Each new Pod that becomes ready replaces an old one. Readiness sets the pace of the update.
