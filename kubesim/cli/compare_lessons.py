@@ -97,4 +97,4 @@ def print_results(results: Sequence[LessonResult], cluster: str) -> None:
 
 def needs_explanation(report: Report) -> bool:
     """Whether anything differs, even for a known reason or in one run only."""
-    return bool(report.differences) or any(row.status != "agrees" for row in report.expectations or ())
+    return bool(report.differences) or any(row.status in ("explained", "varies") for row in report.expectations or ())

@@ -79,8 +79,12 @@ def show_plan(session: Session, plan: Plan, title: str) -> None:
         click.echo(f"warning: {warning}")
     for adaptation in plan.adaptations:
         click.echo(f"adapted: {adaptation}")
-    if plan.too_few_nodes:
-        click.echo(f"impossible: this scenario {plan.too_few_nodes}")
+    for need in filter(None, (plan.too_few_nodes, *plan.lacks)):
+        click.echo(f"impossible: this scenario {need}")
+    for why in plan.impossible_setup:
+        click.echo(f"impossible: {why}")
+    for pod in plan.static_pods:
+        click.echo(f"written before the clock starts: {pod.text}")
     if plan.images:
         click.echo(f"pulled before the clock starts, unless a node has them: {', '.join(plan.images)}")
     for step in plan.steps:

@@ -8,6 +8,7 @@ spec:
   about: |
     containerd crashes on node-1. The containers keep running under their shim processes, but the kubelet cannot start,
     stop or list containers. After about 30 seconds it reports that the runtime is down, and the node becomes NotReady.
+  replayable: true
   seed: 1
   parameters:
     runtime: {title: The container runtime, default: containerd, values: [containerd, docker, cri-o]}
@@ -97,6 +98,7 @@ spec:
       from: 50s
       by: 75s
       say: the kubelet reports that the container runtime is down
+      timing: {tolerance: 15s}
     - never:
         get: node/node-1
         where:
@@ -114,3 +116,4 @@ spec:
       from: 2m30s
       by: 3m
       say: the node is Ready again
+      timing: {tolerance: 15s}

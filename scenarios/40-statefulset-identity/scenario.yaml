@@ -9,6 +9,9 @@ spec:
     The Pods db-0 and db-1 each have a PersistentVolumeClaim (PVC). A deleted Pod is recreated with the same name and
     the same data. Then their node fails. A Deployment would create replacements on other nodes, but a StatefulSet
     waits, because the old Pods might still be writing.
+  replayable: true
+  replay:
+    hostPathStorage: true
   seed: 1
   cluster:
     nodes: 3
@@ -120,6 +123,9 @@ spec:
       from: 3m
       by: 10m
       say: after five minutes, the Pods on the failed node are evicted
+      timing:
+        since: {get: node/node-2, where: {spec.taints: {some: {effect: NoExecute}}}}
+        event: the NoExecute taint
     - never:
         get: statefulset/db
         where:

@@ -8,6 +8,11 @@ spec:
   about: |
     A CronJob creates a report every five minutes. The controller manager is down for twenty minutes, so four scheduled
     runs are missed. After its restart, only the most recent one is started; the others are skipped.
+  replayable: true
+  replay:
+    clockPeriod: 5m
+    standIns:
+      "example.com/report:1": {image: "busybox:1.36", command: [sleep, "20"]}
   seed: 1
   parameters:
     restartAt: {title: When the controller manager starts again, default: 26m, min: 6m, max: 34m}
@@ -108,6 +113,9 @@ spec:
       from: 26m
       by: 27m
       say: one Job is created, for the most recent of the four missed runs
+      timing:
+        earlier: 18s
+        because: minikube disables leader election, and kubesim's restarted component waits for the old Lease to expire
     - stays:
         get: jobs
         count: {min: 3, max: 4}

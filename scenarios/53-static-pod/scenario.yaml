@@ -9,6 +9,7 @@ spec:
     The kubelet on node-1 runs a static Pod from a manifest file on the node, and creates a mirror Pod to make it
     visible in the API. Deleting the mirror Pod does not affect the container. On a kubeadm cluster, the control plane
     components run as static Pods.
+  replayable: true
   seed: 1
   cluster:
     nodes:

@@ -8,6 +8,9 @@ spec:
   about: |
     Two PersistentVolumeClaims (PVCs) each get a PersistentVolume (PV), from two StorageClasses that differ only in
     their reclaim policy. Then both PVCs are deleted and recreated.
+  replayable: true
+  replay:
+    hostPathStorage: true
   cluster:
     nodes: 1
     addons: [network-disk]

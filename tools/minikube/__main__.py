@@ -1,4 +1,4 @@
-"""The command line: `python -m tools.minikube [--nodes N] COMMAND…`."""
+"""The command line: `python -m tools.minikube [--nodes N] [--extra-config FLAG] COMMAND…`."""
 
 from __future__ import annotations
 
@@ -20,7 +20,8 @@ def main() -> int:
         prog="python -m tools.minikube",
         description="Starts a real minikube, runs a command, and removes the cluster.",
     )
-    parser.add_argument("--nodes", type=int, choices=(1, 2, 3), default=1, help="the number of nodes (default: 1)")
+    parser.add_argument("--nodes", type=int, choices=range(1, 5), default=1, help="the number of nodes (default: 1)")
+    parser.add_argument("--extra-config", action="append", default=[], metavar="FLAG", help="as for minikube start")
     parser.add_argument("command", nargs=argparse.PARSER, help="for example: bash")
     arguments = parser.parse_args()
     if problems := prerequisites.problems():
@@ -34,7 +35,7 @@ def main() -> int:
         os.execv(OWN_NODE, [str(OWN_NODE), sys.executable, *sys.orig_argv[1:]])
 
     host = machine.boot(debian, conda, registry)
-    cluster.start(host, arguments.nodes)
+    cluster.start(host, arguments.nodes, arguments.extra_config)
     return cluster.run(host, arguments.command)
 
 

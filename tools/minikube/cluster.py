@@ -37,16 +37,17 @@ kubectl -n kube-system delete pods -l k8s-app=kube-dns --wait=false
 """
 
 
-def start(machine: Machine, nodes: int) -> None:
+def start(machine: Machine, nodes: int, extra_config: Sequence[str]) -> None:
     """Starts the registry and minikube, and waits until the nodes and the cluster DNS are ready."""
     machine.run("nginx", "-c", "/etc/nginx/registry.conf")
     _fill_download_cache()
     machine.run("minikube", "config", "set", "WantUpdateNotification", "false")
+    options = (*START_OPTIONS, *(f"--extra-config={flag}" for flag in extra_config))
     if nodes == 1:
-        machine.run("minikube", "start", "--driver=none", *START_OPTIONS)
+        machine.run("minikube", "start", "--driver=none", *options)
     else:
         machine.run("bash", "-o", "pipefail", "-c", IMPORT_BASE_IMAGE)
-        machine.run("minikube", "start", *PODMAN_OPTIONS, f"--nodes={nodes}", *START_OPTIONS)
+        machine.run("minikube", "start", *PODMAN_OPTIONS, f"--nodes={nodes}", *options)
     machine.run("sh", "-ec", REMOVE_DNS_CACHE)
     machine.run("kubectl", "wait", "nodes", "--all", "--for=condition=Ready", "--timeout=5m")
     machine.run("kubectl", "-n", "kube-system", "rollout", "status", "deployment/coredns", "--timeout=5m")

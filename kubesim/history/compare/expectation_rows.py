@@ -16,7 +16,7 @@ REMARK_MARKS = {"explained": "≈ ", "varies": "≈ ", "differs": "✘ "}
 class Observation(msgspec.Struct, frozen=True):
     """What one run did about one expectation. Times are in seconds from the start of the run."""
 
-    is_met: bool | None  # None if the recording lacks a kind that the expectation reads.
+    is_met: bool | None  # None if the recording lacks what the expectation reads.
     at: float | None = None  # When it was met or violated. An `always` or a `never` that holds has no time.
     cause_at: float | None = None  # When its timer started, if the lesson names that cause.
     seen: str = ""  # The actual state, if it was not met.

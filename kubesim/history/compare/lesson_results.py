@@ -9,7 +9,7 @@ from typing import Literal
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.history.compare.runs import Report, as_object
+from kubesim.history.compare.runs import Report, as_object, unchecked_note
 from kubesim.plurals import pluralize
 
 Status = Literal["agrees", "explained", "differs", "skipped", "not run"]
@@ -64,6 +64,7 @@ def verdict_of(results: Sequence[LessonResult]) -> str:
         verdict = f"{both} agree in {compared}, apart from known differences in timing in {counts['explained']}."
     else:
         verdict = f"{both} agree in {compared}." if counts["agrees"] else "No lesson could be compared."
+    verdict += unchecked_note(sum(len(each.report.unchecked) for each in results if each.report))
     if counts["not run"]:
         verdict = f"An error aborted {pluralize(counts['not run'], 'lesson')}. {verdict}"
     return verdict + (f" Skipped on this cluster: {counts['skipped']}." if counts["skipped"] else "")

@@ -29,6 +29,7 @@ WIDENED_SECONDS_MAX = 10.0  # The shortest back-off must still show as a differe
 REAL = "real"  # The labels of runs whose files are not kept, and the directories of those that are.
 SIMULATED = "simulated"
 VERDICTS = ("later", "earlier", "different", "missing", "extra")
+HEADLINES = {"agrees": "agree", "explained": "agree, apart from a known difference in timing", "differs": "differ"}
 Times = tuple[float, ...]
 Identity = tuple[object, ...]  # A finding's identity, plus its number among equal findings.
 Place = tuple[int, str, str]  # Step, object and description of the change.
@@ -79,15 +80,18 @@ class Report(msgspec.Struct, frozen=True, dict=True):
         return [item for item in self.differences if item.finding.aspect != "expectation"]
 
     @property
+    def unchecked(self) -> list[str]:
+        """The expectations about which the verdict says nothing."""
+        return [row.text for row in self.expectations or () if row.status == "not recorded"]
+
+    @property
     def headline(self) -> str:
-        """The verdict in one sentence."""
+        """The verdict, and how many expectations it leaves out."""
         if self.expectations is None:
             count = pluralize(len(self.differences), "detail")
             return f"The two runs differ in {count}." if self.differences else "The two runs match."
         both = " and ".join(self.names)
-        if self.status == "explained":
-            return f"{both} agree, apart from a known difference in timing."
-        return f"{both} {'differ' if self.differences else 'agree'}."
+        return f"{both} {HEADLINES[self.status]}.{unchecked_note(len(self.unchecked))}"
 
     @property
     def basis(self) -> str:
@@ -111,7 +115,11 @@ class Report(msgspec.Struct, frozen=True, dict=True):
             told = (
                 f"{pluralize(len(rows), 'expectation')} and the state after {pluralize(len(self.a[0].steps), 'step')}"
             )
-        return told + ("; repeated once, because the first run differed" if self.is_repeated else "")
+        if self.is_repeated:
+            told += "; repeated once, because the first run differed"
+        if self.unchecked:
+            told += ". Not checked: " + "; ".join(self.unchecked)
+        return told
 
     @property
     def adaptations(self) -> list[str]:
@@ -134,6 +142,11 @@ class Report(msgspec.Struct, frozen=True, dict=True):
         """How many items have this verdict."""
         items = self.same if verdict == "same" else self.differences
         return sum(item.finding.verdict == verdict for item in items)
+
+
+def unchecked_note(count: int) -> str:
+    """The sentence to append to a verdict that leaves out this many expectations."""
+    return f" {pluralize(count, 'expectation')} could not be checked." if count else ""
 
 
 def side_description(runs: Sequence[RecordedRun]) -> str:
@@ -263,6 +276,7 @@ def as_object(report: Report, *, everything: bool = True) -> Object:
         found["status"] = report.status
         found["sides"] = dict(zip("ab", report.names, strict=True))
         found["expectations"] = [row.as_object() for row in report.expectations]
+        found["unchecked"] = report.unchecked
         found["repeated"] = report.is_repeated
     if report.widened:
         found["toleranceSeconds"] = report.widened

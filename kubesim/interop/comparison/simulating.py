@@ -13,7 +13,7 @@ from kubesim.history.compare.settled_state import State
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.observing import end_of, states_before_steps
 from kubesim.interop.comparison.recordings import SUFFIX, save_recording
-from kubesim.interop.realcluster.fitting import simulated_counterpart
+from kubesim.interop.realcluster.fitting import simulated_counterpart, with_spec
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.runner import ScenarioRun
@@ -56,8 +56,7 @@ def with_times_of(rows: list[Object], loaded: Loaded) -> Loaded:
         step if step.when else step.model_copy(update={"at": start, "after": None})
         for step, start in zip(spec.steps, starts, strict=True)
     ]
-    delayed = spec.model_copy(update={"steps": steps, "until": end_of(rows)})
-    return loaded._replace(scenario=loaded.scenario.model_copy(update={"spec": delayed}))
+    return with_spec(loaded, steps=steps, until=end_of(rows))
 
 
 def simulate(loaded: Loaded, seed: int, outline: Outline) -> bytes:

@@ -64,6 +64,10 @@ def judge_lesson(events: Report, rules: Rules) -> Report:
         for step in outline.same_output
         if 0 <= step < steps_run
     )
+    rows += tuple(
+        Row(text, Observation(None), Observation(None), "not recorded", f"not checked: {reason}")
+        for text, reason in outline.unchecked
+    )
     differences = [Item(finding_of(row), len(pairs)) for row in rows if row.status == "differs"]
     found = [{each.identity: each for each in state_findings(*pair, rules)} for pair in pairs]
     differences += [Item(each, len(pairs)) for key, each in found[0].items() if all(key in more for more in found)]
@@ -120,7 +124,7 @@ def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Sid
     ours = a.expectations[index]
     theirs = b.expectations[index]
     if ours.is_met is None or theirs.is_met is None:
-        return Row(text, ours, theirs, "not recorded", "not compared: a recording lacks this kind of object")
+        return Row(text, ours, theirs, "not recorded", "not checked: a recording lacks this kind of object")
     step = min(a.step_at(ours.at or theirs.at or 0), b.step_at(theirs.at or ours.at or 0))
     if unmet := [f"on {side.name}, {seen.seen}" for side, seen in ((a, ours), (b, theirs)) if not seen.is_met]:
         return Row(text, ours, theirs, "differs", "; ".join(unmet), step)

@@ -26,6 +26,7 @@ from kubesim.interop.realcluster.drivers.driver import COMPONENTS, run_command
 from kubesim.interop.realcluster.journal import Undo, read_undo, repair_patch
 from kubesim.interop.realcluster.renaming import NODE_LEASES
 from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL
+from kubesim.interop.realcluster.storage import reclaim_volumes
 from kubesim.system.processes import is_running
 
 GONE_SECONDS_MAX = 90
@@ -50,14 +51,15 @@ async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell
             if patch := repair_patch(node.object, before):
                 tell(f"clean up: restoring node {name}")
                 await client.merge_patch(NODES, name, patch)
+        related = [name for _, plural, name in undo.made if plural == NAMESPACES.plural]
+        await reclaim_volumes(client, [namespace, *related], tell)
         for api_version, plural, name in undo.made:
             await delete_cluster_object(client, api_version, plural, name, tell)
         if not_ready:
             return problems  # The namespace holds the journal, which a later cleanup needs.
         await delete_namespace(client, namespace, tell)
-        for _, plural, name in undo.made:
-            if plural == NAMESPACES.plural:
-                await wait_until_deleted(client, name, tell)
+        for name in related:
+            await wait_until_deleted(client, name, tell)
     except TimeoutError:
         problems.append("a node has not rejoined the cluster")
     except (ApiError, TransportError) as error:

@@ -17,10 +17,13 @@ from kubesim.api.quantity import milli, value
 from kubesim.api.stored import Object
 from kubesim.interop.realcluster.journal import node_before
 from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.schema import NodeSpec
+from kubesim.lessons.scenario.runner import ADDONS_SECONDS
+from kubesim.lessons.scenario.schema import NodeSpec, Spec
 from kubesim.presentation.picture.entries import total_requests
 from kubesim.runtime import HOLLOW_VERSION
+from kubesim.sim.clock import VIRTUAL_EPOCH
 
+BOOT_SECONDS = 10  # Of a simulated cluster.
 RUNTIMES = ("containerd", "docker", "cri-o")
 TOPOLOGY = "topology.kubernetes.io/"
 CONTROL_PLANE_LABELS = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
@@ -138,13 +141,45 @@ def are_hollow(nodes: Sequence[RealNode]) -> bool:
     return {node.runtime_version for node in nodes} == {HOLLOW_VERSION}
 
 
+def seconds_until_start(spec: Spec, unix_seconds: float) -> float:
+    """The wait until the time of day is that of a simulated run's start, apart from whole `replay.clockPeriod`s."""
+    if not spec.replay.clock_period:
+        return 0.0
+    simulated_start = VIRTUAL_EPOCH.timestamp() + BOOT_SECONDS
+    if spec.cluster.addons:
+        simulated_start += ADDONS_SECONDS
+    return (simulated_start - unix_seconds) % spec.replay.clock_period
+
+
+def without_skipped_commands(loaded: Loaded) -> Loaded:
+    """The scenario without the commands of `replay.skipCommands`."""
+    spec = loaded.scenario.spec
+    steps = [
+        step.model_copy(update={"kubectl": [line for line in step.kubectl if line not in spec.replay.skip_commands]})
+        for step in spec.steps
+    ]
+    return with_spec(loaded, steps=steps)
+
+
+def with_spec(loaded: Loaded, **fields: object) -> Loaded:
+    """The scenario with other values for some fields of its spec."""
+    spec = loaded.scenario.spec.model_copy(update=fields)
+    return loaded._replace(scenario=loaded.scenario.model_copy(update={"spec": spec}))
+
+
 def simulated_counterpart(loaded: Loaded, replay: Object) -> Loaded:
     """The scenario on the cluster that `replay` describes, which is that entry of a real recording's first line."""
-    spec = loaded.scenario.spec
+    spec = without_skipped_commands(loaded).scenario.spec
     changes: Object = {"behavior": "hollow"} if replay.get("hollow") else {}
     if replay.get("nodes"):
-        changes["nodes"] = [NodeSpec.model_validate(node) for node in replay["nodes"]]
+        written = spec.cluster.nodes if isinstance(spec.cluster.nodes, list) else []
+        kubelets = {
+            node.name: {"staticPods": node.kubelet.static_pods}
+            for node in written
+            if node.kubelet and node.kubelet.static_pods
+        }
+        nodes = [{**node, "kubelet": kubelets.get(node["name"])} for node in replay["nodes"]]
+        changes["nodes"] = [NodeSpec.model_validate(node) for node in nodes]
     # A replay sends no requests to Pods, and the nodes that would send them may not exist.
     steps = [step.model_copy(update={"packet": None}) for step in spec.steps]
-    fitted = spec.model_copy(update={"cluster": spec.cluster.model_copy(update=changes), "steps": steps, "traffic": []})
-    return loaded._replace(scenario=loaded.scenario.model_copy(update={"spec": fitted}))
+    return with_spec(loaded, cluster=spec.cluster.model_copy(update=changes), steps=steps, traffic=[])

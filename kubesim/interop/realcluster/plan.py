@@ -15,11 +15,20 @@ from kubesim.api.quantity import milli
 from kubesim.api.resources import BY_KIND, NAMESPACES, Resource, find_resource
 from kubesim.interop.realcluster.drivers import Driver, Operation, operations
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
-from kubesim.interop.realcluster.drivers.driver import COMPONENTS, CONTROL_PLANE
+from kubesim.interop.realcluster.drivers.driver import COMPONENTS, CONTROL_PLANE, RUNTIME
 from kubesim.interop.realcluster.drivers.minikube import MINIKUBE
-from kubesim.interop.realcluster.fitting import CpuFit, RealNode, fit_cpu, is_control_plane, node_map
+from kubesim.interop.realcluster.fitting import (
+    CpuFit,
+    RealNode,
+    fit_cpu,
+    is_control_plane,
+    node_map,
+    without_skipped_commands,
+)
 from kubesim.interop.realcluster.renaming import DEFAULT
 from kubesim.interop.realcluster.requirements import Requirements, manifests_of, pod_specs_in, requirements_of
+from kubesim.interop.realcluster.static_pods import StaticPod, static_pods_of, why_impossible
+from kubesim.interop.realcluster.storage import STORAGE_ADDONS
 from kubesim.kubectl import parse_command
 from kubesim.kubectl.command import Command
 from kubesim.lessons.scenario import Loaded
@@ -73,16 +82,21 @@ class Plan(msgspec.Struct, frozen=True):
     milli_cpu: int = 0  # See `Requirements`.
     cpu: CpuFit = CpuFit()
     min_version: str = ""
+    static_pods: list[StaticPod] = []  # Those that the driver can write.
+    impossible_setup: list[str] = []  # What cannot be prepared before the first step.
+    lacks: list[str] = []  # What else the scenario needs of the cluster, and how to get it.
 
     @property
     def impossible(self) -> list[str]:
         """The impossible actions, each with its step."""
-        return [f"step {step.number} ({step.when}): {why}" for step in self.steps for why in step.impossible]
+        steps = [f"step {step.number} ({step.when}): {why}" for step in self.steps for why in step.impossible]
+        return [*self.impossible_setup, *steps]
 
     @property
     def disrupts(self) -> list[str]:
         """The actions that affect the whole cluster, each with its step."""
-        return [f"step {step.number} ({step.when}): {why}" for step in self.steps for why in step.disrupts]
+        steps = [f"step {step.number} ({step.when}): {why}" for step in self.steps for why in step.disrupts]
+        return [*(f"before the first step: writing {pod.text}" for pod in self.static_pods), *steps]
 
 
 def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: str) -> Plan:
@@ -102,8 +116,10 @@ def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: 
     too_few_nodes = ""
     if len(schedulable) < required.min_nodes or not set(required.named_nodes) <= set(nodes):
         too_few_nodes = nodes_needed(required, len(schedulable), len(names), tool)
+    plan = make_plan(loaded, driver, targets, len(schedulable))
     return msgspec.structs.replace(
-        make_plan(loaded, driver, targets, len(schedulable)),
+        plan,
+        lacks=runtime_needed(plan, driver, cluster),
         nodes=nodes,
         adaptations=adaptations_of(loaded, cpu),
         too_few_nodes=too_few_nodes,
@@ -114,6 +130,16 @@ def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: 
         cpu=cpu,
         min_version=settings.min_version,
     )
+
+
+def runtime_needed(plan: Plan, driver: Driver, cluster: Sequence[RealNode]) -> list[str]:
+    """Says if a fault targets a runtime other than containerd, the only one that the built-in drivers can stop."""
+    faults = [act.operation for step in plan.steps for act in step.acts]
+    targets = {plan.nodes[fault.node] for fault in faults if fault.what == RUNTIME}
+    others = [node for node in cluster if node.name in targets and not node.runtime_version.startswith("containerd:")]
+    if not others or driver.name == "exec":
+        return []
+    return ["needs containerd; create a cluster with `minikube start --container-runtime=containerd`"]
 
 
 def nodes_needed(required: Requirements, present: int, written_for: int, tool: str) -> str:
@@ -129,13 +155,19 @@ def nodes_needed(required: Requirements, present: int, written_for: int, tool: s
 
 def adaptations_of(loaded: Loaded, cpu: CpuFit) -> list[str]:
     """Describes what a replay changes in the scenario."""
+    settings = loaded.scenario.spec.replay
     found = []
-    for image, stand_in in loaded.scenario.spec.replay.stand_ins.items():
+    for image, stand_in in settings.stand_ins.items():
         words = " ".join(stand_in.command).strip().replace("\n", "; ")
         command = f" with the command `{words}`" if words else ""
         found.append(f"{stand_in.image}{command} replaces {image}")
     crashed = {step.fault.crash for step in loaded.scenario.spec.steps if step.fault is not None}
     found += [f"the {name} is stopped gracefully instead of crashing" for name in COMPONENTS if name in crashed]
+    if any(name and name.startswith(f"{RUNTIME}/") for name in crashed):
+        found.append("the container runtime is stopped gracefully instead of crashing")
+    if settings.host_path_storage and "network-disk" in loaded.scenario.spec.cluster.addons:
+        found.append("minikube's hostPath provisioner replaces the addon network-disk")
+    found += [f"`kubectl {line}` is skipped" for line in settings.skip_commands]
     if cpu.percent < 100:
         found.append(f"CPU requests are scaled to {cpu.percent}%, because the nodes have less free CPU than it expects")
     if cpu.reserved_milli_cpu:
@@ -146,8 +178,15 @@ def adaptations_of(loaded: Loaded, cpu: CpuFit) -> list[str]:
 
 def make_plan(loaded: Loaded, driver: Driver, nodes: dict[str, str], present: int) -> Plan:
     """Plans all steps. `nodes` maps scenario node names to the cluster's; `present` is the cluster's node count."""
-    steps = [plan_step(loaded, driver, nodes, index, step) for index, step in enumerate(loaded.scenario.spec.steps)]
-    return Plan(steps, nodes, warnings_of(loaded, present))
+    spec = without_skipped_commands(loaded).scenario.spec
+    steps = [plan_step(loaded, driver, nodes, index, step) for index, step in enumerate(spec.steps)]
+    plan = Plan(steps, nodes, warnings_of(loaded, present))
+    for pod in static_pods_of(loaded):
+        if why := why_impossible(pod, driver, nodes):
+            plan.impossible_setup.append(f"{pod.text}: {why}")
+        else:
+            plan.static_pods.append(pod)
+    return plan
 
 
 def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], index: int, step: Step) -> PlannedStep:
@@ -293,8 +332,9 @@ def warnings_of(loaded: Loaded, present: int) -> list[str]:
         found.append("the scenario's scheduler configuration is ignored")
     if spec.registries:
         found.append("the scenario's image registries are ignored")
-    if spec.addons:
-        found.append(f"no addons are installed for the replay; the scenario uses {', '.join(spec.addons)}")
+    provided = STORAGE_ADDONS if loaded.scenario.spec.replay.host_path_storage else ()
+    if addons := [name for name in spec.addons if name not in provided]:
+        found.append(f"no addons are installed for the replay; the scenario uses {', '.join(addons)}")
     return found
 
 

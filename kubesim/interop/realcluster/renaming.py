@@ -39,6 +39,7 @@ class Substitutions(msgspec.Struct, frozen=True):
     namespaces: Mapping[str, str] = {}  # The real names of the namespaces that the scenario creates.
     stand_ins: Mapping[str, StandIn] = {}
     cpu_percent: int = 100
+    values: Mapping[tuple[str, str], str] = {}  # By the name of a field and the scenario's value.
 
 
 NO_SUBSTITUTIONS = Substitutions()
@@ -105,7 +106,7 @@ class RenamedTransport:
         return msgspec.structs.replace(
             response,
             stored=None if response.stored is None else self._inward(response.stored),
-            items=[self._inward(item) for item in response.items],
+            items=[self._inward(item) for item in response.items if self.shows(item)],
             status=self._back.json(response.status),
         )
 
@@ -127,6 +128,12 @@ class RenamedTransport:
         """An event with the scenario's names."""
         return WatchEvent(event.type, self._inward(event.stored))
 
+    def shows(self, stored: Stored) -> bool:
+        """Whether the scenario sees an object. The PersistentVolumes of other namespaces' claims are hidden."""
+        if stored.object.get("kind") != "PersistentVolume" or not self._namespace:
+            return True
+        return field(stored.object, "spec.claimRef.namespace") in (None, *self._namespaces.values())
+
     def _guard(self, request: Request) -> None:
         resource = request.resource
         if request.verb not in WRITES or resource.group == QUESTIONS:
@@ -145,7 +152,7 @@ class RenamedTransport:
         resource = request.resource
         options = request.options
         name = self._out.text(request.name)
-        body = self._substituted(self._out.json(request.body)) if self._namespace else request.body
+        body = self.substituted(self._out.json(request.body)) if self._namespace else request.body
         if resource == NAMESPACES:
             name = self._namespaces.get(request.name, request.name)
             if (given := field(body, "metadata.name")) in self._namespaces:
@@ -180,15 +187,17 @@ class RenamedTransport:
             return NODE_LEASES
         return self._namespaces.get(given or DEFAULT, given)
 
-    def _substituted(self, value: Any, key: str = "") -> Any:
-        """Replaces the namespaces, images and CPU amounts in a body with those of the replay."""
+    def substituted(self, value: Any, key: str = "") -> Any:
+        """Replaces the namespaces, images, storage and CPU amounts in a body with those of the replay."""
         if isinstance(value, list):
-            return [self._substituted(part, key) for part in value]
+            return [self.substituted(part, key) for part in value]
         if isinstance(value, str) and key in ("namespace", "namespaces"):
             return self._namespaces.get(value, value)
+        if isinstance(value, str):
+            return self._substitutions.values.get((key, value), value)
         if not isinstance(value, dict):
             return value
-        result = {name: self._substituted(part, name) for name, part in value.items()}
+        result = {name: self.substituted(part, name) for name, part in value.items()}
         if stand_in := self._substitutions.stand_ins.get(str(value.get("image"))):
             result["image"] = stand_in.image
             if stand_in.command:
@@ -212,7 +221,10 @@ class RenamedWatch:
 
     async def next(self) -> list[WatchEvent]:
         """The next events."""
-        return [self._names.event(event) for event in await self._inner.next()]
+        while events := await self._inner.next():
+            if shown := [self._names.event(event) for event in events if self._names.shows(event.stored)]:
+                return shown
+        return []
 
     def close(self) -> None:
         """Stops watching."""

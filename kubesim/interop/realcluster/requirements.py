@@ -12,6 +12,7 @@ import msgspec
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.api.yaml_nodes import lenient_syntax
+from kubesim.interop.realcluster.static_pods import static_pods_of
 from kubesim.kubectl import KubectlError, ManifestError, parse_command
 from kubesim.kubectl.command import Command
 from kubesim.kubectl.documents import step_manifests
@@ -39,6 +40,8 @@ def requirements_of(loaded: Loaded) -> Requirements:
     spec = loaded.scenario.spec
     commands = [parse_command(line) for step in spec.steps for line in step.kubectl]
     manifests = [manifest for command in commands for manifest in manifests_of(loaded, command)]
+    static_pods = static_pods_of(loaded)
+    manifests += [pod.manifest for pod in static_pods]
     nodes = node_names(loaded.scenario)
     targets = {name.rpartition("/")[2] for step in spec.steps if step.fault for name in step.fault.names}
     faulted = [node for node in nodes if node in targets]
@@ -46,6 +49,7 @@ def requirements_of(loaded: Loaded) -> Requirements:
     checks += [step.when for step in spec.steps if step.when]
     mentions = [manifests, [step.kubectl for step in spec.steps], [check.model_dump() for check in checks]]
     words = set(re.findall(r"[\w.-]+", json_codec.dumps(mentions, default=str).decode()))
+    words.update(pod.node for pod in static_pods)
     named = [node for node in nodes if node in words or node in targets]
     # A node that fails or is drained needs another one for its Pods.
     moves_pods = bool(faulted) or any(command.words[0] == "drain" for command in commands)

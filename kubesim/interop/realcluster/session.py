@@ -37,9 +37,16 @@ from kubesim.interop.realcluster.cluster_time import (
     skew_warning,
 )
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, choose, operations
-from kubesim.interop.realcluster.drivers.driver import CONTROL_PLANE, LINK, NODE, run_command
+from kubesim.interop.realcluster.drivers.driver import CONTROL_PLANE, LINK, NODE, STATIC_PODS, Operation, run_command
 from kubesim.interop.realcluster.errors import RealClusterError, UnsuitableClusterError
-from kubesim.interop.realcluster.fitting import RealNode, are_hollow, node_spec, real_nodes
+from kubesim.interop.realcluster.fitting import (
+    RealNode,
+    are_hollow,
+    node_spec,
+    real_nodes,
+    seconds_until_start,
+    without_skipped_commands,
+)
 from kubesim.interop.realcluster.journal import Journal, NodeBefore, repair_patch
 from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
@@ -47,6 +54,8 @@ from kubesim.interop.realcluster.renaming import Substitutions
 from kubesim.interop.realcluster.safety import check_permissions
 from kubesim.interop.realcluster.settling import Predict, settle
 from kubesim.interop.realcluster.stage import USER_AGENT, RealStage
+from kubesim.interop.realcluster.static_pods import mirror_names, write_commands
+from kubesim.interop.realcluster.storage import HOST_PATH_VALUES, storage_needed
 from kubesim.kubectl.remote import access_of
 from kubesim.lessons.scenario import Line, Loaded, RunResult
 from kubesim.lessons.scenario.expectations import allow_slack
@@ -125,7 +134,10 @@ class Session:
 
     async def plan(self, loaded: Loaded) -> Plan:
         """Plans the replay of a scenario on this cluster."""
-        return fit_plan(loaded, self.driver, await self.read_nodes(), safety.kind_of(self.access))
+        plan = fit_plan(loaded, self.driver, await self.read_nodes(), safety.kind_of(self.access))
+        if loaded.scenario.spec.replay.host_path_storage:
+            plan.lacks.extend(await storage_needed(self.client))
+        return plan
 
     async def read_nodes(self) -> list[RealNode]:
         """The cluster's nodes, with their free resources."""
@@ -143,6 +155,8 @@ class Session:
         if plan.min_version and not self.options.any_version and self.version.is_older_than(plan.min_version):
             needs = f"needs Kubernetes {plan.min_version} or later"
             raise UnsuitableClusterError(f"this scenario {needs}, and the cluster is {self.version.text}", needs)
+        if plan.lacks:
+            raise UnsuitableClusterError(f"this scenario {'. It also '.join(plan.lacks)}", plan.lacks[0])
         if not plan.cpu.percent:
             raise UnsuitableClusterError("other Pods have requested all the CPU of a node", "needs more free CPU")
         if plan.impossible and not self.options.skip_impossible:
@@ -175,8 +189,8 @@ class Session:
 
         async def replay(stage: RealStage, description: Object) -> RunResult:
             played = StagedRun(
-                loaded, narrate, stage, lambda fault: self._inject(plan, fault), trace_to=trace_to,
-                everything=everything,
+                without_skipped_commands(loaded), narrate, stage, lambda fault: self._inject(plan, fault),
+                trace_to=trace_to, everything=everything,
             )  # fmt: skip
             played.server = self.version.text
             described = {**description, "cluster": safety.kind_of(self.access)}
@@ -187,6 +201,10 @@ class Session:
                 played.judged = []
             for entry in played.judged:
                 allow_slack(entry, self.options.slack_seconds, loaded.scenario.spec.until)
+            if seconds := seconds_until_start(loaded.scenario.spec, self._sim.clock.unix_ns() / 1e9):
+                self._tell(f"waiting {seconds:.0f} s, so that CronJobs run at the same times as in the simulation")
+                await asyncio.sleep(seconds)
+            await self._write_static_pods(plan, stage)
             return await played.play()
 
         return await self.run(loaded, plan, replay)
@@ -204,10 +222,12 @@ class Session:
         }
         failed_pulls = await self._prepare(plan, list(real_images.values()), run)
         namespaces = {name: self._related_namespace(name) for name in settings.namespaces}
+        names = plan.nodes | mirror_names(plan.static_pods, plan.nodes)
+        values = HOST_PATH_VALUES if settings.host_path_storage else {}
         stage = RealStage(
-            self._sim, self._transport, plan.nodes, self._namespace, run,
+            self._sim, self._transport, names, self._namespace, run,
             may_disrupt=self.options.allow_disruption, journal=self._journal,
-            substitutions=Substitutions(namespaces, settings.stand_ins, plan.cpu.percent),
+            substitutions=Substitutions(namespaces, settings.stand_ins, plan.cpu.percent, values),
         )  # fmt: skip
         stage.client.make_transport = lambda login: stage.transport.over(self._connect_as(login))
         async with Tasks("stage") as tasks:
@@ -232,6 +252,14 @@ class Session:
             return await pull_images(self.client, namespace, pulls, self._tell) if pulls else []
         except (ApiError, TransportError) as error:
             raise RealClusterError(f"the nodes cannot be prepared for the replay: {error}") from None
+
+    async def _write_static_pods(self, plan: Plan, stage: RealStage) -> None:
+        assert self._journal is not None, "the journal is created with the namespace"
+        for number, pod in enumerate(plan.static_pods):
+            operation = Operation(STATIC_PODS, "write", plan.nodes[pod.node])
+            manifest = stage.transport.substituted(pod.manifest)
+            await self._journal.about_to_act(operation)
+            await run_commands(write_commands(self.driver, operation, number, manifest), pod.text)
 
     def _connect_as(self, login: Login) -> HttpTransport:
         """A connection for a step that impersonates a user, as with `kubectl --as`."""
@@ -271,11 +299,7 @@ class Session:
             await self._journal.about_to_act(operation._replace(node=node))
             link = {"target": CONTROL_PLANE} if operation.what == LINK else {}
             self._sim.trace.emit("fault", verb=operation.verb, name=operation.target, **link)
-            for command in commands:
-                try:
-                    await run_command(command)
-                except CommandFailedError as error:
-                    raise RealClusterError(f"{operation.text}: {error}") from None
+            await run_commands(commands, operation.text)
             if operation.verb == "restart" and operation.what == NODE and node in self._stopped:
                 await self._welcome(node, self._stopped.pop(node))
 
@@ -340,6 +364,15 @@ class Session:
     def _give_up(self) -> None:
         if not self._lost.done():
             self._lost.set_result(None)
+
+
+async def run_commands(commands: list[list[str]], purpose: str) -> None:
+    """Runs a driver's commands in order. Raises RealClusterError if one fails."""
+    for command in commands:
+        try:
+            await run_command(command)
+        except CommandFailedError as error:
+            raise RealClusterError(f"{purpose}: {error}") from None
 
 
 def describe_replay(plan: Plan, real_images: dict[str, str], failed_pulls: list[Pull]) -> Object:

@@ -9,6 +9,10 @@ from pydantic import Field
 from kubesim.api.stored import Object
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.schema import Expectation, Spec
+from kubesim.lessons.scenario.traffic import describe_expectations
+from kubesim.plurals import pluralize
+
+NO_REQUESTS = "a replay sends no requests to Pods"
 
 
 class Outline(Model):
@@ -18,14 +22,35 @@ class Outline(Model):
     step_times: list[float | None] = Field(default=[])  # None for a step without `at`.
     until: float = 0
     same_output: list[int] = Field(default=[])
+    unchecked: list[tuple[str, str]] = Field(default=[])  # What a replay cannot check, and why.
 
     @classmethod
     def of(cls, spec: Spec) -> Self:
         """The outline of a scenario."""
         times = [step.at for step in spec.steps]
         outputs = spec.replay.same_output
-        return cls.model_construct(expect=spec.expect, step_times=times, until=spec.until, same_output=outputs)
+        return cls.model_construct(
+            expect=spec.expect,
+            step_times=times,
+            until=spec.until,
+            same_output=outputs,
+            unchecked=unchecked_by_replay(spec),
+        )
 
     def as_object(self) -> Object:
         """The outline as plain data."""
         return self.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+
+
+def unchecked_by_replay(spec: Spec) -> list[tuple[str, str]]:
+    """The expectations of the traffic and of the steps that a replay skips, each with the reason."""
+    found = [(text, NO_REQUESTS) for traffic in spec.traffic for text in describe_expectations(traffic)]
+    for number, step in enumerate(spec.steps):
+        if (packet := step.packet) is not None and packet.answered is not None:
+            connections = f"{packet.answered} of {pluralize(packet.times, 'connection')}"
+            found.append((f"in step {number}, {packet.to} answers {connections} from {packet.from_}", NO_REQUESTS))
+        for line in step.kubectl:
+            if line in spec.replay.skip_commands:
+                outcome = "fails" if step.refused else "succeeds"
+                found.append((f"`kubectl {line}` {outcome}", spec.replay.skip_commands[line]))
+    return found

@@ -7,7 +7,7 @@ from typing import Self
 from pydantic import Field, model_validator
 
 from kubesim.lessons.scenario.model import Model
-from kubesim.lessons.scenario.values import Quantity
+from kubesim.lessons.scenario.values import Quantity, Seconds
 
 
 class StandIn(Model):
@@ -33,6 +33,16 @@ class ReplaySettings(Model):
     stand_ins: dict[str, StandIn] = Field(default={}, description="Stand-ins, by the image that they replace.")
     namespaces: list[str] = Field(
         default=[], description="The namespaces that it creates. Each gets a temporary name on a real cluster."
+    )
+    host_path_storage: bool = Field(
+        default=False,
+        description="It needs minikube's StorageClass `standard`, which also stands in for the addon network-disk.",
+    )
+    clock_period: Seconds = Field(
+        default=0, description="The period of its CronJobs. A replay starts at the same point in it as a simulation."
+    )
+    skip_commands: dict[str, str] = Field(
+        default={}, description="The kubectl commands of its steps that are not run, each with the reason."
     )
     same_output: list[int] = Field(
         default=[], description="The steps, counted from 0, whose commands must print the same in a comparison."

@@ -100,9 +100,7 @@ def traffic_expectations(load: Load, end: float) -> list[TrafficExpectation]:
     ):
         if count is not None:
             holds = count.min <= number and (count.max is None or number <= count.max)
-            requests = amount(count)
-            predicate = verb.replace("were", "was") if requests.endswith("request") else verb
-            text = f"{requests} from {traffic.name} {predicate}"
+            text = describe_total(count, traffic.name, verb)
             verdict = Verdict.MET if holds else Verdict.FAILED
             found.append(TrafficExpectation(text, f"until {load.until:g} s", end, report.words(), verdict))
     for index, answers in enumerate(traffic.answers):
@@ -113,6 +111,20 @@ def traffic_expectations(load: Load, end: float) -> list[TrafficExpectation]:
         verdict = Verdict.MET if report.sent and least <= share <= most else Verdict.FAILED
         found.append(TrafficExpectation(answers.say or wanted, f"until {load.until:g} s", end, seen, verdict, wanted))
     return found
+
+
+def describe_expectations(traffic: Traffic) -> list[str]:
+    """The texts of a load's expectations, without running it."""
+    counts = {"were answered": traffic.answered, "failed": traffic.failed}
+    totals = [describe_total(count, traffic.name, verb) for verb, count in counts.items() if count is not None]
+    return [*totals, *(answers.say or describe_share(answers, traffic.name) for answers in traffic.answers)]
+
+
+def describe_total(count: Count, name: str, verb: str) -> str:
+    """`no requests from customers failed`."""
+    requests = amount(count)
+    predicate = verb.replace("were", "was") if requests.endswith("request") else verb
+    return f"{requests} from {name} {predicate}"
 
 
 def describe_share(answers: Answers, name: str) -> str:

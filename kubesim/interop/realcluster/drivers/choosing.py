@@ -19,6 +19,7 @@ from kubesim.interop.realcluster.drivers.driver import (
     KUBELET,
     LINK,
     NODE,
+    RUNTIME,
     Driver,
     Templates,
     kubeadm_templates,
@@ -117,6 +118,7 @@ KUBESIM: Templates = {
 VERBS = {
     NODE: ("crash", "stop", "restart", "pause", "resume"),
     KUBELET: ("crash", "stop", "restart"),
+    RUNTIME: ("crash", "stop", "restart"),
     LINK: ("partition", "repair"),
     **dict.fromkeys(COMPONENTS, ("crash", "stop", "restart")),
 }

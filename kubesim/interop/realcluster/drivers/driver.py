@@ -21,10 +21,13 @@ OUTPUT_SHOWN = 300
 CONTROL_PLANE = "control-plane"
 NODE = "node"
 KUBELET = "kubelet"
+RUNTIME = "runtime"
+STATIC_PODS = "static-pods"
 LINK = "link"
 COMPONENTS = ("scheduler", "controller-manager")  # Their node is CONTROL_PLANE.
 # The action that undoes each fault at the end of a run.
-UNDOES = {"crash": "restart", "stop": "restart", "pause": "resume", "partition": "repair"}
+UNDOES = {"crash": "restart", "stop": "restart", "pause": "resume", "partition": "repair", "write": "remove"}
+MANIFESTS = "/etc/kubernetes/manifests"
 
 Templates = Mapping[tuple[str, str], Sequence[str]]  # (NODE, "crash") → command lines with {node}, {profile}, …
 
@@ -32,7 +35,7 @@ Templates = Mapping[tuple[str, str], Sequence[str]]  # (NODE, "crash") → comma
 class Operation(NamedTuple):
     """One fault on one node."""
 
-    what: str  # NODE, KUBELET, one of COMPONENTS, or LINK: between a node and the control plane.
+    what: str  # NODE, KUBELET, RUNTIME, STATIC_PODS, one of COMPONENTS, or LINK: between a node and the control plane.
     verb: str
     node: str
 
@@ -46,7 +49,7 @@ class Operation(NamedTuple):
         """`node-2`, `kubelet/node-2` or `scheduler`."""
         if self.what in COMPONENTS:
             return self.what
-        return f"{KUBELET}/{self.node}" if self.what == KUBELET else self.node
+        return self.node if self.what in (NODE, LINK) else f"{self.what}/{self.node}"
 
 
 class CommandFailedError(Exception):
@@ -61,30 +64,42 @@ class Driver(msgspec.Struct, frozen=True):
     fields: dict[str, str]
     limit: str = ""  # Why the driver supports fewer faults than usual.
 
-    def commands(self, operation: Operation, node: str) -> list[list[str]] | None:
+    def commands(self, operation: Operation, node: str, **more: str) -> list[list[str]] | None:
         """The commands for an operation on the cluster's `node`; None if this driver cannot do it."""
         lines = self.templates.get((operation.what, operation.verb))
         if lines is None:
             return None
-        fields = {**self.fields, "node": node}
+        fields = {**self.fields, **more, "node": node}
         return [[word.format(**fields) for word in split_command(line)] for line in lines]
 
 
-def kubeadm_templates(on_node: str) -> Templates:
+def kubeadm_templates(on_node: str, *, has_shell: bool = False) -> Templates:
     """The commands that stop and start the components of a kubeadm cluster. `on_node` runs one as root on a node.
 
     The scheduler and the controller manager are static Pods, which the kubelet stops when their manifest is moved away.
+    With `has_shell`, a shell on the node splits the command into words again, as with SSH.
     """
-    commands = {KUBELET: ("systemctl stop kubelet", "systemctl start kubelet")}
+    commands = {
+        KUBELET: ("systemctl stop kubelet", "systemctl start kubelet"),
+        RUNTIME: ("systemctl stop containerd", "systemctl start containerd"),
+    }
     for component in COMPONENTS:
-        running = f"/etc/kubernetes/manifests/kube-{component}.yaml"
+        running = f"{MANIFESTS}/kube-{component}.yaml"
         stopped = f"/etc/kubernetes/kube-{component}.yaml.stopped"
         commands[component] = (f"mv {running} {stopped}", f"mv {stopped} {running}")
-    return {
+    templates = {
         (what, verb): (f"{on_node} {command}",)
         for what, (stop, start) in commands.items()
         for verb, command in (("crash", stop), ("stop", stop), ("restart", start))
     }
+    scripts = {
+        "write": f"echo {{base64}} | base64 -d >{MANIFESTS}/kubesim-replay-{{number}}.json",
+        "remove": f"rm -f {MANIFESTS}/kubesim-replay-*.json",
+    }
+    for verb, script in scripts.items():
+        word = shlex.quote(script) if has_shell else script
+        templates[STATIC_PODS, verb] = (f'{on_node} sh -c "{word}"',)
+    return templates
 
 
 def operations(fault: Fault) -> list[Operation] | None:
@@ -95,7 +110,7 @@ def operations(fault: Fault) -> list[Operation] | None:
         if value in COMPONENTS:
             return [Operation(value, verb, CONTROL_PLANE)]
         what, _, name = value.rpartition("/")
-        if what not in ("", KUBELET) or name in (CONTROL_PLANE, "apiserver"):
+        if what not in ("", KUBELET, RUNTIME) or name in (CONTROL_PLANE, "apiserver"):
             return None
         return [Operation(what or NODE, verb, name)]
     if verb in ("partition", "repair") and not fault.one_way:

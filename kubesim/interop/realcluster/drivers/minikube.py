@@ -22,7 +22,7 @@ MINIKUBE: Templates = {
     (NODE, "restart"): ("minikube node start {node} -p {profile}",),
     (NODE, "add"): ("minikube node add -p {profile}",),
     (NODE, "delete"): ("minikube node delete {node} -p {profile}",),
-    **kubeadm_templates("minikube ssh -p {profile} -n {node} -- sudo"),
+    **kubeadm_templates("minikube ssh -p {profile} -n {node} -- sudo", has_shell=True),
 }
 LIMITS = {"none": "with --driver=none its only node is this machine, and it has neither `node stop` nor `ssh`"}
 TRUE = ("1", "t", "true")  # As for Go's strconv.ParseBool.

@@ -1,0 +1,45 @@
+"""The PersistentVolumes of a replay, and minikube's hostPath provisioner, which stands in for kubesim's."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from contextlib import suppress
+
+from kubesim.api.errors import ApiError, ForbiddenError, NotFoundError, TransportError
+from kubesim.api.meta import field
+from kubesim.api.resources import PERSISTENT_VOLUMES, STORAGE_CLASSES
+from kubesim.client.client import Client
+from kubesim.interop.realcluster.errors import RealClusterError
+
+STORAGE_ADDONS = ("default-storageclass", "storage-provisioner", "network-disk")
+STANDARD = "standard"
+HOST_PATH = "k8s.io/minikube-hostpath"
+# By the field and the value that they replace.
+HOST_PATH_VALUES = {("storageClassName", "network-disk"): STANDARD, ("provisioner", "disk.csi.kubesim.dev"): HOST_PATH}
+
+
+async def storage_needed(client: Client) -> list[str]:
+    """Says how to get minikube's StorageClass, unless the cluster has it."""
+    try:
+        classes = (await client.list(STORAGE_CLASSES)).items
+    except (ApiError, TransportError) as error:
+        raise RealClusterError(f"the StorageClasses of the cluster cannot be read: {error}") from None
+    if any(each.name == STANDARD and each.object["provisioner"] == HOST_PATH for each in classes):
+        return []
+    return ["needs minikube's StorageClass standard; enable its addons default-storageclass and storage-provisioner"]
+
+
+async def reclaim_volumes(client: Client, namespaces: Collection[str], tell: Callable[[str], None]) -> None:
+    """Lets the provisioner delete the volumes that it created for these namespaces, even with the policy Retain."""
+    try:
+        volumes = (await client.list(PERSISTENT_VOLUMES)).items
+    except ForbiddenError:
+        return  # A replay does not require this permission.
+    for volume in volumes:
+        claim = field(volume.object, "spec.claimRef") or {}
+        is_ours = claim.get("namespace") in namespaces and volume.name == f"pvc-{claim.get('uid')}"
+        if is_ours and field(volume.object, "spec.persistentVolumeReclaimPolicy") == "Retain":
+            tell(f"clean up: deleting persistentvolume {volume.name}")
+            patch = {"spec": {"persistentVolumeReclaimPolicy": "Delete"}}
+            with suppress(NotFoundError):
+                await client.merge_patch(PERSISTENT_VOLUMES, volume.name, patch)
