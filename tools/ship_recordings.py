@@ -13,7 +13,8 @@ from pathlib import Path
 
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
-from kubesim.history.compare.recorded_run import REPLAY, checked_lines
+from kubesim.history.compare.recorded_run import LESSON, REPLAY, checked_lines
+from kubesim.interop.comparison.recordings import SUFFIX, recording_name
 
 DIRECTORY = Path(__file__).parents[1] / "kubesim_fidelity" / "lessons"
 MACHINE_FIELDS = ("machineID", "systemUUID", "bootID", "kernelVersion")
@@ -29,7 +30,7 @@ def ship(path: Path, cluster: str) -> Path:
     for line in lines:
         if "object" in line:
             remove_machine_details(line["object"])
-    target = DIRECTORY / f"{meta['scenario']['name']}.jsonl.gz"
+    target = DIRECTORY / (recording_name(meta["scenario"]["name"], meta[LESSON].get("changes", ())) + SUFFIX)
     target.write_bytes(gzip.compress(b"".join(json_codec.dumps(line) + b"\n" for line in lines), mtime=0))
     return target
 

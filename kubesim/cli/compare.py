@@ -186,21 +186,23 @@ def selected_by_option(given: dict[str, Any]) -> click.Command | None:
 
 @compare.command(short_help="Run one scenario on a real and a simulated cluster.")
 @click.argument("name", metavar="FILE_OR_NAME", shell_complete=scenario_names)
+@click.option("--set", "overrides", metavar="K=V", multiple=True, help="Change a parameter or a field, as for `run`.")
 @options("recorded", *CLUSTER, "runs", "keep", *RULES, "everything")
 @output_option
 @reporting_errors()
-def scenario(name: str, output: str, **given: Any) -> int:
+def scenario(name: str, output: str, overrides: tuple[str, ...] = (), **given: Any) -> int:
     """Run a scenario on a real cluster and in kubesim, and compare when each meets its expectations.
 
     \b
     Example:
       kubesim compare scenario rolling-update --recorded --report report.html
+      kubesim compare scenario node-failure --recorded --set grace=20s --set toleration=30
       kubesim compare scenario scale-up-and-down --context minikube --runs 3
     """
     from kubesim.cli.compare_lessons import compare_scenario
 
     shown = {"everything": given["everything"], "report": given["report"], "output": output}
-    return compare_scenario(real_runs(given), name, comparison_rules(given, [name]), **shown)
+    return compare_scenario(real_runs(given), name, overrides, comparison_rules(given, [name]), **shown)
 
 
 @compare.command(short_help="Compare several lessons, in one table.")

@@ -27,10 +27,11 @@ API_VERSION = "kubesim.dev/lessons-comparison/v1"
 
 
 def compare_scenario(
-    request: RealRuns, scenario: str, rules: Rules, *, everything: bool, report: Path | None, output: str
-) -> int:
+    request: RealRuns, scenario: str, overrides: Sequence[str], rules: Rules, *,
+    everything: bool, report: Path | None, output: str,
+) -> int:  # fmt: skip
     """Compares one scenario. Returns 1 if it differs. Without --keep, the recordings are deleted afterwards."""
-    loaded = load(scenario, force=request.recorded)
+    loaded = load(scenario, overrides, force=request.recorded)
     name = loaded.scenario.metadata.name
     with output_directory(request.keep) as directory:
         comparison = LessonComparison(request, {name: loaded}, rules, {name: directory}, print_message)

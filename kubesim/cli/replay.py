@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 @click.command(short_help="Run a scenario on a real cluster.")
 @click.argument("scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names, required=False)
 @real_options
+@click.option("--set", "overrides", metavar="K=V", multiple=True, help="Change a parameter or a field, as for `run`.")
 @click.option("--dry-run", is_flag=True, help="Print what would be done, without doing it.")
 @click.option("--force", is_flag=True, help="Run the scenario even if it is not marked replayable.")
 @click.option("--clean-up", is_flag=True, help="Only remove what earlier runs left behind.")
@@ -42,7 +43,7 @@ if TYPE_CHECKING:
 @click.option("--quiet", is_flag=True, help="Print only the results of the expectations.")
 def replay(
     scenario: str | None, access: Access, options: Options, dry_run: bool, force: bool, clean_up: bool,
-    trace_file: Path | None, quiet: bool,
+    overrides: tuple[str, ...], trace_file: Path | None, quiet: bool,
 ) -> int:  # fmt: skip
     """Run a scenario on a real cluster, and check its expectations.
 
@@ -58,17 +59,17 @@ def replay(
         return until_interrupted(lambda sim: remove_leftovers(sim, access, options))
     if not scenario:
         raise click.UsageError("specify a scenario; `kubesim scenarios list` shows the built-in ones")
-    loaded = load(scenario, force=force)
+    loaded = load(scenario, overrides, force=force)
     if trace_file is not None:
         check_trace_path(trace_file)
         write_trace(trace_file, b"")  # A path that cannot be written is reported before the run.
     return until_interrupted(lambda sim: play(sim, loaded, access, options, trace_file, dry_run=dry_run, quiet=quiet))
 
 
-def load(scenario: str, *, force: bool) -> Loaded:
+def load(scenario: str, overrides: Sequence[str] = (), *, force: bool) -> Loaded:
     """Loads the scenario, and rejects it if it cannot run on a real cluster."""
     try:
-        loaded = load_with_consent(scenario)
+        loaded = load_with_consent(scenario, overrides)
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None
     if not loaded.scenario.spec.replayable and not force:
@@ -123,8 +124,8 @@ async def play(
             timeline.end_progress()
             if trace_file is not None:
                 write_trace(trace_file, recording.getvalue())
-    timeline.verdicts(result, wall_seconds() - started)
-    if not result.ok:
+    timeline.verdicts(result, wall_seconds() - started, is_changed_lesson=loaded.variation.is_changed_lesson)
+    if not result.ok and not loaded.variation.may_differ:
         timeline.failures([entry for entry in result.judged if entry.verdict is Verdict.FAILED], result.last_lines)
         return FAILED
     return 0

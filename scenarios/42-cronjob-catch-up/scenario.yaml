@@ -12,7 +12,7 @@ spec:
   replay:
     clockPeriod: 5m
     standIns:
-      "example.com/report:1": {image: "busybox:1.36", command: [sleep, "20"]}
+      "example.com/report:1": {image: "busybox:1.36", command: [sleep, "${duration}"]}
   seed: 1
   parameters:
     restartAt: {title: When the controller manager starts again, default: 26m, min: 6m, max: 34m}

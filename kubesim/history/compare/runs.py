@@ -66,6 +66,7 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     names: tuple[str, str] = ("A", "B")
     allowance: str = ""  # A sentence on how far the times of the expectations may differ.
     is_repeated: bool = False  # Whether the lesson ran a second time, because the first run differed.
+    changes: tuple[str, ...] = ()  # What `--set` has changed in the lesson.
 
     @property
     def status(self) -> Literal["agrees", "explained", "differs"]:
@@ -97,6 +98,11 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     def basis(self) -> str:
         """The summary and the tolerance, as sentences."""
         summary = f"There are {self.summary}." if self.differences else f"Compared: {self.summary}."
+        if self.changes:
+            summary += (
+                f" Both runs have {' and '.join(self.changes)}, so they are compared only with each other, and each "
+                "expectation is checked until the end."
+            )
         return f"{summary} {self.allowance}"
 
     @property
@@ -278,6 +284,8 @@ def as_object(report: Report, *, everything: bool = True) -> Object:
         found["expectations"] = [row.as_object() for row in report.expectations]
         found["unchecked"] = report.unchecked
         found["repeated"] = report.is_repeated
+    if report.changes:
+        found["changes"] = list(report.changes)
     if report.widened:
         found["toleranceSeconds"] = report.widened
     if report.notes:

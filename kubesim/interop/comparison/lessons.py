@@ -66,7 +66,7 @@ class LessonComparison:
         names = list(self._lessons)
         if self._request.recorded:
             for name in names:
-                write_shipped(name, self._directories[name][0])
+                write_shipped(name, self._lessons[name].variation.changes, self._directories[name][0])
             return [self._compare(name) for name in names]
         self._replay(names)
         results = {name: self._compare(name) for name in names}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import gzip
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from importlib import resources
 from importlib.resources.abc import Traversable
@@ -50,18 +50,47 @@ def run_directories(directory: Path) -> tuple[Path, Path]:
 
 
 def shipped_recordings() -> dict[str, Traversable]:
-    """The recordings of a real cluster that come with kubesim, by lesson."""
+    """The recordings of a real cluster that come with kubesim, by `recording_name`."""
     directory = resources.files("kubesim_fidelity") / "lessons"
     files = sorted(directory.iterdir(), key=lambda file: file.name) if directory.is_dir() else []
     return {file.name.removesuffix(SUFFIX): file for file in files if file.name.endswith(SUFFIX)}
 
 
-def write_shipped(lesson: str, directory: Path) -> None:
-    """Copies the shipped recording of a lesson into a directory."""
+def recording_name(lesson: str, changes: Sequence[str]) -> str:
+    """`node-failure`, or `node-failure+grace=20s` for a run with `--set`."""
+    return "+".join([lesson, *sorted(changes)])
+
+
+def write_shipped(lesson: str, changes: Sequence[str], directory: Path) -> None:
+    """Copies the shipped recording of a lesson with these settings into a directory."""
     recordings = shipped_recordings()
     if lesson not in recordings:
-        raise ComparisonError(f"there is no recording of {lesson}; recorded lessons: {', '.join(recordings)}")
-    (directory / f"1{SUFFIX}").write_bytes(recordings[lesson].read_bytes())
+        lessons = ", ".join(name for name in recordings if "+" not in name)
+        raise ComparisonError(f"there is no recording of {lesson}; recorded lessons: {lessons}")
+    variants = {name: name.split("+")[1:] for name in sorted(recordings) if name.partition("+")[0] == lesson}
+    for name, recorded in variants.items():
+        if are_same_settings(recorded, changes):
+            (directory / f"1{SUFFIX}").write_bytes(recordings[name].read_bytes())
+            return
+    choices = "".join(f"\n  {as_options(recorded) or 'the defaults'}" for recorded in variants.values())
+    raise ComparisonError(
+        f"there is no recording of {lesson} with {as_options(changes)}; omit --recorded to use your cluster, or choose "
+        f"recorded settings:{choices}"
+    )
+
+
+def are_same_settings(recorded: Sequence[str], given: Sequence[str]) -> bool:
+    """Whether two lists of `NAME=VALUE` are equal, apart from their order and the units of durations."""
+    from kubesim.lessons.scenario.parameters import is_same  # Two recordings are compared without the scenario format.
+
+    ours = dict(each.split("=", 1) for each in recorded)
+    theirs = dict(each.removeprefix("spec.").removeprefix("parameters.").split("=", 1) for each in given)
+    return ours.keys() == theirs.keys() and all(is_same(ours[name], theirs[name]) for name in ours)
+
+
+def as_options(changes: Sequence[str]) -> str:
+    """`--set grace=20s --set toleration=30`."""
+    return " ".join(f"--set {each}" for each in changes)
 
 
 def save_recording(file: Path, recording: bytes) -> None:

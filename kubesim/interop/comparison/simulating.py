@@ -26,7 +26,7 @@ class SimulationError(ComparisonError):
 
 def simulate_beside(loaded: Loaded, real: Path, simulated: Path, at_least: int = 0) -> None:
     """Records a simulated run for each real one, and more to have `at_least`. Each has a different seed."""
-    outline = Outline.of(loaded.scenario.spec)
+    outline = Outline.of(loaded)
     paths = sorted(real.glob(f"*{SUFFIX}"))
     for index in range(max(len(paths), at_least)):
         file = simulated / f"{index + 1}{SUFFIX}"

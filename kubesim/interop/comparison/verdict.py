@@ -71,7 +71,9 @@ def judge_lesson(events: Report, rules: Rules) -> Report:
     differences = [Item(finding_of(row), len(pairs)) for row in rows if row.status == "differs"]
     found = [{each.identity: each for each in state_findings(*pair, rules)} for pair in pairs]
     differences += [Item(each, len(pairs)) for key, each in found[0].items() if all(key in more for more in found)]
-    lesson = replace(events, names=names, expectations=rows, allowance=allowance_of(rules), widened=0)
+    lesson = replace(
+        events, names=names, expectations=rows, allowance=allowance_of(rules), widened=0, changes=tuple(outline.changes)
+    )
     if rules.strict:
         return replace(lesson, differences=(*differences, *events.differences))
     return replace(lesson, differences=tuple(differences), notes=events.differences)
@@ -95,7 +97,7 @@ def outline_of(events: Report) -> Outline:
             except ValidationError:
                 raise ComparisonError(f"{run.label}, line 1: `{LESSON}` does not contain valid expectations") from None
     path = library().get(events.name)
-    return Outline() if path is None else Outline.of(load_scenario(path).scenario.spec)
+    return Outline() if path is None else Outline.of(load_scenario(path))
 
 
 def side_names(a: RecordedRun, b: RecordedRun) -> tuple[str, str]:
@@ -126,6 +128,8 @@ def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Sid
     if ours.is_met is None or theirs.is_met is None:
         return Row(text, ours, theirs, "not recorded", "not checked: a recording lacks this kind of object")
     step = min(a.step_at(ours.at or theirs.at or 0), b.step_at(theirs.at or ours.at or 0))
+    if outline.changes and not ours.is_met and not theirs.is_met:
+        return compare_unmet(Row(text, ours, theirs, "agrees", step=step), rules)
     if unmet := [f"on {side.name}, {seen.seen}" for side, seen in ((a, ours), (b, theirs)) if not seen.is_met]:
         return Row(text, ours, theirs, "differs", "; ".join(unmet), step)
     if ours.at is None or theirs.at is None:
@@ -143,6 +147,15 @@ def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Sid
         durations = ours.at - ours.cause_at, theirs.at - theirs.cause_at
     status, remark = compare_durations(durations, timing, a, b, rules)
     return Row(text, ours, theirs, status, remark, step)
+
+
+def compare_unmet(row: Row, rules: Rules) -> Row:
+    """Compares two changed runs, neither of which meets an expectation. They must violate it at about the same time."""
+    allowed = rules.tolerance.seconds + rules.slack_seconds
+    apart = abs((row.a.at or 0) - (row.b.at or 0))
+    if apart > allowed:
+        return replace(row, status="differs", remark=f"violated {apart:.0f} s apart; the tolerance is {allowed:g} s")
+    return replace(row, remark="the same result on both sides")
 
 
 def compare_durations(

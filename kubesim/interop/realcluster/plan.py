@@ -84,6 +84,7 @@ class Plan(msgspec.Struct, frozen=True):
     min_version: str = ""
     static_pods: list[StaticPod] = []  # Those that the driver can write.
     impossible_setup: list[str] = []  # What cannot be prepared before the first step.
+    flags: dict[str, str] = {}  # The cluster's simulated flags that differ from their defaults.
     lacks: list[str] = []  # What else the scenario needs of the cluster, and how to get it.
 
     @property
@@ -328,6 +329,8 @@ def warnings_of(loaded: Loaded, present: int) -> list[str]:
         found.append(
             f"containers of {', '.join(images)} run the real images; the behavior defined in the scenario is ignored"
         )
+    if spec.runtime != "containerd":
+        found.append(f"the nodes keep their container runtime; the scenario's setting {spec.runtime} is ignored")
     if spec.scheduler_config:
         found.append("the scenario's scheduler configuration is ignored")
     if spec.registries:

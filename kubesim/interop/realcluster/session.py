@@ -50,6 +50,7 @@ from kubesim.interop.realcluster.fitting import (
 from kubesim.interop.realcluster.journal import Journal, NodeBefore, repair_patch
 from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
+from kubesim.interop.realcluster.real_flags import fit_flags, is_default, read_flags
 from kubesim.interop.realcluster.renaming import Substitutions
 from kubesim.interop.realcluster.safety import check_permissions
 from kubesim.interop.realcluster.settling import Predict, settle
@@ -59,6 +60,7 @@ from kubesim.interop.realcluster.storage import HOST_PATH_VALUES, storage_needed
 from kubesim.kubectl.remote import access_of
 from kubesim.lessons.scenario import Line, Loaded, RunResult
 from kubesim.lessons.scenario.expectations import allow_slack
+from kubesim.lessons.scenario.load import node_names
 from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.runner import StagedRun
 from kubesim.lessons.scenario.schema import Fault
@@ -135,6 +137,13 @@ class Session:
     async def plan(self, loaded: Loaded) -> Plan:
         """Plans the replay of a scenario on this cluster."""
         plan = fit_plan(loaded, self.driver, await self.read_nodes(), safety.kind_of(self.access))
+        kubelets = [] if are_hollow(plan.real_nodes) else plan.nodes.values()
+        real = await read_flags(self.client, self._transport, kubelets)
+        wanted = {key: str(text) for key, text in loaded.scenario.spec.cluster.extra_config.items()}
+        fit = fit_flags(wanted, real, len(node_names(loaded.scenario)))
+        plan.lacks.extend(fit.lacks)
+        plan.warnings.extend(fit.warnings)
+        plan.flags.update((key, text) for key, text in real if not is_default(key, text))
         if loaded.scenario.spec.replay.host_path_storage:
             plan.lacks.extend(await storage_needed(self.client))
         return plan
@@ -150,13 +159,14 @@ class Session:
 
     async def check(self, plan: Plan) -> None:
         """Raises RealClusterError if the plan is impossible or not allowed."""
+        lacks = plan.lacks
         if plan.too_few_nodes and not self.options.skip_impossible:
-            raise UnsuitableClusterError(f"this scenario {plan.too_few_nodes}", plan.too_few_nodes)
+            lacks = [plan.too_few_nodes, *lacks]
+        if lacks:
+            raise UnsuitableClusterError(f"this scenario {'. It also '.join(lacks)}", lacks[0])
         if plan.min_version and not self.options.any_version and self.version.is_older_than(plan.min_version):
             needs = f"needs Kubernetes {plan.min_version} or later"
             raise UnsuitableClusterError(f"this scenario {needs}, and the cluster is {self.version.text}", needs)
-        if plan.lacks:
-            raise UnsuitableClusterError(f"this scenario {'. It also '.join(plan.lacks)}", plan.lacks[0])
         if not plan.cpu.percent:
             raise UnsuitableClusterError("other Pods have requested all the CPU of a node", "needs more free CPU")
         if plan.impossible and not self.options.skip_impossible:
@@ -194,7 +204,7 @@ class Session:
             )  # fmt: skip
             played.server = self.version.text
             described = {**description, "cluster": safety.kind_of(self.access)}
-            played.recording_meta = {REPLAY: described, LESSON: Outline.of(loaded.scenario.spec).as_object()}
+            played.recording_meta = {REPLAY: described, LESSON: Outline.of(loaded).as_object()}
             if predict is not None:
                 predicted = await off_loop(partial(predict, loaded, description))
                 played.before_step = partial(settle, stage.observer, predicted)
@@ -384,4 +394,5 @@ def describe_replay(plan: Plan, real_images: dict[str, str], failed_pulls: list[
         cached = [image for image, real in real_images.items() if (node.name, real) not in failed_pulls]
         nodes.append(node_spec(node, names.get(node.name, node.name), plan.cpu, cached))
     nodes.sort(key=lambda node: node["name"])
-    return {"nodes": nodes, "hollow": are_hollow(plan.real_nodes), "adaptations": [*plan.warnings, *plan.adaptations]}
+    adaptations = [*plan.warnings, *plan.adaptations]
+    return {"nodes": nodes, "hollow": are_hollow(plan.real_nodes), "flags": plan.flags, "adaptations": adaptations}

@@ -7,6 +7,7 @@ from typing import Self
 from pydantic import Field
 
 from kubesim.api.stored import Object
+from kubesim.lessons.scenario.load import Loaded
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.schema import Expectation, Spec
 from kubesim.lessons.scenario.traffic import describe_expectations
@@ -23,18 +24,22 @@ class Outline(Model):
     until: float = 0
     same_output: list[int] = Field(default=[])
     unchecked: list[tuple[str, str]] = Field(default=[])  # What a replay cannot check, and why.
+    changes: list[str] = Field(default=[])  # As they were given to `--set`.
 
     @classmethod
-    def of(cls, spec: Spec) -> Self:
-        """The outline of a scenario."""
-        times = [step.at for step in spec.steps]
-        outputs = spec.replay.same_output
+    def of(cls, loaded: Loaded) -> Self:
+        """The outline of a scenario. After `--set`, its expectations lose their texts and deadlines."""
+        spec = loaded.scenario.spec
+        expect = spec.expect
+        if loaded.variation.changes:
+            expect = [each.model_copy(update={"say": "", "by": None}) for each in expect]
         return cls.model_construct(
-            expect=spec.expect,
-            step_times=times,
+            expect=expect,
+            step_times=[step.at for step in spec.steps],
             until=spec.until,
-            same_output=outputs,
+            same_output=spec.replay.same_output,
             unchecked=unchecked_by_replay(spec),
+            changes=list(loaded.variation.changes),
         )
 
     def as_object(self) -> Object:
