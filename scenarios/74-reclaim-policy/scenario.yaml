@@ -11,6 +11,9 @@ spec:
   replayable: true
   replay:
     hostPathStorage: true
+    skipCommands:
+      exec deployment/office -- ls /data/lease.pdf: >-
+        minikube names a volume's directory after its PVC, so the new volume has the old files
   cluster:
     nodes: 1
     addons: [network-disk]

@@ -54,6 +54,16 @@ def test_several_lessons_get_one_line_each_and_a_table_only_if_it_explains_somet
     assert re.search(r"On the real cluster: busybox:1.36 .* example.com/flaky:1<", html)
 
 
+def test_every_output_names_the_expectations_that_were_not_checked(call: Call, tmp_path: Path) -> None:
+    page = tmp_path / "report.html"
+    done = call("compare", "scenario", "canary", "--recorded", "--report", str(page))
+    for output in (" ".join(done.out.split()), page.read_text(encoding="utf-8")):
+        assert "minikube and kubesim agree. 2 expectations could not be checked." in output
+        assert re.search(r"Not checked: 10% to 30% .*; no requests from afterwards failed\.", output)
+    result = json.loads(call("compare", "scenario", "service-without-endpoints", "--recorded", "--output", "json").out)
+    assert result["unchecked"][0] == "in step 1, shop answers 0 of 5 connections from customer"
+
+
 def test_a_skipped_lesson_is_no_failure_but_an_error_is() -> None:
     agrees = LessonResult("a", Report("a", (), (), (), (), (), expectations=()))
     skipped = LessonResult("c", skipped="needs 2 schedulable nodes")

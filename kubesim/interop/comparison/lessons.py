@@ -89,7 +89,8 @@ class LessonComparison:
 
         with connect(self._request) as (access, options):
             self.replayed |= run_until_interrupted(replay)
-        self._progress("running the same in simulation")
+        if self._runs:
+            self._progress("running the same in simulation")
 
     def _save(self, name: str, recording: bytes) -> None:
         self._runs[name] += 1

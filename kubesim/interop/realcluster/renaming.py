@@ -19,7 +19,7 @@ from kubesim.api.errors import ForbiddenError
 from kubesim.api.image_names import normalised
 from kubesim.api.meta import field, with_fields
 from kubesim.api.quantity import milli
-from kubesim.api.resources import LEASES, NAMESPACES, Resource
+from kubesim.api.resources import LEASES, NAMESPACES, PERSISTENT_VOLUMES, Resource
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response, Transport, WatchEvent, WatchStream
@@ -130,7 +130,7 @@ class RenamedTransport:
 
     def shows(self, stored: Stored) -> bool:
         """Whether the scenario sees an object. The PersistentVolumes of other namespaces' claims are hidden."""
-        if stored.object.get("kind") != "PersistentVolume" or not self._namespace:
+        if stored.object.get("kind") != PERSISTENT_VOLUMES.kind or not self._namespace:
             return True
         return field(stored.object, "spec.claimRef.namespace") in (None, *self._namespaces.values())
 

@@ -20,14 +20,14 @@ TIMER = {"since": {"get": "deployment/web"}, "event": "its creation"}
 KNOWN = {**TIMER, "later": "10s", "because": "it polls"}
 
 
-def recording(ready_at, *, real, expect, start=10.0, created_after=1.0, replicas=2):
+def recording(ready_at, *, real, expect, start=10.0, created_after=1.0, replicas=2, changes=()):
     """A step that is planned at 10 s creates a Deployment. `ready_at` counts from its creation."""
 
     def change(time, verb, **status):
         obj = {"metadata": {"name": "web", "namespace": "default"}, "status": status}
         return {"t": time, "verb": verb, "kind": "Deployment", "namespace": "default", "name": "web", "object": obj}
 
-    lesson = {"expect": [expect], "stepTimes": [10], "until": 200}
+    lesson = {"expect": [expect], "stepTimes": [10], "until": 200, "changes": list(changes)}
     meta = {"seed": -1, "replay": {"cluster": "minikube"}} if real else {"seed": 1}
     rows = [
         {"t": 0, "meta": {**meta, "lesson": lesson}},
@@ -86,6 +86,12 @@ def test_an_expectation_that_either_side_violates_is_a_difference(real, simulate
     report = judged([recording(real, real=True, expect=expect)], [recording(simulated, real=False, expect=expect)])
     (row,) = report.expectations
     assert (report.status, row.a.is_met, row.b.is_met) == ("differs", real == 60, simulated == 60)
+
+
+@pytest.mark.parametrize(("real", "status"), [(10, "agrees"), (40, "differs"), (150, "differs")])
+def test_changed_runs_agree_if_both_violate_an_expectation_at_about_the_same_time(real, status) -> None:
+    given = {"expect": {"never": READY, "by": "100s"}, "changes": ["grace=20s"]}
+    assert judged([recording(real, real=True, **given)], [recording(5, real=False, **given)]).status == status
 
 
 def test_a_different_state_is_a_difference_although_all_expectations_are_met() -> None:

@@ -49,18 +49,23 @@ def test_a_fault_maps_to_node_operations_or_is_unsupported(
 def test_unrepaired_faults_are_undone_in_reverse_order() -> None:
     crash, restart = Operation(NODE, "crash", "a"), Operation(NODE, "restart", "a")
     assert undo_of([crash, restart]) == []
+    assert undo_of([Operation("static-pods", "write", "a")] * 2) == [Operation("static-pods", "remove", "a")]
     pause, partition = Operation(NODE, "pause", "b"), Operation(LINK, "partition", "c")
     assert undo_of([crash, pause, partition, crash]) == [
         Operation(LINK, "repair", "c"), Operation(NODE, "resume", "b"), restart,
     ]  # fmt: skip
 
 
-def static_pod_commands(on_node: str) -> dict[tuple[str, str], str]:
-    commands = {}
+def kubeadm_commands(on_node: str, quote: str) -> dict[tuple[str, str], str]:
+    verbs = {"crash": "stop", "stop": "stop", "restart": "start"}
+    commands = {("runtime", verb): f"{on_node} systemctl {word} containerd" for verb, word in verbs.items()}
     for name in ("scheduler", "controller-manager"):
         paths = [f"/etc/kubernetes/manifests/kube-{name}.yaml", f"/etc/kubernetes/kube-{name}.yaml.stopped"]
         commands[name, "crash"] = commands[name, "stop"] = f"{on_node} mv {paths[0]} {paths[1]}"
         commands[name, "restart"] = f"{on_node} mv {paths[1]} {paths[0]}"
+    file = "/etc/kubernetes/manifests/kubesim-replay"
+    commands["static-pods", "write"] = f"{on_node} sh -c {quote}echo e30= | base64 -d >{file}-0.json{quote}"
+    commands["static-pods", "remove"] = f"{on_node} sh -c {quote}rm -f {file}-*.json{quote}"
     return commands
 
 
@@ -74,7 +79,7 @@ EXPECTED = {
         (KUBELET, "crash"): "minikube ssh -p minikube -n m02 -- sudo systemctl stop kubelet",
         (KUBELET, "stop"): "minikube ssh -p minikube -n m02 -- sudo systemctl stop kubelet",
         (KUBELET, "restart"): "minikube ssh -p minikube -n m02 -- sudo systemctl start kubelet",
-        **static_pod_commands("minikube ssh -p minikube -n m02 -- sudo"),
+        **kubeadm_commands("minikube ssh -p minikube -n m02 -- sudo", "'"),
         (NODE, "pause"): "docker pause m02",
         (NODE, "resume"): "docker unpause m02",
     },
@@ -89,7 +94,7 @@ EXPECTED = {
         (KUBELET, "crash"): "docker exec m02 systemctl stop kubelet",
         (KUBELET, "stop"): "docker exec m02 systemctl stop kubelet",
         (KUBELET, "restart"): "docker exec m02 systemctl start kubelet",
-        **static_pod_commands("docker exec m02"),
+        **kubeadm_commands("docker exec m02", ""),
     },
     "k3d-lab": {
         (LINK, "partition"): "docker network disconnect k3d-lab m02",
@@ -111,7 +116,7 @@ def test_every_command_of_a_driver_is_one_that_its_program_documents(
 
     async def main(_: Simulation) -> None:
         for what, verb in expected:
-            for command in driver.commands(Operation(what, verb, "node-2"), "m02") or ():
+            for command in driver.commands(Operation(what, verb, "node-2"), "m02", base64="e30=", number="0") or ():
                 await run_command(command)
 
     run_in_wall_time(main)
@@ -213,7 +218,7 @@ def test_commands_from_a_driver_file_work_for_any_cluster(tmp_path: Path) -> Non
     [
         ("", "is not a driver file"),
         ("a: [", "line 2 is not valid YAML"),
-        ("nodes: {}", '"nodes" is unknown; a driver file has node, kubelet, link'),
+        ("nodes: {}", '"nodes" is unknown; a driver file has node, kubelet, runtime, link'),
         ("node: {explode: x}", 'node has no verb "explode"; valid verbs: crash, stop'),
         ("node: {crash: 5}", "node.crash: a command must be a string"),
         (

@@ -14,12 +14,22 @@ from kubesim.interop.realcluster.batch import Demand, next_to_start
 from kubesim.interop.realcluster.cluster_time import REPLAY_SKEW_MAX, skew_warning, version_of
 from kubesim.interop.realcluster.drivers import choose
 from kubesim.interop.realcluster.errors import RealClusterError
-from kubesim.interop.realcluster.fitting import RealNode, fit_cpu, node_map, real_nodes, simulated_counterpart
+from kubesim.interop.realcluster.fitting import (
+    RealNode,
+    fit_cpu,
+    node_map,
+    real_nodes,
+    seconds_until_start,
+    simulated_counterpart,
+    with_spec,
+)
 from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import missing_images, pull_error
 from kubesim.interop.realcluster.requirements import requirements_of
 from kubesim.interop.realcluster.session import describe_replay
+from kubesim.interop.realcluster.static_pods import StaticPod, mirror_names, why_impossible
 from kubesim.lessons.scenario import Loaded, library, load_scenario, run_scenario
+from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
 CONTROL_PLANE = "node-role.kubernetes.io/control-plane"
@@ -161,3 +171,36 @@ def test_lessons_run_together_only_if_they_do_not_disturb_each_other() -> None:
     assert next_to_start([alone], [free], 1250) is None
     assert next_to_start([free], [alone], 1250) is None
     assert next_to_start([alone], [], 1250) is alone
+
+
+def test_a_static_pod_is_on_both_sides_and_affects_the_whole_cluster() -> None:
+    found = plan("static-pod", minikube(2))
+    assert found.disrupts[0] == "before the first step: writing the static Pod gateway on node-1"
+    assert mirror_names(found.static_pods, found.nodes) == {"gateway-node-1": "gateway-minikube-m02"}
+    fitted = simulated_counterpart(lesson("static-pod"), describe_replay(found, {}, []))
+    assert fitted.scenario.spec.cluster.nodes[0].kubelet.static_pods == ["manifests/gateway.yaml"]
+
+
+def test_a_static_pod_needs_a_driver_that_writes_files_and_stays_in_the_namespace() -> None:
+    found = plan("static-pod", minikube(2), "k3d")
+    assert not found.static_pods
+    assert "the driver k3d cannot write files" in found.impossible[0]
+    foreign = StaticPod("node-1", {"metadata": {"name": "a", "namespace": "kube-system"}})
+    driver = choose("kind", Access("kind-a", "c", "u", "https://127.0.0.1:1"))
+    assert why_impossible(foreign, driver, found.nodes) == "it is outside the replay's namespace"
+
+
+@pytest.mark.parametrize(("runtime", "is_refused"), [("containerd://1.7.27", False), ("docker://28.1.1", True)])
+def test_only_containerd_is_stopped(runtime: str, is_refused: bool) -> None:
+    nodes = real_nodes([node(name, nodeInfo={"containerRuntimeVersion": runtime}) for name in "ab"], [])
+    assert ("--container-runtime=containerd" in "".join(plan("container-runtime-crash", nodes).lacks)) == is_refused
+
+
+@pytest.mark.parametrize("addons", ["[]", "[default-storageclass]"])
+async def test_a_replay_starts_at_the_same_point_of_a_cron_period_as_a_simulation(addons: str) -> None:
+    loaded = load_scenario(library()["cronjob-catch-up"], [f"cluster.addons={addons}"])
+    played = ScenarioRun(with_spec(loaded, steps=[], expect=[], until=0), lambda _: None)
+    async with played.cluster:
+        await played.play()
+        start = played.cluster.sim.clock.unix_seconds()
+    assert seconds_until_start(loaded.scenario.spec, start + 3600 - 7) == 7

@@ -22,6 +22,7 @@ ACCEPTED = {
         (rf"ssh -p {NODE} -n (?P<node>{NODE}) -- sudo systemctl stop kubelet", "stop"),
         (rf"ssh -p {NODE} -n (?P<node>{NODE}) -- sudo systemctl start kubelet", "start"),
         (rf"ssh -p {NODE} -n {NODE} -- sudo mv \S+ \S+", ""),
+        (rf"ssh -p {NODE} -n {NODE} -- sudo (systemctl (stop|start) containerd|sh -c '[^']+')", ""),
     ),
     "docker": (
         (rf"pause (?P<node>{NODE})", "stop"),
@@ -31,6 +32,7 @@ ACCEPTED = {
         (rf"exec (?P<node>{NODE}) systemctl stop kubelet", "stop"),
         (rf"exec (?P<node>{NODE}) systemctl start kubelet", "start"),
         (rf"exec {NODE} mv \S+ \S+", ""),
+        (rf"exec {NODE} (systemctl (stop|start) containerd|sh -c [^']+)", ""),
         (rf"network disconnect {NODE} (?P<node>{NODE})", "stop"),
         (rf"network connect {NODE} (?P<node>{NODE})", "start"),
     ),

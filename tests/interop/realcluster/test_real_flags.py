@@ -1,0 +1,68 @@
+"""The flags of a real cluster, and the command that creates a cluster with those of a scenario."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import pytest
+
+from kubesim.api.errors import ForbiddenError
+from kubesim.flags.table import FLAGS
+from kubesim.interop.realcluster.real_flags import KUBELET_FIELDS, fit_flags, flags_of_pod, read_flags
+
+GRACE = "controller-manager.node-monitor-grace-period"
+LEASE = "kubelet.nodeLeaseDurationSeconds"
+
+
+def manager(*options: str) -> list[tuple[str, str]]:
+    container = {"command": ["kube-controller-manager", "--leader-elect=false", *options]}
+    pod = {"metadata": {"labels": {"component": "kube-controller-manager"}}, "spec": {"containers": [container]}}
+    return list(flags_of_pod(pod).items())
+
+
+def test_the_command_has_the_missing_flag_and_keeps_the_others_of_the_scenario() -> None:
+    wanted = {GRACE: "20s", "controller-manager.node-monitor-period": "2s"}
+    assert fit_flags(wanted, manager("--node-monitor-period=2s"), 3).lacks == [
+        f"needs {GRACE}=20s (the cluster has 50s); create a cluster with `minikube start --nodes=3 "
+        f"--extra-config={GRACE}=20s --extra-config=controller-manager.node-monitor-period=2s`"
+    ]
+
+
+@pytest.mark.parametrize("option", ["--node-monitor-grace-period=2m0s", "--node-monitor-grace-period 120s"])
+def test_flags_are_compared_by_value(option: str) -> None:
+    assert fit_flags({GRACE: "2m"}, manager(*option.split()), 1) == ([], [])
+
+
+def test_a_changed_flag_of_the_cluster_is_refused_only_if_the_scenario_sets_it() -> None:
+    real = manager("--node-monitor-grace-period=20s")
+    assert f"--extra-config={GRACE}=50s" in fit_flags({GRACE: "50s"}, real, 1).lacks[0]
+    lacks, (warning,) = fit_flags({}, real, 1)
+    assert not lacks
+    assert f"--extra-config={GRACE}=50s" in warning
+
+
+def test_leader_election_counts_only_if_the_scenario_sets_it() -> None:
+    assert fit_flags({}, manager(), 1) == ([], [])
+    assert fit_flags({"controller-manager.leader-elect": "true"}, manager(), 1).lacks
+
+
+def test_a_flag_that_cannot_be_read_is_a_warning_unless_it_has_its_default() -> None:
+    assert fit_flags({GRACE: "50s"}, [], 1) == ([], [])
+    lacks, (warning,) = fit_flags({GRACE: "20s"}, [], 1)
+    assert not lacks
+    assert "could not be checked" in warning
+
+
+def test_every_flag_of_the_kubelet_has_a_field() -> None:
+    assert set(KUBELET_FIELDS) == {key for key, flag in FLAGS.items() if flag.component == "kubelet"}
+
+
+async def test_every_readable_kubelet_must_have_a_setting(cluster) -> None:
+    async def read(path: str) -> bytes:
+        if "/c/" in path:
+            raise ForbiddenError("nodes/proxy")
+        return b'{"kubeletconfig": {"nodeLeaseDurationSeconds": %d}}' % (40 if "/a/" in path else 20)
+
+    real = await read_flags(cluster.client, SimpleNamespace(read=read, patience=1), "abc")
+    (lack,) = fit_flags({LEASE: "20"}, real, 3).lacks
+    assert "`minikube start --nodes=3`, set `nodeLeaseDurationSeconds: 20` in each node's" in lack
