@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubesim.api.resources import PERSISTENT_VOLUMES
 from kubesim.client.client import Client
+from kubesim.cluster import ADMIN
 from kubesim.interop.realcluster.renaming import RenamedTransport
 from kubesim.interop.realcluster.storage import reclaim_volumes, storage_needed
 
@@ -29,7 +30,8 @@ async def test_only_a_volume_that_was_provisioned_for_the_replay_is_reclaimed(cl
 
 async def test_the_volumes_of_other_namespaces_are_hidden(cluster) -> None:
     await create_volumes(cluster.client)
-    renamed = Client(RenamedTransport(cluster.client.transport, {}, "run", "run", may_disrupt=False), "test")
+    transport = RenamedTransport(cluster.client.transport, {}, "run", "run", may_disrupt=False)
+    renamed = Client(transport, "test", credential=ADMIN)
     assert [each.name for each in (await renamed.list(PERSISTENT_VOLUMES)).items] == ["pvc-1", "static"]
 
 
