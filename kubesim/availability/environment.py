@@ -25,6 +25,7 @@ from kubesim.availability.nodes import ClusterShape, fit_nodes
 from kubesim.availability.prerequisites import PLACEHOLDER
 from kubesim.availability.webhooks import called_services
 from kubesim.availability.workloads import RESOURCES
+from kubesim.flags.extra_config import ExtraConfig
 from kubesim.history.scenario_writer import files_of, scenario_named, write_files
 from kubesim.kubectl.manifests import ManifestError
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
@@ -72,6 +73,7 @@ class Environment:
         releases: Sequence[Sequence[Object]] = (),
     ) -> None:
         self._source = cluster if isinstance(cluster, Loaded) else None
+        self.flags = ExtraConfig(self._source.scenario.spec.cluster.extra_config if self._source else None)
         self._directory = directory
         self._install_seconds = 0.0 if self._source is None else self._source.scenario.spec.until
         self._webhook_seconds = self._install_seconds

@@ -33,6 +33,7 @@ from kubesim.availability.workloads import (
 )
 from kubesim.cluster import SimCluster
 from kubesim.cluster.waiting import nanoseconds
+from kubesim.flags.delays import extra_delays
 from kubesim.history.decision_text import format_list, format_seconds
 from kubesim.why import ClusterHistory, why
 from kubesim.why.statement import Statement
@@ -254,7 +255,8 @@ class Inspector:
         if kind is not FindingKind.SINGLE_REPLICA and not fix.field.endswith(downtime_fixes.READINESS_PROBE):
             moment_ns = longest.start_ns
             if self._sequence[-1].kind in (DisruptionKind.CRASH, DisruptionKind.ZONE_LOSS):
-                moment_ns = min(moment_ns + nanoseconds(CRASH_NOTICED_SECONDS), longest.end_ns)
+                noticed_seconds = CRASH_NOTICED_SECONDS + extra_delays(self._cluster.extra_config).detection
+                moment_ns = min(moment_ns + nanoseconds(noticed_seconds), longest.end_ns)
             reasons = self._reasons(workload.resource, workload.key, moment_ns)
             cause += _texts([each for each in reasons if not each.rule.startswith(ROUTINE)])[: CAUSES_MAX - 1]
         start = self._run.now - (self._cluster.sim.clock.now_ns() - longest.start_ns) / 1e9

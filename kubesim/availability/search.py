@@ -17,7 +17,7 @@ from kubesim.availability.environment import Environment
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind, Report
 from kubesim.availability.placement import Placement, Signature, placement_of
 from kubesim.availability.selection import is_custom
-from kubesim.availability.trial import REPAIRS, Trial
+from kubesim.availability.trial import Trial, describe_repairs
 from kubesim.availability.untested import may_cause_pods
 from kubesim.sim import run
 
@@ -80,7 +80,7 @@ class Search:
             skipped=self._skipped,
             tolerated_seconds=self._tolerated_seconds,
             notes=list(dict.fromkeys([*self._environment.installation.notes, *self.application.notes, *self._notes])),
-            assumptions=[*self._environment.assumptions, REPAIRS],
+            assumptions=[*self._environment.assumptions, describe_repairs(self._environment.flags)],
             warnings=list(self.application.warnings),
             untested=list(self._environment.installation.untested),
         )

@@ -29,6 +29,8 @@ from kubesim.availability.workloads import (
     workload_of,
 )
 from kubesim.cluster import NotReachedError
+from kubesim.flags.delays import extra_delays
+from kubesim.flags.extra_config import ExtraConfig
 from kubesim.history.decision_text import format_list, format_seconds
 from kubesim.history.recording import Change
 from kubesim.kubectl.errors import FAILURES
@@ -39,12 +41,18 @@ JOB_SECONDS = 600  # Enough for Jobs that wait for each other because of a quota
 PROGRESS_DEADLINE_SECONDS = 600  # The default of a Deployment.
 UPGRADE_SECONDS = 30  # How long the upgrade of a drained node takes.
 CALM_SECONDS = 20  # More than one period of the HorizontalPodAutoscaler.
-REPAIRS = (
-    "Only one thing fails at a time. A node is back as soon as its Pods are replaced, and at the latest "
-    f"{format_seconds(CRASH_SECONDS)} after a crash or {format_seconds(CORDON_SECONDS)} after a drain. A node upgrade "
-    f"drains the next node after {format_seconds(UPGRADE_SECONDS)}."
-)
 PROBES = ("startupProbe", "readinessProbe")
+
+
+def describe_repairs(flags: ExtraConfig) -> str:
+    """The assumption about how long a disruption lasts."""
+    extra = extra_delays(flags)
+    crash = format_seconds(CRASH_SECONDS + extra.detection + extra.toleration)
+    return (
+        f"Only one thing fails at a time. A node is back as soon as its Pods are replaced, and at the latest {crash} "
+        f"after a crash or {format_seconds(CORDON_SECONDS)} after a drain. A node upgrade drains the next node after "
+        f"{format_seconds(UPGRADE_SECONDS)}."
+    )
 
 
 class Trial:
@@ -154,8 +162,11 @@ class Trial:
         await self.align()
         self.inspector.record({"say": f"{subject} powered off.", "fault": [{"crash": node} for node in nodes]})
         with crashed(self.cluster, nodes):
-            await self.cluster.run_for(CRASH_NOTICED_SECONDS)
-            findings = await self._wait_for_replacements(nodes, CRASH_SECONDS - CRASH_NOTICED_SECONDS)
+            extra = extra_delays(self.cluster.extra_config)
+            await self.cluster.run_for(CRASH_NOTICED_SECONDS + extra.detection)
+            findings = await self._wait_for_replacements(
+                nodes, CRASH_SECONDS - CRASH_NOTICED_SECONDS + extra.toleration
+            )
             await self.align()
             self.inspector.record({"say": f"{subject} powered on.", "fault": [{"restart": node} for node in nodes]})
         return findings
@@ -191,7 +202,8 @@ class Trial:
     async def recover(self, kind: FindingKind) -> list[Finding]:
         """Waits until all workloads are complete and stay so, or until none makes progress."""
         if await self._wait_while_progressing():
-            await self.cluster.run_for(CALM_SECONDS + self._longest_startup_seconds())
+            calm_seconds = CALM_SECONDS + extra_delays(self.cluster.extra_config).polling
+            await self.cluster.run_for(calm_seconds + self._longest_startup_seconds())
             await self._wait_while_progressing()
         incomplete = self._incomplete()
         self.is_complete = not incomplete

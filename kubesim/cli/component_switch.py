@@ -19,7 +19,7 @@ WITHOUT = {
     "controller-manager": "Pods are not replaced and Deployments are not rolled out.",
     "apiserver": "kubectl's connections are refused. Containers keep running.",
     "etcd": "Requests time out after 30 seconds. Containers keep running.",
-    "kubelet": "Its containers keep running. In 50 seconds the node is marked Ready=Unknown.",
+    "kubelet": "Its containers keep running. In {grace:g} seconds the node is marked Ready=Unknown.",
     "kube-proxy": "The Service rules on the node are no longer updated.",
     "container-runtime": "No container can be started on the node.",
 }
@@ -49,10 +49,11 @@ def stop(name: str, node: str, profile_name: str, home: Path) -> None:
       kubesim component stop kubelet node-2
     """
     profile = existing_profile(home, profile_name)
-    ask(profile, "POST", f"components/{name}/stop", {"node": node})
+    result = ask(profile, "POST", f"components/{name}/stop", {"node": node})
     if name == "apiserver":
         wait_for_port(profile, is_open=False)
     effect = WITHOUT_MEMBER if name == "etcd" and node else WITHOUT[name]
+    effect = effect.format(grace=result.get("grace_seconds", 50))  # An earlier release may still run the cluster.
     click.echo(f"{label(name, node)} is stopped. {effect}")
 
 
@@ -66,12 +67,14 @@ def start(name: str, node: str, profile_name: str, home: Path) -> None:
       kubesim component start scheduler
     """
     profile = existing_profile(home, profile_name)
-    ask(profile, "POST", f"components/{name}/start", {"node": node})
+    result = ask(profile, "POST", f"components/{name}/start", {"node": node})
     if name == "apiserver":
         wait_for_port(profile, is_open=True)
     click.echo(f"{label(name, node)} is running again")
-    if name in ("scheduler", "controller-manager"):
-        click.echo("It waits up to 15 seconds for the previous leader's Lease to expire before it starts working.")
+    if seconds := result.get("lease_seconds"):
+        click.echo(
+            f"It waits up to {seconds} seconds for the previous leader's Lease to expire before it starts working."
+        )
 
 
 def label(name: str, node: str) -> str:

@@ -17,6 +17,7 @@ from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.default_profile import print_minikube_notes
 from kubesim.cli.etcd_options import etcd_port_option
 from kubesim.cli.etcd_servers import check_etcd_servers, etcd_servers_options
+from kubesim.cli.extra_config import extra_config_option
 from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.minikube_commands import note_addon
@@ -236,6 +237,7 @@ def require_odd(_: click.Context, __: click.Parameter, members: int | None) -> i
     help="Annotate Pods with scheduling attempts, as kube-scheduler-simulator does (default: no).",
 )
 @minikube_options
+@extra_config_option
 @click.option(
     "--audit-log", metavar="FILE", type=click.Path(), help="Log every request to this file, one JSON line each."
 )
@@ -285,6 +287,7 @@ def start(
       kubesim start
       kubesim start -p lesson --nodes 5 --speed 10
       kubesim start --cpus 4 --memory 8g --addons metrics-server,ingress
+      kubesim start --extra-config=controller-manager.node-monitor-grace-period=20s
       kubectl get nodes
     """
     profile = Profile(home, profile_name)

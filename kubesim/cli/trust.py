@@ -10,6 +10,7 @@ import click
 
 from kubesim.api.consent import TRUSTED, Consent, is_inside
 from kubesim.cli.visible import visible
+from kubesim.flags.extra_config import notices_for
 from kubesim.lessons.scenario import Loaded, ScenarioError, find_scenario, load_scenario
 from kubesim.lessons.scenario.location import library_folder
 from kubesim.serve.profiles.home import home_of_environment
@@ -20,7 +21,11 @@ TRUSTED_LIST = "trusted-folders"  # A file in the data directory, with one direc
 def load_with_consent(name: str, overrides: Sequence[str] = (), *, refuses: bool = False) -> Loaded:
     """Loads a scenario by name or path. Raises ScenarioError if it is invalid, or if the user denies consent."""
     path = find_scenario(name)
-    return load_scenario(path, overrides, consent=consent_for(path, refuses=refuses))
+    loaded = load_scenario(path, overrides, consent=consent_for(path, refuses=refuses))
+    cluster = loaded.scenario.spec.cluster
+    for notice in notices_for(cluster.extra_config, cluster.etcd_members):
+        click.echo(f"Note: {visible(notice)}", err=True)
+    return loaded
 
 
 def consent_for(path: Path, *, refuses: bool = False) -> Consent:

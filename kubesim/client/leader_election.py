@@ -21,12 +21,10 @@ from kubesim.api.resources import LEASES
 from kubesim.api.stored import Object, Stored
 from kubesim.client.client import Client
 from kubesim.client.events import NORMAL, EventRecorder
+from kubesim.flags.configuration import JITTER_FACTOR, LeaderElectionConfiguration
 from kubesim.sim import Decision, Effect, Rule, Simulation, Tasks, as_heartbeat
 
-JITTER_FACTOR = 1.2
-LEASE_SECONDS = 15
-RENEW_DEADLINE_SECONDS = 10
-RETRY_SECONDS = 2
+DEFAULTS = LeaderElectionConfiguration()
 
 
 class LeaderElector:
@@ -40,9 +38,9 @@ class LeaderElector:
         name: str,
         identity: str,
         namespace: str = "kube-system",
-        lease_seconds: int = LEASE_SECONDS,
-        renew_deadline_seconds: float = RENEW_DEADLINE_SECONDS,
-        retry_seconds: float = RETRY_SECONDS,
+        lease_seconds: float = DEFAULTS.lease_duration,
+        renew_deadline_seconds: float = DEFAULTS.renew_deadline,
+        retry_seconds: float = DEFAULTS.retry_period,
         recorder: EventRecorder | None = None,
         releases: bool = False,
     ) -> None:
@@ -53,7 +51,7 @@ class LeaderElector:
         self._loop = sim.loop
         self._decisions = sim.decisions
         self._client = client
-        self._lease_seconds = lease_seconds
+        self._lease_seconds = int(lease_seconds)  # A Lease has whole seconds.
         self._renew_deadline_seconds = renew_deadline_seconds
         self._retry_seconds = retry_seconds
         self._recorder = recorder

@@ -6,8 +6,9 @@ component is running, and logs the component's events. Powering off the first no
 cluster with minikube's nodes.
 
 Once a manifest has been edited on the node, the dependency is reversed: the component runs only while its container
-does, and etcd starts from the snapshot that was restored into its data directory. Flags other than --data-dir are
-ignored, with a notice in the Pod's log and in the shell that edited them.
+does, and etcd starts from the snapshot that was restored into its data directory. A component starts with the
+simulated flags of its manifest, and fails if they are invalid. Other flags are ignored, with a notice in the Pod's log
+and in the shell that edited them.
 
 Upstream: cmd/kubeadm/app/phases/controlplane/manifests.go.
 """
@@ -15,7 +16,7 @@ Upstream: cmd/kubeadm/app/phases/controlplane/manifests.go.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import partial
 from typing import Any
 
@@ -32,6 +33,9 @@ from kubesim.cluster.sim_cluster import CONTROL_PLANE, SimCluster
 from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.environment import ContainerEnvironment, File, Programs
 from kubesim.etcd.balancer import Balancer
+from kubesim.flags.command_line import flag_error, key_of, with_command
+from kubesim.flags.extra_config import DEFAULTS, ExtraConfig, similar_flag
+from kubesim.flags.table import FLAGS
 from kubesim.kubelet import Kubelet, NodeConfig
 from kubesim.kubelet.node_files import MANIFEST_ERRORS, PKI, parse_manifest, static_manifests, written_manifests
 from kubesim.runtime import ContainerRuntime
@@ -55,8 +59,8 @@ HOST_PATHS = {
 }
 
 
-def manifests(node: NodeConfig) -> dict[str, Object]:
-    """Component → its manifest, with those of kubeadm's flags that tutorials read."""
+def manifests(node: NodeConfig, flags: ExtraConfig) -> dict[str, Object]:
+    """Component → its manifest, with those of kubeadm's flags that tutorials read, and the given ones."""
     address = node.internal_ip()
     etcd = f"""
         --advertise-client-urls=https://{address}:2379 --cert-file={PKI}/etcd/server.crt --client-cert-auth=true
@@ -78,11 +82,12 @@ def manifests(node: NodeConfig) -> dict[str, Object]:
     manager = f"""
         --allocate-node-cidrs=true --cluster-cidr={PODS_CIDR} --cluster-signing-cert-file={PKI}/ca.crt
         --cluster-signing-key-file={PKI}/ca.key --leader-elect=true --v=3"""
+    scheduler = "--leader-elect=true --v=3"
     return {
-        "etcd": _manifest("etcd", ETCD_VERSION, {"cpu": "100m", "memory": "100Mi"}, etcd),
-        "apiserver": _manifest("kube-apiserver", KUBERNETES_VERSION, {"cpu": "250m"}, apiserver),
-        "controller-manager": _manifest("kube-controller-manager", KUBERNETES_VERSION, {"cpu": "200m"}, manager),
-        "scheduler": _manifest("kube-scheduler", KUBERNETES_VERSION, {"cpu": "100m"}, "--leader-elect=true --v=3"),
+        "etcd": _manifest("etcd", ETCD_VERSION, {"cpu": "100m", "memory": "100Mi"}, etcd, flags),
+        "apiserver": _manifest("kube-apiserver", KUBERNETES_VERSION, {"cpu": "250m"}, apiserver, flags),
+        "controller-manager": _manifest("kube-controller-manager", KUBERNETES_VERSION, {"cpu": "200m"}, manager, flags),
+        "scheduler": _manifest("kube-scheduler", KUBERNETES_VERSION, {"cpu": "100m"}, scheduler, flags),
     }
 
 
@@ -90,31 +95,55 @@ def flag_notices(node: NodeConfig, runtime: ContainerRuntime) -> dict[str, str]:
     """A notice for each component whose manifest on the node has edited flags that have no effect, by its name."""
     originals = {each["metadata"]["name"]: each for each in node.configuration.static_pods}
     notices = {}
-    for content in filter(None, written_manifests(runtime).values()):
-        try:
-            pod = parse_manifest(content)
-        except MANIFEST_ERRORS:
-            continue  # The kubelet reports it.
-        name = pod["metadata"]["name"]
-        if name not in HOST_PATHS or name not in originals:
+    for name, pod in edited_manifests(runtime).items():
+        if name not in originals:
             continue
         old, new = _flags(originals[name]), _flags(pod)
-        changed = {flag for flag in old | new if old.get(flag) != new.get(flag)}
+        changed = {flag for flag in old | new if old.get(flag) != new.get(flag) and key_of(name, flag) not in FLAGS}
         if name == "etcd":
             directory = data_directory(pod)
             changed.discard("--data-dir")
             if directory != ETCD_DATA and _database(runtime, directory) is None:
                 changed.add("--data-dir (it has no restored snapshot)")
         if changed:
-            flags = ", ".join(sorted(changed))
-            notices[name] = f"kubesim: the flags of {name} are not simulated; these changes have no effect: {flags}.\n"
+            flags = ", ".join(_with_suggestion(name, flag) for flag in sorted(changed))
+            notices[name] = f"kubesim: these flags of {name} are not simulated, so changes have no effect: {flags}.\n"
     return notices
 
 
-def _flags(pod: Mapping[str, Any]) -> dict[str, str]:
+def _with_suggestion(program: str, option: str) -> str:
+    similar = similar_flag(key_of(program, option))
+    if similar is None or similar != key_of(program, FLAGS[similar].name):
+        return option
+    return f"{option} (did you mean --{FLAGS[similar].name}?)"
+
+
+def edited_manifests(runtime: ContainerRuntime) -> dict[str, Object]:
+    """The manifests of components that were written on the node, by the name of the Pod."""
+    found = {}
+    for content in filter(None, written_manifests(runtime).values()):
+        try:
+            pod = parse_manifest(content)
+        except MANIFEST_ERRORS:
+            continue  # The kubelet reports it.
+        if pod["metadata"]["name"] in HOST_PATHS:
+            found[pod["metadata"]["name"]] = pod
+    return found
+
+
+def manifest_error(runtime: ContainerRuntime, program: str) -> str:
+    """The error with which a component exits because of the flags in its edited manifest; "" if there is none."""
+    pod = edited_manifests(runtime).get(program)
+    return "" if pod is None else flag_error(program, _words(pod))
+
+
+def _words(pod: Mapping[str, Any]) -> list[str]:
     container = pod["spec"]["containers"][0]
-    words = (*(container.get("command") or ()), *(container.get("args") or ()))
-    return dict(word.partition("=")[::2] for word in map(str, words) if word.startswith("-"))
+    return [str(word) for word in (*(container.get("command") or ()), *(container.get("args") or ()))]
+
+
+def _flags(pod: Mapping[str, Any]) -> dict[str, str]:
+    return dict(word.partition("=")[::2] for word in _words(pod) if word.startswith("-"))
 
 
 def _database(runtime: ContainerRuntime, directory: str) -> File | None:
@@ -123,11 +152,13 @@ def _database(runtime: ContainerRuntime, directory: str) -> File | None:
     return runtime.written_files.get(f"{directory.strip('/')}/{DATABASE}")
 
 
-def _manifest(name: str, version: str, requests: Mapping[str, str], flags: str) -> Object:
+def _manifest(name: str, version: str, requests: Mapping[str, str], usual: str, flags: ExtraConfig) -> Object:
+    options = dict(word.split("=", 1) for word in usual.split())
+    options |= {f"--{flag}": text for flag, text in flags.of(name.removeprefix("kube-")).items()}
     container = {
         "name": name,
         "image": f"registry.k8s.io/{name}:{version}",
-        "command": [name, *flags.split()],
+        "command": [name, *(f"{option}={options[option]}" for option in sorted(options))],
         "resources": {"requests": dict(requests)},
         "volumeMounts": [
             {"name": volume, "mountPath": path, **({} if name == "etcd" else {"readOnly": True})}
@@ -155,15 +186,17 @@ class ControlPlanePods:
     With `needs_node`, the components stop and start with that node.
     """
 
-    def __init__(self, node: NodeConfig, *, needs_node: bool = False) -> None:
+    def __init__(self, node: NodeConfig, flags: ExtraConfig = DEFAULTS, *, needs_node: bool = False) -> None:
         self._needs_node = needs_node
-        self._manifests = manifests(node)
+        self._manifests = manifests(node, flags)
         self._folder = list(self._manifests.values())
         images = [each["spec"]["containers"][0]["image"] for each in self._folder]
         configuration = msgspec.structs.replace(node.configuration, static_pods=self._folder)
         self.node = msgspec.structs.replace(node, configuration=configuration, images=(*node.images, *images))
         self._cluster: SimCluster | None = None
         self.restored_directory = ""  # The directory that etcd was last restored from.
+        self.is_booting = False  # A cluster cannot boot without etcd and the API server, so they fail only afterwards.
+        self._has_etcd_failed = False
         self._noticed: dict[str, str] = {}  # By component: the last container whose log got a notice.
         self._restoring: asyncio.Task[None] | None = None
 
@@ -204,8 +237,34 @@ class ControlPlanePods:
         runtime = cluster.runtimes[self.node.name]
         running = {each.name for uid in runtime.pods() for each in runtime.pod_status(uid).running()}
         for process in self.edited():
-            if f"kube-{process}" not in running and process in cluster.faults.targets():
+            runs = f"kube-{process}" in running and not manifest_error(runtime, f"kube-{process}")
+            if not runs and process in cluster.faults.targets():
                 cluster.faults.crash(process)
+        if manifest_error(runtime, "etcd"):
+            self._switch_etcd(cluster, has_failed=True)
+
+    def apply_edited_flags(self, programs: Iterable[str] = HOST_PATHS) -> None:
+        """Gives the cluster the flags in the manifests of these components, if they were edited and are valid."""
+        cluster = self._cluster
+        assert cluster is not None, "it is followed"
+        for program, pod in edited_manifests(cluster.runtimes[self.node.name]).items():
+            if program in programs and not flag_error(program, _words(pod)):
+                cluster.set_flags(with_command(cluster.extra_config, program, _words(pod)))
+        if isinstance(cluster.etcd, Balancer):
+            cluster.etcd.cluster.reconfigure(cluster.extra_config.etcd)
+
+    def _switch_etcd(self, cluster: SimCluster, *, has_failed: bool) -> None:
+        """Stops etcd because of an invalid flag, or starts it again."""
+        if has_failed == self._has_etcd_failed:
+            return
+        self._has_etcd_failed = has_failed
+        if isinstance(cluster.etcd, Balancer):
+            for member in cluster.etcd.cluster.processes():
+                (cluster.faults.crash if has_failed else cluster.faults.restart)(member.name)
+        else:
+            network = cluster.sim.network
+            cluster.sim.trace.emit("fault", verb="crash" if has_failed else "restart", name=cluster.etcd.name)
+            (network.take_down if has_failed else network.bring_up)(cluster.etcd.name)
 
     async def _shut_down(self, cluster: SimCluster) -> None:
         for process in reversed(_processes(cluster)):
@@ -220,7 +279,7 @@ class ControlPlanePods:
 
     def _power_on(self, cluster: SimCluster) -> None:
         stay_off = (*self.removed(), *self.edited())
-        if "etcd" not in stay_off:
+        if "etcd" not in stay_off and not self._has_etcd_failed:
             cluster.sim.network.bring_up(cluster.etcd.name)
         for process in _processes(cluster):
             if not process.is_running and process.name not in stay_off:
@@ -254,10 +313,16 @@ class ControlPlanePods:
         ):
             return
         process = container.name.removeprefix("kube-")
-        runs = container.state is ContainerState.RUNNING
+        is_invalid = bool(manifest_error(cluster.runtimes[self.node.name], container.name))
+        if is_invalid and self.is_booting:
+            return
+        runs = container.state is ContainerState.RUNNING and not is_invalid
         if runs:
+            self.apply_edited_flags([container.name])
             self._log_flag_notice(cluster, container)
         if process == "etcd":
+            if runs or is_invalid:
+                self._switch_etcd(cluster, has_failed=is_invalid)
             if runs:
                 self._restore_etcd(cluster)
         elif process in cluster.faults.targets() and runs == cluster.sim.network.is_down(process):

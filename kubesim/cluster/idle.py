@@ -8,12 +8,13 @@ from contextlib import ExitStack
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS
 from kubesim.api.stored import Object
 from kubesim.cluster.apiservers import ApiServers
+from kubesim.flags.history import flags_at
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.processes import next_usage_change_ns
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 
 HEARTBEAT_RESOURCES = frozenset({"leases", "nodes/status", "nodes/*", "*/status", "*", "*/*"})
-METRICS_LAG_NS = 35 * NANOSECONDS_PER_SECOND  # Until a scrape and the next sync of an HPA have seen a change.
+SCRAPE_LAG_SECONDS = 20  # Until a scrape has seen a change.
 
 
 def restrict_skips(
@@ -29,16 +30,20 @@ def restrict_skips(
     }
     for subject, condition in conditions.items():
         withdrawals.callback(idle.prevent_skips(condition, subject=subject))
-    withdrawals.callback(idle.limit_skips(lambda: next_metrics_change_ns(apiservers, runtimes, sim.loop.now_ns)))
+    withdrawals.callback(idle.limit_skips(lambda: next_metrics_change_ns(sim, apiservers, runtimes)))
     return withdrawals.close
 
 
-def next_metrics_change_ns(apiservers: ApiServers, runtimes: Mapping[str, ContainerRuntime], now_ns: int) -> int | None:
+def next_metrics_change_ns(
+    sim: Simulation, apiservers: ApiServers, runtimes: Mapping[str, ContainerRuntime]
+) -> int | None:
     """The first change of a container's usage that a HorizontalPodAutoscaler may not have seen yet."""
     if not any(server.all_latest(HORIZONTAL_POD_AUTOSCALERS) for server in apiservers.servers()):
         return None
+    hpa = flags_at(sim.trace.flag_changes, sim.loop.now_ns).controller_manager.hpa
+    seen_ns = sim.loop.now_ns - round((SCRAPE_LAG_SECONDS + hpa.sync_period) * NANOSECONDS_PER_SECOND)
     pods = (runtime.pod_status(uid) for runtime in runtimes.values() for uid in runtime.pods())
-    changes = (next_usage_change_ns(each, now_ns - METRICS_LAG_NS) for pod in pods for each in pod.running())
+    changes = (next_usage_change_ns(each, seen_ns) for pod in pods for each in pod.running())
     return min((change_ns for change_ns in changes if change_ns is not None), default=None)
 
 

@@ -13,12 +13,15 @@ separate host for its kubelet and container runtime, and so does each member of 
 from __future__ import annotations
 
 import asyncio
+import warnings
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Protocol, Self, TypeVar
+
+from msgspec.structs import replace
 
 from kubesim.api.conditions import is_ready
 from kubesim.api.extension import METRICS_SERVER
@@ -40,10 +43,11 @@ from kubesim.cluster.apiservers import APISERVER, ApiServers
 from kubesim.cluster.disabled import checked_names
 from kubesim.cluster.idle import restrict_skips
 from kubesim.cluster.reader import ClusterReader
-from kubesim.cluster.waiting import STALLED_SECONDS, Waiter
+from kubesim.cluster.waiting import STALLED_SECONDS, Waiter, nanoseconds
 from kubesim.controllers import ALL_CONTROLLERS, ALLOCATING_CONTROLLERS, ControllerManager
 from kubesim.etcd.balancer import Etcd, make_etcd
-from kubesim.flags.extra_config import ExtraConfig
+from kubesim.flags.delays import extra_delays
+from kubesim.flags.extra_config import ExtraConfig, notices_for
 from kubesim.kubectl import Kubectl
 from kubesim.kubelet import Kubelet, NodeConfig, default_nodes
 from kubesim.proxy import PodNetwork, ProxyConfig
@@ -88,7 +92,8 @@ class SimCluster(ClusterReader):
         apiservers: The number of API servers. With more than one, each has a separate host behind a load balancer.
         rate_limits: Whether the controllers and the scheduler apply their real client-side rate limits to all requests.
         extra_config: Flags of the components, as for `kubesim start --extra-config`:
-            `{"controller-manager.node-monitor-grace-period": "20s"}`. An invalid value raises ValueError.
+            `{"controller-manager.node-monitor-grace-period": "20s"}`. An invalid value raises ValueError,
+            and a flag without an effect causes a warning.
 
     Attributes:
         kubectl: The built-in kubectl, authenticated as the cluster administrator.
@@ -120,13 +125,13 @@ class SimCluster(ClusterReader):
         etcd: Callable[[Simulation, str], Etcd] | None = None,
         apiservers: int = 1,
         rate_limits: bool = False,
-        extra_config: Mapping[str, object] | None = None,
+        extra_config: Mapping[str, object] | ExtraConfig | None = None,
     ) -> None:
-        self.extra_config = ExtraConfig(extra_config)  # Each component reads it when it starts.
         self.sim = Simulation(seed, epoch=epoch, chance=chance)
+        self.set_flags(_checked_flags(extra_config, etcd_members))
         self.faults = self.sim.faults
         self.behavior = behavior
-        self.nodes = default_nodes(nodes) if isinstance(nodes, int) else tuple(nodes)
+        self.nodes = tuple(map(self._with_flags, default_nodes(nodes) if isinstance(nodes, int) else nodes))
         self.without = without = checked_names(without, self.nodes)
         self._writes_policy = writes_policy
         self._rate_limits = rate_limits
@@ -149,7 +154,9 @@ class SimCluster(ClusterReader):
         self.pod_network = PodNetwork(self.sim, proxies, policies, proxy, self.trust)
         self.runtimes: dict[str, ContainerRuntime] = {}  # By node; they outlive their kubelets.
         source = APISERVER if apiservers == 1 else ""  # Several API servers have no common source endpoint.
-        self.etcd = make_etcd(self.sim, etcd_members, source) if etcd is None else etcd(self.sim, source)
+        self.etcd = (
+            etcd(self.sim, source) if etcd else make_etcd(self.sim, etcd_members, source, self.extra_config.etcd)
+        )
         self._build_control_plane(without)
         for node in self.nodes:
             self._build_node(node)
@@ -226,6 +233,7 @@ class SimCluster(ClusterReader):
     def add_node(self, node: NodeConfig) -> None:
         """Adds the node that `node` configures and powers it on. Its kubelet registers the Node object."""
         assert node.name not in self.faults.hosts, "host names are unique"
+        node = self._with_flags(node)
         self._build_node(node)
         self.nodes = (*self.nodes, node)
         self.faults.hosts[node.name].start()
@@ -263,7 +271,8 @@ class SimCluster(ClusterReader):
         Args:
             holds: The condition. It is called after every change to an object.
             timeout_seconds: The maximum virtual time to wait.
-            stalled_seconds: The maximum virtual time without any write other than heartbeats.
+            stalled_seconds: The maximum virtual time without any write other than heartbeats. Flags that slow the
+                components down extend it.
             what: A description of the condition, for error messages.
             needs_heartbeats: Whether the condition may depend on the clock or on Leases. If not, idle time is skipped.
 
@@ -271,6 +280,7 @@ class SimCluster(ClusterReader):
             NotReachedError: `timeout_seconds` have passed.
             StalledError: The cluster was idle for `stalled_seconds`, and no component waits for a deadline.
         """
+        stalled_seconds += sum(extra_delays(self.extra_config))
         limits = {"timeout_seconds": timeout_seconds, "stalled_seconds": stalled_seconds}
         await self._waiter.run_until(holds, what=what, needs_heartbeats=needs_heartbeats, **limits)
 
@@ -347,6 +357,12 @@ class SimCluster(ClusterReader):
         machine.processes[name].start()
         self._added[name] = None
 
+    def set_flags(self, flags: ExtraConfig) -> None:
+        """Replaces the `flags` with which the API servers, the controller manager and the scheduler start next."""
+        self.extra_config = flags
+        self.sim.trace.note_flags(flags.flags)
+        self.sim.loop.idle.allow_heartbeat_interval(nanoseconds(flags.kubelet.overdue_seconds))
+
     def running(self, name: str) -> Component | None:
         """The component that runs in the process `name`, or None if the process is stopped."""
         process = self.faults.find(name)
@@ -412,16 +428,15 @@ class SimCluster(ClusterReader):
             make = partial(manager, trust=self.trust, check_policy=self._check_policy)
             self._install(host, "controller-manager", lambda: make(config=self.extra_config.controller_manager))
         if "scheduler" not in without:
-            scheduler = ClientCertificate("system:kube-scheduler")
-            self._install(
-                host,
-                "scheduler",
-                lambda: Scheduler(
-                    sim,
-                    self.client_for("scheduler", scheduler, field_manager="kube-scheduler", is_built_in=True),
-                    config=self.scheduler_configuration,
-                ),
-            )
+            self._install(host, "scheduler", partial(self._make_scheduler, sim))
+
+    def _make_scheduler(self, sim: Simulation) -> Scheduler:
+        credential = ClientCertificate("system:kube-scheduler")
+        client = self.client_for("scheduler", credential, field_manager="kube-scheduler", is_built_in=True)
+        election = self.extra_config.scheduler
+        elects = self.scheduler_configuration.leader_elect and election.leader_elect
+        config = replace(self.scheduler_configuration, leader_elect=elects, election=election)
+        return Scheduler(sim, client, config=config)
 
     def _make_apiserver(self, sim: Simulation, etcd: Etcd, name: str) -> ApiServer:
         return ApiServer(
@@ -461,6 +476,9 @@ class SimCluster(ClusterReader):
             field_manager="kube-controller-manager",
             is_built_in=True,
         )
+
+    def _with_flags(self, node: NodeConfig) -> NodeConfig:
+        return replace(node, configuration=replace(node.configuration, heartbeats=self.extra_config.kubelet))
 
     def _build_node(self, node: NodeConfig) -> None:
         host = self.sim.add_host(node.name, node.internal_ip())
@@ -515,6 +533,15 @@ class SimCluster(ClusterReader):
             or not self._has_kubelet(node.name)
             for node in reversed(self.nodes)
         )
+
+
+def _checked_flags(given: Mapping[str, object] | ExtraConfig | None, etcd_members: int) -> ExtraConfig:
+    if isinstance(given, ExtraConfig):
+        return given  # The caller shows its notices.
+    flags = ExtraConfig(given)
+    for notice in notices_for(flags.flags, etcd_members):
+        warnings.warn(notice, stacklevel=3)
+    return flags
 
 
 class Component(Protocol):

@@ -37,6 +37,7 @@ from kubesim.containers.program import ENDS, MOMENT_SECONDS
 from kubesim.containers.sigterm import with_sigterm_handling
 from kubesim.containers.start_errors import start_error, unmet_requirement
 from kubesim.containers.workload import Workload
+from kubesim.flags.command_line import PROGRAMS, flag_error
 
 BEHAVIOUR_ANNOTATION = "kubesim.dev/behavior"
 JAVA_OWN_BYTES = 120 << 20  # The non-heap memory of a Java server.
@@ -181,6 +182,9 @@ def behaviour_of(
     """The behaviour of a container for which none is configured."""
     if error := start_error(spec, main, context):
         return Behaviour(start_error=error)
+    has_variables = bool(spec.env or spec.env_from)  # They can set or complete flags, and are not evaluated here.
+    if main.name in PROGRAMS and not has_variables and (error := flag_error(main.name, main.words)):
+        return Behaviour(run_seconds=0.3, exit_code=1, log=(LogLine(f"Error: {error}", stream=2),))
     known = main.known
     behaviour = profile.of_main(main, context)
     if spec.stdin and (

@@ -143,7 +143,7 @@ class ControllerManager:
             self._client,
             name=NAME,
             identity=self._identity,
-            lease_seconds=int(election.lease_duration),
+            lease_seconds=election.lease_duration,
             renew_deadline_seconds=election.renew_deadline,
             retry_seconds=election.retry_period,
             recorder=recorder,

@@ -37,6 +37,7 @@ from kubesim.etcd.messages import (
 )
 from kubesim.etcd.snapshot import StoreState, install, state_of
 from kubesim.etcd.store import MvccStore
+from kubesim.flags.configuration import EtcdConfiguration
 from kubesim.sim import Simulation
 
 if TYPE_CHECKING:
@@ -167,13 +168,13 @@ class Balancer(EtcdClient):
 Etcd = Member | Balancer  # What an API server connects to: a single member or a cluster.
 
 
-def make_etcd(sim: Simulation, members: int, source: str) -> Etcd:
+def make_etcd(sim: Simulation, members: int, source: str, config: EtcdConfiguration | None = None) -> Etcd:
     """Creates an etcd with this number of members. `source` is the network endpoint of its clients."""
     if members == 1:
         return Member(sim, source=source)
     from kubesim.etcd.cluster import Cluster  # Imported late: most simulations do not need Raft.
 
-    return Balancer(sim, Cluster(sim, members))
+    return Balancer(sim, Cluster(sim, members, config))
 
 
 def current_state(etcd: Etcd) -> StoreState:

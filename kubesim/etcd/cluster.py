@@ -1,8 +1,8 @@
 """A multi-member etcd cluster. Each member runs on a separate simulated machine, so it can fail independently.
 
 Three members tolerate one failure, and five tolerate two. Raft's clock (heartbeats and election timeouts, in ticks of
-100 ms) runs only while it can matter: from a fault of a member or a link until all members follow one leader again and
-have its whole log. The rest of the time the cluster is quiesced, and sends messages only for client requests.
+the heartbeat interval) runs only while it can matter: from a fault of a member or a link until all members follow one
+leader again and have its whole log. Otherwise the cluster is quiesced, and sends messages only for client requests.
 
 The machines are named `etcd-0`, `etcd-1` and so on. Each runs the process `etcd/NAME`, which writes to `disk/NAME`. A
 member with a corrupt disk does not start. A member with a wiped disk has lost its term and vote, so it must rejoin
@@ -37,9 +37,9 @@ from kubesim.etcd.snapshot import StoreState, state_of
 from kubesim.etcd.state_machine import StateMachine
 from kubesim.etcd.storage import Storage
 from kubesim.etcd.store import MvccStore
+from kubesim.flags.configuration import EtcdConfiguration
 from kubesim.sim import Decision, Effect, Process, Rule, Simulation, next_turn
 
-TICK_SECONDS = 0.1  # --heartbeat-interval; an election timeout is ten of them.
 REPLACE_RETRY_SECONDS = 1.0
 REPLACE_TRIES_MAX = 3600
 FIRST_ADDRESS = 200  # Members get the addresses after 192.168.49.200, clear of the nodes.
@@ -86,7 +86,8 @@ DISARMED = Rule(
 class Cluster:
     """Runs the members, owns their disks and carries Raft messages between them."""
 
-    def __init__(self, sim: Simulation, size: int) -> None:
+    def __init__(self, sim: Simulation, size: int, config: EtcdConfiguration | None = None) -> None:
+        self.config = config or EtcdConfiguration()
         self._sim = sim
         self._network = sim.network
         self.names = tuple(f"etcd-{number}" for number in range(size))
@@ -110,7 +111,7 @@ class Cluster:
             host.add(f"disk/{name}", wait_forever)
             self._processes[name] = host.add(f"etcd/{name}", self._process_main(name))
         sim.network.subscribe(self.wake)
-        self._tracer = MemberTracer(sim, self.disks, self.replicas, TICK_SECONDS)
+        self._tracer = MemberTracer(sim, self.disks, self.replicas, self.config.tick_seconds)
         sim.network.subscribe(self._tracer.on_change)
         self._messages = MessageTracer(sim.trace, self.name_of)
 
@@ -241,10 +242,21 @@ class Cluster:
 
     # -- Raft ticks -------------------------------------------------------------------------------------
 
+    def reconfigure(self, config: EtcdConfiguration) -> None:
+        """Changes the timing. The running members restart with it."""
+        if config == self.config:
+            return
+        self.config = config
+        self._tracer.tick_seconds = config.tick_seconds
+        for process in self._processes.values():
+            if process.is_running:
+                process.crash()
+                process.start()
+
     def wake(self) -> None:
         """Starts Raft's ticks after a possible fault. They stop when the cluster is quiesced again."""
         if self._ticking is None and self.replicas:
-            self._ticking = self._sim.loop.call_later(TICK_SECONDS, self._tick)
+            self._ticking = self._sim.loop.call_later(self.config.tick_seconds, self._tick)
 
     def _tick(self) -> None:
         self._ticking = None

@@ -41,7 +41,7 @@ class MemberTracer:
         self._sim = sim
         self._disks = disks
         self._replicas = replicas
-        self._tick_seconds = tick_seconds
+        self.tick_seconds = tick_seconds
         self.is_ticking = False  # Some members have had the current tick, and others not yet.
         self._last: tuple[list[Fields], bool] | None = None
         self._leaders: list[tuple[int, int]] = []
@@ -107,7 +107,7 @@ class MemberTracer:
         return fields | {key: value for key, value in optional.items() if value}
 
     def _seconds(self, ticks: int) -> float:
-        return round(ticks * self._tick_seconds, 3)
+        return round(ticks * self.tick_seconds, 3)
 
 
 def _is_timing_out(replica: Replica) -> bool:

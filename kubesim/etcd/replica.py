@@ -30,14 +30,14 @@ from kubesim.etcd.messages import (
 from kubesim.etcd.raft import Config, Entry, EntryType, Message, ProposalDroppedError, Raft, Ready, Role, Snapshot
 from kubesim.etcd.replica_disk import ReplicaDisk
 from kubesim.etcd.snapshot import StoreState, install, state_of
+from kubesim.flags.configuration import EtcdConfiguration
 from kubesim.sim import Decision, Simulation, Tasks
 
-REQUEST_TIMEOUT_SECONDS = 7.0  # Five seconds and two election timeouts; upstream: ServerConfig.ReqTimeout.
+REQUEST_SECONDS = 5.0  # A request times out after this and two election timeouts; upstream: ServerConfig.ReqTimeout.
 READ_RETRY_SECONDS = 0.5  # A ReadIndex request is sent again after this long without a response.
 RETRY_SECONDS = 1.0
 ENTRIES_KEPT = 5000  # --snapshot-catchup-entries
-TICKS_WITHOUT_LEADER_MAX = 30
-ELECTION_SECONDS = 2.0  # Two election timeouts: how long before an election the old leader may have failed.
+TIMEOUTS_WITHOUT_LEADER_MAX = 3
 
 
 class Proposal(NamedTuple):
@@ -51,6 +51,7 @@ class Proposal(NamedTuple):
 class Peers(Protocol):
     """A member's interface to its cluster: `kubesim.etcd.cluster.Cluster`."""
 
+    config: EtcdConfiguration
     is_full: bool  # The real disk has no space for another write.
 
     @property
@@ -108,7 +109,9 @@ class Replica(Member):
         self._disk = disk
         self._disk_name = name.replace("etcd/", "disk/")
         random = sim.chance.stream(f"{name}/raft")
-        config = Config(disk.number, random.randrange, name_of=peers.name_of)
+        config = Config(disk.number, random.randrange, peers.config.election_ticks, name_of=peers.name_of)
+        # How long before an election the old leader may have failed.
+        self._election_seconds = 2 * peers.config.election_seconds
         self.raft = Raft(config, disk.snapshot, disk.entries, disk.hard_state)
         # The last request ID. It starts at a random value so that IDs are not reused after a restart.
         self._last_request_id = random.getrandbits(LEASE_ID_BITS)
@@ -116,7 +119,7 @@ class Replica(Member):
         self._reads: list[tuple[int, int]] = []  # Reads that wait for an index to be applied: (index, request ID).
         self._leader_changed: asyncio.Future[None] = sim.loop.create_future()
         self._leader = 0
-        self._elected_at = -ELECTION_SECONDS
+        self._elected_at = -self._election_seconds
         self._pending_ready: Ready | None = None  # A Ready that is waiting for a slow or full disk.
         self.is_processing = False
         self._ticks_without_leader = 0
@@ -140,7 +143,7 @@ class Replica(Member):
         self.raft.tick()
         self.process_ready()
         self._ticks_without_leader = 0 if self.raft.leader else self._ticks_without_leader + 1
-        if self._ticks_without_leader == TICKS_WITHOUT_LEADER_MAX:
+        if self._ticks_without_leader == TIMEOUTS_WITHOUT_LEADER_MAX * self.raft.config.election_tick:
             self.cancel_watches()
 
     def crash(self) -> None:
@@ -304,7 +307,7 @@ class Replica(Member):
         try:
             is_submitted = self._try_submit(submit, number)
             if not result.done():  # On a healthy cluster the result is already there.
-                async with asyncio.timeout(REQUEST_TIMEOUT_SECONDS):
+                async with asyncio.timeout(REQUEST_SECONDS + self._election_seconds):
                     while not is_submitted or (idempotent and not await self._wait_for_read(result)):
                         if not is_submitted:
                             await asyncio.shield(self._leader_changed)
@@ -312,7 +315,7 @@ class Replica(Member):
                     await result
             return result.result()
         except TimeoutError:
-            is_leader_lost = self._elected_at - ELECTION_SECONDS < started_at < self._elected_at
+            is_leader_lost = self._elected_at - self._election_seconds < started_at < self._elected_at
             raise (LeaderFailedError if is_leader_lost else RequestTimedOutError) from None
         finally:
             del self._pending_requests[number]

@@ -10,6 +10,7 @@ import msgspec
 
 JITTER_FACTOR = 1.2  # A candidate for leader adds up to this many retry periods to its wait.
 RENEW_FRACTION = 0.25  # A kubelet renews its Lease after this part of the Lease's duration.
+OVERDUE_INTERVALS = 1.2  # A heartbeat is overdue after this many renewal intervals, which allows for jitter.
 ELECTION_MS_MAX = 50_000
 
 
@@ -86,6 +87,11 @@ class HeartbeatConfiguration(msgspec.Struct, frozen=True):
         """The time between two renewals of a node's Lease, without jitter."""
         return self.lease_duration_seconds * RENEW_FRACTION
 
+    @property
+    def overdue_seconds(self) -> float:
+        """The time within which a healthy kubelet has certainly renewed its Lease."""
+        return self.renew_seconds * OVERDUE_INTERVALS
+
 
 class EtcdConfiguration(msgspec.Struct, frozen=True):
     """The timing of Raft, which is the same for all members."""
@@ -113,3 +119,8 @@ class EtcdConfiguration(msgspec.Struct, frozen=True):
     def election_ticks(self) -> int:
         """The election timeout in whole ticks."""
         return self.election_ms // self.heartbeat_ms
+
+    @property
+    def election_seconds(self) -> float:
+        """The election timeout, rounded down to whole ticks."""
+        return self.election_ticks * self.heartbeat_ms / 1000

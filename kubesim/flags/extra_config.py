@@ -70,13 +70,16 @@ class ExtraConfig:
         prefix = f"{component}."
         return {key.removeprefix(prefix): text for key, text in self.flags.items() if key.startswith(prefix)}
 
-    def notices(self) -> list[str]:
-        """A sentence for each flag that has no effect."""
-        return [
-            f"the flag {key} is not simulated and has no effect; {_advice(key)}"
-            for key in self.flags
-            if key not in FLAGS
-        ]
+
+def notices_for(keys: Iterable[str], etcd_members: int) -> list[str]:
+    """A sentence for each flag that has no effect."""
+    found = []
+    for key in keys:
+        if key not in FLAGS:
+            found.append(f"the flag {key} is not simulated and has no effect; {_advice(key)}")
+        elif FLAGS[key].component == "etcd" and etcd_members == 1:
+            found.append(f"the flag {key} has no effect, because the cluster does not have several etcd members")
+    return found
 
 
 def parse_options(options: Iterable[str]) -> ExtraConfig:
@@ -135,3 +138,6 @@ def _invalid(flag: Flag, text: str) -> str:
     if flag.component == "etcd":
         return f'invalid value "{text}" for flag -{flag.name}'
     return f'invalid argument "{text}" for "--{flag.name}" flag'
+
+
+DEFAULTS = ExtraConfig()

@@ -12,6 +12,7 @@ A field can have a number format such as `.2f`, or one of these:
     {count:#Pod}                `1 Pod`, `3 Pods`
     {count:?is|are}             the first word for 1 (or a list of one), otherwise the second
     {seconds:duration}          `45 s`, `2 h 5 min`
+    {share:percent}             `10%`, `2.5%`
     {names:list}                `a, b, c and 4 more`
 """
 
@@ -128,6 +129,8 @@ class TemplateFormatter(Formatter):
             return f"{count} {word}" if plural else pluralize(count, singular)
         if format_spec == "duration":
             return format_seconds(value)
+        if format_spec == "percent":
+            return f"{float(value) * 100:g}%"
         if format_spec == "list":
             return format_list(value)
         if not NUMBER_FORMAT.fullmatch(format_spec):

@@ -47,6 +47,7 @@ class StoredHistory:
         self.now_ns = clock.now_ns() if until_ns is None else until_ns
         self.began_unix_ns = clock.unix_ns() - clock.now_ns()
         self.records = trace.records[: bisect_right(trace.records, self.now_ns, key=time_of)]
+        self.flag_changes = trace.flag_changes
         self.view = store.view()
         self._origins = trace.origins
         self._idle = trace.idle

@@ -174,7 +174,7 @@ class Kubelet:
             lambda: self._lease.node.uid if self._lease.node is not None else "",
             self._decisions,
         )
-        self._lease = NodeLease(sim, client, node.name, self._random)
+        self._lease = NodeLease(sim, client, node.name, self._random, node.configuration.heartbeats)
 
     @property
     def pods(self) -> dict[str, PodState]:

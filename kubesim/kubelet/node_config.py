@@ -18,6 +18,7 @@ import msgspec
 
 from kubesim import KUBERNETES_VERSION
 from kubesim.api.quantity import format_quantity, milli, value
+from kubesim.flags.configuration import HeartbeatConfiguration
 
 NODE_ADDRESS_BASE = (192 << 24) | (168 << 16) | (49 << 8)  # minikube's network, 192.168.49.0.
 POD_ADDRESS_BASE = (10 << 24) | (244 << 16)
@@ -59,6 +60,7 @@ class KubeletConfiguration(msgspec.Struct, frozen=True):
     static_pods: Sequence[Mapping[str, Any]] = ()  # The manifests in its staticPodPath. A list may be modified later.
     pid_max: int = 32768  # The maximum number of processes. This is a kernel setting.
     allowed_unsafe_sysctls: tuple[str, ...] = ()  # Names, or prefixes that end with "*".
+    heartbeats: HeartbeatConfiguration = HeartbeatConfiguration()  # A cluster sets it from its flags.
 
     @property
     def shuts_down_gracefully(self) -> bool:

@@ -16,6 +16,7 @@ from typing import Any
 import yaml
 
 from kubesim.api import go_yaml, yaml_writer
+from kubesim.api.durations import go_duration
 from kubesim.api.errors import ApiError
 from kubesim.api.resources import PODS
 from kubesim.api.schema import Schema
@@ -167,12 +168,16 @@ def machine_environment(node: NodeConfig, runtime: ContainerRuntime) -> Containe
 
 def configuration(node: NodeConfig, runtime: ContainerRuntime) -> Object:
     """The content of the kubelet's configuration file."""
+    heartbeats = node.configuration.heartbeats
     return {
         "apiVersion": "kubelet.config.k8s.io/v1beta1",
         "kind": "KubeletConfiguration",
         "cgroupDriver": runtime.cgroup_driver,
         "containerRuntimeEndpoint": f"unix://{runtime.socket}",
         "evictionHard": dict(node.configuration.eviction_hard),
+        "nodeLeaseDurationSeconds": heartbeats.lease_duration_seconds,
+        "nodeStatusReportFrequency": go_duration(heartbeats.status_report_frequency),
+        "nodeStatusUpdateFrequency": go_duration(heartbeats.status_update_frequency),
         "staticPodPath": MANIFESTS,
     }
 

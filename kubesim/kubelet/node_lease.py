@@ -1,7 +1,7 @@
-"""The node's heartbeat: the kubelet renews a Lease in the namespace `kube-node-lease` every 10 s.
+"""The node's heartbeat: the kubelet renews a Lease in the namespace `kube-node-lease`, by default every 10 s.
 
-If neither the Lease nor the Node's status is updated for 50 s, the node lifecycle controller marks the node
-`Ready=Unknown`. A Lease is much smaller than a Node, which is why heartbeats use it.
+If neither the Lease nor the Node's status is updated for the grace period, the node lifecycle controller marks the
+node `Ready=Unknown`. A Lease is much smaller than a Node, which is why heartbeats use it.
 
 Renewals are the most frequent write in an idle cluster. Each is a single PUT of the last response with a new
 `renewTime`; the Lease is read again only after an error.
@@ -21,10 +21,9 @@ from kubesim.api.resources import LEASES
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object, Stored
 from kubesim.client.client import Client
+from kubesim.flags.configuration import HeartbeatConfiguration
 from kubesim.sim import CAUSES, Simulation, as_heartbeat
 
-LEASE_DURATION_SECONDS = 40  # nodeLeaseDurationSeconds
-RENEW_SECONDS = LEASE_DURATION_SECONDS * 0.25
 JITTER = 0.04
 UPDATE_TRIES_MAX = 5  # maxUpdateRetries
 RETRY_SECONDS_FIRST = 0.2
@@ -34,7 +33,10 @@ RETRY_SECONDS_MAX = 7.0
 class NodeLease:
     """Renews one node's Lease. `node` is the Lease's owner, so the Lease is deleted with the Node."""
 
-    def __init__(self, sim: Simulation, client: Client, name: str, random: Random) -> None:
+    def __init__(
+        self, sim: Simulation, client: Client, name: str, random: Random, config: HeartbeatConfiguration
+    ) -> None:
+        self._config = config
         self._clock = sim.clock
         self._loop = sim.loop
         self._client = client
@@ -44,12 +46,12 @@ class NodeLease:
         self.node: Stored | None = None
 
     async def run(self) -> None:
-        """Renews the Lease every 10 s until cancelled."""
+        """Renews the Lease periodically until cancelled."""
         CAUSES.set((f"timer kubelet/lease {self._name}",))
         # The random offset keeps nodes that start together from sending their heartbeats at the same time.
         await self._sync()
-        await asyncio.sleep(RENEW_SECONDS * self._random.random())
-        period_seconds = RENEW_SECONDS * (1 + JITTER * self._random.random())
+        await asyncio.sleep(self._config.renew_seconds * self._random.random())
+        period_seconds = self._config.renew_seconds * (1 + JITTER * self._random.random())
         while True:
             await self._send_heartbeat()  # Calls `_sync`, and lets the simulator skip renewals in an idle cluster.
             await self._loop.sleep_period(period_seconds)
@@ -124,7 +126,7 @@ class NodeLease:
             "metadata": metadata,
             "spec": {
                 "holderIdentity": self._name,
-                "leaseDurationSeconds": LEASE_DURATION_SECONDS,
+                "leaseDurationSeconds": self._config.lease_duration_seconds,
                 "renewTime": self._clock.micro_timestamp(),
             },
         }

@@ -1,6 +1,6 @@
 """Registers the Node object and keeps its status up to date.
 
-The kubelet checks its conditions every 10 s, but writes the status only if something has changed, or every 5 minutes.
+By default, the kubelet checks its conditions every 10 s, but writes the status only after a change, or every 5 minutes.
 Between those writes, the Lease in `node_lease.py` shows that the node is alive. After a change, the next periodic
 report is shifted by up to half of its period, so that nodes do not report at the same time.
 
@@ -51,8 +51,6 @@ EVENT_REASONS = {
     ("Ready", "True"): "NodeReady",
     ("Ready", "False"): "NodeNotReady",
 }
-CHECK_NS = 10 * NANOSECONDS_PER_SECOND  # nodeStatusUpdateFrequency
-REPORT_NS = 300 * NANOSECONDS_PER_SECOND  # nodeStatusReportFrequency
 JITTER = 0.04
 READY_CONDITION = "Ready"
 SHUTTING_DOWN = "node is shutting down"
@@ -82,6 +80,9 @@ class NodeReporter:
         self._client = client
         self._recorder = recorder
         self._config = config
+        heartbeats = config.configuration.heartbeats
+        self._check_ns = round(heartbeats.status_update_frequency * NANOSECONDS_PER_SECOND)
+        self._report_ns = round(heartbeats.status_report_frequency * NANOSECONDS_PER_SECOND)
         self._runtime = runtime
         self._state = state
         self._decisions = decisions
@@ -115,12 +116,14 @@ class NodeReporter:
                 delay_seconds = min(delay_seconds * 2, REGISTER_RETRY_SECONDS_MAX)
 
     async def run(self) -> None:
-        """Reports the node as Ready after startup, then checks the status every 10 s until cancelled."""
+        """Reports the node as Ready after startup, then checks the status periodically until cancelled."""
         CAUSES.set((f"timer kubelet/node-status {self._config.name}",))
         await asyncio.sleep(self._random.uniform(*STARTUP_SECONDS))
         self._ready = self._ready_condition()
         await self._update_node_status()
-        first_check = self._loop.call_later(CHECK_NS * self._random.random() / 1e9, self._check_for_the_first_time)
+        first_check = self._loop.call_later(
+            self._check_ns * self._random.random() / 1e9, self._check_for_the_first_time
+        )
         try:
             while True:
                 await self._due.wait()
@@ -132,7 +135,7 @@ class NodeReporter:
                 self._timer.cancel()
 
     def _check_for_the_first_time(self) -> None:
-        self._check_period_ns = round(CHECK_NS * (1 + JITTER * self._random.random()))
+        self._check_period_ns = round(self._check_ns * (1 + JITTER * self._random.random()))
         self._check()
 
     def _check(self) -> None:
@@ -149,7 +152,9 @@ class NodeReporter:
     def _send_skipped_report(self, last_check_ns: int) -> None:
         """Sends the last report of skipped idle time at once. Later, it could count as the last heartbeat."""
         if last_check_ns >= self._report_due_ns:
-            self._skipped_report_ns = last_report_ns(self._report_due_ns, last_check_ns, self._check_period_ns)
+            self._skipped_report_ns = last_report_ns(
+                self._report_due_ns, last_check_ns, self._check_period_ns, self._report_ns
+            )
             self._due.set()
 
     def report_now(self) -> None:
@@ -254,8 +259,8 @@ class NodeReporter:
             with as_heartbeat(not changed):
                 await self._client.patch(NODES, self._config.name, node_patch(old, new), subresource="status")
             self._record_node_status_events(old, new)
-            offset_ns = round(REPORT_NS * (self._random.random() - 0.5)) if changed else 0
-            self._report_due_ns = self._loop.now_ns - age_ns + REPORT_NS + offset_ns
+            offset_ns = round(self._report_ns * (self._random.random() - 0.5)) if changed else 0
+            self._report_due_ns = self._loop.now_ns - age_ns + self._report_ns + offset_ns
         if ready != self._ready_reported:
             self._explain_readiness(ready)
         self._images_reported = images
@@ -277,10 +282,10 @@ class NodeReporter:
                 self.event(reason, f"Node {name} status is now: {reason}")
 
 
-def last_report_ns(due_ns: int, last_check_ns: int, check_period_ns: int) -> int:
+def last_report_ns(due_ns: int, last_check_ns: int, check_period_ns: int, report_ns: int) -> int:
     """The time of the last periodic report up to a check. The first one is sent by the first check from `due_ns` on."""
     first_ns = due_ns + (last_check_ns - due_ns) % check_period_ns
-    interval_ns = -(-REPORT_NS // check_period_ns) * check_period_ns
+    interval_ns = -(-report_ns // check_period_ns) * check_period_ns
     return last_check_ns - (last_check_ns - first_ns) % interval_ns
 
 

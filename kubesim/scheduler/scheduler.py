@@ -138,8 +138,16 @@ class Scheduler:
                 await self._lead()
             random = self._sim.chance.stream(f"{NAME}/{self.config.host}")
             identity = f"{self.config.host}_{random.getrandbits(64):016x}"
+            election = self.config.election
             elector = LeaderElector(
-                self._sim, self._client, name=NAME, identity=identity, releases=self.config.releases_lease
+                self._sim,
+                self._client,
+                name=NAME,
+                identity=identity,
+                lease_seconds=election.lease_duration,
+                renew_deadline_seconds=election.renew_deadline,
+                retry_seconds=election.retry_period,
+                releases=self.config.releases_lease,
             )
             await elector.run(self._lead)
 

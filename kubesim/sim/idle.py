@@ -60,16 +60,30 @@ class IdleTime:
 
     def __init__(self, now_ns: Callable[[], int]) -> None:
         self.skips: list[Skip] = []
+        self.quiet_ns = QUIET_NS
+        self.heartbeat_ns_max = HEARTBEAT_NS_MAX
+        self._lead_ns = LEAD_NS
         self.last_activity_ns = 0
-        self.next_attempt_ns = QUIET_NS  # An earlier attempt to skip would fail.
+        self.next_attempt_ns = self.quiet_ns  # An earlier attempt to skip would fail.
         self._now_ns = now_ns
         self._vetoes: dict[object, tuple[Callable[[], bool], str]] = {}
         self._limits: dict[object, Callable[[], int | None]] = {}
 
+    def allow_heartbeat_interval(self, interval_ns: int) -> None:
+        """Extends the quiet period and the lead time for nodes whose heartbeats are further apart than usual."""
+        extra_ns = max(0, interval_ns - self.heartbeat_ns_max)
+        self.heartbeat_ns_max += extra_ns
+        self.quiet_ns += extra_ns
+        self._lead_ns += extra_ns
+
+    def has_skipped_since(self, time_ns: int) -> bool:
+        """Whether any time after this one was skipped."""
+        return bool(self.skips) and self.skips[-1].end_ns > time_ns
+
     def note_activity(self) -> None:
         """Starts a new quiet period."""
         self.last_activity_ns = now_ns = self._now_ns()
-        self.next_attempt_ns = now_ns + QUIET_NS
+        self.next_attempt_ns = now_ns + self.quiet_ns
 
     def is_quiet_for(self, seconds: float) -> bool:
         """Whether a job with this period has certainly run since the last activity."""
@@ -88,28 +102,28 @@ class IdleTime:
     def continues_heartbeat(self, heartbeat_ns: int) -> bool:
         """Whether the heartbeats of a node after the one at this time were skipped, and are not missing."""
         place = bisect_left(self.skips, heartbeat_ns, key=attrgetter("start_ns"))
-        return place < len(self.skips) and self.skips[place].start_ns - heartbeat_ns <= HEARTBEAT_NS_MAX
+        return place < len(self.skips) and self.skips[place].start_ns - heartbeat_ns <= self.heartbeat_ns_max
 
     def plan_skip(self, timers: Sequence[Timer], limit_ns: int | None) -> Skip | None:
         """The interval that can be skipped now, if any. It ends at `limit_ns` at the latest."""
         now_ns = self._now_ns()
-        self.next_attempt_ns = now_ns + QUIET_NS
+        self.next_attempt_ns = now_ns + self.quiet_ns
         if any(condition() for condition, _ in self._vetoes.values()):
             return None
-        due_ns = self._next_work_ns(timers, now_ns + SKIP_NS_MIN + LEAD_NS)
+        due_ns = self._next_work_ns(timers, now_ns + SKIP_NS_MIN + self._lead_ns)
         if due_ns is None:
             return None  # Only an event from outside can end the wait, so there is no time to skip to.
         for next_change_ns in self._limits.values():
-            if due_ns > now_ns + QUIET_NS and (change_ns := next_change_ns()) is not None:
-                due_ns = min(due_ns, max(change_ns, now_ns + QUIET_NS))
+            if due_ns > now_ns + self.quiet_ns and (change_ns := next_change_ns()) is not None:
+                due_ns = min(due_ns, max(change_ns, now_ns + self.quiet_ns))
         self.next_attempt_ns = due_ns
-        end_ns = due_ns - LEAD_NS if limit_ns is None else min(due_ns - LEAD_NS, limit_ns)
+        end_ns = due_ns - self._lead_ns if limit_ns is None else min(due_ns - self._lead_ns, limit_ns)
         return Skip(now_ns, end_ns) if end_ns - now_ns >= SKIP_NS_MIN else None
 
     def obstacles(self, timers: Sequence[Timer]) -> list[str]:
         """The names of what prevents a skip now. Activity and timers without a subject are not included."""
         found = {subject for condition, subject in self._vetoes.values() if condition()}
-        soon_ns = self._now_ns() + QUIET_NS + SKIP_NS_MIN + LEAD_NS
+        soon_ns = self._now_ns() + self.quiet_ns + SKIP_NS_MIN + self._lead_ns
         for when_ns, _, timer in timers:
             if when_ns >= soon_ns:
                 continue

@@ -8,7 +8,7 @@ simulated objects look the same as those of a real cluster.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
 from kubesim.sim.causes import Cause
@@ -36,6 +36,13 @@ class Origin(NamedTuple):
     request: str = ""  # The verb and the resource: `patch pods/status`.
 
 
+class FlagChange(NamedTuple):
+    """All flags of the components from a virtual time on, as pairs of COMPONENT.NAME and value."""
+
+    time_ns: int
+    flags: tuple[tuple[str, str], ...]
+
+
 class Trace:
     """The trace of one simulation. Observers are called at once, in the order in which they subscribed."""
 
@@ -48,6 +55,7 @@ class Trace:
         self.decisions = DecisionLog(now_ns)
         # Node -> intervals (virtual ns) of uninterrupted heartbeats that have been compacted out of the store.
         self.heartbeats: dict[str, list[tuple[int, int]]] = {}
+        self.flag_changes: list[FlagChange] = []  # It only grows, so readers can share it.
         self.last_change: Origin | None = None  # The last write that was not a heartbeat.
         self.imported_from = ""  # For a copy of a real cluster: the directory that `kubesim import` wrote.
         self.details: set[str] = set()  # Events to record in full. Only used for membership.
@@ -64,6 +72,10 @@ class Trace:
             self.idle.note_activity()
         for observer in tuple(self._observers):
             observer(record)
+
+    def note_flags(self, flags: Mapping[str, object]) -> None:
+        """Records all flags that the components have from now on."""
+        self.flag_changes.append(FlagChange(self.now_ns(), tuple((key, str(text)) for key, text in flags.items())))
 
     def publish(self, event: str, **fields: Any) -> Record:
         """Passes a record to the observers, but does not keep it, and does not count it as activity."""

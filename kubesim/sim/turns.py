@@ -17,7 +17,7 @@ from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Executor
 
-from kubesim.sim.idle import QUIET_NS, Skip
+from kubesim.sim.idle import Skip
 from kubesim.sim.loop import NANOSECONDS_PER_SECOND, Arguments, Mode, Result, SimLoop
 
 TURN_SECONDS = 0.03  # Real seconds, the maximum input latency. On a slow machine time slows down; no timer is skipped.
@@ -65,7 +65,7 @@ class TurnLoop(SimLoop):
     def replay_skip(self, skip: Skip) -> None:
         """Runs to the end of an interval that the recorded run skipped, and skips as much of it as is idle here."""
         self.run_to(skip.start_ns)
-        self.idle.next_attempt_ns = max(self.now_ns, self.idle.last_activity_ns + QUIET_NS)
+        self.idle.next_attempt_ns = max(self.now_ns, self.idle.last_activity_ns + self.idle.quiet_ns)
         self._is_replaying_skip = True
         try:
             self.run_to(skip.end_ns)

@@ -98,7 +98,7 @@ def drain(node: str) -> Disruption:
 
 
 def crash(node: str) -> Disruption:
-    """A node is powered off until its Pods have been replaced, for at most 10 minutes."""
+    """A node is powered off until its Pods have been replaced, with default flags for at most 10 minutes."""
     return Disruption(DisruptionKind.CRASH, (node,))
 
 

@@ -11,6 +11,7 @@ from kubesim.api.wire import Request, Response, Transport
 from kubesim.client.client import Client
 from kubesim.client.gate import WRITES
 from kubesim.cluster import CONTROL_PLANE, Component, SimCluster
+from kubesim.flags.delays import extra_delays
 from kubesim.testing.checks import Watching, check_settled
 from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.errors import BrokenInvariantError
@@ -79,7 +80,7 @@ class Invariants:
             await cluster.settle(QUIET_SECONDS)
             found = await check_settled(cluster)
             if found:  # A component may not have reconnected to the API server yet.
-                await cluster.run_for(LAG_SECONDS)
+                await cluster.run_for(LAG_SECONDS + sum(extra_delays(cluster.extra_config)))
                 await cluster.settle(QUIET_SECONDS)
                 found = await check_settled(cluster)
             violations = [*self._watching.violations, *found]

@@ -11,6 +11,7 @@ from typing import Any
 from kubesim.api.resources import BY_PLURAL, PODS
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.webhook_call import endpoint_name
+from kubesim.flags.delays import extra_delays
 from kubesim.history.recording import Change
 from kubesim.sim.network import Link
 from kubesim.testing.fault import OTHER_SLOW, WEBHOOKS, Fault
@@ -76,7 +77,8 @@ class OtherComponents:
         """Injects a fault that ends by itself."""
         faults = self._cluster.faults
         later = self._cluster.sim.loop.call_later
-        self._cluster.recovered_at = self._cluster.sim.clock.now() + fault.seconds + RETURN_SECONDS
+        return_seconds = RETURN_SECONDS + extra_delays(self._cluster.extra_config).take_over
+        self._cluster.recovered_at = self._cluster.sim.clock.now() + fault.seconds + return_seconds
         if fault.name == WEBHOOKS:
             self._disturb_webhooks(fault)
             later(fault.seconds, self._repair)

@@ -11,6 +11,7 @@ from kubesim.api.meta import controller_of
 from kubesim.api.resources import DEPLOYMENTS, EVENTS, NODES, REPLICA_SETS, STATEFUL_SETS
 from kubesim.availability.disruptions import Blocked, crashed, drain_nodes
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.flags.delays import extra_delays
 from kubesim.kubectl import KubectlError
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.nodes import cluster_of
@@ -136,4 +137,5 @@ async def ask(loaded: Loaded, question: Question[T], seed: int | None = None) ->
 async def wait_until_settled(cluster: SimCluster, seconds: float = CALM_SECONDS_MAX) -> None:
     """Waits until the cluster stops changing, with a limit because some clusters never settle."""
     with suppress(NotReachedError):
-        await cluster.settle(min(QUIET_SECONDS, seconds), timeout_seconds=seconds)
+        quiet_seconds = QUIET_SECONDS + extra_delays(cluster.extra_config).polling
+        await cluster.settle(min(quiet_seconds, seconds), timeout_seconds=seconds)

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Object, Stored
+from kubesim.flags.delays import extra_delays
 from kubesim.history.imported import Source
 from kubesim.history.narration.meaning import STARTING
 from kubesim.sim import Effect, subject_name
@@ -254,7 +255,8 @@ class Health:
                 "message", ""
             )
             is_failing = entry.get("status") == "False" and entry.get("reason") != "ScalingDisabled"
-            if is_failing and not (is_early and self._age(entry.get("lastTransitionTime")) < METRICS_SECONDS):
+            early_seconds = METRICS_SECONDS + extra_delays(self._past.flags).polling
+            if is_failing and not (is_early and self._age(entry.get("lastTransitionTime")) < early_seconds):
                 self._add(autoscaler, autoscaler)
 
     # -- shared ----------------------------------------------------------------------------------------

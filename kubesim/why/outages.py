@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import islice
 
-from kubesim.client.leader_election import LEASE_SECONDS
+from kubesim.flags.history import flags_at
 from kubesim.history.decision_text import format_seconds
-from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS
 from kubesim.history.narration.words import describe_fault
 from kubesim.history.recording.moments import BREAKS, RECOVERIES
 from kubesim.sim import DecisionRecord, Record
@@ -59,9 +58,12 @@ def outage(past: History, process: str) -> Statement | None:
         return Statement(
             f"{_describe_process(past, name)} {describe_fault(verb)} {ago}.", _remedy(past, name, verb), is_cause=True
         )
-    verbs = [each.fields["verb"] for each in islice(_faults_of(past, process), 2)]
-    if verbs == ["restart", "crash"] and process in ELECTED and seconds < LEASE_SECONDS:
-        wait = f"waits up to {LEASE_SECONDS} s for the previous leader's Lease to expire"
+    faults = list(islice(_faults_of(past, process), 2))
+    if process not in ELECTED or [each.fields["verb"] for each in faults] != ["restart", "crash"]:
+        return None
+    previous = flags_at(past.flag_changes, faults[1].time_ns).leader_election(process)
+    if previous.leader_elect and past.flags.leader_election(process).leader_elect and seconds < previous.lease_duration:
+        wait = f"waits up to {previous.lease_duration:g} s for the previous leader's Lease to expire"
         return Statement(f"The {process} was started {ago} and {wait}.")
     return None
 
@@ -95,7 +97,7 @@ def node_outage(past: History, node: str) -> Statement | None:
     found = outage(past, f"kubelet/{node}") or outage(past, f"runtime/{node}")
     renewed_ns = past.last_heartbeat_ns(node, past.now_ns)
     seconds = 0.0 if renewed_ns is None else (past.now_ns - renewed_ns) / 1e9
-    if seconds <= HEARTBEAT_OVERDUE_SECONDS:
+    if seconds <= past.flags.kubelet.overdue_seconds:
         return found
     if found is not None:
         return Statement(

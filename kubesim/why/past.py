@@ -26,6 +26,8 @@ from kubesim.apiserver.storage import etcd_prefix
 from kubesim.client.informer import MISSED
 from kubesim.client.observer import kind_name
 from kubesim.etcd.messages import KeyValue
+from kubesim.flags.extra_config import ExtraConfig
+from kubesim.flags.history import flags_at, recorded_flags
 from kubesim.history.imported import CONTEXT, IMPORTED, Source
 from kubesim.history.narration.causes import (
     MONITOR,
@@ -79,6 +81,11 @@ class History(Interpreter):
         self._interpretations: dict[int, InterpretedChange] = {}
         self._about: dict[str, list[int]] = {}
         self._scope: Scope | None = None  # None if nothing was left out.
+
+    @property
+    def flags(self) -> ExtraConfig:
+        """The flags of the components at `now_ns`."""
+        return flags_at(self.flag_changes, self.now_ns)
 
     # -- implemented separately for a store and a recording --------------------------------------------
 
@@ -280,6 +287,7 @@ class ClusterHistory(History):
         self.began_unix_ns = stored.began_unix_ns
         self.begins_ns = stored.begins_ns
         self.records = stored.records
+        self.flag_changes = stored.flag_changes
         self.looked_ns = last_monitor_run_ns(cluster.sim.trace)
         if imported := cluster.sim.trace.imported_from:
             self.source = Source.COPY
@@ -405,6 +413,7 @@ class RecordingHistory(History):
         end_seconds = max((row["t"] for row in rows), default=0) if until_seconds is None else until_seconds
         self.now_ns = round(end_seconds * 1e9)
         meta: Row = next((row["meta"] for row in rows if "meta" in row), {})
+        self.flag_changes = recorded_flags(rows)
         self.source = _source_of(meta)
         self.context = meta.get(CONTEXT, "")
         self.has_decisions = self.source is Source.SNAPSHOT or any("decision" in row for row in rows)

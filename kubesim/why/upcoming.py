@@ -9,7 +9,7 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import short_name
 from kubesim.history.narration.events import What
-from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS, grace_period_end_ns
+from kubesim.history.narration.narrator import grace_period_end_ns
 from kubesim.history.narration.words import format_line
 from kubesim.sim import DecisionRecord
 from kubesim.why.outages import CONTROLLER_MANAGER, api_outage, outage
@@ -57,9 +57,9 @@ def _heartbeat_deadline(past: History, node: Stored | None) -> Iterator[Deadline
     if node is None or not is_ready(node.object) or outage(past, CONTROLLER_MANAGER) or api_outage(past):
         return
     renewed_ns = past.last_heartbeat_ns(node.name, past.now_ns)
-    if renewed_ns is None or (past.now_ns - renewed_ns) / 1e9 < HEARTBEAT_OVERDUE_SECONDS:
+    if renewed_ns is None or (past.now_ns - renewed_ns) / 1e9 < past.flags.kubelet.overdue_seconds:
         return
-    if (due_ns := grace_period_end_ns(renewed_ns, past.looked_ns)) > past.now_ns:
+    if (due_ns := grace_period_end_ns(renewed_ns, past.looked_ns, past.flags)) > past.now_ns:
         yield Deadline(due_ns / 1e9, format_line(What.LOSS_DUE, node=node.name), f"Node {node.name}", node.revision)
 
 

@@ -34,7 +34,7 @@ def result(target, change):
 
 def flag(key, text):
     """Sets a flag that the scenario does not ask for."""
-    return returns("cluster.sim_cluster.ExtraConfig", ExtraConfig({key: text}))
+    return returns("cluster.sim_cluster._checked_flags", ExtraConfig({key: text}))
 
 
 def toleration(seconds):

@@ -93,7 +93,7 @@ async def test_the_certificates_that_the_manifests_name_exist_and_other_paths_ge
 
 async def test_an_edited_flag_gets_a_notice_in_the_shell_and_in_the_log() -> None:
     async with cluster_with_etcd_pod() as cluster:
-        notice = "kubesim: the flags of etcd are not simulated; these changes have no effect: --key-file.\n"
+        notice = "kubesim: these flags of etcd are not simulated, so changes have no effect: --key-file.\n"
         assert notice in await on_node(cluster, "sed -i s/server.key/other.key/ /etc/kubernetes/manifests/etcd.yaml")
         assert "kubesim" not in await on_node(cluster, "true")
         await cluster.run_for(60)

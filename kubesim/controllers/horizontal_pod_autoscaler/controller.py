@@ -1,7 +1,7 @@
 """The sync loop of the HorizontalPodAutoscaler (HPA) controller.
 
-Metrics cannot be watched, so this controller polls: it syncs each HPA every 15 s, starting 15 s after the HPA is
-created. It reads and writes the `scale` subresource of the target, so it does not need to know the target's schema.
+Metrics cannot be watched, so this controller polls: by default it syncs each HPA every 15 s, first 15 s after its
+creation. It reads and writes the `scale` subresource of the target, so it does not need to know the target's schema.
 
 Left out: scaling to and from zero replicas, because the feature gate HPAScaleToZero is disabled by default. Upstream
 also clears a `status.observedGeneration` that another client has set.
@@ -41,11 +41,9 @@ from kubesim.controllers.horizontal_pod_autoscaler.limits import (
     set_condition_in_list,
 )
 from kubesim.controllers.horizontal_pod_autoscaler.metrics_reader import MetricsReader
-from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import CPU_INITIALIZATION_SECONDS
 from kubesim.sim import Decision, DecisionScope
 
-SYNC_SECONDS = 15.0  # --horizontal-pod-autoscaler-sync-period
-METRICS_LAG_SECONDS = 65.0  # Until a sync sees a change of CPU usage: a window of 30 s, a scrape and a sync period.
+METRICS_LAG_SECONDS = 50.0  # Until the metrics show a change of CPU usage: a window of 30 s, and a scrape.
 ABLE_TO_SCALE = "AbleToScale"
 SCALING_ACTIVE = "ScalingActive"
 SCALING_LIMITED = "ScalingLimited"
@@ -61,9 +59,12 @@ BELOW_MIN_REASON = "Current number of replicas below Spec.MinReplicas"
 class FixedItemIntervalRateLimiter:
     """A rate limiter that always delays a key by the sync period, whether or not its sync failed."""
 
+    def __init__(self, seconds: float) -> None:
+        self._seconds = seconds
+
     def when(self, key: Hashable) -> float:  # noqa: ARG002 (every key waits as long)
         """Returns the sync period."""
-        return SYNC_SECONDS
+        return self._seconds
 
     def forget(self, key: Hashable) -> None:
         """Does nothing, because there is no state per key."""
@@ -91,6 +92,7 @@ class HorizontalPodAutoscalerController(Controller):
     workers = 5
 
     def __init__(self, context: ControllerContext) -> None:
+        self.config = context.config.hpa  # The base class calls `make_rate_limiter`.
         super().__init__(context)
         self._autoscalers = self.informers.of(HORIZONTAL_POD_AUTOSCALERS)
         self._pods = self.informers.of(PODS)
@@ -105,8 +107,8 @@ class HorizontalPodAutoscalerController(Controller):
         self._autoscalers.add_handler(on_add=self._enqueue_hpa, on_update=self._update_hpa, on_delete=self._delete_hpa)
 
     def make_rate_limiter(self) -> RateLimiter:
-        """Syncs each HPA every 15 s."""
-        return FixedItemIntervalRateLimiter()
+        """Syncs each HPA once per sync period."""
+        return FixedItemIntervalRateLimiter(self.config.sync_period)
 
     async def reconcile(self, key: str) -> None:
         """Syncs one HPA: scales its target if necessary, updates its status, and requeues it."""
@@ -125,7 +127,8 @@ class HorizontalPodAutoscalerController(Controller):
         await sync.update_status_if_needed()
         is_settled = self._is_settled(autoscaler, sync.observed)
         idle = self.sim.loop.idle
-        self.queue.poll_after(key, SYNC_SECONDS, lambda: is_settled and idle.is_quiet_for(METRICS_LAG_SECONDS))
+        period = self.config.sync_period
+        self.queue.poll_after(key, period, lambda: is_settled and idle.is_quiet_for(METRICS_LAG_SECONDS + period))
 
     def _is_settled(self, autoscaler: Stored, observed: list[object]) -> bool:
         """Whether the syncs have seen the same for so long that time alone cannot change their result."""
@@ -135,7 +138,8 @@ class HorizontalPodAutoscalerController(Controller):
             self._unchanged[autoscaler.key] = (observed, now)
             return False
         behavior = autoscaler.view(HorizontalPodAutoscaler).spec.behavior
-        return now - since > max(longest_window_seconds(behavior), CPU_INITIALIZATION_SECONDS)
+        window_seconds = longest_window_seconds(behavior, self.config.downscale_stabilization)
+        return now - since > max(window_seconds, self.config.cpu_initialization_period)
 
     def decide_for_target(self, autoscaler: Stored, decision: Decision) -> DecisionScope:
         """Records a decision about both the HPA and its scale target."""
@@ -144,7 +148,8 @@ class HorizontalPodAutoscalerController(Controller):
 
     def history_of(self, key: str, replicas: int) -> ScalingHistory:
         """Returns the HPA's history. A new history starts with the current replica count as its recommendation."""
-        return self._histories.setdefault(key, ScalingHistory(replicas, self.sim.clock.now()))
+        new = ScalingHistory(replicas, self.sim.clock.now(), self.config.downscale_stabilization)
+        return self._histories.setdefault(key, new)
 
     def selected_by(self, autoscaler: Stored, text: str) -> tuple[list[Stored], list[str]]:
         """Returns the Pods that match a selector, and the keys of all HPAs that select any of them."""
@@ -193,6 +198,7 @@ class _AutoscalerSync:
 
     def __init__(self, controller: HorizontalPodAutoscalerController, autoscaler: Stored) -> None:
         self._controller = controller
+        self._config = controller.config
         self._client = controller.client
         self._autoscaler = autoscaler
         self._clock = controller.sim.clock
@@ -262,7 +268,7 @@ class _AutoscalerSync:
         target = self._target(scale, current)
         now = self._clock.unix_seconds()
         reader = MetricsReader(
-            self._client, self._controller.kinds, self._controller.recorder, self._autoscaler, target, now
+            self._client, self._controller.kinds, self._controller.recorder, self._autoscaler, target, now, self._config
         )
         result = await reader.compute_replicas_for_metrics()
         self._set_condition(SCALING_ACTIVE, result.active)
@@ -278,7 +284,7 @@ class _AutoscalerSync:
         self._set_condition(SCALING_LIMITED, normalized.scaling_limited)
         stabilized = self._stabilization(history, current, desired) if normalized.able_to_scale != READY else None
         assert result.highest is not None, "an HPA has at least one metric"
-        decision = decide_replicas(self._spec, *result.highest, current, normalized, stabilized)
+        decision = decide_replicas(self._spec, *result.highest, current, normalized, stabilized, reader.tolerances)
         if decision.rule is rules.RATE_LIMITED:
             decision = replace(decision, wait_seconds=self._rate_limit_seconds(history, current, desired))
         return Recommendation(normalized.replicas, reason, result.statuses, decision)
@@ -288,7 +294,8 @@ class _AutoscalerSync:
         if self._spec.behavior is None:
             return None
         now = self._clock.now()
-        syncs = (now + count * SYNC_SECONDS for count in range(1, int(PERIOD_SECONDS_MAX / SYNC_SECONDS) + 2))
+        period = self._config.sync_period
+        syncs = (now + count * period for count in range(1, int(PERIOD_SECONDS_MAX / period) + 2))
         end = history.rate_limit_end(self._spec.behavior, current, desired, syncs)
         return None if end is None else end - now
 
@@ -297,8 +304,9 @@ class _AutoscalerSync:
         stabilization = history.stabilization(self._spec.behavior, current, desired)
         if stabilization is None:
             return None
-        syncs = math.ceil(round((stabilization.until - self._clock.now()) / SYNC_SECONDS, 6))
-        return (stabilization.window_seconds, syncs * SYNC_SECONDS) if syncs > 0 else None
+        period = self._config.sync_period
+        syncs = math.ceil(round((stabilization.until - self._clock.now()) / period, 6))
+        return (stabilization.window_seconds, syncs * period) if syncs > 0 else None
 
     def _target(self, scale: Stored, current: int) -> ScaleTarget:
         status = scale.view(Scale).status

@@ -39,6 +39,7 @@ from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import (
     calc_plain_metric_replicas,
 )
 from kubesim.controllers.pods import is_pod_ready
+from kubesim.flags.configuration import HpaConfiguration
 
 MetricResult = tuple[Proposal, Object, str]  # The proposal, the entry for `status.currentMetrics`, and a description.
 NO_VALUE = "invalid {} metric source: neither a value target nor an average value target was set"
@@ -61,13 +62,20 @@ class CustomMetricsReader:
     """
 
     def __init__(
-        self, client: Client, kinds: CustomKinds, target: ScaleTarget, tolerances: Tolerances, now: float
+        self,
+        client: Client,
+        kinds: CustomKinds,
+        target: ScaleTarget,
+        tolerances: Tolerances,
+        now: float,
+        config: HpaConfiguration,
     ) -> None:
         self._client = client
         self._kinds = kinds
         self._target = target
         self._tolerances = tolerances
         self._now = now
+        self._config = config
 
     async def pods(self, source: PodsMetricSource, raw_source: Object) -> MetricResult:
         """Calculates the replicas for a custom metric that is averaged over the Pods."""
@@ -78,7 +86,7 @@ class CustomMetricsReader:
         except MetricsError as error:
             raise MetricsError(f"unable to get metric {name}: {error}") from error
         proposal = calc_plain_metric_replicas(
-            self._target.pods, metrics, target, "", self._target.replicas, self._tolerances, self._now
+            self._target.pods, metrics, target, "", self._target.replicas, self._tolerances, self._now, self._config
         )
         current = {"averageValue": format_quantity(proposal.usage.average)}
         status = {"metric": raw_source["metric"], "current": current}

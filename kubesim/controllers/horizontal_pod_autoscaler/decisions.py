@@ -9,8 +9,7 @@ from typing import Any
 from kubesim.api.quantity import format_quantity, milli
 from kubesim.api.views import HorizontalPodAutoscalerSpec, MetricSpec, MetricTarget, deref
 from kubesim.controllers.horizontal_pod_autoscaler import limits, rules
-from kubesim.controllers.horizontal_pod_autoscaler.metrics_reader import tolerances_of
-from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import Basis, Proposal
+from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import Basis, Proposal, Tolerances
 from kubesim.sim import Decision
 
 MILLI_PER_MEBIBYTE = 1000 * 2**20
@@ -28,6 +27,7 @@ def decide_replicas(
     current: int,
     normalized: limits.NormalizedReplicas,
     stabilized: tuple[float, float] | None,
+    tolerances: Tolerances,
 ) -> Decision:
     """Returns the rule that determined the replica count.
 
@@ -39,7 +39,7 @@ def decide_replicas(
             return rules.SCALE(**values)
         return rules.SCALE_LIMITED(limit=_limit_name(normalized), **values)
     if proposal.replicas == current:
-        return _decide_no_change(spec, proposal, values)
+        return _decide_no_change(tolerances, proposal, values)
     if proposal.replicas > current == spec.max_replicas:
         return rules.AT_MAXIMUM(**values)
     if proposal.replicas < current == deref(spec.min_replicas, 1):
@@ -64,13 +64,12 @@ def _limit_name(normalized: limits.NormalizedReplicas) -> str:
     return "the tolerance" if normalized.able_to_scale == limits.READY else "the stabilization window"
 
 
-def _decide_no_change(spec: HorizontalPodAutoscalerSpec, proposal: Proposal, values: dict[str, Any]) -> Decision:
+def _decide_no_change(tolerances: Tolerances, proposal: Proposal, values: dict[str, Any]) -> Decision:
     if proposal.basis is Basis.FORMULA:
         return rules.STEADY(**values)
     if proposal.basis is Basis.UNCERTAIN:
         return rules.UNCERTAIN(assumed=proposal.assumed, **values)
     ratio = (proposal.estimate or proposal.usage).ratio
-    tolerances = tolerances_of(spec.behavior)
     return rules.TOLERANCE(ratio=round(ratio, 2), tolerance=tolerances.up if ratio > 1 else tolerances.down, **values)
 
 

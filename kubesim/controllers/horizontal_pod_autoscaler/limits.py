@@ -18,7 +18,6 @@ from kubesim.api.stored import Object
 from kubesim.api.views import HorizontalPodAutoscalerBehavior as Behavior
 from kubesim.api.views import HorizontalPodAutoscalerSpec, HPAScalingRules, deref
 
-STABILIZATION_SECONDS = 300.0  # --horizontal-pod-autoscaler-downscale-stabilization
 # Without `spec.behavior`, one step scales up to twice the replicas or to four, whichever is more.
 SCALE_UP_FACTOR = 2
 SCALE_UP_MINIMUM = 4
@@ -71,7 +70,8 @@ STABLE_DOWN = ConditionValue(
 class ScalingHistory:
     """The recent recommendations and scale events of one HPA."""
 
-    def __init__(self, replicas: int, now: float) -> None:
+    def __init__(self, replicas: int, now: float, downscale_seconds: float) -> None:
+        self._downscale_seconds = downscale_seconds  # The stabilization window, unless the HPA has its own.
         self._recommendations: list[tuple[float, int]] = [(now, replicas)]
         # Whether it was a scale-up → the time and size of each scale event.
         self._scale_events: dict[bool, list[tuple[float, int]]] = {True: [], False: []}
@@ -114,7 +114,7 @@ class ScalingHistory:
     def stabilization(self, behavior: Behavior | None, current: int, desired: int) -> Stabilization | None:
         """Returns until when earlier recommendations hold the replicas at `current`, or None if none does."""
         up = desired > current
-        window = 0 if up else STABILIZATION_SECONDS
+        window = 0 if up else self._downscale_seconds
         if behavior is not None:
             window = deref(rules_of(behavior, up=up).stabilization_window_seconds, window)
         holding = [time for time, count in self._recommendations if (count <= current if up else count >= current)]
@@ -133,7 +133,7 @@ class ScalingHistory:
         return None
 
     def _stabilize_recommendation(self, desired: int, now: float) -> int:
-        since = now - STABILIZATION_SECONDS
+        since = now - self._downscale_seconds
         self._recommendations = [entry for entry in self._recommendations if entry[0] >= since]
         stable = max([desired, *(count for _, count in self._recommendations)])
         self._recommendations.append((now, desired))
@@ -143,7 +143,7 @@ class ScalingHistory:
         self, behavior: Behavior, current: int, desired: int, now: float
     ) -> tuple[int, ConditionValue]:
         up_seconds = deref(rules_of(behavior, up=True).stabilization_window_seconds, 0)
-        down_seconds = deref(rules_of(behavior, up=False).stabilization_window_seconds, STABILIZATION_SECONDS)
+        down_seconds = deref(rules_of(behavior, up=False).stabilization_window_seconds, self._downscale_seconds)
         # Both windows always apply. Scale up only to the lowest recommendation in the scale-up window, and scale down
         # only to the highest recommendation in the scale-down window.
         up = min([desired, *(count for time, count in self._recommendations if time > now - up_seconds)])
@@ -206,9 +206,9 @@ def convert_desired_replicas_with_rules(
     return (upper, reason) if desired > upper else (desired, IN_RANGE)
 
 
-def longest_window_seconds(behavior: Behavior | None) -> float:
+def longest_window_seconds(behavior: Behavior | None, downscale_seconds: float) -> float:
     """Returns how long a recommendation or a scale event can affect later syncs."""
-    windows = [STABILIZATION_SECONDS]
+    windows = [downscale_seconds]
     for rules in (rules_of(behavior, up=True), rules_of(behavior, up=False)) if behavior is not None else ():
         windows.append(deref(rules.stabilization_window_seconds, 0))
         windows.extend(policy.period_seconds for policy in rules.policies)

@@ -20,12 +20,12 @@ from kubesim.controllers.horizontal_pod_autoscaler.custom_metrics import CustomM
 from kubesim.controllers.horizontal_pod_autoscaler.limits import ConditionValue, rules_of
 from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import MetricsError, get_resource_metric
 from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import (
-    TOLERANCE,
     Proposal,
     Tolerances,
     calc_plain_metric_replicas,
     get_resource_replicas,
 )
+from kubesim.flags.configuration import HpaConfiguration
 
 REASONS = {
     "Resource": "FailedGetResourceMetric",
@@ -69,15 +69,17 @@ class MetricsReader:
         autoscaler: Stored,
         target: ScaleTarget,
         now: float,
+        config: HpaConfiguration,
     ) -> None:
         self._client = client
         self._recorder = recorder
         self._autoscaler = autoscaler
         self._target = target
         self._now = now
+        self._config = config
         self._spec = autoscaler.view(HorizontalPodAutoscaler).spec
-        self._tolerances = tolerances_of(self._spec.behavior)
-        self._custom = CustomMetricsReader(client, kinds, target, self._tolerances, now)
+        self.tolerances = tolerances_of(self._spec.behavior, config.tolerance)
+        self._custom = CustomMetricsReader(client, kinds, target, self.tolerances, now, config)
 
     async def compute_replicas_for_metrics(self) -> MetricsResult:
         """Reads every metric, and returns the highest proposal."""
@@ -148,15 +150,15 @@ class MetricsReader:
             except MetricsError as error:
                 raise MetricsError(f"unable to get metrics for resource {resource}: {error}") from error
             replicas = target.replicas
-            tolerances = self._tolerances
+            tolerances = self.tolerances
             now = self._now
             if utilization is None or average is not None:
                 proposal = calc_plain_metric_replicas(
-                    target.pods, metrics, milli(average or 0), resource, replicas, tolerances, now
+                    target.pods, metrics, milli(average or 0), resource, replicas, tolerances, now, self._config
                 )
             else:
                 proposal = get_resource_replicas(
-                    target.pods, metrics, utilization, resource, container, replicas, tolerances, now
+                    target.pods, metrics, utilization, resource, container, replicas, tolerances, now, self._config
                 )
         except MetricsError as error:
             raise MetricsError(
@@ -178,10 +180,12 @@ class MetricsReader:
         return MetricFailure(condition, f"failed to get {describe_metric(metric)} metric value: {error.context}{error}")
 
 
-def tolerances_of(behavior: HorizontalPodAutoscalerBehavior | None) -> Tolerances:
-    """Returns the tolerances from `spec.behavior`, or the defaults."""
-    rules = [rules_of(behavior, up=up) for up in (False, True)] if behavior else []
-    return Tolerances(*(TOLERANCE if rule.tolerance is None else parse(rule.tolerance).nano / NANO for rule in rules))
+def tolerances_of(behavior: HorizontalPodAutoscalerBehavior | None, default: float) -> Tolerances:
+    """Returns the tolerances from `spec.behavior`, or the default."""
+    if behavior is None:
+        return Tolerances(default, default)
+    rules = [rules_of(behavior, up=up) for up in (False, True)]
+    return Tolerances(*(default if rule.tolerance is None else parse(rule.tolerance).nano / NANO for rule in rules))
 
 
 def describe_metric(metric: MetricSpec) -> str:

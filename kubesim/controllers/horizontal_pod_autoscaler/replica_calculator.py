@@ -25,19 +25,17 @@ from kubesim.api.stored import Stored
 from kubesim.api.views import Pod, PodSpec
 from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import MetricsError, PodMetric
 from kubesim.controllers.pods import get_pod_ready_condition
+from kubesim.flags.configuration import HpaConfiguration
 from kubesim.sim import parse_timestamp
 
 CPU = "cpu"
-CPU_INITIALIZATION_SECONDS = 300.0  # --horizontal-pod-autoscaler-cpu-initialization-period
-INITIAL_READINESS_SECONDS = 30.0  # --horizontal-pod-autoscaler-initial-readiness-delay
-TOLERANCE = 0.1  # --horizontal-pod-autoscaler-tolerance
 
 
 class Tolerances(msgspec.Struct, frozen=True):
     """How far below and above 1 the usage ratio may be without causing a change."""
 
-    down: float = TOLERANCE
-    up: float = TOLERANCE
+    down: float
+    up: float
 
     def is_within(self, ratio: float) -> bool:
         """Whether a usage ratio is within the tolerances."""
@@ -92,6 +90,7 @@ def get_resource_replicas(
     current: int,
     tolerances: Tolerances,
     now: float,
+    config: HpaConfiguration,
 ) -> Proposal:
     """Calculates the replicas for a target utilization, which is a percentage of the Pods' requests."""
     # A missing request is reported only if there are Pods with metrics.
@@ -111,7 +110,7 @@ def get_resource_replicas(
     def fallback_usage(name: str) -> int:
         return get_requests()[name] * fallback // 100
 
-    return calculate_replicas(pods, metrics, resource, measure, fallback_usage, current, tolerances, now)
+    return calculate_replicas(pods, metrics, resource, measure, fallback_usage, current, tolerances, now, config)
 
 
 def calc_plain_metric_replicas(
@@ -122,6 +121,7 @@ def calc_plain_metric_replicas(
     current: int,
     tolerances: Tolerances,
     now: float,
+    config: HpaConfiguration,
 ) -> Proposal:
     """Calculates the replicas for a target average value, in milli-units."""
 
@@ -129,7 +129,7 @@ def calc_plain_metric_replicas(
         average = sum(values.values()) // len(values)
         return Usage(average / target, None, average)
 
-    return calculate_replicas(pods, metrics, resource, measure, lambda _: target, current, tolerances, now)
+    return calculate_replicas(pods, metrics, resource, measure, lambda _: target, current, tolerances, now, config)
 
 
 def calculate_replicas(
@@ -141,11 +141,12 @@ def calculate_replicas(
     current: int,
     tolerances: Tolerances,
     now: float,
+    config: HpaConfiguration,
 ) -> Proposal:
     """Returns the replica count that brings the usage ratio to 1."""
     if not pods:
         raise MetricsError("no pods returned by selector while calculating replica count")
-    groups = group_pods(pods, metrics, resource, now)
+    groups = group_pods(pods, metrics, resource, now, config)
     excluded = {*groups.unready, *groups.ignored}
     values = {name: metric.value for name, metric in metrics.items() if name not in excluded}
     if not values:
@@ -173,7 +174,7 @@ def calculate_replicas(
 
 
 def group_pods(
-    pods: Sequence[Stored], metrics: Mapping[str, PodMetric], resource: str, now: float
+    pods: Sequence[Stored], metrics: Mapping[str, PodMetric], resource: str, now: float, config: HpaConfiguration
 ) -> PodClassification:
     """Classifies Pods. Failed and terminating Pods are ignored, and starting Pods are unready for CPU metrics."""
     groups = PodClassification(0, [], [], [])
@@ -186,23 +187,23 @@ def group_pods(
             groups.unready.append(stored.name)
         elif stored.name not in metrics:
             groups.missing.append(stored.name)
-        elif resource == CPU and is_starting(pod, metrics[stored.name], now):
+        elif resource == CPU and is_starting(pod, metrics[stored.name], now, config):
             groups.unready.append(stored.name)
         else:
             ready += 1
     return groups._replace(ready=ready)
 
 
-def is_starting(pod: Pod, metric: PodMetric, now: float) -> bool:
+def is_starting(pod: Pod, metric: PodMetric, now: float, config: HpaConfiguration) -> bool:
     """Whether a Pod's CPU metric may still include the usage spike of its startup."""
     condition = get_pod_ready_condition(pod)
     if condition is None or not pod.status.start_time:
         return True
     started = parse_timestamp(pod.status.start_time)
     changed = parse_timestamp(condition.last_transition_time)
-    if started + CPU_INITIALIZATION_SECONDS > now:
+    if started + config.cpu_initialization_period > now:
         return condition.status == "False" or metric.time < changed + metric.window_seconds
-    return condition.status == "False" and started + INITIAL_READINESS_SECONDS > changed
+    return condition.status == "False" and started + config.initial_readiness_delay > changed
 
 
 def calculate_requests(pods: Sequence[Stored], resource: str, container: str) -> dict[str, int]:

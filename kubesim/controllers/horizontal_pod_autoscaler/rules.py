@@ -61,7 +61,7 @@ TOLERANCE = Rule(
     text=KEEPS
     + ", because "
     + MEASURED
-    + ". The ratio {ratio:.2f} is within the tolerance of {tolerance:.0%}."
+    + ". The ratio {ratio:.2f} is within the tolerance of {tolerance:percent}."
     + ADJUSTED
     + SEVERAL,
     remedy=OWNS_REPLICAS,
@@ -131,7 +131,7 @@ METRICS_FAILED = Rule(
     + "it cannot compute {failed} of {metrics:#metric}.{metrics:?| While a metric fails, the others can cause a "
     "scale-up but no scale-down.} The error: {error}",
     remedy="Make the metric available, or remove it from spec.metrics. Resource metrics need ready Pods that "
-    "metrics-server has scraped; other metrics need a metrics adapter. The HPA retries every 15 s.",
+    "metrics-server has scraped; other metrics need a metrics adapter. The HPA retries at every sync.",
     controlled_by="spec.metrics",
 )
 MISSING_REQUEST = Rule(

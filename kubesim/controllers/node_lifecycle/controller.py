@@ -115,8 +115,10 @@ class NodeLifecycleController(Controller):
 
     async def _sleep_until_next_check(self) -> None:
         """Sleeps for one period. Upstream has no counterpart to the rest, which supports skipping idle time."""
+        since_ns = self.sim.loop.now_ns
         were_checks_skipped = await self.sim.loop.sleep_period(self._config.monitor_period, self._is_idle)
-        if were_checks_skipped:
+        # With a long period, a skip can also fit between two checks.
+        if were_checks_skipped or (self.sim.loop.idle.has_skipped_since(since_ns) and self._is_idle()):
             # The heartbeats of healthy nodes were skipped too. They must not count as missed.
             for health in self._health.values():
                 if not health.is_unreachable:

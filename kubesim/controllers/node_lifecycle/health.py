@@ -14,11 +14,15 @@ from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Node
 from kubesim.controllers.node_lifecycle.zones import EXCLUDED_LABEL, get_zone_key
-from kubesim.flags.configuration import RENEW_FRACTION, HeartbeatConfiguration, NodeLifecycleConfiguration
+from kubesim.flags.configuration import (
+    OVERDUE_INTERVALS,
+    RENEW_FRACTION,
+    HeartbeatConfiguration,
+    NodeLifecycleConfiguration,
+)
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import parse_timestamp_ns
 
-OVERDUE_INTERVALS = 1.2  # A heartbeat is overdue after this many renewal intervals, which allows for jitter.
 DEFAULT_LEASE_SECONDS = HeartbeatConfiguration().lease_duration_seconds
 
 READY = "Ready"

@@ -98,9 +98,9 @@ ZONE_DISRUPTED = Rule(
     Effect.WAITS,
     brief="{not_ready} of {nodes} nodes are not ready, so evictions are paused",
     text="The node controller does not taint Node {name} to evict its Pods, because {not_ready} of the {nodes} "
-    "nodes in its zone are not ready. From {threshold:.0%} on, it stops evictions in a zone of up to "
+    "nodes in its zone are not ready. From {threshold:percent} on, it stops evictions in a zone of up to "
     "{large_size} nodes.",
-    remedy="Evictions resume when less than {threshold:.0%} of the zone's nodes, or at most two of them, are not "
+    remedy="Evictions resume when less than {threshold:percent} of the zone's nodes, or at most two of them, are not "
     "ready.",
     controlled_by="--unhealthy-zone-threshold, --large-cluster-size-threshold",
 )

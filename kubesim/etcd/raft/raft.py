@@ -107,7 +107,7 @@ class Raft(State):
             handler(self, message)
 
     def tick(self) -> None:
-        """Advances the logical clock by one tick, which is 100 ms in etcd."""
+        """Advances the logical clock by one tick, which is the heartbeat interval in etcd."""
         if self.role is Role.LEADER:
             leader.tick(self)
         else:

@@ -238,7 +238,8 @@ def time_findings(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> Iterato
     single.sort(key=lambda pair: (pair[0].time, pair[1].time))
     starts: dict[int | str, Moments] = {-1: (0.0, 0.0), **step_starts(a, b)}
     worst: dict[int, Finding] = {}
-    for _, one in time_faults(single, {**starts, **silences(a, b)}, rules.tolerance.seconds, rules.tolerance.share):
+    causes = starts | silences(a, b)
+    for _, one in time_faults(single, causes, a.controllers, rules.tolerance.seconds, rules.tolerance.share):
         entry, other = origin[id(one)]
         began, began_there = starts.get(entry.step, (0.0, 0.0))
         after = one.time - began

@@ -20,14 +20,13 @@ from typing import Literal
 
 import msgspec
 
+from kubesim.flags.configuration import ControllerManagerConfiguration
 from kubesim.history.compare.findings import NOTHING
 from kubesim.history.recording import Entry, Outcome, Settled
 
 TOLERANCE_SECONDS = 2.0
 TOLERANCE_SHARE = 0.05
-NODE_MONITOR_SECONDS = 5.0  # --node-monitor-period
 POD_GC_SECONDS = 20.0
-AUTOSCALER_SECONDS = 15.0  # --horizontal-pod-autoscaler-sync-period
 NAMESPACE_SECONDS = 15.0
 NODE_LOOP_REASONS = {"RemovingNode", "RegisteredNode", "NodeNotReady", "DeletingNode"}
 RETRIED = {"FailedCreate", "FailedScheduling"}
@@ -89,7 +88,7 @@ def compare_timelines(expected: Outcome, found: Outcome) -> Comparison:
             fault = Difference("count", entry.step, about_entry(entry), str(entry.count), str(twin.count))
             faults.setdefault(id(entry), []).append(fault)
     causes = {**step_starts(expected, found), **silences(expected, found)}
-    for fault, entry in time_faults(pairs, causes):
+    for fault, entry in time_faults(pairs, causes, expected.controllers):
         faults.setdefault(id(entry), []).append(fault)
     for first, entry in order_faults(pairs):
         about = f"{about_entry(first)} before {about_entry(entry)}"
@@ -152,6 +151,7 @@ def silences(expected: Outcome, found: Outcome) -> dict[int | str, Moments]:
 def time_faults(
     pairs: Iterable[tuple[Entry, Entry]],
     causes: dict[int | str, Moments],
+    controllers: ControllerManagerConfiguration,
     seconds: float = TOLERANCE_SECONDS,
     share: float = TOLERANCE_SHARE,
 ) -> Iterator[tuple[Difference, Entry]]:
@@ -160,7 +160,7 @@ def time_faults(
     agreed: list[tuple[float, Moments]] = []
     for entry, twin in pairs:
         lag = twin.time - entry.time
-        period = period_of(entry)
+        period = period_of(entry, controllers)
         reach = max(seconds, share * entry.time) + period + 1e-6
         near = range(bisect_left(agreed, (lag - reach,)), bisect_left(agreed, (lag + reach,)))
         possible = chain(
@@ -192,20 +192,20 @@ def is_as_far(recorded: float, played: float, limit: float) -> bool:
     return recorded >= 0 and abs(recorded - played) <= limit
 
 
-def period_of(entry: Entry) -> float:
+def period_of(entry: Entry, controllers: ControllerManagerConfiguration) -> float:
     """The period of the polling loop that a change waits for; 0 if there is none."""
     change = entry.change
     reason = str(entry.change.get("reason", ""))
     if entry.kind == "Namespace":
         return NAMESPACE_SECONDS
     if entry.kind == "Node" and ("condition" in change or str(change.get("taint", "")).endswith(":NoExecute")):
-        return NODE_MONITOR_SECONDS
+        return controllers.node_lifecycle.monitor_period
     if reason in NODE_LOOP_REASONS:
-        return NODE_MONITOR_SECONDS
+        return controllers.node_lifecycle.monitor_period
     if str(change.get("to", "")).endswith("/DeletionByPodGC"):
         return POD_GC_SECONDS
     if "HorizontalPodAutoscaler" in (entry.kind, entry.name.partition("/")[0]):
-        return AUTOSCALER_SECONDS
+        return controllers.hpa.sync_period
     return 0.0
 
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections import OrderedDict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import takewhile
 from typing import NamedTuple
 
@@ -23,6 +23,7 @@ from typing_extensions import override
 from kubesim.api.conditions import condition
 from kubesim.api.wire import DELETED, MODIFIED
 from kubesim.client.informer import MISSED
+from kubesim.flags.history import flags_at
 from kubesim.history.narration.events import Because, Event, Fact, FactPattern, Reason, What, Why, reason
 from kubesim.history.narration.meaning import (
     NO_KILLS,
@@ -37,6 +38,7 @@ from kubesim.history.narration.meaning import (
 )
 from kubesim.history.recording import Change
 from kubesim.sim import Cause, DecisionRecord, Effect, Origin
+from kubesim.sim.trace import FlagChange
 
 RECENT_SECONDS = 2.0  # An older change counts as a cause only if a rule says so.
 MEMORY_MAX = 50_000  # The number of cached changes, of about 1 kB each.
@@ -123,6 +125,8 @@ class Candidate(NamedTuple):
 class Interpreter(ABC):
     """Extracts the facts of changes and finds their causes."""
 
+    flag_changes: Sequence[FlagChange] = ()
+
     @abstractmethod
     def interpretation(self, revision: int) -> InterpretedChange | None:
         """Returns the interpretation of a revision, or None if it is unknown."""
@@ -182,7 +186,8 @@ class Interpreter(ABC):
         if is_ready_transition(change) and condition(change.object, "Ready").get("status") == "Unknown":
             renewed_ns = self.last_heartbeat_ns(change.new.name, change.time_ns)
             seconds = 0.0 if renewed_ns is None else (change.time_ns - renewed_ns) / 1e9
-            silence = reason(Why.SILENCE, seconds=round(seconds, 1))
+            nodes = flags_at(self.flag_changes, change.time_ns).controller_manager.node_lifecycle
+            silence = reason(Why.SILENCE, seconds=round(seconds, 1), grace=nodes.monitor_grace_period)
         news = news or (fallback_fact(change),)
         return InterpretedChange(
             revision, change.time_ns, origin.by, causes, facts, news, is_asked, silence, origin.decision
@@ -192,7 +197,7 @@ class Interpreter(ABC):
         """Builds the event for one fact of a change, with its cause if that is known."""
         because = Because(interpretation.silence) if interpretation.silence else self._reason(fact, interpretation)
         if interpretation.by in PERIODIC_CONTROLLERS and because == Because():
-            because = Because(reason(Why.TIMER, timer=interpretation.by))
+            because = self._timer(interpretation.by, interpretation.time_ns)
         # Any other decision describes a state, which the write only reports.
         if interpretation.decision is not None and interpretation.decision.rule.effect in (Effect.ACTS, Effect.REFUSES):
             because = replace(because, decision=interpretation.decision)
@@ -223,6 +228,15 @@ class Interpreter(ABC):
             found |= dict.fromkeys(root for cause in new if isinstance(cause, int) for root in self.causes_of(cause))
         return tuple(found)
 
+    def _timer(self, timer: str, time_ns: int) -> Because:
+        """A timer as a cause, with its period if a flag sets that."""
+        manager = flags_at(self.flag_changes, time_ns).controller_manager
+        if timer == "node-lifecycle/monitor":
+            return Because(reason(Why.TIMER, timer=timer, period=manager.node_lifecycle.monitor_period))
+        if timer == "horizontal-pod-autoscaler":
+            return Because(reason(Why.TIMER, timer=timer, period=manager.hpa.sync_period))
+        return Because(reason(Why.TIMER, timer=timer))
+
     def _reason(self, effect: Fact, interpretation: InterpretedChange) -> Because:
         """Selects the best cause among the changes that the writer was reacting to."""
         named = next((cause for cause in reversed(interpretation.causes) if isinstance(cause, str)), "")
@@ -234,7 +248,7 @@ class Interpreter(ABC):
         best = max(found, key=lambda each: each[:4], default=None)
         if named and (best is None or best.rank < KNOWN):
             if named.startswith("timer "):
-                return Because(reason(Why.TIMER, timer=named.split(" ")[1]))
+                return self._timer(named.split(" ")[1], interpretation.time_ns)
             return Because(reason(Why.TRIGGER, text=named))
         if best is None:
             return Because()

@@ -3,13 +3,13 @@
 Its input is a stream of moments (`recording.moments`), so it works on a running cluster, on stored history and on a
 recording. Similar changes to several objects within half a second become one line with the time of the first.
 
-It also predicts when a node without heartbeats will be marked Ready=Unknown. The node controller runs every 5 s, starts
-counting at the run that saw the last heartbeat, and marks the node at the first run that is 50 s later.
+It also predicts when a node without heartbeats will be marked Ready=Unknown. The node controller runs periodically,
+starts counting at the run that saw the last heartbeat, and marks the node at the first run after the grace period.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice
 from typing import Any
 
@@ -17,6 +17,8 @@ from kubesim.api.resources import LEASES, NODES, PODS
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object, Stored
 from kubesim.client.balanced import MOVED
+from kubesim.flags.extra_config import ExtraConfig
+from kubesim.flags.history import flags_at, recorded_flags
 from kubesim.history.narration.causes import EVICTING, MEMORY_MAX, MONITOR, RecentChanges, is_command
 from kubesim.history.narration.events import TYPE_OF_STYLE, Fact, Line, What, values
 from kubesim.history.narration.formats import clock
@@ -39,12 +41,8 @@ from kubesim.history.recording.moments import (
 from kubesim.plurals import pluralize
 from kubesim.sim import NANOSECONDS_PER_SECOND, Origin, Record, Simulation, Trace
 from kubesim.sim.idle import IdleTime
+from kubesim.sim.trace import FlagChange
 
-HEARTBEAT_OVERDUE_SECONDS = 12  # A kubelet renews its lease every 10 s.
-
-
-GRACE_NS = 50 * NANOSECONDS_PER_SECOND
-MONITOR_PERIOD_NS = 5 * NANOSECONDS_PER_SECOND
 NEEDED_FOR_DEADLINES = ("controller-manager", "apiserver", "control-plane")  # Otherwise, no controller can act on them.
 # Levels of detail: "components" includes bookkeeping, and "everything" also gives each change a separate line.
 DETAIL_LEVELS = ("story", "components", "everything")
@@ -67,7 +65,7 @@ class Narrator:
 
     def __init__(
         self, tell: Callable[[Line], None], how_much: str = "story", time_of: Callable[[float], str] = clock,
-        remembered: int = MEMORY_MAX,
+        remembered: int = MEMORY_MAX, flag_changes: Sequence[FlagChange] = (),
     ) -> None:  # fmt: skip
         self.looked_ns = 0  # The time of any run of the node monitor.
         self.idle: IdleTime | None = None  # Knows which heartbeats were skipped, and so are not missing.
@@ -79,6 +77,7 @@ class Narrator:
         self._sim: Simulation | None = None
         self._origin_ns = self._now_ns = 0
         self._memory = RecentChanges(remembered)
+        self._memory.flag_changes = flag_changes
         self._pods: dict[str, dict[str, Stored]] = {}  # Node -> key -> a user's Pod that a taint would evict.
         self._overdue_ns: dict[str, int] = {}  # Node -> when its next heartbeat is overdue. Invariant: ascending.
         self._silent: set[str] = set()  # Nodes whose missing heartbeats have been reported.
@@ -90,6 +89,7 @@ class Narrator:
         """Switches to the clock of a running simulation, whose loop wakes the narrator when something is due."""
         self._sim = sim
         self.idle = sim.loop.idle
+        self._memory.flag_changes = sim.trace.flag_changes
         self.looked_ns = last_monitor_run_ns(sim.trace)
         for due_ns in (*self._overdue_ns.values(), *([self._gathering.due_ns()] if self._gathering else ())):
             self._wake_at(max(due_ns, self.now_ns))
@@ -102,6 +102,10 @@ class Narrator:
     def now_ns(self) -> int:
         """The current time: that of the live simulation, or the time that the narrator was advanced to."""
         return self._now_ns if self._sim is None else self._sim.clock.now_ns()
+
+    @property
+    def _flags(self) -> ExtraConfig:
+        return flags_at(self._memory.flag_changes, self.now_ns)
 
     def _wake_at(self, due_ns: int) -> None:
         if self._sim is not None:
@@ -251,7 +255,7 @@ class Narrator:
             )
         renewed_ns[node] = beat.time_ns
         if not beat.goes_on:
-            self._overdue_ns[node] = self.now_ns + HEARTBEAT_OVERDUE_SECONDS * NANOSECONDS_PER_SECOND
+            self._overdue_ns[node] = self.now_ns + round(self._flags.kubelet.overdue_seconds * NANOSECONDS_PER_SECOND)
             if self._sim is not None:  # Periodic, because the next heartbeat normally makes this timer pointless.
                 due_ns = self._overdue_ns[node]
                 self._sim.loop.call_periodic(due_ns, due_ns - self.now_ns, self.advance, due_ns)
@@ -266,7 +270,7 @@ class Narrator:
         self._emit_about_node(
             node, What.HEARTBEAT_MISSED, "warning", time=self._time_of(self._seconds(renewed_ns)).strip()
         )
-        if (due_ns := grace_period_end_ns(renewed_ns, self.looked_ns)) > self.now_ns:
+        if (due_ns := grace_period_end_ns(renewed_ns, self.looked_ns, self._flags)) > self.now_ns:
             self._announce(What.LOSS_DUE, self.now_ns, due_ns, (node,), node=node)
 
     def _emit_about_node(self, node: str, what: What, style: str, **given: Any) -> None:
@@ -298,11 +302,15 @@ class Narrator:
 
 
 def narrate_moments(
-    moments: Iterable[Moment], time_of: Callable[[float], str] = clock, origin_ns: int = 0, idle: IdleTime | None = None
+    moments: Iterable[Moment],
+    time_of: Callable[[float], str] = clock,
+    origin_ns: int = 0,
+    idle: IdleTime | None = None,
+    flag_changes: Sequence[FlagChange] = (),
 ) -> list[Line]:
     """Narrates a sequence of moments, with times relative to `origin_ns`."""
     lines: list[Line] = []
-    narrator = Narrator(lines.append, time_of=time_of)
+    narrator = Narrator(lines.append, time_of=time_of, flag_changes=flag_changes)
     narrator.idle = idle
     narrator.start(origin_ns)
     narrator.end(moments)
@@ -311,7 +319,8 @@ def narrate_moments(
 
 def narrate_recording(rows: Iterable[Row], tell: Callable[[Line], None], how_much: str = "story") -> None:
     """Narrates a recording as `kubesim run` does, but without kubectl's output and the expectations."""
-    Narrator(tell, how_much).end(recorded(rows))
+    rows = list(rows)
+    Narrator(tell, how_much, flag_changes=recorded_flags(rows)).end(recorded(rows))
 
 
 def fault_line(fault: Record) -> Line:
@@ -354,14 +363,18 @@ def is_writable(event: str, fields: Mapping[str, Any]) -> bool | None:
     return {LEADER: bool(fields.get("name")), ALARM: fields.get("is_writable"), RESTORED: False}.get(event)
 
 
-def grace_period_end_ns(renewed_ns: int, looked_ns: int) -> int:
+def grace_period_end_ns(renewed_ns: int, looked_ns: int, flags: ExtraConfig) -> int:
     """When a node is marked Ready=Unknown. `looked_ns` is the time of any run of the node monitor."""
-    return next_monitor_run_ns(next_monitor_run_ns(renewed_ns, looked_ns) + GRACE_NS, looked_ns)
+    config = flags.controller_manager.node_lifecycle
+    period_ns = round(config.monitor_period * NANOSECONDS_PER_SECOND)
+    seen_ns = next_monitor_run_ns(renewed_ns, looked_ns, period_ns)
+    expired_ns = seen_ns + round(config.monitor_grace_period * NANOSECONDS_PER_SECOND)
+    return next_monitor_run_ns(expired_ns, looked_ns, period_ns)
 
 
-def next_monitor_run_ns(time_ns: int, looked_ns: int) -> int:
+def next_monitor_run_ns(time_ns: int, looked_ns: int, period_ns: int) -> int:
     """The first run of the node monitor at or after `time_ns`."""
-    return time_ns + (looked_ns - time_ns) % MONITOR_PERIOD_NS
+    return time_ns + (looked_ns - time_ns) % period_ns
 
 
 def tolerated_seconds(pod: Object, key: str) -> int | None:

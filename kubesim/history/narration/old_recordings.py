@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
 
 from kubesim.api.stored import Object
+from kubesim.flags.history import recorded_flags
 from kubesim.history.narration.events import REFUSED, TYPE_OF_STYLE, What
 from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.recording.moments import Row, recorded
@@ -31,7 +32,7 @@ def _narrated(rows: Sequence[Row]) -> list[Row]:
         if "step" in row:
             about = {name: row[name] for name in ("t", "after") if name in row}
             result += [about | {"line": line.as_row()} for line in narrate_moments(recorded([row]))]
-    others = narrate_moments(recorded(row for row in rows if "step" not in row))
+    others = narrate_moments(recorded(row for row in rows if "step" not in row), flag_changes=recorded_flags(rows))
     result += [{"t": line.seconds + line.lasted, "line": line.as_row()} for line in others]
     return sorted(result, key=itemgetter("t"))
 

@@ -108,7 +108,7 @@ REASONS: dict[str, str] = {
     Why.TIMER: "after the timer {timer} has expired",
     Why.TRIGGER: "trigger: {text}",
     Why.SCHEDULE: "the schedule of CronJob {name}<, due at {time}>",
-    Why.SILENCE: "no heartbeat for {seconds:.1f} s; the grace period is 50 s",
+    Why.SILENCE: "no heartbeat for {seconds:.1f} s<; the grace period is {grace:g} s>",
     Why.CONTAINER_EXITED: ITS + " container {name} exited with code {code}",
     Why.CONTAINER_KILLED: ITS + " container {name} was killed: {reason}, exit code {code}",
     Why.PROBE_FAILED: ITS + " {probe} probe failed, so the kubelet killed container {name}",
@@ -127,12 +127,12 @@ TIMERS = {
     "kubelet/pod": "when " + ITS + " kubelet retries",
     "kubelet/node-status": "when " + ITS + " kubelet reports the node status",
     "kubelet/eviction": "after the kubelet's check for memory and disk pressure",
-    "node-lifecycle/monitor": "in a run of the node monitor (every 5 s)",
+    "node-lifecycle/monitor": "in a run of the node monitor< (every {period:g} s)>",
     "pod-garbage-collector/sweep": "in the Pod garbage collector's periodic run",
     "scheduler/back-off": "after " + ITS + " back-off in the scheduling queue has expired",
     "scheduler/unschedulable-flush": "in the scheduler's periodic retry of unschedulable Pods",
     "cluster-autoscaler/scan": "in a scan of the cluster-autoscaler (every 10 s)",
-    "horizontal-pod-autoscaler": "in a run of the HPA controller (every 15 s)",
+    "horizontal-pod-autoscaler": "in a run of the HPA controller< (every {period:g} s)>",
     "ttl-after-finished-controller": "after " + ITS + " ttlSecondsAfterFinished has expired",
 }
 

@@ -22,6 +22,8 @@ import msgspec
 from kubesim.api import json_codec
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object
+from kubesim.flags.configuration import ControllerManagerConfiguration
+from kubesim.flags.history import flags_at, recorded_flags
 from kubesim.history.recording.facts import Facts, counters, facts, pod_state
 
 COMBINED = "(combined from similar events): "
@@ -88,6 +90,7 @@ class Outcome(msgspec.Struct):
     silences: list[Object]  # For each node that left Ready: how long its Lease had not been renewed.
     moments: list[Moment] = []  # The individual occurrences of all entries.
     placements: list[Placement] = []
+    controllers: ControllerManagerConfiguration = ControllerManagerConfiguration()  # For their polling periods.
 
 
 def ordered_outcome(lines: Iterable[Object], facts_of: Callable[[str, Object], Facts] = facts) -> Outcome:
@@ -110,8 +113,16 @@ def ordered_outcome(lines: Iterable[Object], facts_of: Callable[[str, Object], F
     entries = list(builder.entries.values())
     _mark_racy(entries)
     name = meta.get("scenario", {}).get("name", "")
+    controllers = flags_at(recorded_flags(rows), 0).controller_manager
     return Outcome(
-        name, entries, builder.settled, builder.chains, builder.silences, builder.moments, builder.placements
+        name,
+        entries,
+        builder.settled,
+        builder.chains,
+        builder.silences,
+        builder.moments,
+        builder.placements,
+        controllers,
     )
 
 

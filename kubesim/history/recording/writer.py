@@ -20,10 +20,10 @@ from kubesim.api.resources import LEASES, SECRETS
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object
 from kubesim.client.observer import RECORDED, Change
+from kubesim.flags.history import META_KEY, flags_at
 from kubesim.history.recording.decisions import decision_as_row, rule_as_row
 from kubesim.sim import DecisionRecord, Record, Trace
 
-LEASE_GAP_SECONDS = 12
 ATTEMPT = "scheduling_attempt"
 # Fields that are not recorded: they only serve in-memory explanations, or repeat the table of nodes.
 ATTEMPT_SUMMARY = ("seen", "start", "offset", "rejected", "scores")
@@ -51,7 +51,9 @@ class RecordingWriter:
         self.more_kinds: Collection[str] = ()  # Kinds that are recorded besides the usual ones, in lower case.
         self._renewed: dict[str, int] = {}
         self._rules: set[str] = set()  # The rules that have been written. Only used for membership tests.
-        self.line(0, {"meta": meta})
+        flags = flags_at(trace.flag_changes, trace.now_ns())
+        self._gap_seconds = flags.kubelet.overdue_seconds
+        self.line(0, {"meta": meta | {META_KEY: flags.flags} if flags.flags else meta})
 
     def change(self, change: Change) -> None:
         """Records the creation, update or deletion of an object."""
@@ -127,7 +129,7 @@ class RecordingWriter:
             return
         before = self._renewed.get(change.new.name)
         self._renewed[change.new.name] = change.time_ns
-        if before is not None and change.time_ns - before > LEASE_GAP_SECONDS * 1e9:
+        if before is not None and change.time_ns - before > self._gap_seconds * 1e9:
             if self._trace.idle.continues_heartbeat(self._trace.now_ns() - (change.time_ns - before)):
                 return  # The heartbeats in between were skipped.
             seconds = round((change.time_ns - before) / 1e9, 3)

@@ -82,6 +82,7 @@ class ClusterSnapshot:
             epoch=UNIX_EPOCH + timedelta(seconds=(clock.unix_ns() - self.time_ns) // NANOSECONDS_PER_SECOND),
             writes_policy=True,
             trust=cluster.trust,
+            extra_config=cluster.extra_config,
             etcd_members=len(cluster.etcd.cluster.names) if isinstance(cluster.etcd, Balancer) else 1,
         )
 

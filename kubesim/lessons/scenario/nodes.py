@@ -11,6 +11,7 @@ import msgspec
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.cluster import SimCluster
 from kubesim.containers.profile import PROFILES
+from kubesim.flags.extra_config import ExtraConfig
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.lessons.scenario.containers import behaviour
 from kubesim.lessons.scenario.kubelets import configuration
@@ -56,7 +57,7 @@ def cluster_of(scenario: Scenario, seed: int, folder: Path, **more: Any) -> SimC
         "etcd_members": spec.etcd_members,
         "apiservers": spec.apiservers,
         "rate_limits": spec.rate_limits,
-        "extra_config": spec.extra_config,
+        "extra_config": ExtraConfig(spec.extra_config),
     }
     nodes = more.pop("nodes") if "nodes" in more else nodes_of(scenario, folder)
     cluster = SimCluster(nodes, seed=seed, **{**described, **more})

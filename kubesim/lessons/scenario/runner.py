@@ -153,6 +153,8 @@ class StagedRun:
         self._checked_kinds = {each.kind for one in self.judged for each in one.check.resources}
         self.narrator = Narrator(self._told, "everything" if everything else "story")
         self.narrator.go_live(stage.sim)
+        if self._is_real:  # A simulated cluster records its flags itself.
+            stage.sim.trace.note_flags(loaded.scenario.spec.cluster.extra_config)
         self._tell = tell
         self._trace_to = trace_to
         self._writer: RecordingWriter | None = None

@@ -12,6 +12,7 @@ import msgspec
 from kubesim.api.conditions import is_ready
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED
+from kubesim.flags.extra_config import DEFAULTS
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line, name_of
 from kubesim.history.recording.moments import Write
@@ -49,6 +50,7 @@ class ClusterState:
 
     def __init__(self) -> None:
         self.now = 0.0
+        self.flags = DEFAULTS
         self.revision = 0  # Of the latest write.
         self.stopped: set[str] = set()  # Hosts and processes that a fault has stopped: `node-2`, `kubelet/node-1`.
         self.partitions: set[frozenset[str]] = set()

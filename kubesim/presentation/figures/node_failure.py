@@ -11,7 +11,6 @@ from typing_extensions import override
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
-from kubesim.history.narration.narrator import GRACE_NS
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
@@ -34,7 +33,7 @@ NODES_MAX = 3
 PODS_MAX = 3  # On each node.
 ENDPOINTS_MAX = 8
 UNSCHEDULED_MAX = 2
-GRACE_SECONDS = GRACE_NS / 1e9
+LATE_INTERVALS = 1.1  # The timer is highlighted shortly before the narration reports a missing heartbeat.
 API_SLICE = "EndpointSlice default/kubernetes"
 COUNTDOWN = "taint-eviction.countdown"
 # The writers whose requests are drawn, and the routes of those requests.
@@ -87,6 +86,7 @@ class NodeFailure(View, frozen=True):
     nodes: list[NodeColumn]
     other_nodes: list[str]
     grace: float
+    overdue: float  # The age of a Lease whose renewal is late.
     endpoints: list[PodView | None]
     endpoint_count: int | None  # None if there is no Service.
     workload: str  # The kind of the workload whose replicas and endpoints are shown, and its name if there are others.
@@ -126,6 +126,10 @@ class NodeFailureFigure(Figure):
         elif self._outage is not None:
             self._outage = self._advance(self._outage, moment)
 
+    @property
+    def _grace_seconds(self) -> float:
+        return float(self.cluster.flags.controller_manager.node_lifecycle.monitor_grace_period)
+
     def _follow_machine(self, node: str) -> None:
         if self.cluster.get(node) is None:
             return
@@ -138,7 +142,8 @@ class NodeFailureFigure(Figure):
             self._last_reported[node] = {key: self.cluster.pod_view(key) for key in pods}
             tolerations = (each for pod in pods.values() for each in pod["spec"].get("tolerations") or ())
             longest = max((each.get("tolerationSeconds") or 0 for each in tolerations), default=0)
-            self._outage = Outage(node, self.cluster.now, GRACE_SECONDS + longest + 10)
+            period = self.cluster.flags.controller_manager.node_lifecycle.monitor_period
+            self._outage = Outage(node, self.cluster.now, self._grace_seconds + longest + 2 * period)
             self._controllers = {}
 
     def _advance(self, outage: Outage, moment: Moment) -> Outage:
@@ -211,7 +216,8 @@ class NodeFailureFigure(Figure):
         return NodeFailure(
             columns,
             others,
-            GRACE_SECONDS,
+            self._grace_seconds,
+            cluster.flags.kubelet.renew_seconds * LATE_INTERVALS,
             endpoints,
             len(served.intersection(pods)) if cluster.all("EndpointSlice").keys() - {API_SLICE} else None,
             kind if is_alone else f"{kind} {short(workload)}",

@@ -17,9 +17,9 @@ from typing_extensions import override
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.api.traffic import PROXY_RULES, SERVICE_TRAFFIC
+from kubesim.flags.extra_config import DEFAULTS, ExtraConfig
 from kubesim.history.decision_text import describe_briefly, describe_decision
 from kubesim.history.narration.events import What, name_of
-from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.picture.actors import NODES, component_of
 from kubesim.presentation.picture.component import ComponentBuilder, Step
@@ -55,8 +55,9 @@ class NodesBuilder(ComponentBuilder):
     name = NODES
     events = (HEARTBEAT, PROXY_RULES, SERVICE_TRAFFIC)
 
-    def __init__(self) -> None:
+    def __init__(self, flags: ExtraConfig = DEFAULTS) -> None:
         super().__init__()
+        self._overdue_seconds = flags.kubelet.overdue_seconds
         self._proxies = ProxyEntries(self.put)
         self._probed: dict[str, Object] = {}  # The Pods that have probes.
         self._latest: dict[str, dict[Slot, DecisionRecord]] = {}  # The kubelets' waits and probe failures, by object.
@@ -118,7 +119,7 @@ class NodesBuilder(ComponentBuilder):
             return
         is_missed = line["type"] == What.HEARTBEAT_MISSED
         node = line.get("actor", "").removeprefix("kubelet/")
-        self.put(f"heartbeat/{node}", line["seconds"] - HEARTBEAT_OVERDUE_SECONDS if is_missed else None)
+        self.put(f"heartbeat/{node}", line["seconds"] - self._overdue_seconds if is_missed else None)
 
     def _update_probes(self, key: str) -> None:
         pod = self._probed[key]

@@ -19,9 +19,9 @@ from msgspec.structs import replace
 from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object
+from kubesim.flags.extra_config import DEFAULTS, ExtraConfig
 from kubesim.history.narration.events import What, name_of
 from kubesim.history.narration.formats import span
-from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS
 from kubesim.history.recording import Change
 from kubesim.plurals import pluralize
 from kubesim.presentation.picture.actors import LINK, POWER
@@ -60,7 +60,8 @@ Sort = TypeVar("Sort", bound=Part)
 class PictureBuilder:
     """Maintains the current picture. `off` lists the hosts and processes that are not running at the start."""
 
-    def __init__(self, off: Iterable[str] = ()) -> None:
+    def __init__(self, off: Iterable[str] = (), flags: ExtraConfig = DEFAULTS) -> None:
+        self._overdue_seconds = flags.kubelet.overdue_seconds
         self._entries: dict[str, Entry] = {}
         self._new: dict[str, Entry | None] = {}
         self._turn = 0
@@ -125,7 +126,7 @@ class PictureBuilder:
             if verb in LINK and "control-plane" in ends:
                 (self._cut.discard if LINK[verb] else self._cut.add)(key)
             elif what == What.LOSS_DUE:
-                self._waits[key] = Countdown("silence", seconds - HEARTBEAT_OVERDUE_SECONDS, line["due"])
+                self._waits[key] = Countdown("silence", seconds - self._overdue_seconds, line["due"])
             elif what == What.EVICTION_DUE and (key not in self._waits or line["due"] < self._waits[key].due):
                 self._waits[key] = Countdown("toleration", seconds, line["due"])
             elif what == What.HEARTBEAT_RESUMED:

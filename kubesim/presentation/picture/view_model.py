@@ -13,6 +13,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.api.wire import DELETED
+from kubesim.flags.extra_config import DEFAULTS, ExtraConfig
 from kubesim.history.recording import Change
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.picture.actors import component_of, request_of
@@ -42,9 +43,9 @@ Detail = DecisionRecord | Record
 class ViewModel:
     """Builds the rows. `off` lists the hosts and processes that are not running at the start."""
 
-    def __init__(self, off: Iterable[str] = ()) -> None:
-        self._overview = PictureBuilder(off)
-        self._builders = [builder() for builder in BUILDERS]
+    def __init__(self, off: Iterable[str] = (), flags: ExtraConfig = DEFAULTS) -> None:
+        self._overview = PictureBuilder(off, flags)
+        self._builders = [NodesBuilder(flags) if builder is NodesBuilder else builder() for builder in BUILDERS]
         self._turn = 0
         self._revisions: dict[tuple[str, str], int] = {}  # The latest revision of each object.
 

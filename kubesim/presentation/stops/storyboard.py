@@ -10,6 +10,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api.wire import ADDED, DELETED
+from kubesim.flags.history import flags_at, recorded_flags
 from kubesim.history.decision_text import format_seconds
 from kubesim.history.moment_order import LINE_DELAY_SECONDS, Moment, MomentOrder, StepStart
 from kubesim.history.narration.events import REFUSED, Line, What
@@ -105,6 +106,8 @@ class Storyboard:
 
     def add(self, row: Mapping[str, Any]) -> None:
         """Processes the next row of the recording."""
+        if "meta" in row:
+            self._cluster.flags = flags_at(recorded_flags([row]), 0)
         self._order.add(row)
         self._has_lines |= "line" in row
         if not row.get("initial"):  # Those rows have the times of the boot.

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import msgspec
 
+from kubesim.flags.configuration import LeaderElectionConfiguration
 from kubesim.scheduler.extenders.config import ExtenderConfig
 from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
 from kubesim.scheduler.pod_info import DEFAULT_SCHEDULER_NAME
@@ -39,3 +40,4 @@ class SchedulerConfiguration(msgspec.Struct, frozen=True):
     parallel_writes: int = 64
     extenders: tuple[ExtenderConfig, ...] = ()
     annotates: bool = False
+    election: LeaderElectionConfiguration = LeaderElectionConfiguration()  # Its times. A cluster sets them from flags.

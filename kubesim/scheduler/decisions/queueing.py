@@ -36,7 +36,7 @@ NOT_LEADER = Rule(
     brief="queued: the scheduler does not hold its Lease yet",
     text="The scheduler has queued Pod {name}, but schedules nothing until it holds the Lease "
     "kube-system/kube-scheduler.",
-    remedy="After a restart, the previous leader's Lease must expire first, which takes about 15 s.",
+    remedy="After a restart, the previous leader's Lease must expire first, which takes its `leaseDurationSeconds`.",
     controlled_by="--leader-elect",
 )
 NODE_NAME = Rule(

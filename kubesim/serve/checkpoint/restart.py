@@ -7,11 +7,16 @@ from contextlib import suppress
 
 from kubesim.addons import Addons
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.flags.delays import extra_delays
+from kubesim.flags.extra_config import DEFAULTS
 from kubesim.serve.checkpoint.faults import active_faults, inject_again, may_prevent_boot, stops_its_target, targets_of
 from kubesim.serve.checkpoint.files import load_folder, save_folder
 from kubesim.serve.checkpoint.nodes import SavedNode, load_node, save_node
 from kubesim.serve.checkpoint.state import Checkpoint, SavedExercise
+from kubesim.serve.control.components import ELECTED, lease_seconds
 from kubesim.serve.daemon.description import TAKE_OVER_SECONDS, Description
+
+TAKE_OVER_SECONDS_MAX = 240  # With a longer Lease, the cluster is served while its components still wait.
 
 
 def take_checkpoint(
@@ -67,13 +72,14 @@ class Restart:
             await inject_again(cluster, fault)
         for name in self._new_addons():
             await addons.create_missing_objects(name)
-        await asyncio.sleep(max(0, TAKE_OVER_SECONDS - cluster.sim.clock.now()))
+        await asyncio.sleep(max(0, _take_over_seconds(cluster) - cluster.sim.clock.now()))
 
     async def finish(self) -> None:
         """Restores the faults with which the cluster could not have booted."""
         for fault in self._late_faults:
             await inject_again(self._cluster, fault)
         if self._described.control_plane is not None:
+            self._described.control_plane.is_booting = False
             self._described.control_plane.stop_components_without_containers()
 
     def _load_disks(self) -> None:
@@ -86,6 +92,8 @@ class Restart:
                 load_node(runtime, saved.nodes[name], saved.epoch_ns - _epoch_ns(cluster))
         if (pods := self._described.control_plane) is not None:
             pods.restored_directory = saved.etcd_directory
+            pods.is_booting = True
+            pods.apply_edited_flags()
             for component in saved.removed_manifests:
                 pods.switch(component, is_on=False)
 
@@ -114,6 +122,13 @@ class Restart:
         if exercise is not None and exercise.start is not None:  # It may have deleted their objects on purpose.
             installed += tuple(exercise.start.scenario.spec.cluster.addons)
         return [name for name in self._cluster.enabled_addons if name not in installed]
+
+
+def _take_over_seconds(cluster: SimCluster) -> float:
+    """The time from the boot until there are new leaders. The stored Leases may date from other flags."""
+    stored = max(lease_seconds(cluster, component) for component in ELECTED) - DEFAULTS.scheduler.lease_duration
+    extra = max(stored, extra_delays(cluster.extra_config).take_over)
+    return min(TAKE_OVER_SECONDS + extra, TAKE_OVER_SECONDS_MAX)
 
 
 def _epoch_ns(cluster: SimCluster) -> int:

@@ -14,13 +14,16 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kubesim.api.errors import BadRequestError, NotFoundError
+from kubesim.api.resources import LEASES
 from kubesim.api.stored import Object
+from kubesim.client.leader_election import spec_of
 from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.etcd.balancer import Balancer
 from kubesim.serve.control.nodes import machine_named
 from kubesim.sim import State
 
+ELECTED = ("scheduler", "controller-manager")
 CENTRAL = ("apiserver", "controller-manager", "etcd", "scheduler")
 ON_NODES = {"kubelet": "kubelet", "kube-proxy": "kube-proxy", "container-runtime": "runtime"}
 
@@ -59,7 +62,19 @@ async def switch(
             cluster.faults.restart(process)
     if pods is not None and not node:
         pods.switch(name, is_on=verb == "start")
-    return {"component": name, "node": node, "state": "stopped" if verb == "stop" else "running"}
+    result: dict[str, Any] = {"component": name, "node": node, "state": "stopped" if verb == "stop" else "running"}
+    if name == "kubelet":
+        result["grace_seconds"] = cluster.extra_config.controller_manager.node_lifecycle.monitor_grace_period
+    elif name in ELECTED:
+        result["lease_seconds"] = lease_seconds(cluster, name)
+    return result
+
+
+def lease_seconds(cluster: SimCluster, component: str) -> int:
+    """How long a component that starts now waits for its Lease. The previous leader's flags decide that."""
+    if not cluster.extra_config.leader_election(component).leader_elect:
+        return 0
+    return int(spec_of(cluster.get(LEASES, f"kube-system/kube-{component}")).get("leaseDurationSeconds", 0))
 
 
 def _processes(cluster: SimCluster, name: str, node: str) -> Sequence[str]:

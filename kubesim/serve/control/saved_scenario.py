@@ -59,6 +59,8 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
         each.fields["change"] for each in past.records if each.event == REGISTRY and each.time_ns < cluster.booted_ns
     ]
     changes += [{"delete": image} for image in cluster.registries.refused]
+    if cluster.extra_config.flags:
+        made_of = made_of | {"extraConfig": cluster.extra_config.flags}
     until = writer.at(math.ceil((past.now_ns - cluster.booted_ns) / 1e8) / 10)
     spec: Object = {
         "title": f"Saved actions on the cluster {name}",

@@ -18,7 +18,6 @@ from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.serve.profiles.profile import SPEED_MAX, SPEED_MIN, STEP_SECONDS_MAX
 from kubesim.sim import NANOSECONDS_PER_SECOND, Mode, SimLoop
-from kubesim.sim.idle import QUIET_NS
 from kubesim.sim.tasks import settle
 
 EVENT_SECONDS_MAX = 3600  # Even an idle cluster with running nodes writes more often.
@@ -106,7 +105,7 @@ class TimeControl:
     def _recently_changed(self) -> list[str]:
         """The object whose change has started the current quiet period. An Event stands for its involved object."""
         change = self._last_change
-        if change is None or self._loop.now_ns - change.time_ns > QUIET_NS:
+        if change is None or self._loop.now_ns - change.time_ns > self._loop.idle.quiet_ns:
             return []
         target = change.object.get("involvedObject") or {"kind": change.resource.kind, **change.object["metadata"]}
         namespace = target.get("namespace") or "default"

@@ -9,6 +9,9 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
+from kubesim.etcd.balancer import Balancer
+from kubesim.flags.extra_config import ExtraConfig, FlagError, notices_for
+from kubesim.kubelet.node_files import MANIFESTS
 from kubesim.scheduler import ConfigurationError, SchedulerConfiguration
 from kubesim.scheduler.config.file import read_configuration
 from kubesim.serve.control.images import change_registry
@@ -32,7 +35,8 @@ class Description:
         self.exercise = served_exercise(settings.exercise, profile)
         self.scenario = self.exercise.start if self.exercise else loaded_scenario(settings.scenario)
         self.nodes = described_nodes(self.scenario)
-        self.control_plane = control_plane_pods(settings)
+        self.flags = flags_of(settings, self.scenario)
+        self.control_plane = control_plane_pods(settings, self.flags)
         if self.control_plane is not None:
             self.nodes = {self.control_plane.node.name: self.control_plane.node}
 
@@ -51,7 +55,7 @@ class Description:
         settings = self.settings
         # `--without kubelet` only means that the cluster starts without nodes. One that is added later has a kubelet.
         without = [name for name in settings.without if name != "kubelet"]
-        chosen |= {"nodes": machines_of(settings, self.nodes), "without": without}
+        chosen |= {"nodes": machines_of(settings, self.nodes), "without": without, "extra_config": self.flags}
         if settings.rate_limits:  # Otherwise a scenario decides.
             chosen["rate_limits"] = True
         if self.scenario is not None:
@@ -68,6 +72,16 @@ class Description:
         if self.control_plane is not None:
             self.control_plane.follow(cluster)
         return cluster
+
+    def flag_notes(self, cluster: SimCluster) -> list[str]:
+        """A note for each flag that has no effect in the booted cluster."""
+        members = len(cluster.etcd.cluster.names) if isinstance(cluster.etcd, Balancer) else 1
+        given = self.settings.extra_config  # The command line shows the notices for a scenario when it loads it.
+        notices = notices_for(given, members)
+        for key, text in given.items():
+            if cluster.extra_config.flags.get(key) != text:
+                notices.append(f"the flag {key} is overridden by the edited manifest in {MANIFESTS}")
+        return [f"Note: {notice}" for notice in notices]
 
     def made_of(self, now: Settings) -> tuple[Object, dict[str, str]]:
         """The cluster section of a saved scenario, except the nodes, and the files that it refers to."""
@@ -89,14 +103,23 @@ def scheduler_configuration(settings: Settings) -> SchedulerConfiguration | None
     return found
 
 
-def control_plane_pods(settings: Settings) -> ControlPlanePods | None:
+def flags_of(settings: Settings, loaded: Loaded | None) -> ExtraConfig:
+    """The flags of the scenario, if there is one, and those of `--extra-config`."""
+    described = loaded.scenario.spec.cluster.extra_config if loaded else {}
+    try:
+        return ExtraConfig({**described, **settings.extra_config})
+    except FlagError as error:
+        raise ServiceError(f"--extra-config: {error}") from None
+
+
+def control_plane_pods(settings: Settings, flags: ExtraConfig) -> ControlPlanePods | None:
     """The control plane's Pods in kube-system, if this cluster has them."""
     if not settings.control_plane_pods or not settings.nodes:
         return None
     from kubesim.cluster.control_plane_pods import ControlPlanePods
 
     first = settings.nodes[0]
-    return ControlPlanePods(default_node(settings, first), needs_node=first == settings.minikube_node)
+    return ControlPlanePods(default_node(settings, first), flags, needs_node=first == settings.minikube_node)
 
 
 def loaded_scenario(name: str) -> Loaded | None:

@@ -32,7 +32,6 @@ from kubesim.etcd.balancer import Balancer
 from kubesim.etcd.messages import Event, KeyValue, RangeRequest
 from kubesim.etcd.store import MvccStore
 from kubesim.history.recording import ATTEMPT
-from kubesim.history.recording.writer import LEASE_GAP_SECONDS
 from kubesim.history.stored_past import NODE_LEASES
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
@@ -113,9 +112,8 @@ class History:
                 self._cluster.observer.seen.pop(kv.mod_revision, None)
                 origin = trace.origins.pop(kv.mod_revision, None)
                 if origin is not None and kv.key.startswith(NODE_LEASES):
-                    record_heartbeat(
-                        trace.heartbeats.setdefault(kv.key.removeprefix(NODE_LEASES).decode(), []), origin.time_ns
-                    )
+                    runs = trace.heartbeats.setdefault(kv.key.removeprefix(NODE_LEASES).decode(), [])
+                    record_heartbeat(runs, origin.time_ns, self._cluster.extra_config.kubelet.overdue_seconds)
             size = sum(size_of(kv) - THINNED_BYTES for kv in forgotten)
             self._steps[place] = step._replace(size_bytes=step.size_bytes - size)
             self.size_bytes -= size
@@ -189,9 +187,9 @@ def size_of(kv: KeyValue) -> int:
     return len(kv.value) + REVISION_BYTES
 
 
-def record_heartbeat(runs: list[tuple[int, int]], time_ns: int) -> None:
+def record_heartbeat(runs: list[tuple[int, int]], time_ns: int, gap_seconds: float) -> None:
     """Extends the last series of heartbeats, or starts a new one after a gap."""
-    if runs and time_ns - runs[-1][1] <= LEASE_GAP_SECONDS * 1e9:
+    if runs and time_ns - runs[-1][1] <= gap_seconds * 1e9:
         runs[-1] = runs[-1][0], time_ns
     else:
         runs.append((time_ns, time_ns))

@@ -125,7 +125,7 @@ class Service:
         await control.reopen_dashboard()
         etcd = await self._serve_etcd(cluster)
         http_server = await self._serve(cluster, control, webhooks)
-        notes = list(state.found)
+        notes = [*state.found, *self._described.flag_notes(cluster)]
         if restart is not None:
             await restart.finish()
             notes += restart_notes(cluster, self._profile, self._described, self._saved)

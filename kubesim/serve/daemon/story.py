@@ -24,7 +24,9 @@ FIELDS = ("text", "actor", "because")
 async def save_story(profile: Profile, cluster: SimCluster) -> None:
     """Adds the last lines of this run."""
     past = StoredHistory(cluster, changes_max=CHANGES_MAX)
-    lines = await off_loop(lambda: narrate_moments(past, time_of_day(past.began_unix_ns)))
+    lines = await off_loop(
+        lambda: narrate_moments(past, time_of_day(past.began_unix_ns), flag_changes=past.flag_changes)
+    )
     told = [
         {"date": date(past.began_unix_ns, line.seconds), **{field: getattr(line, field) for field in FIELDS}}
         for line in lines

@@ -12,7 +12,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.history.narration.events import Line, name_of
 from kubesim.history.narration.formats import date, time_of_day
-from kubesim.history.narration.narrator import ELECTION_EVENTS, HEARTBEAT_OVERDUE_SECONDS, Narrator, last_monitor_run_ns
+from kubesim.history.narration.narrator import ELECTION_EVENTS, Narrator, last_monitor_run_ns
 from kubesim.history.recording import RECORDED
 from kubesim.history.recording.moments import FAULT, Moment, Write
 from kubesim.history.stored_past import StoredHistory
@@ -49,12 +49,14 @@ class RowBuilder:
         self._cluster = cluster
         self._on_row = on_row
         self._start = FeedStart(cluster, history)
-        self._model = ViewModel(self._start.off)
+        self._model = ViewModel(self._start.off, cluster.extra_config)
         self._objects: dict[Key, Object] = {}  # The current state, which `change_of` updates.
         # Details arrive at once, but changes at the end of their instant. So details wait here for earlier changes.
         self._pending_details: deque[Detail] = deque()
         time_of = time_of_day(self._start.epoch_unix_ns)
-        self.narrator = Narrator(self._add_line, time_of=time_of, remembered=CAUSES_REMEMBERED)
+        self.narrator = Narrator(
+            self._add_line, time_of=time_of, remembered=CAUSES_REMEMBERED, flag_changes=history.flag_changes
+        )
         self.narrator.looked_ns = last_monitor_run_ns(cluster.sim.trace)
 
     def header(self) -> Object:
@@ -63,7 +65,7 @@ class RowBuilder:
         return {
             "seed": -1,
             "unixSeconds": self._start.epoch_unix_ns / 1e9,
-            "silentAfter": HEARTBEAT_OVERDUE_SECONDS,
+            "silentAfter": self._cluster.extra_config.kubelet.overdue_seconds,
             "began": changes.rows[0]["t"] if changes.start else self._start.seconds,
             "off": self._start.off,
         }

@@ -41,6 +41,7 @@ class LiveFigures:
         self._wake = wake
         self._state = ClusterState()
         self._state.stopped.update(off)
+        self._state.flags = cluster.extra_config
         self._figures: dict[tuple[str, str], LiveFigure] = {}  # By name and subject.
         self._withdraw_details: dict[LiveFigure, Callable[[], None]] = {}
         self._pending: list[tuple[tuple[int, int, int], Moment]] = []
@@ -79,6 +80,7 @@ class LiveFigures:
 
     def process(self) -> None:
         """Computes the frames of what has happened since the last call."""
+        self._state.flags = self._cluster.extra_config
         if not self._cluster.observer.has_pending:  # A decision must follow the changes that it refers to.
             size = sum(len(self._cluster.observer.latest.get(kind, ())) for kind in ("Pod", "Node"))
             self._process(drawn=max(1, DRAWN_OBJECTS_MAX // (size + 1)))

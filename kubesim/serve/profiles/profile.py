@@ -69,6 +69,7 @@ class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
     etcd_members: int = 1
     apiservers: int = 1
     rate_limits: bool = False  # Whether the controllers and the scheduler have their real client-side rate limits.
+    extra_config: dict[str, str] = {}  # The flags of the components, by COMPONENT.NAME. They override a scenario's.
     durability: str = "crash"  # What an acknowledged write survives: "crash" (of the process) or "power-loss".
     off: tuple[str, ...] = ()  # The powered-off nodes.
     machines: dict[str, dict[str, Any]] = {}  # By node: the fields that differ from the defaults for its name.

@@ -11,6 +11,7 @@ from kubesim.api.resources import CONFIG_MAPS, SERVICES
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import kernel_of
 from kubesim.cluster import SimCluster
+from kubesim.cluster.control_plane_pods import manifest_error
 from kubesim.etcd.balancer import Balancer
 from kubesim.history.decision_text import format_list
 from kubesim.kubelet.node_files import MANIFESTS, written_manifests
@@ -99,6 +100,8 @@ def etcd_outage(cluster: SimCluster) -> Finding | None:
     """Reports an etcd that has too few running members for a quorum."""
     effect = "so the API server cannot store changes"
     remedy = "Start etcd again: `kubesim component start etcd`."
+    if any(manifest_error(runtime, "etcd") for runtime in cluster.runtimes.values()):
+        remedy = f"Correct the invalid flag in {MANIFESTS}/etcd.yaml. The log of its container names it."
     if not isinstance(cluster.etcd, Balancer):
         is_down = cluster.sim.network.is_down(cluster.etcd.name)
         return Finding(f"etcd is not running, {effect}.", remedy=remedy) if is_down else None
@@ -124,5 +127,8 @@ def changed_manifests(cluster: SimCluster) -> Iterator[tuple[str, Finding]]:
         shell = f"`kubesim ssh {node}` opens a shell there."
         if content is None:
             yield process, Finding(f"{manifest} is missing on {node}.", remedy=f"Put that file back; {shell}")
+        elif error := manifest_error(cluster.runtimes[node], name.removesuffix(".yaml")):
+            text = f"{manifest} on {node} has an invalid flag: {error}."
+            yield process, Finding(text, remedy=f"Correct that flag; {shell}")
         else:
             yield process, Finding(f"{manifest} was edited on {node}.", remedy=f"Check that file; {shell}")

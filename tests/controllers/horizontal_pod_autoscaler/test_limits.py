@@ -45,7 +45,7 @@ BOTH = [policy("Pods", 3), policy("Percent", 25)]
     ],
 )
 def test_one_step_is_limited(limits, current, desired, replicas, reason):
-    result = ScalingHistory(current, 0).normalize_desired_replicas(limits, current, desired, 1000)
+    result = ScalingHistory(current, 0, 300).normalize_desired_replicas(limits, current, desired, 1000)
     assert (result.replicas, result.scaling_limited.reason) == (replicas, reason)
     assert result.scaling_limited.status == str(replicas != desired)
     assert result.able_to_scale.reason == "ReadyForNewScale"
@@ -69,7 +69,7 @@ def test_one_step_is_limited(limits, current, desired, replicas, reason):
     ],
 )
 def test_a_recommendation_counts_for_the_stabilization_window(limits, steps):
-    history = ScalingHistory(10, 0)
+    history = ScalingHistory(10, 0, 300)
     for now, desired, replicas, reason in steps:
         result = history.normalize_desired_replicas(limits, 10, desired, now)
         assert (result.replicas, result.able_to_scale.reason) == (replicas, reason)
@@ -89,7 +89,7 @@ def test_a_recommendation_counts_for_the_stabilization_window(limits, steps):
 )
 def test_a_policy_counts_from_the_replicas_at_the_start_of_its_period(events, now, highest, lowest):
     limits = spec({"policies": [policy("Pods", 3)]})
-    history = ScalingHistory(10, 0)
+    history = ScalingHistory(10, 0, 300)
     for time, before, after in events:
         history.store_scale_event(limits.behavior, before, after, time)
     assert history.normalize_desired_replicas(limits, 10, 99, now).replicas == highest
@@ -99,7 +99,7 @@ def test_a_policy_counts_from_the_replicas_at_the_start_of_its_period(events, no
 def test_the_history_predicts_when_a_limit_ends():
     behavior = spec({"stabilizationWindowSeconds": 40, "policies": [policy("Pods", 2)]}).behavior
     for before, desired in ((8, 20), (12, 2)):
-        history = ScalingHistory(10, 5)
+        history = ScalingHistory(10, 5, 300)
         history.store_scale_event(behavior, before, 10, 0)
         assert history.rate_limit_end(behavior, 10, desired, [30, 60, 90]) == 60
         assert history.stabilization(behavior, 10, desired) == (40, 45)
@@ -119,12 +119,12 @@ def test_the_longer_stabilization_window_decides_how_long_recommendations_are_ke
     policies = [policy("Pods", 99)]
     behavior = {"scaleUp": {"stabilizationWindowSeconds": 0, "policies": policies}, "scaleDown": {"policies": policies}}
     limits = msgspec.convert({"maxReplicas": 20, "behavior": behavior}, HorizontalPodAutoscalerSpec)
-    history = ScalingHistory(10, 0)
+    history = ScalingHistory(10, 0, 300)
     assert [history.normalize_desired_replicas(limits, 10, 2, now).replicas for now in (1, 299, 300)] == [10, 10, 2]
 
 
 def test_a_scale_event_replaces_only_one_outdated_event():
-    history = ScalingHistory(10, 0)
+    history = ScalingHistory(10, 0, 300)
     for now, before, after in ((10, 10, 11), (20, 11, 13), (100, 13, 17)):
         history.store_scale_event(spec({}).behavior, before, after, now)
     limits = spec({"policies": [policy("Pods", 1, seconds=600)]})

@@ -14,6 +14,7 @@ from kubesim.controllers.horizontal_pod_autoscaler import replica_calculator as 
 from kubesim.controllers.horizontal_pod_autoscaler.custom_metrics import ScaleTarget
 from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import MetricsError, PodMetric
 from kubesim.controllers.horizontal_pod_autoscaler.metrics_reader import MetricsReader
+from kubesim.flags.configuration import HpaConfiguration
 from kubesim.sim import parse_timestamp
 
 START = "2024-01-13T09:00:00Z"
@@ -76,7 +77,7 @@ class MetricsApi:
         kinds = SimpleNamespace(find_in_group=lambda group, kind: BY_KIND.get((f"{group}/v1".lstrip("/"), kind)))
         target = ScaleTarget("default", "app=web", pods, 3, status_replicas)
         return await MetricsReader(
-            Client(self, "hpa"), kinds, recorder, autoscaler, target, NOW
+            Client(self, "hpa"), kinds, recorder, autoscaler, target, NOW, HpaConfiguration()
         ).compute_replicas_for_metrics()
 
 
@@ -302,8 +303,10 @@ def test_the_cpu_usage_of_a_starting_pod_is_not_trusted(ready, changed, measured
     stored = pod(ready=ready, since=f"2024-01-13T09:00:{changed:02}Z")
     metric = PodMetric(1, start + measured)
     assert calculator.is_starting(stored.view(Pod), metric, start + age) == is_starting
-    assert calculator.group_pods([stored], {"a": metric}, "cpu", start + age).ready == (0 if is_starting else 1)
-    assert calculator.group_pods([stored], {"a": metric}, "memory", start + age).ready == 1
+    assert calculator.group_pods([stored], {"a": metric}, "cpu", start + age, HpaConfiguration()).ready == (
+        0 if is_starting else 1
+    )
+    assert calculator.group_pods([stored], {"a": metric}, "memory", start + age, HpaConfiguration()).ready == 1
 
 
 @pytest.mark.parametrize(
@@ -327,7 +330,9 @@ def test_missing_and_unready_pods_only_dampen_a_change(usage, missing, pending, 
     phases = ["Running"] * (len(usage) + missing) + ["Pending"] * pending + ["Failed"]
     pods = [pod(str(number), phase=phase) for number, phase in enumerate(phases)]
     metrics = {str(number): PodMetric(value) for number, value in enumerate(usage)} | {pods[-1].name: PodMetric(9999)}
-    proposal = calculator.get_resource_replicas(pods, metrics, target, "cpu", "", current, calculator.Tolerances(), NOW)
+    proposal = calculator.get_resource_replicas(
+        pods, metrics, target, "cpu", "", current, calculator.Tolerances(0.1, 0.1), NOW, HpaConfiguration()
+    )
     assert proposal.replicas == replicas
 
 
@@ -342,4 +347,6 @@ def test_missing_and_unready_pods_only_dampen_a_change(usage, missing, pending, 
 )
 def test_the_first_problem_is_reported(pods, message):
     with pytest.raises(MetricsError, match=message):
-        calculator.get_resource_replicas(pods, {"a": PodMetric(1)}, 50, "cpu", "", 1, calculator.Tolerances(), NOW)
+        calculator.get_resource_replicas(
+            pods, {"a": PodMetric(1)}, 50, "cpu", "", 1, calculator.Tolerances(0.1, 0.1), NOW, HpaConfiguration()
+        )

@@ -27,6 +27,7 @@ from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import (
     calc_plain_metric_replicas,
     get_resource_replicas,
 )
+from kubesim.flags.configuration import HpaConfiguration
 
 LONG_AGO = "1970-01-01T00:00:00Z"
 NOW = 10_000.0
@@ -45,7 +46,9 @@ def pod(name: str, *, phase: str = "Running", ready: str = "True", cpu: str = "1
 def wanted(pods: list[Stored], usage: dict[str, int], target: int = 50, current: int | None = None) -> int:
     metrics = {name: PodMetric(value, NOW) for name, value in usage.items()}
     count = len(pods) if current is None else current
-    return get_resource_replicas(pods, metrics, target, "cpu", "", count, Tolerances(), NOW).replicas
+    return get_resource_replicas(
+        pods, metrics, target, "cpu", "", count, Tolerances(0.1, 0.1), NOW, HpaConfiguration()
+    ).replicas
 
 
 @pytest.mark.parametrize(
@@ -78,7 +81,9 @@ def test_failed_terminating_and_pending_pods_are_ignored_and_missing_data_is_an_
 
 
 def test_an_average_value_target_needs_no_resource_requests() -> None:
-    found = calc_plain_metric_replicas([pod("a", cpu="")], {"a": PodMetric(250, NOW)}, 100, "cpu", 1, Tolerances(), NOW)
+    found = calc_plain_metric_replicas(
+        [pod("a", cpu="")], {"a": PodMetric(250, NOW)}, 100, "cpu", 1, Tolerances(0.1, 0.1), NOW, HpaConfiguration()
+    )
     assert (found.replicas, found.usage.average, found.usage.percent) == (3, 250, None)
 
 
@@ -93,7 +98,7 @@ RULED = replace(SPEC, behavior=Behavior(scale_up=UP, scale_down=DOWN))
 
 
 def test_by_default_scale_up_at_most_doubles_and_scale_down_waits_five_minutes() -> None:
-    history = ScalingHistory(5, 0.0)
+    history = ScalingHistory(5, 0.0, 300)
     up = history.normalize_desired_replicas(SPEC, 5, 30, 0.0)
     assert (up.replicas, up.scaling_limited) == (10, ("True", *TOO_FAST_UP))
     held = history.normalize_desired_replicas(SPEC, 10, 3, 100.0)
@@ -115,7 +120,7 @@ def test_by_default_scale_up_at_most_doubles_and_scale_down_waits_five_minutes()
 
 
 def test_scaling_policies_count_the_changes_within_their_period() -> None:
-    history = ScalingHistory(5, 0.0)
+    history = ScalingHistory(5, 0.0, 300)
     assert history.normalize_desired_replicas(RULED, 5, 9, 10.0)[::2] == (7, ("True", *TOO_FAST_UP))
     history.store_scale_event(RULED.behavior, 5, 7, 10.0)
     assert history.normalize_desired_replicas(RULED, 7, 9, 40.0).replicas == 7
@@ -126,7 +131,7 @@ def test_scaling_policies_count_the_changes_within_their_period() -> None:
 def test_behavior_can_disable_scale_down_and_stabilize_scale_up() -> None:
     slow, never = replace(UP, stabilization_window_seconds=60), replace(DOWN, select_policy="Disabled")
     spec = replace(SPEC, behavior=Behavior(scale_up=slow, scale_down=never))
-    history = ScalingHistory(4, 0.0)
+    history = ScalingHistory(4, 0.0, 300)
     held = history.normalize_desired_replicas(spec, 4, 6, 30.0)
     assert (held.replicas, held.able_to_scale.reason) == (4, "ScaleUpStabilized")
     assert history.normalize_desired_replicas(spec, 4, 6, 61.0).replicas == 6
@@ -138,4 +143,14 @@ def test_a_pod_without_the_container_of_a_metric_has_no_usage_and_no_request() -
     measured = Stored(1, {"metadata": {"name": "old"}, "containers": [{"name": "c", "usage": {"cpu": "1"}}]})
     assert usages_of(measured.view(PodMetrics), "cpu", "sidecar") == []
     with pytest.raises(MetricsError, match="container sidecar not found in Pod old"):
-        get_resource_replicas([pod("old")], {"old": PodMetric(1, NOW)}, 50, "cpu", "sidecar", 1, Tolerances(), NOW)
+        get_resource_replicas(
+            [pod("old")],
+            {"old": PodMetric(1, NOW)},
+            50,
+            "cpu",
+            "sidecar",
+            1,
+            Tolerances(0.1, 0.1),
+            NOW,
+            HpaConfiguration(),
+        )

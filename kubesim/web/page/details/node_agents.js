@@ -13,7 +13,6 @@ import { card, chip, column, heading, note, timeSince, timeUntil } from "./widge
 import { clock, span } from "../shared/words.js";
 
 const LISTED_MAX = 8;
-const OVERDUE_SECONDS = 12; // HEARTBEAT_OVERDUE_SECONDS in narrator.py.
 
 /** @type {WeakMap<Map<string, any>, Map<string, any[]>>} */
 const grouped = new WeakMap();
@@ -43,13 +42,13 @@ function probesOn(node, scene) {
 /** The age of the last heartbeat runs with the clock. @param {HTMLElement} box @param {string} node @param {Scene} scene */
 export function updateHeartbeat(box, node, { entries, moment, run }) {
   const live = run.heartbeats?.[node] ?? -Infinity; // If it is old, the page may merely be ahead of its last update.
-  const times = [entries.get(`heartbeat/${node}`), moment.t - live < OVERDUE_SECONDS ? live : undefined];
+  const times = [entries.get(`heartbeat/${node}`), moment.t - live < run.silentAfter ? live : undefined];
   const known = times.filter((at) => at <= moment.t + 0.001);
   const age = Math.max(0, moment.t - Math.max(...known));
   for (const element of box.querySelectorAll(".heartbeat")) {
     const text = known.length ? `${element.getAttribute("data-label")} ${span(Math.floor(age))} ago` : "";
     if (element.textContent !== text) element.textContent = text;
-    element.classList.toggle("is-overdue", age > OVERDUE_SECONDS);
+    element.classList.toggle("is-overdue", age > run.silentAfter);
   }
 }
 

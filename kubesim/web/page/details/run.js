@@ -61,6 +61,7 @@ export class Run {
     /** @type {string} */ this.title = data.title;
     /** @type {number} */ this.seed = data.seed;
     /** @type {number} */ this.end = data.end;
+    /** @type {number} The age in seconds at which a heartbeat is overdue. */ this.silentAfter = data.silentAfter;
     this.shown = data.shown;
     this.rules = data.rules;
     /** @type {Record<string, number> | undefined} Of a running cluster. */ this.heartbeats = data.heartbeats;

@@ -26,6 +26,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod, timer, token } from "./figure
  * @property {Node[]} nodes
  * @property {string[]} otherNodes
  * @property {number} grace
+ * @property {number} overdue The age of a Lease whose renewal is late.
  * @property {(Pod | null)[]} endpoints
  * @property {number | null} endpointCount
  * @property {string} workload
@@ -44,7 +45,6 @@ const CONTROLLERS = {
   replicaset: ["ReplicaSet", "controller"],
   scheduler: ["Scheduler"],
 };
-const OVERDUE_SECONDS = 11;
 const RENEWAL_SHOWN_SECONDS = 3.4;
 
 const WIDE_LAYOUT = {
@@ -102,7 +102,7 @@ export function drawNodeFailure(state, scene) {
     region("heartbeats", 2, gapY - 26, width - 4, 52, { part: "heartbeats" }),
     state.nodes.map((node, index) => [
       nodeObject(node, left(index), layout),
-      countdown(node, left(index), state.grace, scene.now, layout),
+      countdown(node, left(index), state, scene.now, layout),
       heartbeat(node, left(index), scene.now, layout),
       nodeMachine(node, left(index), layout),
     ]),
@@ -225,8 +225,8 @@ function nodeObject(node, x, { column, padding, font, heading, taintY, isNarrow 
   ];
 }
 
-/** The timer that runs for a node: its grace period, and later its Pods' toleration. @param {Node} node @param {number} left @param {number} grace @param {number} now @param {Layout} layout */
-function countdown({ key, renewed, toleration, status }, left, grace, now, layout) {
+/** The timer that runs for a node: its grace period, and later its Pods' toleration. @param {Node} node @param {number} left @param {{grace: number, overdue: number}} state @param {number} now @param {Layout} layout */
+function countdown({ key, renewed, toleration, status }, left, { grace, overdue }, now, layout) {
   const { padding, font, column, isNarrow } = layout;
   const { y, radius } = layout.timer;
   const x = left + padding + radius + (isNarrow ? 0 : 3);
@@ -249,11 +249,11 @@ function countdown({ key, renewed, toleration, status }, left, grace, now, layou
     const words = isNarrow ? captions("to be", "evicted") : captions("toleration", "until eviction");
     return [outline, timer(`toleration ${key}`, x, y, toleration.due - now, toleration.seconds, { radius }), words];
   }
-  if (renewed === null || (status !== "Ready" && age > grace + OVERDUE_SECONDS)) return [];
+  if (renewed === null || (status !== "Ready" && age > grace + overdue)) return [];
   const words = isNarrow ? captions("grace", "period") : captions("grace period", `Lease: ${Math.floor(age)} s old`);
   return [
     outline,
-    timer(`grace ${key}`, x, y, grace - age, grace, { radius, isRoutine: age < OVERDUE_SECONDS }),
+    timer(`grace ${key}`, x, y, grace - age, grace, { radius, isRoutine: age < overdue }),
     words,
   ];
 }

@@ -1,0 +1,33 @@
+"""How much slower a cluster reacts than one with the default flags. Code that waits for a reaction adds this."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from kubesim.flags.extra_config import DEFAULTS, ExtraConfig
+
+
+class Delays(NamedTuple):
+    """The seconds for which components can wait without writing anything."""
+
+    take_over: float  # From a restart until there are leaders again.
+    detection: float  # From a node's failure until it is marked Ready=Unknown.
+    toleration: float
+    polling: float  # Until the HPA controller and the kubelets have checked for changes.
+
+
+def extra_delays(flags: ExtraConfig) -> Delays:
+    """The increase of each delay over its default; 0 if it is not longer."""
+    return Delays(*(max(0, own - default) for own, default in zip(_delays(flags), _delays(DEFAULTS), strict=True)))
+
+
+def _delays(flags: ExtraConfig) -> Delays:
+    manager = flags.controller_manager
+    nodes = manager.node_lifecycle
+    elections = max(manager.leader_election.take_over_seconds, flags.scheduler.take_over_seconds)
+    return Delays(
+        take_over=elections + 2 * flags.etcd.election_seconds,
+        detection=nodes.monitor_grace_period + 2 * nodes.monitor_period,
+        toleration=max(flags.apiserver.not_ready_toleration_seconds, flags.apiserver.unreachable_toleration_seconds),
+        polling=max(manager.hpa.sync_period, flags.kubelet.status_update_frequency),
+    )

@@ -1,0 +1,121 @@
+"""Flags in a profile and in the static Pod manifests of the control plane."""
+
+from contextlib import asynccontextmanager
+from functools import partial
+
+import msgspec
+import pytest
+
+from kubesim.api.resources import LEASES, PODS
+from kubesim.etcd.balancer import current_state, load_state
+from kubesim.lessons.exercise.cluster_copy import ClusterSnapshot
+from kubesim.serve.checkpoint.restart import Restart, take_checkpoint
+from kubesim.serve.control.saved_scenario import saved_scenario
+from kubesim.serve.daemon.description import Description
+from kubesim.serve.profiles.profile import Profile, Settings
+from kubesim.sim import run
+from tests.cluster.test_etcd_tools import on_node
+
+TOLERATION = "default-unreachable-toleration-seconds"
+
+
+@asynccontextmanager
+async def served(home, saved=None, **settings):
+    """Yields a cluster, and a function that returns the `saved` state from which another one starts."""
+    described = Description(Settings(nodes=("node-1",), control_plane_pods=True, **settings), Profile(home, "test"))
+    cluster = described.cluster(2 if saved else 1)
+    if saved:
+        load_state(cluster.etcd, saved[0])
+        restart = Restart(cluster, described, saved[1])
+        await restart.boot()
+        await restart.finish()
+    else:
+        await cluster.start()
+    yield cluster, lambda: (current_state(cluster.etcd), take_checkpoint(cluster, described, suspends=False))
+    await cluster.stop()
+
+
+async def edit(cluster, program, script):
+    output = await on_node(cluster, f"sed -i '{script}' /etc/kubernetes/manifests/{program}.yaml")
+    await cluster.run_for(90)
+    return output
+
+
+async def add_flag(cluster, program, flag):
+    return await edit(cluster, program, rf"s/^\( *\)- {program}$/&\n\1- {flag}/")
+
+
+async def toleration(cluster, name):
+    await cluster.kubectl.run(f"run {name} --image=nginx")
+    return (await cluster.client.get(PODS, name, "default")).object["spec"]["tolerations"][1]["tolerationSeconds"]
+
+
+def test_an_edited_flag_takes_effect_and_survives_a_restart(tmp_path):
+    flags = {f"apiserver.{TOLERATION}": "20"}
+
+    async def first():
+        async with served(tmp_path, extra_config=flags) as (cluster, save):
+            assert f"--{TOLERATION}=20" in str(cluster.get(PODS, "kube-system/kube-apiserver-node-1").object)
+            assert await toleration(cluster, "a") == 20
+            assert "no effect" not in await edit(cluster, "kube-apiserver", "s/seconds=20/seconds=7/")
+            assert await toleration(cluster, "b") == 7
+            assert f"{TOLERATION}: " in (await saved_scenario(cluster, "saved", {}, {}))["scenario.yaml"]
+            return save()
+
+    async def second(saved):
+        async with served(tmp_path, saved, extra_config=flags) as (cluster, _):
+            assert await toleration(cluster, "c") == 7
+
+    run(partial(second, run(first)))
+
+
+@pytest.mark.parametrize(
+    ("program", "flag", "valid", "endpoint"),
+    [
+        ("kube-controller-manager", "node-monitor-period", "1s", "controller-manager"),
+        ("kube-apiserver", TOLERATION, "5", "apiserver"),
+        ("etcd", "election-timeout", "2000", "etcd-0"),
+    ],
+)
+def test_an_invalid_flag_stops_the_component_until_it_is_corrected(tmp_path, program, flag, valid, endpoint):
+    async def first():
+        async with served(tmp_path) as (cluster, save):
+            await add_flag(cluster, program, f"--{flag}=soon")
+            assert cluster.sim.network.is_down(endpoint)
+            assert "Error: invalid" in await on_node(cluster, f"cat /var/log/pods/*/{program}/*.log")
+            return save()
+
+    async def second(saved):
+        async with served(tmp_path, saved) as (cluster, _):
+            await cluster.run_for(60)
+            assert cluster.sim.network.is_down(endpoint)
+            await edit(cluster, program, f"s/=soon/={valid}/")
+            await cluster.kubectl.run("create deployment web --image=nginx")
+            await cluster.kubectl.run("rollout status deployment/web --timeout=200s")
+
+    run(partial(second, run(first)))
+
+
+async def test_the_scheduler_and_the_etcd_members_restart_with_an_edited_flag(tmp_path):
+    async with served(tmp_path, etcd_members=3) as (cluster, _):
+        await add_flag(cluster, "etcd", "--election-timeout=3000")
+        assert [each.raft.config.election_tick for each in cluster.etcd.cluster.replicas.values()] == [30] * 3
+        await add_flag(cluster, "kube-scheduler", "--leader-elect-lease-duration=1m")
+        assert cluster.get(LEASES, "kube-system/kube-scheduler").object["spec"]["leaseDurationSeconds"] == 60
+
+
+async def test_a_misspelt_flag_in_a_manifest_gets_a_suggestion(tmp_path):
+    async with served(tmp_path) as (cluster, _):
+        assert "(did you mean --leader-elect?)" in await add_flag(cluster, "kube-scheduler", "--leader-elec=false")
+
+
+async def test_a_copy_of_a_cluster_keeps_its_flags(tmp_path):
+    async with served(tmp_path, extra_config={f"apiserver.{TOLERATION}": "20"}) as (cluster, _):
+        snapshot = ClusterSnapshot(cluster)
+    copy = await snapshot.boot_with_new_pods()
+    assert await toleration(copy, "a") == 20
+    await copy.stop()
+
+
+def test_the_settings_of_an_earlier_release_have_no_flags():
+    assert msgspec.json.decode(b'{"nodes": ["node-1"]}', type=Settings).extra_config == {}
