@@ -288,7 +288,6 @@ def start(
       kubesim start -p lesson --nodes 5 --speed 10
       kubesim start --cpus 4 --memory 8g --addons metrics-server,ingress
       kubesim start --extra-config=controller-manager.node-monitor-grace-period=20s
-      kubectl get nodes
     """
     profile = Profile(home, profile_name)
     if profile.is_ending():

@@ -149,9 +149,7 @@ class SimCluster(ClusterReader):
         self.between = self._apiservers.between  # By process: a wrapper around its transport.
         self._added: dict[str, None] = {}  # The processes that `add` has installed.
         self._components: dict[str, Component] = {}  # Endpoint -> the current instance.
-        proxies = self.client_for("kube-proxy", ClientCertificate("system:kube-proxy"), is_built_in=True)
-        policies = self.client_for("network-policy", ADMIN, is_built_in=True)
-        self.pod_network = PodNetwork(self.sim, proxies, policies, proxy, self.trust)
+        self.pod_network = self._make_pod_network(proxy)
         self.runtimes: dict[str, ContainerRuntime] = {}  # By node; they outlive their kubelets.
         source = APISERVER if apiservers == 1 else ""  # Several API servers have no common source endpoint.
         self.etcd = (
@@ -429,6 +427,11 @@ class SimCluster(ClusterReader):
             self._install(host, "controller-manager", lambda: make(config=self.extra_config.controller_manager))
         if "scheduler" not in without:
             self._install(host, "scheduler", partial(self._make_scheduler, sim))
+
+    def _make_pod_network(self, proxy: ProxyConfig | None) -> PodNetwork:
+        proxies = self.client_for("kube-proxy", ClientCertificate("system:kube-proxy"), is_built_in=True)
+        policies = self.client_for("network-policy", ADMIN, is_built_in=True)
+        return PodNetwork(self.sim, proxies, policies, proxy, self.trust)
 
     def _make_scheduler(self, sim: Simulation) -> Scheduler:
         credential = ClientCertificate("system:kube-scheduler")

@@ -63,9 +63,9 @@ async def switch(
     if pods is not None and not node:
         pods.switch(name, is_on=verb == "start")
     result: dict[str, Any] = {"component": name, "node": node, "state": "stopped" if verb == "stop" else "running"}
-    if name == "kubelet":
+    if name == "kubelet" and verb == "stop":
         result["grace_seconds"] = cluster.extra_config.controller_manager.node_lifecycle.monitor_grace_period
-    elif name in ELECTED:
+    elif name in ELECTED and verb == "start":
         result["lease_seconds"] = lease_seconds(cluster, name)
     return result
 

@@ -302,7 +302,7 @@ def test_the_cpu_usage_of_a_starting_pod_is_not_trusted(ready, changed, measured
     start = parse_timestamp(START)
     stored = pod(ready=ready, since=f"2024-01-13T09:00:{changed:02}Z")
     metric = PodMetric(1, start + measured)
-    assert calculator.is_starting(stored.view(Pod), metric, start + age) == is_starting
+    assert calculator.is_starting(stored.view(Pod), metric, start + age, HpaConfiguration()) == is_starting
     assert calculator.group_pods([stored], {"a": metric}, "cpu", start + age, HpaConfiguration()).ready == (
         0 if is_starting else 1
     )
