@@ -26,7 +26,7 @@ spec:
   steps:
     - at: 200s
       fault: {crash: node-2}
-      stops: [{figure: node-failure, title: Crash, say: "The grace period is {grace}."}]
+      stops: [{see: node.no-execute.add, figure: node-failure, title: Taint, say: "The grace period is {grace}."}]
 """
 
 
