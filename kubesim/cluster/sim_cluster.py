@@ -161,9 +161,7 @@ class SimCluster(ClusterReader):
         self.client = self.client_for("kubectl", ADMIN)
         self.kubectl = Kubectl(self.client, folder)
         self.observer = Observer(self.sim, self.client_for("observer", ADMIN, is_built_in=True))
-        definitions = Client(self._apiservers.transport("observer"), "observer/definitions", ADMIN, is_built_in=True)
-        self._definitions = Informers(self.sim, definitions)
-        follow_custom_kinds(self.observer, self._definitions)
+        self._definitions = self._follow_definitions()
         self._observing: list[asyncio.Task[None]] = []
         self.booted_ns = 0  # When `start` was done.
         self.on_booted: list[Callable[[], None]] = []  # Called once, when `start` is done.
@@ -427,6 +425,13 @@ class SimCluster(ClusterReader):
             self._install(host, "controller-manager", lambda: make(config=self.extra_config.controller_manager))
         if "scheduler" not in without:
             self._install(host, "scheduler", partial(self._make_scheduler, sim))
+
+    def _follow_definitions(self) -> Informers:
+        """The informers through which the observer finds custom kinds."""
+        client = Client(self._apiservers.transport("observer"), "observer/definitions", ADMIN, is_built_in=True)
+        informers = Informers(self.sim, client)
+        follow_custom_kinds(self.observer, informers)
+        return informers
 
     def _make_pod_network(self, proxy: ProxyConfig | None) -> PodNetwork:
         proxies = self.client_for("kube-proxy", ClientCertificate("system:kube-proxy"), is_built_in=True)

@@ -29,9 +29,9 @@ def boolean(text: str) -> bool:
 
 
 def number(text: str) -> float:
-    """A decimal number."""
+    """A number, to nine decimal places. The interval of a smaller rate would overflow the clock."""
     try:
-        return float(text)
+        return round(float(text), 9)
     except ValueError:
         raise ValueError(f'strconv.ParseFloat: parsing "{text}": invalid syntax') from None
 

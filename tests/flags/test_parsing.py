@@ -49,6 +49,11 @@ def test_the_times_of_a_disabled_election_are_not_compared():
     assert flags.controller_manager == DEFAULTS.controller_manager
 
 
+def test_a_vanishing_rate_is_zero():
+    flags = ExtraConfig({"controller-manager.node-eviction-rate": "1e-320"})
+    assert flags.controller_manager.node_lifecycle.eviction_rate == 0
+
+
 def test_the_last_value_applies_and_may_contain_equal_signs():
     flags = parse_options([f"{GRACE}=1s", f"{GRACE}=2s", "apiserver.feature-gates=A=true,B=false"]).flags
     assert flags == {GRACE: "2s", "apiserver.feature-gates": "A=true,B=false"}

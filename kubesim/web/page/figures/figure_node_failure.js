@@ -251,11 +251,7 @@ function countdown({ key, renewed, toleration, status }, left, { grace, overdue 
   }
   if (renewed === null || (status !== "Ready" && age > grace + overdue)) return [];
   const words = isNarrow ? captions("grace", "period") : captions("grace period", `Lease: ${Math.floor(age)} s old`);
-  return [
-    outline,
-    timer(`grace ${key}`, x, y, grace - age, grace, { radius, isRoutine: age < overdue }),
-    words,
-  ];
+  return [outline, timer(`grace ${key}`, x, y, grace - age, grace, { radius, isRoutine: age < overdue }), words];
 }
 
 /** @param {Node} node @param {number} left @param {number} now @param {Layout} layout */
