@@ -19,6 +19,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import Options
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
+from kubesim.flags.command_line import simulated_flags
 from kubesim.flags.table import FLAGS
 
 READ_SECONDS_MAX = 5.0
@@ -60,16 +61,10 @@ async def read_flags(client: Client, transport: HttpTransport, nodes: Iterable[s
 def flags_of_pod(pod: Object) -> dict[str, str]:
     """The simulated flags of a control-plane Pod, including those that it leaves at their defaults."""
     component = str(field(pod, "metadata.labels.component")).removeprefix("kube-")
-    flags = {key: text for key, text in DEFAULTS.items() if FLAGS[key].component == component}
+    defaults = {key: text for key, text in DEFAULTS.items() if FLAGS[key].component == component}
     container = pod["spec"]["containers"][0]
     words = [*(container.get("command") or ()), *(container.get("args") or ())]
-    for word, following in zip(words, [*words[1:], "-"], strict=False):
-        name, equals, text = word.removeprefix("--").partition("=")
-        if not equals:
-            text = "true" if following.startswith("-") else following
-        if f"{component}.{name}" in flags:
-            flags[f"{component}.{name}"] = text
-    return flags
+    return defaults | simulated_flags(component, words)
 
 
 def fit_flags(wanted: Mapping[str, str], real: list[Setting], nodes: int) -> FlagFit:
