@@ -2,7 +2,8 @@
 
 When systemd announces a shutdown, the kubelet reports the node as not ready ("node is shutting down") and rejects new
 Pods. It then terminates its Pods in groups, lowest priority first, and waits for each group for at most its share of
-the grace period. The Pods remain in the API as Failed, with the reason Terminated.
+the grace period. The Pods remain in the API: as Succeeded if all their containers exit with 0, and otherwise as Failed
+with the reason Terminated.
 
 The feature is disabled by default, as upstream. The containers then stop with the machine, and the Pods' statuses are
 not updated.
@@ -19,11 +20,11 @@ from collections.abc import Sequence
 from kubesim.kubelet.node_config import KubeletConfiguration, NodeConfig, PriorityGrace
 from kubesim.kubelet.node_status import NodeReporter
 from kubesim.kubelet.pod_state import DEFAULT_GRACE_SECONDS, PodState, Rejection, Stage
+from kubesim.kubelet.pod_status import TERMINATED
 from kubesim.kubelet.pod_usage import SYSTEM_CRITICAL
 from kubesim.kubelet.pod_workers import PodWorkers
 from kubesim.sim import Effect, Rule, Simulation, because
 
-TERMINATED = "Terminated"
 MESSAGE = "Pod was terminated in response to imminent node shutdown."
 REJECTION = ("NodeShutdown", "Pod was rejected: Pod was rejected as the node is shutting down.")
 POLL_SECONDS = 0.1
@@ -98,7 +99,7 @@ TERMINATE_FOR_SHUTDOWN = Rule(
     brief="{node} is shutting down, so the Pod is terminated",
     text="The kubelet terminated Pod {name}, because {node} was shutting down. Pods are terminated in order of "
     "priority, and this one (priority {priority}) had a grace period of {grace:duration}.",
-    remedy="The Pod stays Failed; only a controller can replace it. `kubectl drain {node}` before a shutdown "
+    remedy="The Pod is not restarted; only a controller can replace it. `kubectl drain {node}` before a shutdown "
     "respects PodDisruptionBudgets.",
     controlled_by="shutdownGracePeriod, shutdownGracePeriodCriticalPods, shutdownGracePeriodByPodPriority",
 )

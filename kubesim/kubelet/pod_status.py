@@ -33,6 +33,7 @@ OWNED_CONDITIONS = (
     ALL_RESTARTING,
 )  # fmt: skip
 DISRUPTION_TARGET = "DisruptionTarget"
+TERMINATED = "Terminated"  # The reason of a Pod that failed in a graceful node shutdown.
 TERMINATION_BY_KUBELET = "TerminationByKubelet"
 
 
@@ -63,6 +64,7 @@ class PodFacts(NamedTuple):
     resize_pending: tuple[str, str] | None = None  # The reason and message of PodResizePending.
     resize_in_progress: tuple[str, str] | None = None  # The reason and message of PodResizeInProgress.
     allocated: Mapping[str, Any] = MappingProxyType({})  # `allocatedResources` and `resources` of the whole Pod.
+    is_static: bool = False
 
 
 def generate_api_pod_status(facts: PodFacts) -> Status:
@@ -73,7 +75,8 @@ def generate_api_pod_status(facts: PodFacts) -> Status:
     main = container_statuses(spec.containers, facts.containers, init=False)
     phase = get_phase(spec, init, main, ended=facts.containers.ended)
     old_phase = facts.old.get("phase")
-    if facts.failure is not None:
+    failure = reported_failure(facts, phase)
+    if failure is not None:
         phase = FAILED
     elif old_phase in TERMINAL:
         phase = old_phase
@@ -82,8 +85,8 @@ def generate_api_pod_status(facts: PodFacts) -> Status:
     status = {name: value for name, value in facts.old.items() if name not in ("reason", "message")}
     status["observedGeneration"] = facts.generation
     status["phase"] = phase
-    if facts.failure is not None:
-        status["reason"], status["message"] = facts.failure
+    if failure is not None:
+        status["reason"], status["message"] = failure
     else:
         status |= {name: facts.old[name] for name in ("reason", "message") if name in facts.old}
     sandbox = runtime.sandbox()
@@ -113,6 +116,17 @@ def generate_api_pod_status(facts: PodFacts) -> Status:
         status["resources"] = {}
     status.setdefault("resources", {})
     return status
+
+
+def reported_failure(facts: PodFacts, phase: str) -> tuple[str, str] | None:
+    """The kubelet's reason and message, unless the Pod's containers have exited with 0 in a node shutdown.
+
+    Upstream can also report an evicted Pod as Succeeded, if it reads the exit codes before the containers are removed.
+    """
+    is_shutdown = facts.failure is not None and facts.failure[0] == TERMINATED
+    if is_shutdown and phase == SUCCEEDED and not facts.is_static:
+        return None
+    return facts.failure
 
 
 def rejected_status(old: Status, generation: int, reason: str, message: str) -> Status:

@@ -137,6 +137,7 @@ class PodSyncer:
             pod.resize_pending,
             pod.resize_in_progress,
             pod.allocated(),
+            pod.is_static,
         )
 
     def _suppresses_status(self, pod: PodState) -> bool:

@@ -49,7 +49,7 @@ spec:
           mark: node/node-1
           title: The Pod is terminated
           say: >-
-            The kubelet stops its containers, and reports their Pod as Terminated. The control plane now knows that a
+            The kubelet stops its containers, and reports that their Pod has ended. The control plane now knows that a
             replica is missing.
         - see: deployment.complete
           mark: deployment/web
@@ -57,7 +57,7 @@ spec:
           say: >-
             A new Pod runs on another node. All {replicas} replicas are ready again, **{elapsed:duration}** after the
             shutdown.
-          note: The old Pod stays in the API with the phase Failed.
+          note: The old Pod stays in the API. Its phase is Succeeded, because nginx exited with 0; otherwise it is Failed.
           ask:
             question: node-2 shuts down without this setting. When are its Pods replaced?
             choices:
@@ -103,12 +103,12 @@ spec:
         get: pods
         selector: app=web
         where:
-          status.phase: Failed
-          status.reason: Terminated
-          status.message: Pod was terminated in response to imminent node shutdown.
+          status.phase: Succeeded
+          status.conditions[DisruptionTarget].reason: TerminationByKubelet
+          status.conditions[DisruptionTarget].message: Pod was terminated in response to imminent node shutdown.
       from: 30s
       by: 35s
-      say: its Pods are Failed, with the reason Terminated
+      say: its Pods are Succeeded, and their condition DisruptionTarget names the shutdown
     - eventually:
         get: deployment/web
         where:

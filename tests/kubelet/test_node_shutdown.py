@@ -57,7 +57,8 @@ async def test_graceful_shutdown_terminates_pods_before_the_node_powers_off() ->
         message = "Pod was terminated in response to imminent node shutdown."
         for name in ("quick", "slow", "stubborn", "critical"):
             found = status(cluster, name)
-            assert (found["phase"], found["reason"], found["message"]) == ("Failed", "Terminated", message), name
+            expected = ("Failed", "Terminated", message) if name == "stubborn" else ("Succeeded", None, None)
+            assert (found["phase"], found.get("reason"), found.get("message")) == expected, name
             condition = next(each for each in found["conditions"] if each["type"] == "DisruptionTarget")
             assert (condition["reason"], condition["message"]) == ("TerminationByKubelet", message)
         codes = [
@@ -69,6 +70,24 @@ async def test_graceful_shutdown_terminates_pods_before_the_node_powers_off() ->
         assert (ready(cluster)["reason"], ready(cluster)["message"]) == ("KubeletNotReady", "node is shutting down")
         reasons = [each.object["reason"] for each in cluster.all(EVENTS)]
         assert {"Shutdown", "NodeNotReady"} <= set(reasons)
+
+
+async def test_controllers_replace_the_pods_that_succeeded_in_a_shutdown() -> None:
+    async with SimCluster(nodes(shutdown_grace_period=30), seed=1) as cluster:
+        for kind in ("Deployment", "StatefulSet", "DaemonSet"):
+            labels = {"name": kind.lower()}
+            template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": "nginx:1.29"}]}}
+            template["spec"]["nodeSelector"] = {"kubernetes.io/hostname": "node-1"}
+            spec = {"selector": {"matchLabels": labels}, "template": template}
+            await cluster.apply({"apiVersion": "apps/v1", "kind": kind, "metadata": labels, "spec": spec})
+        await cluster.run_for(20)
+        old = {each.uid for each in cluster.all(PODS)}
+        await cluster.faults.stop("node-1")
+        cluster.faults.restart("node-1")
+        await cluster.run_for(60)
+        running = {each.uid for each in cluster.all(PODS) if each.object["status"]["phase"] == "Running"}
+        assert len(running) == 3
+        assert running.isdisjoint(old)
 
 
 async def test_a_node_that_is_shutting_down_rejects_pods() -> None:
