@@ -42,7 +42,7 @@ REPORTED_RULES = (
 # Bookkeeping, and decisions that only repeat what another decision says.
 ROUTINE_RULES = (
     "admission-policy-status.", "attach-detach.detaching", "attach-detach.attaching", "controller-revision.",
-    "cronjob.next-run", "daemonset.rolling-update", "daemonset.unavailable", "deletion.awaits-kubelet",
+    "cronjob.next-run", "daemonset.unavailable", "deletion.awaits-kubelet",
     "deployment.history.", "deployment.old-status-stale", "deployment.progress.deadline-running",
     "deployment.replica-set.", "deployment.surplus-pods", "deployment.unavailable", "eviction.check.", "gc.finalizer.",
     "job.finalizer.", "job.running", "kubelet.container.pulling-again", "kubelet.pod.start", "kubelet.volume.retrying",
@@ -194,6 +194,8 @@ def news_of_decision(record: DecisionRecord, replaced: Rule | None) -> News | No
         return None
     if rule.id == "deployment.scale-up-new" and record.values.get("total", -1) == record.values.get("before"):
         return None  # No other ReplicaSet has Pods, so maxSurge explains nothing.
+    if rule.topic == "daemonset" and record.values.get("create") == 0:
+        return None  # Each deletion has its own decision, which gives the reason.
     if rule.topic == "hpa" and not record.subject.startswith("HorizontalPodAutoscaler "):
         return None  # It is recorded for the target, too.
     kind = "pod-ranking" if rule.topic == "pod-ranking" else rule.id

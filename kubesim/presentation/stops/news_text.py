@@ -39,6 +39,7 @@ TITLES = {
     "cluster-autoscaler.scale-up.node-booting": "Waiting for a node", "clusterrole": "ClusterRole aggregation",
     "cronjob": "CronJob", "cronjob.create": "Scheduled run", "cronjob.job": "Job deleted", "csr": "Certificate request",
     "daemonset": "DaemonSet", "daemonset.in-sync": "DaemonSet ready", "daemonset.pod": "Pod deleted",
+    "daemonset.rolling-update": "Surge Pod", "daemonset.rolling-update-waits": "The rollout waits",
     "daemonset.sync": "DaemonSet Pods", "deletion": "Finalizers", "deployment": "Rollout",
     "deployment.complete": "All replicas available", "deployment.paused": "Rollout paused",
     "deployment.progress": "Progress deadline", "deployment.recreate": "Recreate strategy",
@@ -108,6 +109,14 @@ SENTENCES = {
     "pod-ranking.all": ("{owner} needs {desired:#Pod}, so its controller deletes {subjects}.",),
     "daemonset.sync-nodes": (
         "The DaemonSet controller creates {created}, because {name} needs one Pod on each eligible node.",
+    ),
+    "daemonset.rolling-update": (
+        "The DaemonSet controller creates {created} from the new template of {name}. With maxSurge, a node gets its "
+        "new Pod before the old one is deleted.",
+    ),
+    "raft.elected": (
+        "{name} has voted for itself, and becomes the leader of term {term}, because it has the votes of a quorum: at "
+        "least {quorum} of {voters:#member}.",
     ),
     "job.create-pods": ("The Job controller creates {created} for Job {name}.",),
     "statefulset.create-pod": ("The StatefulSet controller creates {created} with the stable name `{pod}`.",),
@@ -310,10 +319,7 @@ def _others(news: News, text: str) -> str:
         each for each in news.written if each.kind == "Pod" and each.what in (What.CREATED, What.DELETED, What.GONE)
     ]
     if news.type.startswith("deployment.") and pods:
-        created = [each.object for each in pods if each.what is What.CREATED]
-        deleted = [each.object for each in pods if each.what is not What.CREATED]
-        actions = [f"{verb} {_named(keys)}" for verb, keys in (("creates", created), ("deletes", deleted)) if keys]
-        return f"The ReplicaSet controller {', and '.join(actions)}."
+        return _of_rollout_pods(news, pods)
     if not others or not isinstance(news.sources[0], DecisionRecord) or _named([first, *others]) in text:
         return ""
     if news.type == "pod-ranking":
@@ -323,6 +329,19 @@ def _others(news: News, text: str) -> str:
     else:  # Their nodes or numbers are not those of the text.
         verb = "The situation is similar for"
     return "" if first.startswith("Member ") else f"{verb} {escape_markdown(_named(others))}."
+
+
+def _of_rollout_pods(news: News, pods: Sequence[Fact]) -> str:
+    """What the ReplicaSet controller does after a step of a rollout."""
+    actions = []
+    if created := [each.object for each in pods if each.what is What.CREATED]:
+        steps = [each.values for each in news.sources if isinstance(each, DecisionRecord)]
+        is_scale_down = all(each.get("after", 0) < each.get("before", 0) for each in steps)
+        reason = " for the previous replica count" if is_scale_down else ""
+        actions.append(f"creates {_named(created)}{reason}")
+    if deleted := [each.object for each in pods if each.what is not What.CREATED]:
+        actions.append(f"deletes {_named(deleted)}")
+    return f"The ReplicaSet controller {', and '.join(actions)}."
 
 
 def _of_facts(news: News) -> tuple[str, str]:
@@ -387,8 +406,10 @@ def _of_line(line: Line, news: News) -> tuple[str, str]:
         text = f"The taint eviction controller evicts Pods from {nodes} in {wait}, unless the taint is removed"
     elif re.match(r"(has|is|gets|was|sends) ", line.text):
         text = f"{actor} {line.text}"
+    elif actor:
+        text = f"{actor} reports that {line.text}"
     else:
-        text = f"{actor or 'kubesim'} reports that {line.text}"
+        text = line.text
     title = _title(line.type) if line.type in TITLES else "Warning" if line.style == "warning" else "Output"
     if line.actor.startswith("traffic/"):
         title = {"warning": "Requests fail", "change": "Requests succeed again"}.get(line.style, "Traffic summary")

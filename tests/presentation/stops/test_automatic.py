@@ -214,3 +214,22 @@ def test_a_recovery_is_not_the_last_word_if_the_overload_returns():
         rows += decision(10 * number + 10, number + 1, "runtime.load.recovered", "settled")
     found = titles(stops_of([*rows[:-2], end(300)], draws=False)[0])
     assert found == ["Container overloaded", "Container recovered", "Container overloaded"]
+
+
+@pytest.mark.parametrize(
+    ("rule", "create", "expected"),
+    [("rolling-update", 1, ["Surge Pod"]), ("rolling-update", 0, []), ("sync-nodes", 0, [])],
+)
+def test_a_sync_of_a_daemon_set_is_shown_if_it_creates_pods(rule, create, expected):
+    rows = [step(0), line(0, "Text."), *decision(1, 1, f"daemonset.{rule}", "acts", create=create), end(9)]
+    assert titles(stops_of(rows, draws=False)[0])[1:] == expected
+
+
+def test_a_leader_has_voted_for_itself_even_if_it_has_counted_other_votes_first():
+    elected = decision(1, 1, "raft.elected", "acts", subject="Member c", granted=["a", "b"], term=2, quorum=2, voters=3)
+    assert said([step(0), *elected, end(9)])[0][-1][1].startswith("c has voted for itself")
+
+
+def test_a_warning_without_an_actor_is_a_sentence():
+    rows = [step(0), line(1, "the command is interrupted", "warning"), end(9)]
+    assert (1, "The command is interrupted.") in said(rows)[0]
