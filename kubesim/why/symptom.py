@@ -14,6 +14,7 @@ from kubesim.api.meta import field
 from kubesim.api.resources import INGRESSES, PODS, find_resource
 from kubesim.api.selectors import label_selector
 from kubesim.api.services import balancer_addresses
+from kubesim.api.stored import Stored
 from kubesim.api.traffic import ANSWERED, AT_API_SERVER, Connection, HttpCall, Reply
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.proxy.outside import OUTSIDE
@@ -22,7 +23,7 @@ from kubesim.why.answer import Answer, blockers_of
 from kubesim.why.attempts import Case, allowed_connection, describe_attempt, describe_sender, explain_attempt
 from kubesim.why.attempts.connections import running_since
 from kubesim.why.attempts.explanation import DEFAULT_PORTS
-from kubesim.why.overload import describe_overload
+from kubesim.why.overload import current_overloads, describe_overload
 from kubesim.why.packet import Sender, Target, TraceError, describe_certificate, look_up, send, sender_of
 from kubesim.why.past import History
 from kubesim.why.statement import Statement
@@ -191,9 +192,18 @@ def explain_trial(past: History, trial: Trial) -> Answer:
         reasons = list(
             map(Statement, allowed_connection(past, trial.reply.source, trial.reply.address, trial.reply.port))
         )
-    pods = filter(None, (past.get("Pod", key) for key in trial.pods))
-    if overload := describe_overload(past, pods):  # The trial has bypassed the request queue.
+    if overload := describe_overload(past, _reached_pods(past, trial)):  # The trial has bypassed the request queue.
         now = f"A request to {trial.target} reaches a Pod, but may be slow or fail."
         reasons.insert(0, overload)
     notes = list(map(Statement, trial.notes))
     return Answer(object=trial.target, now=now, reasons=reasons, notes=notes, seconds=past.now_ns / 1e9, begins=0)
+
+
+def has_failed(past: History, trial: Trial) -> bool:
+    """Whether the trial has failed, or has succeeded only because it bypasses a full request queue."""
+    overloads = (each for pod in _reached_pods(past, trial) for each in current_overloads(past, pod))
+    return trial.attempt is not None or trial.is_rejected or any(each.values["is_full"] for each in overloads)
+
+
+def _reached_pods(past: History, trial: Trial) -> list[Stored]:
+    return [pod for key in trial.pods if (pod := past.get("Pod", key)) is not None]

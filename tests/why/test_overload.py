@@ -32,6 +32,7 @@ async def test_an_overload_is_the_cause_until_it_ends(cluster):
     answer = await explain_symptom(cluster, {"object": "http://web", "from": "deploy/web"})
     assert NUMBERS in answer["summary"]["headline"]
     assert "succeeds" not in answer["now"]
+    assert answer["failed"]
 
     await load
     await cluster.run_for(6)
@@ -46,6 +47,7 @@ async def test_a_timeout_in_a_queue_that_is_not_full_is_explained(cluster):
     said = " ".join((await explain_object(cluster, {"object": "svc/web"}))["said"])
     assert f"timed out. Pod {only_pod(cluster).name} was overloaded" in said
     assert "responses are slow" in said
+    assert not (await explain_symptom(cluster, {"object": "http://web", "from": "deploy/web"}))["failed"]
 
 
 async def test_the_replicas_behind_an_ingress_are_one_problem(cluster):

@@ -14,7 +14,7 @@ from kubesim.sim.blocking_work import off_loop
 from kubesim.why import ClusterHistory
 from kubesim.why.answer import as_data
 from kubesim.why.packet import TraceError
-from kubesim.why.symptom import explain_trial, try_symptom
+from kubesim.why.symptom import explain_trial, has_failed, try_symptom
 
 
 async def explain_symptom(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
@@ -25,5 +25,5 @@ async def explain_symptom(cluster: SimCluster, body: Mapping[str, Any]) -> dict[
     except TraceError as error:
         raise BadRequestError(str(error)) from None
     past = ClusterHistory(cluster)
-    answer = await off_loop(lambda: explain_trial(past, trial))
-    return as_data(answer, past.began_unix_ns) | {"failed": trial.attempt is not None or trial.is_rejected}
+    answer, failed = await off_loop(lambda: (explain_trial(past, trial), has_failed(past, trial)))
+    return as_data(answer, past.began_unix_ns) | {"failed": failed}
