@@ -93,7 +93,8 @@ class Behaviour(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fiel
     memory_bytes: int = 20 << 20
     usage: tuple[Usage, ...] = ()  # Changes of the usage over time, in order.
     leak_bytes_per_second: int = 0  # Memory that is never freed.
-    request_cpu_milliseconds: float = 0.0  # The CPU time of one request.
+    request_cpu_milliseconds: float = 0.0  # The CPU time of one request, which sets the capacity.
+    typical_request_cpu_milliseconds: float = 0.0  # Without that, a request adds this to the usage, and takes no time.
     request_leak_bytes: int = 0
     disk_bytes: int = 0  # Written at the start, to the writable layer or to the emptyDir `disk_volume`.
     disk_bytes_per_second: int = 0  # Written continuously.

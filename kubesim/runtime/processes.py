@@ -280,8 +280,10 @@ class Processes:
         """Accounts for a served request: the default CPU time, leaked memory and a possible exit."""
         behaviour = container.behaviour
         container.requests += 1
-        if container.explains_empty_log and not behaviour.request_cpu_milliseconds:
-            self.count_cpu(container, REQUEST_CPU_MILLISECONDS)
+        default = REQUEST_CPU_MILLISECONDS if container.explains_empty_log else 0.0
+        milliseconds = behaviour.typical_request_cpu_milliseconds or default
+        if milliseconds and not behaviour.request_cpu_milliseconds:  # Otherwise the queue has counted it.
+            self.count_cpu(container, milliseconds)
         last = behaviour.exit_after_requests
         if last is not None and container.requests >= last:
             self._sim.loop.call_soon(self._exit_by_itself, container)  # The response is sent first.

@@ -17,7 +17,7 @@ from enum import Enum, auto
 from kubesim.runtime.cri import Container
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Effect, Rule, Simulation
 
-WAIT_MAX_NS = NANOSECONDS_PER_SECOND  # A request that would have to wait this long is refused.
+WAIT_MAX_NS = NANOSECONDS_PER_SECOND  # A queue of this length is full.
 OVERLOAD_WAIT_NS = WAIT_MAX_NS // 2  # A queue of this length is reported as an overload.
 BURST_NS = 3 * NANOSECONDS_PER_SECOND  # A shorter busy period is not, unless it fills the queue.
 CHECK_SECONDS = 1.0
@@ -89,7 +89,7 @@ class RequestQueue:
         if not self._requests:
             self._become_busy(now_ns)
         self._arrivals_ns.append(now_ns)
-        if self._wait_ns() >= WAIT_MAX_NS:
+        if self._has_backlog(WAIT_MAX_NS):
             self._has_refused = True
             return Handling.REFUSED
         request: asyncio.Future[Handling] = self._sim.loop.create_future()
@@ -126,12 +126,11 @@ class RequestQueue:
         seconds = self._container.behaviour.request_cpu_milliseconds / self.capacity_milli
         return round(seconds * NANOSECONDS_PER_SECOND)
 
-    def _wait_ns(self) -> int:
-        """How long a new request would wait for its turn."""
-        if not self._requests:
-            return 0
+    def _has_backlog(self, wait_ns: int) -> bool:
+        """Whether a request is waiting for its turn, and a new one would wait at least this long."""
+        waiting = len(self._requests) - 1
         left_ns = self._finish_ns - self._sim.clock.now_ns()
-        return left_ns + (len(self._requests) - 1) * self._service_ns()
+        return waiting > 0 and left_ns + waiting * self._service_ns() >= wait_ns
 
     def _become_busy(self, now_ns: int) -> None:
         self._busy_since_ns = now_ns
@@ -173,11 +172,11 @@ class RequestQueue:
         self._count_work()
         while self._arrivals_ns and self._arrivals_ns[0] < now_ns - DEMAND_WINDOW_NS:
             self._arrivals_ns.popleft()
-        is_long = len(self._requests) > 1 and self._wait_ns() >= OVERLOAD_WAIT_NS
+        is_long = self._has_backlog(OVERLOAD_WAIT_NS)
         busy_ns = now_ns - self._busy_since_ns
         if (is_long and busy_ns >= BURST_NS) or (self._has_refused and busy_ns > 0):
             self._report_overload(now_ns)
-        elif self._overload is not None and now_ns - self._overloaded_ns >= RECOVERY_NS:
+        elif self._overload is not None and now_ns - self._overloaded_ns >= max(RECOVERY_NS, self._service_ns()):
             self._overload = None
             self._report(RECOVERED(part=self._container.name))
         self._has_refused = False

@@ -95,3 +95,21 @@ async def test_a_power_failure_ends_an_overload(cluster):
     cluster.faults.crash("node-1")
     await cluster.run_for(10)
     assert load_rules(cluster) == ["runtime.load.cleared"]
+
+
+async def test_a_request_can_wait_behind_one_that_takes_longer_than_a_second(cluster):
+    await deploy(cluster, "10m")
+    load = start_load(cluster, 0.2, 40, timeout=30)
+    await cluster.run_for(10)
+    for _ in range(30):
+        await cluster.run_for(1)
+        assert load_rules(cluster) == ["runtime.load.overloaded"]
+    assert (await load).latencies[:2] == pytest.approx([10, 15])
+
+
+async def test_the_typical_cost_of_an_image_is_usage_without_a_capacity(cluster):
+    await cluster.kubectl.run("run web --image=httpd --port=80 --expose")
+    await cluster.run_for(40)
+    report = await start_load(cluster, 100, 3)
+    assert max(report.latencies) == 0
+    assert cpu_milli(cluster) == 1 + 3  # 300 requests of 0.3 ms in a window of 30 s.

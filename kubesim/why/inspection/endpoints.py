@@ -213,6 +213,7 @@ def _is_run(container: Container) -> bool:
 
 
 def _has_assumed_load(container: Container, now_ns: int) -> bool:
-    is_assumed = container.explains_empty_log and not container.behaviour.request_cpu_milliseconds
+    cost = container.behaviour.request_cpu_milliseconds or container.behaviour.typical_request_cpu_milliseconds
+    is_assumed = container.explains_empty_log and not cost
     is_recent = any(now_ns / 1e9 - second < LOAD_SECONDS for second in container.cpu_milliseconds)
     return is_assumed and is_recent and container.requests > 0
