@@ -12,9 +12,11 @@ spec:
   seed: 1
   parameters:
     dropAt: {title: When the load drops, default: 5m, min: 2m, max: 8m}
+    window: {title: The stabilization window for scaling down, default: 5m, min: 0s, max: 8m}
   cluster:
     nodes: 3
     addons: [custom-metrics]
+    extraConfig: {controller-manager.horizontal-pod-autoscaler-downscale-stabilization: "${window}"}
   until: 14m
   steps:
     - at: 0s

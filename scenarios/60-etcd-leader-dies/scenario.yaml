@@ -10,9 +10,12 @@ spec:
     consensus algorithm. Every write goes through the leader. If the leader fails, writes stop until the other two
     members elect a new one.
   seed: 1
+  parameters:
+    electionTimeout: {title: The election timeout in milliseconds, default: 1000, values: [500, 1000, 5000]}
   cluster:
     nodes: 3
     etcdMembers: 3
+    extraConfig: {etcd.election-timeout: "${electionTimeout}"}
   until: 2m
   traffic:
     - name: visitors

@@ -260,7 +260,7 @@ class Step(Model):
         if self.timeout is not None and self.when is None:
             raise ValueError("timeout requires when")
         acts = self.kubectl or self.fault or self.registry or self.etcd or self.packet
-        shows = self.say or self.ask or self.stops or self.open or self.hide
+        shows = self.say or self.ask or "stops" in self.model_fields_set or self.open or self.hide
         if not (acts or shows):
             raise ValueError("a step needs an action: say, ask, stops, kubectl, fault, registry, etcd or packet")
         return self

@@ -20,6 +20,7 @@ class Variation(NamedTuple):
 
     changes: tuple[str, ...] = ()  # As they were given to `--set`.
     keeps_stops: bool = True
+    keeps_introduction: bool = True
     is_changed_lesson: bool = False  # Then an unmet expectation reads as a difference from the library's lesson.
     may_differ: bool = False  # Then such a difference does not fail the run.
 
@@ -34,11 +35,15 @@ def variation_of(
     parameters = [each for each in parameters if not is_same(declared[each.parameter].default, each.value)]
     has_stops = all(_has_stops_for(declared[each.parameter], each.value, is_library=is_library) for each in parameters)
     changes = tuple(each.text for each in (*parameters, *fields))
+    paths = {each.path for each in latest}  # A list that is replaced as a whole is the user's, not the lesson's.
+    is_changed_lesson = is_library and bool(changes) and ("expect",) not in paths
+    keeps_stops = ("steps",) in paths or (has_stops and not (is_library and fields))
     return Variation(
         changes=changes,
-        keeps_stops=has_stops and not (is_library and fields),
-        is_changed_lesson=is_library and bool(changes),
-        may_differ=is_library and bool(parameters),
+        keeps_stops=keeps_stops,
+        keeps_introduction=keeps_stops and not (is_library and changes),
+        is_changed_lesson=is_changed_lesson,
+        may_differ=is_changed_lesson and bool(parameters),
     )
 
 
@@ -65,7 +70,7 @@ def _has_stops_for(parameter: Parameter, value: Any, *, is_library: bool) -> boo
 
 def with_true_texts(scenario: Scenario, variation: Variation) -> Scenario:
     """Replaces the texts that may be false with one line that names the changes."""
-    if variation.keeps_stops and not variation.is_changed_lesson:
+    if variation.keeps_introduction:
         return scenario
     notice = "This run has " + " and ".join(f"`{each}`" for each in variation.changes)
     changes: dict[str, Any] = {"about": f"{notice}."}

@@ -97,6 +97,11 @@ def test_a_lesson_is_unchanged_by_its_own_values_a_seed_or_a_text(override):
     assert not load_scenario(library()["node-failure"], [override]).variation.is_changed_lesson
 
 
+def test_steps_and_expectations_that_replace_those_of_a_lesson_are_the_users():
+    loaded = load_scenario(library()["drain"], ["nodes=2", "steps=[{say: Mine.}]", "expect=[{never: {get: pods}}]"])
+    assert (loaded.scenario.spec.steps[0].say, loaded.variation.may_differ) == ("Mine.", False)
+
+
 def test_the_name_of_a_flag_keeps_its_dot():
     flag = "controller-manager.node-monitor-period"
     loaded = load_scenario(library()["drain"], [f"cluster.extraConfig.{flag}=2s"])

@@ -1,11 +1,14 @@
 """Runs lessons in this process, and returns their stops."""
 
+import shutil
 from functools import cache
 from io import BytesIO
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.exercise.course import read_course
-from kubesim.lessons.scenario import find_scenario, load_scenario, run_scenario
+from kubesim.lessons.scenario import find_scenario, library, load_scenario, run_scenario
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
 from tests.shared_recordings import shared_recording
@@ -15,7 +18,10 @@ COURSE = [step.removeprefix("lesson/") for step in read_course("control-plane").
 
 def rows_of(path, *overrides, seed=None):
     """The recording of a scenario file. `overrides` are those of `kubesim run --set`."""
-    return list(decode_lines(_record(load_scenario(path, overrides), seed).splitlines()))
+    with TemporaryDirectory() as folder:
+        if overrides and path in library().values():  # Unlike a changed lesson, a copy keeps its written stops.
+            path = shutil.copytree(path.parent, Path(folder, "copy")) / path.name
+        return list(decode_lines(_record(load_scenario(path, overrides), seed).splitlines()))
 
 
 def lesson_rows(name, seed=None):
