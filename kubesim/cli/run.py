@@ -179,20 +179,20 @@ def run(
         telling.sum_up(result, has_report=report_file is not None)
     if strict and telling.omits_stops and not error:
         error = "Error: with --strict, every stop must resolve; see the warnings above\n"
-    if not error and result is not None and (result.ok or loaded.variation.is_changed_lesson):
-        return finish(scenario, loaded, result)
-    sys.stdout.flush()
-    click.echo(f"{error}To reproduce it: {command_line(scenario, seed, overrides)}", err=True)
-    return FAILED
+    return finish(scenario, loaded, result, error, command_line(scenario, seed, overrides))
 
 
-def finish(scenario: str, loaded: Loaded, result: RunResult) -> int:
-    """Returns the exit code of a run without an error, and marks a built-in lesson as seen if it has passed."""
-    if not result.ok:
+def finish(scenario: str, loaded: Loaded, result: RunResult | None, error: str, command: str) -> int:
+    """Returns the exit code. Marks a built-in lesson as seen if it has passed, and prints `command` after a failure."""
+    if result is not None and result.ok and not error:
+        if (name := scenario.removeprefix("lesson/")) in library() and loaded.path == library()[name]:
+            mark_step_done(home_of_environment(), f"lesson/{name}")
+        return 0
+    if loaded.variation.is_changed_lesson and not error:
         return 0 if loaded.variation.may_differ else FAILED
-    if (name := scenario.removeprefix("lesson/")) in library() and loaded.path == library()[name]:
-        mark_step_done(home_of_environment(), f"lesson/{name}")
-    return 0
+    sys.stdout.flush()
+    click.echo(f"{error}To reproduce it: {command}", err=True)
+    return FAILED
 
 
 def is_browser_download(path: Path) -> bool:

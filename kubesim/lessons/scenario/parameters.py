@@ -14,10 +14,8 @@ from kubesim.api.durations import parse_duration
 from kubesim.lessons.scenario.model import Model
 
 PLACEHOLDER = re.compile(r"\$\{(\w+)\}")
-# A field with a comment that replaces its value: `replicas: 3  # kubesim: ${replicas}`.
-COMMENTED_FIELD = re.compile(r"^(?P<key>[ -]*\w[\w./-]*: )[^\n#]*# kubesim: (?P<value>.*)$", re.MULTILINE)
-# A comment that adds a field, if one of its parameters is changed: `# kubesim: optional: ${optional}`.
-COMMENTED_LINE = re.compile(r"^(?P<indent> *)# kubesim: (?P<field>.*)$", re.MULTILINE)
+# `replicas: 3  # kubesim: ${replicas}` replaces a value, and `# kubesim: paused: ${paused}` adds a field.
+COMMENT = re.compile(r"^(?:(?P<key>[ -]*\w[\w./-]*: )[^\n#]*|(?P<indent> *))# kubesim: (?P<text>.*)$", re.MULTILINE)
 
 
 class Parameter(Model):
@@ -97,15 +95,19 @@ def as_text(value: Any) -> str:
 
 
 def expand_manifest(text: str, values: Mapping[str, Any], changed: set[str]) -> str:
-    """Substitutes parameters in the text of a manifest. Other names are kept, because they may be for a shell."""
+    """Substitutes parameters in the text of a manifest. Other names are kept, because they may be for a shell.
+
+    A comment applies only if one of its parameters is `changed`, so that an edit of the manifest takes effect.
+    """
     if not values:
         return text
 
     def uncomment(line: re.Match[str]) -> str:
-        return line[0] if changed.isdisjoint(PLACEHOLDER.findall(line[0])) else line["indent"] + line["field"]
+        if changed.isdisjoint(PLACEHOLDER.findall(line["text"])):
+            return line[0]
+        return (line["key"] or line["indent"]) + line["text"]
 
-    text = COMMENTED_LINE.sub(uncomment, text)
-    text = COMMENTED_FIELD.sub(r"\g<key>\g<value>", text)
+    text = COMMENT.sub(uncomment, text)
     return PLACEHOLDER.sub(lambda found: as_text(values.get(found[1], found[0])), text)
 
 

@@ -76,8 +76,8 @@ spec:
 `kubesim run FOLDER --set replicas=3` changes a [parameter](#parameter), and `kubesim scenarios show` lists them.
 `${NAME}` is replaced everywhere below `spec`, and in the manifests that steps read with `-f`. Other names are left for
 the shell. In a manifest, the value is inserted as text, so `"${NAME}"` is always a string. To keep the manifest valid
-for kubectl, put the placeholder in a comment. After a field, it replaces the value. On a separate line, it adds a field
-to runs that change the parameter:
+for kubectl, put the placeholder in a comment, which applies only to runs that change the parameter. After a field, it
+replaces the value. On a separate line, it adds a field:
 
 ```yaml
 replicas: 6  # kubesim: ${replicas}

@@ -6,6 +6,7 @@ import pytest
 
 from kubesim.kubectl.manifests import parse_manifests
 from kubesim.lessons.scenario import ScenarioError, library, load_scenario
+from kubesim.lessons.scenario.parameters import expand_manifest
 
 SCENARIO = """\
 apiVersion: kubesim.dev/v1alpha1
@@ -61,7 +62,7 @@ def test_the_short_form_allows_any_value_and_does_not_reach_manifests(load, valu
 def test_a_comment_replaces_a_value_or_adds_a_field(load, end):
     text = f"  - a: 3  # kubesim: ${{size}}{end}    # kubesim: b: ${{size}}{end}"
     assert load(NUMBER, "size=4").expand(text) == f"  - a: 4{end}    b: 4{end}"
-    assert load(NUMBER).expand(text) == f"  - a: 3{end}    # kubesim: b: 3{end}"
+    assert load(NUMBER).expand(text) == text.replace("${size}", "3")
 
 
 @pytest.mark.parametrize(
@@ -114,5 +115,7 @@ def test_the_manifests_of_the_library_are_written_with_the_defaults():
         loaded = load_scenario(path)
         for file in path.parent.glob("manifests/*.yaml") if loaded.parameters else ():
             text = file.read_text(encoding="utf-8")
-            written, expanded = ([each.object for each in parse_manifests(one)] for one in (text, loaded.expand(text)))
+            replaced = set(re.findall(r"\S  # kubesim: .*?\$\{(\w+)", text))
+            texts = (text, expand_manifest(text, loaded.values, replaced))
+            written, expanded = ([each.object for each in parse_manifests(one)] for one in texts)
             assert written == expanded, file
