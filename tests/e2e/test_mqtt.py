@@ -61,6 +61,11 @@ def test_mqtt_messages_match_the_trace_in_order_per_topic(
         topic: [{key: value for key, value in line.items() if key not in ("schema", "serial")} for line in lines]
         for topic, lines in told.items()
     }
+    of_stops = [each for each in plain["line"] if each["line"]["style"] in ("say", "ask")]
+    stops = [stop for step in recorded["step"] for stop in step["stops"]]
+    titles = [stop["title"] for stop in stops for text in ("say", "ask") if text in stop]
+    assert [each["line"]["headline"] for each in of_stops] == titles
+    plain["line"] = [each for each in plain["line"] if each not in of_stops]
     assert plain == recorded
     node = [message for message in watcher.heard("/nodes/node-2/status") if message.payload][-1]
     assert node.fields["ready"] == "Unknown"

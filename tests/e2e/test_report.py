@@ -56,7 +56,7 @@ def test_two_runs_are_drawn_on_one_scale(browser: Any, tmp_path: Path) -> None:
 def test_headlines_are_plain_language_and_waits_are_drawn_to_scale(browser: Any, report_url: str) -> None:
     """The node is Ready=Unknown for five of the run's eight minutes."""
     browser.open(f"{report_url}#at=0&ask=0")
-    browser.reads("#headline", "A Deployment runs six replicas")
+    browser.reads("#headline", "kubectl apply -f manifests/web.yaml")
     said = "[...document.querySelectorAll('.line button')].map((each) => (each.click(), headline.textContent))"
     assert [text for text in browser.run(said) if "=" in text or "kubernetes.io" in text] == []
     width = "document.querySelector('{}').getBoundingClientRect().width"
