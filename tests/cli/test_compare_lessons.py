@@ -64,6 +64,26 @@ def test_every_output_names_the_expectations_that_were_not_checked(call: Call, t
     assert result["unchecked"][0] == "in step 1, shop answers 0 of 5 connections from customer"
 
 
+@pytest.mark.parametrize(("grace", "toleration"), [(20, 30), pytest.param(120, 90, marks=pytest.mark.full("library"))])
+def test_node_failure_agrees_at_other_settings(call: Call, grace: int, toleration: int) -> None:
+    settings = (f"--set=toleration={toleration}", f"--set=grace={grace // 60}m{grace % 60}s")
+    done = call("compare", "scenario", "node-failure", "--recorded", *settings, "--output", "json")
+    result = json.loads(done.out)
+    assert (done.code, result["status"]) == (0, "agrees")
+    for side in "ab":
+        timers = [row[side] for row in result["expectations"] if "causeSeconds" in row[side]]
+        unknown, evicted = (timer["seconds"] - timer["causeSeconds"] for timer in timers)
+        assert grace <= unknown <= grace + 5
+        assert evicted == pytest.approx(toleration, abs=0.5)
+
+
+@pytest.mark.parametrize("setting", ["grace=20s", "cluster.nodes=2"])
+def test_settings_without_a_recording_get_a_list_of_those_with_one(call: Call, setting: str) -> None:
+    done = call("compare", "scenario", "node-failure", "--recorded", "--set", setting)
+    assert done.code == 2
+    assert "the defaults\n  --set grace=120s --set toleration=90\n  --set grace=20s --set toleration=30" in done.err
+
+
 def test_a_skipped_lesson_is_no_failure_but_an_error_is() -> None:
     agrees = LessonResult("a", Report("a", (), (), (), (), (), expectations=()))
     skipped = LessonResult("c", skipped="needs 2 schedulable nodes")
