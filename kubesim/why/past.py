@@ -11,7 +11,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 from copy import copy
 from functools import cached_property
-from itertools import islice
+from itertools import islice, takewhile
 from operator import attrgetter
 from typing import Any
 
@@ -35,6 +35,7 @@ from kubesim.history.narration.causes import (
     Interpreter,
     is_command,
     is_ready_transition,
+    is_status_report,
     is_system_object,
 )
 from kubesim.history.narration.events import Fact
@@ -229,7 +230,14 @@ class History(Interpreter):
     def last_heartbeat_ns(self, node: str, time_ns: int) -> int | None:
         beats = self.heartbeats(node)
         place = bisect_right(beats, time_ns, key=time_of)
-        return None if not place else time_ns if beats[place - 1].goes_on else beats[place - 1].time_ns
+        if not place:
+            return None
+        renewal = beats[place - 1]
+        if renewal.goes_on:
+            return time_ns
+        later = takewhile(lambda each: each.time_ns > renewal.time_ns, self.life(f"Node {node}"))
+        reports = (each.time_ns for each in later if each.time_ns <= time_ns and is_status_report(each.change))
+        return next(reports, renewal.time_ns)
 
     @override
     def kills(self, pod: str, revision: int) -> ProbeKills:

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from itertools import takewhile
 from typing import NamedTuple
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED
@@ -40,6 +41,7 @@ ROUTINE = (
 )  # fmt: skip
 EXPLAINS_BACK_OFF = ("namespace.discovery-failed", "namespace.deletion-failed")
 FAILED_SYNC = ("workqueue.back-off", "workqueue.dropped", ".request-failed", ".create-failed", ".delete-failed")
+UNTIL_NODE_IS_READY = ("node.heartbeat.unreachable", "node.no-execute.")
 SAME_SYNC_NS = 1_000_000_000
 DEADLINE_SLACK_NS = 1_000_000_000
 
@@ -181,6 +183,8 @@ def _why_outdated(past: History, record: DecisionRecord, stored: Stored | None) 
         return f"{describe_component(process_of(record))} is not running"
     if record.until_ns is not None and record.until_ns + DEADLINE_SLACK_NS < past.now_ns:
         return f"its wait ended {age(record.until_ns, past.now_ns)}"
+    if stored is not None and record.rule.id.startswith(UNTIL_NODE_IS_READY) and is_ready(stored.object):
+        return "the node has become Ready since the last check"
     if stored is not None and record.rule.topic != WORK_QUEUE and is_unobserved(stored.object):
         seen = past.get(stored.object["kind"], stored.key, record.revision) if record.revision else None
         if seen is not None and seen.object["metadata"].get("generation") != stored.object["metadata"]["generation"]:

@@ -145,7 +145,7 @@ class Interpreter(ABC):
 
     @abstractmethod
     def last_heartbeat_ns(self, node: str, time_ns: int) -> int | None:
-        """The time of a node's last Lease renewal up to `time_ns`."""
+        """The time of a node's last Lease renewal or status report up to `time_ns`."""
 
     @abstractmethod
     def kills(self, pod: str, revision: int) -> ProbeKills:
@@ -302,7 +302,8 @@ class RecentChanges(Interpreter):
 
     def __init__(self, size: int = MEMORY_MAX) -> None:
         self._size = size
-        self.renewed_ns: dict[str, int] = {}  # Node -> its last heartbeat.
+        self.renewed_ns: dict[str, int] = {}  # Node -> its last Lease renewal.
+        self._reported_ns: dict[str, int] = {}  # Node -> its last status report.
         self._interpretations: OrderedDict[int, InterpretedChange] = OrderedDict()
         # Revision -> the adjacent revisions about the same object. Invariant: _previous[n] < n < _next[n], so every
         # walk terminates.
@@ -326,6 +327,8 @@ class RecentChanges(Interpreter):
             self._asked.add(change.revision)
         if is_ready_transition(change):
             self._turns[change.new.name] = change.revision
+        if is_status_report(change):
+            self._reported_ns[change.new.name] = change.time_ns
         self.remember(interpretation)
         return interpretation
 
@@ -373,7 +376,9 @@ class RecentChanges(Interpreter):
 
     @override
     def last_heartbeat_ns(self, node: str, time_ns: int) -> int | None:
-        return self.renewed_ns.get(node)
+        if node not in self.renewed_ns:
+            return None
+        return max(self.renewed_ns[node], self._reported_ns.get(node, self.renewed_ns[node]))
 
     @override
     def kills(self, pod: str, revision: int) -> ProbeKills:
@@ -420,6 +425,15 @@ def is_command(cause: Cause) -> bool:
 def is_system_object(change: Change) -> bool:
     """Whether the object belongs to Kubernetes itself."""
     return change.new.namespace.startswith("kube-")
+
+
+def is_status_report(change: Change) -> bool:
+    """Whether a kubelet has posted the status of its Node, which also counts as a heartbeat."""
+    if change.kind != "Node" or change.old is None:
+        return False
+    before = condition(change.old.object, "Ready")
+    after = condition(change.object, "Ready")
+    return after.get("status") != "Unknown" and before.get("lastHeartbeatTime") != after.get("lastHeartbeatTime")
 
 
 def is_ready_transition(change: Change) -> bool:

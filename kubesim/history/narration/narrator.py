@@ -267,10 +267,11 @@ class Narrator:
         if self.idle is not None and self.idle.continues_heartbeat(renewed_ns):
             return
         self._silent.add(node)
+        last_ns = self._memory.last_heartbeat_ns(node, self.now_ns) or renewed_ns
         self._emit_about_node(
-            node, What.HEARTBEAT_MISSED, "warning", time=self._time_of(self._seconds(renewed_ns)).strip()
+            node, What.HEARTBEAT_MISSED, "warning", time=self._time_of(self._seconds(last_ns)).strip()
         )
-        if (due_ns := grace_period_end_ns(renewed_ns, self.looked_ns, self._flags)) > self.now_ns:
+        if (due_ns := grace_period_end_ns(last_ns, self.looked_ns, self._flags)) > self.now_ns:
             self._announce(What.LOSS_DUE, self.now_ns, due_ns, (node,), node=node)
 
     def _emit_about_node(self, node: str, what: What, style: str, **given: Any) -> None:
@@ -367,7 +368,7 @@ def grace_period_end_ns(renewed_ns: int, looked_ns: int, flags: ExtraConfig) -> 
     """When a node is marked Ready=Unknown. `looked_ns` is the time of any run of the node monitor."""
     config = flags.controller_manager.node_lifecycle
     period_ns = round(config.monitor_period * NANOSECONDS_PER_SECOND)
-    seen_ns = next_monitor_run_ns(renewed_ns, looked_ns, period_ns)
+    seen_ns = next_monitor_run_ns(renewed_ns + 1, looked_ns, period_ns)  # A run at the same instant does not see it.
     expired_ns = seen_ns + round(config.monitor_grace_period * NANOSECONDS_PER_SECOND)
     return next_monitor_run_ns(expired_ns, looked_ns, period_ns)
 

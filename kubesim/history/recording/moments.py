@@ -80,7 +80,7 @@ def recorded(rows: Iterable[Row]) -> list[Moment]:
     """Returns all moments of a recording in chronological order."""
     rows = list(rows)
     decisions = {record.number: record for record in recorded_decisions(rows)}
-    heartbeats: list[Moment] = []
+    heartbeats: list[Heartbeat] = []
     others: list[Moment] = []
     latest: dict[tuple[str, str, str], Stored] = {}
     revision = 0
@@ -106,7 +106,15 @@ def recorded(rows: Iterable[Row]) -> list[Moment]:
         elif gap := row.get("lease_gap"):
             heartbeats.append(Heartbeat(time_ns - round(gap["seconds"] * 1e9), gap["node"]))
             heartbeats.append(Heartbeat(time_ns, gap["node"], goes_on=True))
-    return sorted(heartbeats + others, key=attrgetter("time_ns"))
+    return sorted([*_in_recorded_order(heartbeats), *others], key=attrgetter("time_ns"))
+
+
+def _in_recorded_order(heartbeats: Iterable[Heartbeat]) -> Iterator[Heartbeat]:
+    """One renewal can end a gap and begin the next. Its rounded times must not swap the two."""
+    latest_ns: dict[str, int] = {}
+    for beat in heartbeats:
+        latest_ns[beat.node] = max(beat.time_ns, latest_ns.get(beat.node, beat.time_ns))
+        yield msgspec.structs.replace(beat, time_ns=latest_ns[beat.node])
 
 
 def beginning(rows: Iterable[Row]) -> int:

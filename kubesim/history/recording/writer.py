@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from kubesim.api import json_codec
-from kubesim.api.conditions import is_ready
+from kubesim.api.conditions import condition
 from kubesim.api.files import read_lines
 from kubesim.api.resources import LEASES, SECRETS
 from kubesim.api.services import NODE_LEASE_NAMESPACE
@@ -50,6 +50,7 @@ class RecordingWriter:
         self._trace = trace
         self.more_kinds: Collection[str] = ()  # Kinds that are recorded besides the usual ones, in lower case.
         self._renewed: dict[str, int] = {}
+        self._open_gaps: set[str] = set()  # Nodes without a renewal since their `lease_last`.
         self._rules: set[str] = set()  # The rules that have been written. Only used for membership tests.
         flags = flags_at(trace.flag_changes, trace.now_ns())
         self._gap_seconds = flags.kubelet.overdue_seconds
@@ -129,16 +130,23 @@ class RecordingWriter:
             return
         before = self._renewed.get(change.new.name)
         self._renewed[change.new.name] = change.time_ns
-        if before is not None and change.time_ns - before > self._gap_seconds * 1e9:
-            if self._trace.idle.continues_heartbeat(self._trace.now_ns() - (change.time_ns - before)):
-                return  # The heartbeats in between were skipped.
-            seconds = round((change.time_ns - before) / 1e9, 3)
+        if before is None:
+            return
+        gap_ns = change.time_ns - before
+        is_late = gap_ns > self._gap_seconds * 1e9
+        is_missed = is_late and not self._trace.idle.continues_heartbeat(self._trace.now_ns() - gap_ns)
+        if is_missed or change.new.name in self._open_gaps:
+            self._open_gaps.discard(change.new.name)
+            seconds = round(gap_ns / 1e9, 3)
             self.line(change.time_ns, {"lease_gap": {"node": change.new.name, "seconds": seconds}})
 
     def _before_ready_is_lost(self, change: Change) -> None:
         if change.kind != "Node" or change.old is None or change.new.name not in self._renewed:
             return
-        if is_ready(change.old.object) and not is_ready(change.object):
+        old, new = (condition(each, "Ready").get("status") for each in (change.old.object, change.object))
+        has_stopped_since = new == "Unknown" and change.new.name not in self._open_gaps
+        if old != new and (old == "True" or has_stopped_since):
+            self._open_gaps.add(change.new.name)
             renewed = round(self._renewed[change.new.name] / 1e9, 3)
             self.line(change.time_ns, {"lease_last": {"node": change.new.name, "renewed_t": renewed}})
 
