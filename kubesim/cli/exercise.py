@@ -343,12 +343,14 @@ def test_(name: str) -> int:
 
 def try_solutions(found: Exercise) -> bool:
     """Runs the solution, the alternatives and the mistakes, and prints each result."""
+    from kubesim.cli.trust import print_flag_notices
     from kubesim.lessons.exercise import Result
     from kubesim.lessons.exercise.progress import points_of
     from kubesim.lessons.exercise.trial import trial, try_repair
     from kubesim.sim import run
 
     spec = found.spec
+    print_flag_notices(found.start.scenario.spec.cluster)
     untouched = list[Result]()
     problems = run(lambda: trial(found, untouched=untouched))
     ending = (

@@ -13,6 +13,7 @@ from kubesim.cli.visible import visible
 from kubesim.flags.extra_config import notices_for
 from kubesim.lessons.scenario import Loaded, ScenarioError, find_scenario, load_scenario
 from kubesim.lessons.scenario.location import library_folder
+from kubesim.lessons.scenario.schema import ClusterSpec
 from kubesim.serve.profiles.home import home_of_environment
 
 TRUSTED_LIST = "trusted-folders"  # A file in the data directory, with one directory per line.
@@ -22,10 +23,14 @@ def load_with_consent(name: str, overrides: Sequence[str] = (), *, refuses: bool
     """Loads a scenario by name or path. Raises ScenarioError if it is invalid, or if the user denies consent."""
     path = find_scenario(name)
     loaded = load_scenario(path, overrides, consent=consent_for(path, refuses=refuses))
-    cluster = loaded.scenario.spec.cluster
+    print_flag_notices(loaded.scenario.spec.cluster)
+    return loaded
+
+
+def print_flag_notices(cluster: ClusterSpec) -> None:
+    """Prints a note for each flag that has no effect."""
     for notice in notices_for(cluster.extra_config, cluster.etcd_members):
         click.echo(f"Note: {visible(notice)}", err=True)
-    return loaded
 
 
 def consent_for(path: Path, *, refuses: bool = False) -> Consent:

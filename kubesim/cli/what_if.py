@@ -108,6 +108,7 @@ def load_source_cluster(
         return
     from kubesim.cli.import_cluster import check, live_objects
     from kubesim.interop.importing import ImportingError, assemble, write_scenario
+    from kubesim.lessons.scenario.overrides import flag_overrides
 
     with tempfile.TemporaryDirectory(prefix="kubesim-what-if-") as name:
         folder = Path(name)
@@ -119,7 +120,21 @@ def load_source_cluster(
         except ImportingError as error:
             raise click.ClickException(str(error)) from None
         check(path)
-        yield load_scenario(path)
+        flags = {} if profile_name is None else flags_of(profile_name, data_dir)
+        yield load_scenario(path, flag_overrides(flags))
+
+
+def flags_of(profile_name: str, data_dir: Path | None) -> dict[str, str]:
+    """The flags of a running profile's components."""
+    from kubesim.serve.control.client import ask
+    from kubesim.serve.errors import ServiceError
+    from kubesim.serve.profiles.home import home_folder
+    from kubesim.serve.profiles.profile import Profile
+
+    try:
+        return dict(ask(Profile(home_folder(data_dir), profile_name), "GET", "flags")["flags"])
+    except ServiceError:  # An earlier release, which has no flags, may still run the cluster.
+        return {}
 
 
 def kubeconfig_of(profile_name: str, data_dir: Path | None) -> Path:

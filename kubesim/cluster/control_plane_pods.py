@@ -29,7 +29,7 @@ from kubesim.api.session import STDERR
 from kubesim.api.stored import Object
 from kubesim.apiserver.boot import SECURE_PORT
 from kubesim.client.observer import Change
-from kubesim.cluster.sim_cluster import CONTROL_PLANE, SimCluster
+from kubesim.cluster.sim_cluster import CONTROL_PLANE, SimCluster, set_flags
 from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.environment import ContainerEnvironment, File, Programs
 from kubesim.etcd.balancer import Balancer
@@ -249,7 +249,7 @@ class ControlPlanePods:
         assert cluster is not None, "it is followed"
         for program, pod in edited_manifests(cluster.runtimes[self.node.name]).items():
             if program in programs and not flag_error(program, _words(pod)):
-                cluster.set_flags(with_command(cluster.extra_config, program, _words(pod)))
+                set_flags(cluster, with_command(cluster.extra_config, program, _words(pod)))
         if isinstance(cluster.etcd, Balancer):
             cluster.etcd.cluster.reconfigure(cluster.extra_config.etcd)
 

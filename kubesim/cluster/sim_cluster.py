@@ -105,6 +105,7 @@ class SimCluster(ClusterReader):
         registries: The simulated image registries.
     """
 
+    extra_config: ExtraConfig
     control_plane_node = ""  # The node with which the control plane stops, if there is one.
 
     def __init__(
@@ -128,7 +129,7 @@ class SimCluster(ClusterReader):
         extra_config: Mapping[str, object] | ExtraConfig | None = None,
     ) -> None:
         self.sim = Simulation(seed, epoch=epoch, chance=chance)
-        self.set_flags(_checked_flags(extra_config, etcd_members))
+        set_flags(self, _checked_flags(extra_config, etcd_members))
         self.faults = self.sim.faults
         self.behavior = behavior
         self.nodes = tuple(map(self._with_flags, default_nodes(nodes) if isinstance(nodes, int) else nodes))
@@ -353,12 +354,6 @@ class SimCluster(ClusterReader):
         machine.processes[name].start()
         self._added[name] = None
 
-    def set_flags(self, flags: ExtraConfig) -> None:
-        """Replaces the `flags` with which the API servers, the controller manager and the scheduler start next."""
-        self.extra_config = flags
-        self.sim.trace.note_flags(flags.flags)
-        self.sim.loop.idle.allow_heartbeat_interval(nanoseconds(flags.kubelet.overdue_seconds))
-
     def running(self, name: str) -> Component | None:
         """The component that runs in the process `name`, or None if the process is stopped."""
         process = self.faults.find(name)
@@ -541,6 +536,13 @@ class SimCluster(ClusterReader):
             or not self._has_kubelet(node.name)
             for node in reversed(self.nodes)
         )
+
+
+def set_flags(cluster: SimCluster, flags: ExtraConfig) -> None:
+    """Sets the flags for components that are about to start. Explanations use them from now on."""
+    cluster.extra_config = flags
+    cluster.sim.trace.note_flags(flags.flags)
+    cluster.sim.loop.idle.allow_heartbeat_interval(nanoseconds(flags.kubelet.overdue_seconds))
 
 
 def _checked_flags(given: Mapping[str, object] | ExtraConfig | None, etcd_members: int) -> ExtraConfig:

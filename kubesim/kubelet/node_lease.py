@@ -7,7 +7,8 @@ Renewals are the most frequent write in an idle cluster. Each is a single PUT of
 `renewTime`; the Lease is read again only after an error.
 
 Upstream: k8s.io/component-helpers/apimachinery/lease/controller.go. It draws the jitter for every renewal;
-here a kubelet draws it once, so that idle time can be skipped.
+here a kubelet draws it once, so that idle time can be skipped. It also keeps the duration of an existing Lease; here a
+kubelet updates it, because that duration shows when a heartbeat is overdue.
 """
 
 from __future__ import annotations
@@ -107,11 +108,7 @@ class NodeLease:
                 return await self._client.create(LEASES, self._new_lease())
             except AlreadyExistsError:
                 lease = await self._client.get(LEASES, self._name, NODE_LEASE_NAMESPACE)
-        renewed = with_fields(
-            lease.object,
-            {"holderIdentity": self._name, "renewTime": self._clock.micro_timestamp()},
-            "spec",
-        )
+        renewed = with_fields(lease.object, self._new_lease()["spec"], "spec")
         if self.node is not None:
             renewed = with_fields(renewed, {"ownerReferences": [owner_reference(self.node)]}, "metadata")
         return await self._client.update(LEASES, renewed)

@@ -11,6 +11,7 @@ from kubesim.api.meta import controller_of
 from kubesim.api.resources import DEPLOYMENTS, EVENTS, NODES, REPLICA_SETS, STATEFUL_SETS
 from kubesim.availability.disruptions import Blocked, crashed, drain_nodes
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.flags.configuration import NodeLifecycleConfiguration
 from kubesim.flags.delays import extra_delays
 from kubesim.kubectl import KubectlError
 from kubesim.lessons.scenario import Loaded
@@ -64,8 +65,10 @@ async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
         if needs_eviction(pod) and not pod.is_leaving
     )
     tolerating = sum(not needs_eviction(pod) for pod in staying)
-    notes = (f"{tolerating} DaemonSet or static Pods stay on the failed nodes",) if tolerating else ()
-    return Answer(f"crash {' '.join(nodes)}", moves + stranded, (), notes, not_running, is_empty)
+    notes = [f"{tolerating} DaemonSet or static Pods stay on the failed nodes"] if tolerating else []
+    if stranded and cluster.extra_config.controller_manager.node_lifecycle != NodeLifecycleConfiguration():
+        notes.append("the node controller has custom flags, which can delay or prevent evictions")
+    return Answer(f"crash {' '.join(nodes)}", moves + stranded, (), tuple(notes), not_running, is_empty)
 
 
 async def scale(cluster: SimCluster, target: str, replicas: int, namespace: str, seconds: float) -> Answer:

@@ -6,6 +6,7 @@ from kubesim.cli.extra_config import parse_flags
 from kubesim.cli.start import chosen_settings
 from kubesim.history.narration.narrator import narrate_recording
 from kubesim.history.recording import read_recording
+from kubesim.presentation.stops.listing import list_moments
 from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.web.run_data import data_of
 
@@ -30,6 +31,7 @@ spec:
 """
 
 
+@pytest.mark.full("library")
 def test_a_run_and_its_recording_report_the_configured_values(call, tmp_path):
     scenario = tmp_path / "scenario.yaml"
     scenario.write_text(SCENARIO, "utf-8")
@@ -45,10 +47,24 @@ def test_a_run_and_its_recording_report_the_configured_values(call, tmp_path):
     lines = []
     narrate_recording([row for row in rows if "decision" not in row], lines.append)
     assert any("the grace period is 91 s" in line.because for line in lines)
+    assert "{grace}=91" in " ".join(list_moments(rows))
     page = data_of(rows)
     assert page["silentAfter"] == 36
     assert "'grace': 91.0" in str(page)
     assert "1 min 31 s" in " ".join(call("why", "node/node-2", "--trace", str(trace)).out.split())
+
+
+@pytest.mark.full("library")
+def test_the_copy_for_what_if_has_the_flags_of_the_profile(call, tmp_path):
+    profile = ("-p", "test", "--data-dir", str(tmp_path))
+    flag = "--extra-config=controller-manager.node-eviction-rate=0"
+    assert call("start", *profile, "--kubeconfig", str(tmp_path / "config"), "--scenario=node-failure", flag).code == 0
+    try:
+        call("pause", *profile)
+        call("step", *profile, "10s")
+        assert "the node controller has custom flags" in call("what-if", "crash", "node-2", *profile).out
+    finally:
+        call("delete", *profile)
 
 
 def test_start_rejects_an_invalid_flag(call, tmp_path):

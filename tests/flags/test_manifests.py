@@ -69,6 +69,7 @@ def test_an_edited_flag_takes_effect_and_survives_a_restart(tmp_path):
     run(partial(second, run(first)))
 
 
+@pytest.mark.full("library")
 @pytest.mark.parametrize(
     ("program", "flag", "valid", "endpoint"),
     [
@@ -96,6 +97,7 @@ def test_an_invalid_flag_stops_the_component_until_it_is_corrected(tmp_path, pro
     run(partial(second, run(first)))
 
 
+@pytest.mark.full("library")
 async def test_the_scheduler_and_the_etcd_members_restart_with_an_edited_flag(tmp_path):
     async with served(tmp_path, etcd_members=3) as (cluster, _):
         await add_flag(cluster, "etcd", "--election-timeout=3000")
@@ -115,6 +117,27 @@ async def test_a_copy_of_a_cluster_keeps_its_flags(tmp_path):
     copy = await snapshot.boot_with_new_pods()
     assert await toleration(copy, "a") == 20
     await copy.stop()
+
+
+def test_heartbeats_are_not_overdue_after_a_restart_with_a_longer_lease(tmp_path):
+    async def first():
+        async with served(tmp_path) as (_, save):
+            return save()
+
+    async def second(saved):
+        async with served(tmp_path, saved, extra_config={"kubelet.nodeLeaseDurationSeconds": "120"}) as (cluster, _):
+            await cluster.run_for(40)
+            return [each.rule.id for each in cluster.sim.decisions.by_subject.get("Node node-1", ())]
+
+    assert "node.heartbeat.overdue" not in run(partial(second, run(first)))
+
+
+@pytest.mark.parametrize(("flag", "is_changed"), [(f"apiserver.{TOLERATION}", True), ("kubelet.max-pods", False)])
+def test_a_lesson_that_is_started_with_other_flags_does_not_show_its_text(tmp_path, flag, is_changed):
+    settings = Settings(scenario="node-failure", extra_config={flag: "7"})
+    loaded = Description(settings, Profile(tmp_path, "test")).scenario
+    assert loaded.variation.is_changed_lesson == is_changed
+    assert loaded.scenario.spec.has_stops != is_changed
 
 
 def test_the_settings_of_an_earlier_release_have_no_flags():

@@ -165,8 +165,8 @@ SCALE_FAILED = Rule(
     Effect.WAITS,
     brief="cannot {verb} the target's scale",
     text=DOES_NOT_SCALE + "its last attempt to {verb} the scale subresource returned: {error}",
-    remedy="Check the apiVersion, kind and name in spec.scaleTargetRef, and fix that error. The HPA retries every 15 "
-    "s.",
+    remedy="Check the apiVersion, kind and name in spec.scaleTargetRef, and fix that error. The HPA retries at "
+    "every sync.",
     controlled_by="spec.scaleTargetRef",
 )
 RELEASED = Rule(

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 import yaml
 
 from kubesim.api import go_yaml
+from kubesim.flags import table
 from kubesim.kubectl.command import unknown
 from kubesim.lessons.scenario.parameters import Parameter
 from kubesim.lessons.scenario.schema import Spec
@@ -49,6 +50,11 @@ def parse_override(text: str, names: Collection[str], declared: Mapping[str, Par
         return Override(text, path, parameter.choose(written if written in parameter.values else value), path[1])
     except ValueError:
         raise OverrideError(f"--set {text}: expected {parameter.allowed} ({parameter.title})") from None
+
+
+def flag_overrides(flags: Mapping[str, str]) -> list[str]:
+    """The values of `--set` for those flags of the components that have an effect."""
+    return [f"{'.'.join(FLAGS)}.{key}={text}" for key, text in flags.items() if key in table.FLAGS]
 
 
 def _path_of(name: str, parameters: Collection[str]) -> tuple[str, ...]:

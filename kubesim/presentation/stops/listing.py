@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from kubesim.api import json_codec
+from kubesim.flags.history import flags_at, recorded_flags
 from kubesim.history.moment_order import Moment, MomentOrder, StepStart
 from kubesim.history.narration.events import What
 from kubesim.history.narration.formats import clock
@@ -62,10 +63,12 @@ def list_moments(
     rows: Iterable[Mapping[str, Any]], figure: str = "", *, lists_all: bool = False, only_step: int | None = None
 ) -> Iterator[str]:
     """Yields the lines of the listing. `figure` defaults to that of each step. `lists_all` includes routine ones."""
+    rows = list(rows)
     order = MomentOrder()
-    for row in with_typed_lines(list(rows)):
+    for row in with_typed_lines(rows):
         order.add(row)
     cluster = ClusterState()
+    cluster.flags = flags_at(recorded_flags(rows), 0)
     figures = {name: each(cluster) for name, each in FIGURES.items()}
     steps: list[_Step] = []
     shown = DEFAULT_FIGURE

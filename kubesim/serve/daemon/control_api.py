@@ -83,6 +83,7 @@ class Control:
         pods = self._control_plane
         return {
             "GET status": self._status,
+            "GET flags": lambda _: {"flags": cluster.extra_config.flags},
             "GET clock": self._time.clock,
             "POST pause": self._time.pause,
             "POST resume": self._time.resume,

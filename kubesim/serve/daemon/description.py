@@ -33,7 +33,7 @@ class Description:
     def __init__(self, settings: Settings, profile: Profile) -> None:
         self.settings = settings
         self.exercise = served_exercise(settings.exercise, profile)
-        self.scenario = self.exercise.start if self.exercise else loaded_scenario(settings.scenario)
+        self.scenario = self.exercise.start if self.exercise else loaded_scenario(settings)
         self.nodes = described_nodes(self.scenario)
         self.flags = flags_of(settings, self.scenario)
         self.control_plane = control_plane_pods(settings, self.flags)
@@ -122,14 +122,15 @@ def control_plane_pods(settings: Settings, flags: ExtraConfig) -> ControlPlanePo
     return ControlPlanePods(default_node(settings, first), flags, needs_node=first == settings.minikube_node)
 
 
-def loaded_scenario(name: str) -> Loaded | None:
-    """The scenario that a cluster was created for."""
-    if not name:
+def loaded_scenario(settings: Settings) -> Loaded | None:
+    """The scenario that a cluster was created for. `--extra-config` changes it as `--set` does."""
+    if not settings.scenario:
         return None
     from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
+    from kubesim.lessons.scenario.overrides import flag_overrides
 
     try:
-        return load_scenario(find_scenario(name))
+        return load_scenario(find_scenario(settings.scenario), flag_overrides(settings.extra_config))
     except ScenarioError as error:
         raise ServiceError(str(error)) from None
 
