@@ -179,7 +179,7 @@ def run(
         telling.sum_up(result, has_report=report_file is not None)
     if strict and telling.omits_stops and not error:
         error = "Error: with --strict, every stop must resolve; see the warnings above\n"
-    return finish(scenario, loaded, result, error, command_line(scenario, seed, overrides))
+    return finish(scenario, loaded, result, error, command_line(scenario, seed, overrides, strict=strict))
 
 
 def finish(scenario: str, loaded: Loaded, result: RunResult | None, error: str, command: str) -> int:
@@ -443,9 +443,11 @@ def write_trace(path: Path, content: bytes) -> None:
         raise click.UsageError(f"{path}: cannot write the trace ({error.strerror or error})") from None
 
 
-def command_line(scenario: str, seed: int, overrides: tuple[str, ...]) -> str:
+def command_line(scenario: str, seed: int, overrides: tuple[str, ...], *, strict: bool = False) -> str:
     """The exact command that reproduces the run."""
     parts = ["kubesim", "run", scenario, "--seed", str(seed)]
     for override in overrides:
         parts += ["--set", override]
+    if strict:
+        parts.append("--strict")
     return shlex.join(parts)

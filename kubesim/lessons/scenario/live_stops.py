@@ -20,7 +20,7 @@ class LiveStops:
     """Feeds a storyboard with the rows of a run. `events` are the trace records that the run must produce for it."""
 
     def __init__(self, loaded: Loaded, delay_seconds: float = LINE_DELAY_SECONDS) -> None:
-        self._steps = loaded.scenario.spec.steps
+        self._narrates_stops = loaded.scenario.spec.narrates_stops
         figures: set[str] = set()
         selected: set[str] = set()
         figure = DEFAULT_FIGURE
@@ -48,9 +48,8 @@ class LiveStops:
         self.storyboard.add(row)
 
     def lines_of(self, stop: Stop) -> list[Line]:
-        """Returns the narration of a stop, unless the runner narrates its step's own text."""
-        step = self._steps[stop.step]
-        return [] if step.say or step.questions else lines_of(stop)
+        """Returns the narration of a stop, unless the runner narrates a second text."""
+        return lines_of(stop) if self._narrates_stops else []
 
     def take_lines(self, *, is_complete: bool = False) -> list[Line]:
         """Returns the narration of the stops that have become known since the last call."""

@@ -469,6 +469,11 @@ class Spec(Model):
         """Whether its author has written any stop."""
         return any(step.stops for step in self.steps)
 
+    @property
+    def narrates_stops(self) -> bool:
+        """Whether its stops are its only text. If a step has a second text, only the steps' texts are narrated."""
+        return self.has_stops and not any(step.say or step.questions for step in self.steps if step.stops)
+
     def layout_at(self, number: int) -> dict[str, object]:
         """Returns `open` and `hide` as they apply to a step, leaving out those that nothing has set."""
         layout: dict[str, object] = {}

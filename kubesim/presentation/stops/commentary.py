@@ -1,6 +1,6 @@
 """Turns written stops into narration lines, for the views that list every change and show no stops.
 
-A step that has a `say` or a question of its own is narrated with those instead.
+If a step with stops also has a `say` or a question, the whole scenario is narrated with its steps' texts instead.
 """
 
 from __future__ import annotations
@@ -52,22 +52,23 @@ def place_commentary(
     rows: Iterable[Object], stops: Iterable[Stop], lines: Sequence[Line]
 ) -> Iterator[tuple[int, Line]]:
     """Yields the lines for the stops of a recording, each with the index at which to insert it next into `lines`."""
-    skipped = _steps_with_commentary(rows)
+    if _has_second_text(rows):
+        return
     before = 0
     inserted = 0
     for stop in stops:
         before += count_lines_before(stop, lines[before:])
-        for line in () if stop.step in skipped else lines_of(stop):
+        for line in lines_of(stop):
             yield before + inserted, line
             inserted += 1
 
 
-def _steps_with_commentary(rows: Iterable[Object]) -> set[int]:
-    numbers = set()
-    number = -1
+def _has_second_text(rows: Iterable[Object]) -> bool:
+    """Whether the recording already has commentary in a step with stops."""
+    has_stops = False
     for row in rows:
         if "step" in row:
-            number = row.get("n", 0)
-        elif "line" in row and row["line"].get("style") in ("say", "ask"):
-            numbers.add(number)
-    return numbers
+            has_stops = bool(row.get("stops"))
+        elif has_stops and "line" in row and row["line"].get("style") in ("say", "ask"):
+            return True
+    return False

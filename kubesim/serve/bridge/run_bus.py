@@ -27,7 +27,7 @@ class RunBus:
 
     def follow(self, cluster: SimCluster, loaded: Loaded) -> None:
         """Publishes this cluster, and the written stops of its scenario as narration lines."""
-        self._stops = LiveStops(loaded) if loaded.scenario.spec.has_stops else None
+        self._stops = LiveStops(loaded) if loaded.scenario.spec.narrates_stops else None
         self._publisher = Publisher(cluster, self._topics, self._connection.outbox)
         self._connection.start()
 

@@ -78,7 +78,7 @@ class Player:
             run = ScenarioRun(loaded, self._log_line, cluster=self._cluster)
             run.wait_for_answer = self._wait_for_answer
             run.step_lock = self._step_lock
-            if shows_stops and loaded.scenario.spec.has_stops:
+            if shows_stops and loaded.scenario.spec.narrates_stops:
                 from kubesim.lessons.scenario.commentary import LiveCommentary  # It imports the figures.
 
                 result = await LiveCommentary(loaded, self._log_line).play(run)

@@ -65,12 +65,27 @@ def test_a_recording_is_narrated_with_its_stops(path: Path) -> None:
     assert texts_in(CliRunner().invoke(narrate, [str(path)]).output) == TEXTS
 
 
-def test_a_step_with_a_second_text_is_narrated_with_only_that(path: Path) -> None:
+def test_a_scenario_with_a_second_text_is_narrated_with_only_that(path: Path) -> None:
     path.write_text(SCENARIO.replace("- at: 10s", "- at: 10s\n      say: The second text."))
     for command in (run, narrate):
         output = CliRunner().invoke(command, [str(path), "--tell", "story"]).output
-        assert texts_in(output) == TEXTS[:-1]
+        assert texts_in(output) == [text for text in TEXTS if text.startswith("kubectl")]
         assert "The second text." in output
+
+
+def test_the_text_of_a_step_without_stops_is_narrated_beside_the_stops(path: Path) -> None:
+    path.write_text(SCENARIO + "    - {at: 15s, say: The last word.}\n")
+    for command in (run, narrate):
+        output = CliRunner().invoke(command, [str(path), "--tell", "story"]).output
+        assert texts_in(output) == TEXTS
+        assert "The last word." in output
+
+
+async def test_a_refused_command_ends_only_the_lesson_of_a_served_cluster(path: Path, cluster: SimCluster) -> None:
+    path.write_text(SCENARIO.replace("delete pod a", "delete pod b"))
+    player = Player(cluster, lambda: cluster.run_for(0), lambda *_, **__: None)
+    await player.play_first(load_scenario(path))
+    assert player.sheet()["end"].startswith("The lesson stopped")
 
 
 async def test_the_log_of_a_page_has_the_stops_and_their_questions(path: Path, cluster: SimCluster) -> None:
@@ -110,10 +125,11 @@ async def test_an_instant_that_takes_time_on_a_served_cluster_stays_one(path: Pa
 
 
 @pytest.mark.parametrize("option", ["--no-ask", "--quiet", "--all"])
-def test_an_omitted_stop_fails_only_a_strict_run(path: Path, option: str) -> None:
+def test_an_omitted_stop_fails_only_a_strict_run(path: Path, option: str, capsys: pytest.CaptureFixture[str]) -> None:
     def exit_code(*options: str) -> int:
         return run.main([str(path), option, *options], standalone_mode=False)
 
     assert exit_code("--strict") == 0
     path.write_text(SCENARIO.replace("{pod}", "{pdo}"))
     assert (exit_code(), exit_code("--strict")) == (0, 1)
+    assert capsys.readouterr().err.endswith("--seed 1 --strict\n")
