@@ -55,9 +55,7 @@ spec:
                 say: The API server rejected the create requests of the ReplicaSet controller.
               - text: In the scheduler's log
                 say: The Pods do not exist, so they never reached the scheduler.
-        - see: request pod
-          where: {code: 403}
-          after: 0s
+        - after: 5.5s  # It selects no request, because on a live cluster the next retry may come after this step.
           show: [resourcequota/team, deployment/web, replicaset/web-*]
           mark: resourcequota/team
           title: The API server refuses

@@ -73,7 +73,7 @@ spec:
           mark: requests
           title: Version 2 has a bug
           say: >-
-            The canary, Pod {pod}, responds with an error, {failure}. The other letters are normal responses from
+            The canary, Pod {pod}, responds with an error, {failure}. The other requests get normal responses from
             version 1.
         - mark: deployment/shop-canary
           title: Still ready

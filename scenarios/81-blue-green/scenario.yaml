@@ -51,7 +51,7 @@ spec:
           mark: requests
           title: Green gets no requests
           say: >-
-            Green is ready, but does not match `colour=blue`. The letters show that only the blue Pods respond, so you
+            Green is ready, but does not match `colour=blue`. Only the blue Pods respond, so you
             can test green safely.
     - at: 50s
       kubectl: patch service shop -p '{"spec":{"selector":{"colour":"green"}}}'
@@ -67,7 +67,7 @@ spec:
           mark: requests
           title: No request fails
           say: >-
-            The newest responses, on the right, come from the green Pods. No request has failed, because both versions
+            The newest responses come from the green Pods. No request has failed, because both versions
             were ready during the switch.
     - at: 1m20s
       kubectl: patch service shop -p '{"spec":{"selector":{"colour":"blue"}}}'
