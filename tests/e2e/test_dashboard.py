@@ -202,8 +202,10 @@ def test_a_course_leads_from_a_text_with_commands_to_a_lesson_that_waits(unstart
     browser.push("It waits for the ConfigMap")
     browser.reads(".reply", "Correct.")
     assert "paused" in unstarted.kubesim("clock", "-p", "exercise")
-    assert "No resources" in unstarted.kubectl("get", "pods")
+    assert "0/1" in unstarted.kubectl("get", "pods")
+    assert "creates no container" not in browser.text()  # The next stop.
     browser.push("Continue")
+    browser.reads("body", "creates no container")
     browser.reads(".node .pod", "ContainerCreating")
 
 

@@ -82,9 +82,8 @@ def test_the_text_of_a_step_without_stops_is_narrated_beside_the_stops(path: Pat
 
 
 async def test_a_refused_command_ends_only_the_lesson_of_a_served_cluster(path: Path, cluster: SimCluster) -> None:
-    path.write_text(SCENARIO.replace("delete pod a", "delete pod b"))
     player = Player(cluster, lambda: cluster.run_for(0), lambda *_, **__: None)
-    await player.play_first(load_scenario(path))
+    await player.play_first(load_scenario(path, ["steps.1.kubectl=delete pod b"]))
     assert player.sheet()["end"].startswith("The lesson stopped")
 
 
