@@ -38,7 +38,7 @@ from kubesim.lessons.scenario.paths import problem_with
 from kubesim.lessons.scenario.problems import problems_of
 from kubesim.lessons.scenario.schema import Check, ClusterSpec, Expectation, Metadata, Scenario, Spec, Step
 from kubesim.lessons.scenario.stops import Stop, problem_with_figure, problem_with_stop
-from kubesim.lessons.scenario.variation import Variation, variation_of, with_true_texts
+from kubesim.lessons.scenario.variation import Variation, variation_of, with_time_for_steps, with_true_texts
 from kubesim.scheduler import ConfigurationError
 
 AnyModel = TypeVar("AnyModel", bound=Model)
@@ -102,12 +102,15 @@ def load_scenario(
     except ValidationError as error:
         problems += problems_of(error, document, Scenario)
         scenario = _sound_parts(document.object)
+    is_library = is_inside(path, library_folder())
+    if is_library and values != defaults and all(each.path != ("until",) for each in changes):
+        scenario = with_time_for_steps(scenario)
     loaded = Loaded(scenario, path, document, consent, declared, values)
     _refuse([*problems, *_problems_in(loaded, runs_code=runs_code)])
     if not changes:
         return loaded
     unchanged = substitute_parameters(written.object.get("spec"), defaults, as_text)
-    variation = variation_of(changes, declared, unchanged, is_library=is_inside(path, library_folder()))
+    variation = variation_of(changes, declared, unchanged, is_library=is_library)
     return loaded._replace(scenario=with_true_texts(scenario, variation), variation=variation)
 
 
@@ -178,7 +181,12 @@ def _refuse(problems: list[str]) -> None:
 
 
 def written_out(document: Manifest) -> Manifest:
-    """Expands parameters, loops and lists of faults. Raises ScenarioError if one of them is invalid."""
+    """Expands an exercise's parameters, loops and lists of faults. Raises ScenarioError if one of them is invalid."""
+    for name, entry in _parameters_in(document).items():
+        if is_declaration(entry):
+            field = f"spec.parameters.{name}"
+            rule = f"an exercise cannot declare a parameter; write only its value, as in `{name}: 3`"
+            raise ScenarioError(f"{document.locate(field)}: {field}: {rule}")
     document, problems = expand_scenario(document)
     _refuse(problems)
     return document

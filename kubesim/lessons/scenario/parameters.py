@@ -15,7 +15,8 @@ from kubesim.lessons.scenario.model import Model
 
 PLACEHOLDER = re.compile(r"\$\{(\w+)\}")
 # `replicas: 3  # kubesim: ${replicas}` replaces a value, and `# kubesim: paused: ${paused}` adds a field.
-COMMENT = re.compile(r"^(?:(?P<key>[ -]*\w[\w./-]*: )[^\n#]*|(?P<indent> *))# kubesim: (?P<text>.*)$", re.MULTILINE)
+KEY_OR_DASH = r"""[ -]*(?P<quote>["']?)\w[\w./-]*(?P=quote): | *- """
+COMMENT = re.compile(rf"^(?:(?P<key>{KEY_OR_DASH}).*?|(?P<indent> *))# kubesim: (?P<text>.*)$", re.MULTILINE)
 
 
 class Parameter(Model):

@@ -74,10 +74,10 @@ spec:
 ```
 
 `kubesim run FOLDER --set replicas=3` changes a [parameter](#parameter), and `kubesim scenarios show` lists them.
-`${NAME}` is replaced everywhere below `spec`, and in the manifests that steps read with `-f`. Other names are left for
-the shell. In a manifest, the value is inserted as text, so `"${NAME}"` is always a string. To keep the manifest valid
-for kubectl, put the placeholder in a comment, which applies only to runs that change the parameter. After a field, it
-replaces the value. On a separate line, it adds a field:
+`${NAME}` is replaced everywhere below `spec`, and in the manifests that steps read with `-f`, but not with `-k`. Other
+names are left for the shell. In a manifest, the value is inserted as text, so `"${NAME}"` is always a string. To keep
+the manifest valid for kubectl, put the placeholder in a comment, which applies only to runs that change the parameter.
+After a field or a list item, it replaces the value. On a separate line, it adds a field:
 
 ```yaml
 replicas: 6  # kubesim: ${replicas}
@@ -103,7 +103,8 @@ fault.
 ## Changed lessons
 
 Written stops and expectations describe one run. If `--set` changes the cluster, the steps, the traffic or the length of
-a built-in lesson, the run shows automatic stops, and lists unmet expectations as differences from the lesson.
+a built-in lesson, the run shows automatic stops, and lists unmet expectations as differences from the lesson. If a
+parameter moves a step beyond the end, the run lasts until a minute after that step.
 
 | scenario | `--set` changes | written stops | exit code if an expectation is not met |
 |---|---|---|---|

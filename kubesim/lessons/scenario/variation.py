@@ -13,6 +13,7 @@ from kubesim.lessons.scenario.parameters import Parameter, is_same
 from kubesim.lessons.scenario.schema import Scenario
 
 TEXTS_OF_A_STEP = frozenset({"say", "ask", "stops", "figure", "open", "hide"})
+AFTER_LAST_STEP_SECONDS = 60
 
 
 class Variation(NamedTuple):
@@ -66,6 +67,15 @@ def _has_stops_for(parameter: Parameter, value: Any, *, is_library: bool) -> boo
     if parameter.stops_for is None:
         return not is_library
     return any(is_same(each, value) for each in parameter.stops_for)
+
+
+def with_time_for_steps(scenario: Scenario) -> Scenario:
+    """Extends a run whose last step a parameter has moved beyond its end."""
+    last = max((step.at or 0 for step in scenario.spec.steps), default=0)
+    if last < scenario.spec.until:
+        return scenario
+    spec = scenario.spec.model_copy(update={"until": last + AFTER_LAST_STEP_SECONDS})
+    return scenario.model_copy(update={"spec": spec})
 
 
 def with_true_texts(scenario: Scenario, variation: Variation) -> Scenario:

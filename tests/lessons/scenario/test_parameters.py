@@ -5,6 +5,7 @@ import re
 import pytest
 
 from kubesim.kubectl.manifests import parse_manifests
+from kubesim.lessons.exercise.load import load_exercise
 from kubesim.lessons.scenario import ScenarioError, library, load_scenario
 from kubesim.lessons.scenario.parameters import expand_manifest
 
@@ -101,6 +102,23 @@ def test_a_lesson_is_unchanged_by_its_own_values_a_seed_or_a_text(override):
 def test_steps_and_expectations_that_replace_those_of_a_lesson_are_the_users():
     loaded = load_scenario(library()["drain"], ["nodes=2", "steps=[{say: Mine.}]", "expect=[{never: {get: pods}}]"])
     assert (loaded.scenario.spec.steps[0].say, loaded.variation.may_differ) == ("Mine.", False)
+
+
+@pytest.mark.parametrize(("start", "value"), [("  - ", "--size=3"), ("- ", '"a: 3"'), ('"a": ', "3"), ("a: ", '"#3"')])
+def test_a_comment_replaces_list_items_and_quoted_values(start, value):
+    assert expand_manifest(f"{start}{value}  # kubesim: ${{size}}", {"size": 4}, {"size"}) == f"{start}4"
+
+
+def test_an_exercise_cannot_declare_a_parameter(tmp_path):
+    (tmp_path / "exercise.yaml").write_text(f"spec: {{parameters: {{size: {NUMBER}}}}}")
+    with pytest.raises(ScenarioError, match="write only its value"):
+        load_exercise(tmp_path / "exercise.yaml")
+
+
+def test_a_lesson_is_extended_for_a_step_that_a_parameter_delays():
+    assert load_scenario(library()["quota"], ["annotateAt=10m"]).scenario.spec.until == 660
+    with pytest.raises(ScenarioError, match="after the end of the run"):
+        load_scenario(library()["quota"], ["annotateAt=10m", "until=5m"])
 
 
 def test_the_name_of_a_flag_keeps_its_dot():
