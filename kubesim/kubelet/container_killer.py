@@ -140,7 +140,7 @@ SIGKILL = Rule(
     Effect.ACTS,
     brief="the grace period is over, so container {part} gets SIGKILL",
     text="Container {part} of Pod {name} was still running {waited:duration} after its stop signal, so it got SIGKILL "
-    "(exit code 137). The grace period was {grace:duration}, including any preStop hook.",
+    "(exit code 137). The grace period was {grace:duration}, including any preStop hook; the minimum wait is 2 s.",
     remedy="Make process 1 of the container handle SIGTERM, or raise terminationGracePeriodSeconds if it needs longer.",
     controlled_by="spec.terminationGracePeriodSeconds",
 )

@@ -10,6 +10,11 @@ spec:
     stops automatically, but Kubernetes does not roll it back.
   replayable: true
   seed: 1
+  parameters:
+    probe:
+      title: The readiness probe of the new revision
+      default: wrong-port
+      values: {wrong-port: {httpGet: {port: 8080}}, none: null}
   cluster:
     nodes: 2
   until: 3m
@@ -35,7 +40,7 @@ spec:
     - at: 30s
       kubectl: >-
         patch deployment shop -p '{"spec":{"template":{"spec":{"containers":[{"name":"web","image":"nginx:1.28",
-        "readinessProbe":{"httpGet":{"port":8080}}}]}}}}'
+        "readinessProbe":${probe}}]}}}}'
       stops:
         - see: created replicaset
           mark: new

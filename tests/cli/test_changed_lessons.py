@@ -25,6 +25,7 @@ EFFECTS = {
     "drain nodes=2": "(granted the request.*){3}node-2 drained",
     "recreate-or-roll rate=50": "of 3450 requests",
     "recreate-or-roll sleep=0": 'differs from the lesson[^"]*"no requests from to-graceful failed"',
+    "stuck-rollout probe=none": "kubectl patch.*4 of 4 replicas up to date.*rollout undo",
     "eager-liveness-probe initialDelay=60": "up to date and available. 3:00",
     "preemption nodes=3": r"binds Pod E \S+ to node-3",
     "preemption preemptionPolicy=Never": "its preemptionPolicy is Never",
@@ -108,6 +109,22 @@ def test_a_changed_field_gets_automatic_stops_and_keeps_its_exit_code(run):
     assert "This run has cluster.nodes=3, so automatic stops replace the lesson's text." in done.out
     assert 'differs from the lesson between 30 s and 31 s, where it checks "a report Pod is preempted"' in done.out
     assert "victim" not in done.out
+
+
+@pytest.mark.full("library")
+@pytest.mark.parametrize(
+    ("line", "pattern"),
+    [
+        ("drain maxUnavailable=6", r"required 0 healthy Pods and had (\d), so it allowed \1 "),
+        ("rolling-update maxSurge=0 maxUnavailable=100%", "from 8 to 0.*creates Pods I"),
+        (
+            "autoscaler-load-wave cluster.extraConfig.controller-manager.horizontal-pod-autoscaler-sync-period=2m",
+            "from 8 to 10 replicas.*recommended 2, but a higher recommendation",
+        ),
+    ],
+)
+def test_automatic_stops_have_consistent_numbers_and_order(run, line, pattern):
+    assert re.search(pattern, run(line).out)
 
 
 def test_show_lists_the_parameters(call):

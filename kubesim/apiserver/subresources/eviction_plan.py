@@ -113,11 +113,15 @@ def _counts(budget: Object) -> dict[str, Any]:
     spec = budget.get("spec") or {}
     status = budget.get("status") or {}
     settings = [f"{name}: {spec[name]}" for name in ("minAvailable", "maxUnavailable") if spec.get(name) is not None]
+    desired = status.get("desiredHealthy", 0)
+    healthy = status.get("currentHealthy", 0)
+    if status.get("disruptedPods"):  # An eviction lowers disruptionsAllowed before the controller counts again.
+        healthy = min(healthy, desired + status.get("disruptionsAllowed", 0))
     return {
         "budget": budget["metadata"]["name"],
         "setting": settings[0] if settings else "neither minAvailable nor maxUnavailable",
-        "desired": status.get("desiredHealthy", 0),
-        "healthy": status.get("currentHealthy", 0),
+        "desired": desired,
+        "healthy": healthy,
     }
 
 

@@ -37,6 +37,8 @@ def decide_replicas(
     if normalized.replicas != current:
         if normalized.replicas == proposal.replicas and proposal.basis is Basis.FORMULA:
             return rules.SCALE(**values)
+        if normalized.replicas > current >= proposal.replicas:
+            return rules.SCALE_LIMITED(limit="a higher recommendation within the stabilization window", **values)
         return rules.SCALE_LIMITED(limit=_limit_name(normalized), **values)
     if proposal.replicas == current:
         return _decide_no_change(tolerances, proposal, values)

@@ -153,6 +153,8 @@ class AutomaticStops:
             del self._outcomes[record.slot]
         news = news_of_decision(record, replaced)
         if news is None:
+            if record.rule.id == "deployment.scale-up-new":  # Its Pods do not belong to an earlier step.
+                self._rollout_steps.pop(record.values.get("replica_set", "?"), None)
             return
         step, began = self._rollout_steps.get(_scaled_replica_set(record), (None, -math.inf))
         queued = step if now - began <= INSTANT_SECONDS else self._offer(news, now)
