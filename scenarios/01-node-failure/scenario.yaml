@@ -103,6 +103,7 @@ spec:
           note: If {failed_node} returns in time, nothing is evicted.
         - see: deleted pod
           all: true
+          within: 2s
           title: Eviction
           say: >-
             The toleration expires, and {pods:?Pod|Pods} {pods} {pods:?is|are} **evicted**. A terminating Pod does not
@@ -117,18 +118,21 @@ spec:
                 say: A replacement is a separate Pod, and does not affect them.
         - see: created pod
           all: true
+          within: 2s
           title: Replacement
           say: >-
             The ReplicaSet controller creates {pods:?Pod|Pods} {pods}. {pods:?It has|They have} no node yet.
           note: Kubernetes never moves a Pod to another node. It can only replace it.
         - see: pod_bound pod
           all: true
+          within: 2s
           title: Scheduling
           say: >-
             The scheduler binds {pods:?the new Pod|each new Pod} to a node that is Ready, and that node's kubelet starts
             it.
         - see: endpoints_counted endpointslice
           all: true
+          within: 2s
           mark: timeline
           title: Recovery
           say: The Service has {endpoints:#endpoint} again, **{since_failure:duration}** after the failure.

@@ -65,6 +65,7 @@ spec:
             change.
         - see: created pod
           all: true
+          within: 2s
           mark: act
           title: Reconcile
           say: The controller creates the {pods:#missing Pod}. Removing the difference is called **reconciling**.
@@ -98,6 +99,7 @@ spec:
                 say: It compares the two states again, and ranks the Pods.
         - see: deleted pod
           all: true
+          within: 2s
           mark: act
           title: Scale down
           say: >-
@@ -106,6 +108,7 @@ spec:
           note: Each has up to {seconds:duration} to finish its work.
         - see: gone pod
           all: true
+          within: 2s
           after: 1s
           mark: compare
           title: The states match

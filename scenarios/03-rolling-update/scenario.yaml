@@ -110,6 +110,7 @@ spec:
                 say: It still stores the previous Pod template.
         - see: scaled replicaset
           all: true
+          within: 5s
           mark: history
           title: The steps repeat
           say: Each new Pod that becomes ready replaces an old one. Readiness sets the pace of the update.

@@ -69,6 +69,7 @@ spec:
       stops:
         - see: deleted pod
           all: true
+          within: 2s
           after: 1s
           mark: nodes
           title: Lower requests
@@ -77,6 +78,7 @@ spec:
             stopped.
         - see: pod_ready pod
           all: true
+          within: 2s
           mark: nodes
           title: All Pods fit
           say: Each new Pod requests only {request}, so all {pods:#Pod} fit on the same nodes.

@@ -20,6 +20,7 @@ spec:
       stops:
         - see: pod_bound pod
           all: true
+          within: 2s
           after: 0s
           show: [deployment/web]
           mark: scheduler
@@ -60,6 +61,7 @@ spec:
       stops:
         - see: created pod
           all: true
+          within: 2s
           after: 0s
           show: [deployment/web]
           mark: controller-manager
@@ -78,6 +80,7 @@ spec:
       stops:
         - see: created pod
           all: true
+          within: 2s
           after: 10s
           show: [deployment/web, daemonset/agent]
           mark: daemonset/agent
@@ -111,6 +114,7 @@ spec:
           say: The scheduler restarts. It first waits about 15 s, to be sure that no other scheduler is active.
         - see: pod_ready pod
           all: true
+          within: 2s
           after: 1s
           title: Every Pod gets a node
           say: >-

@@ -72,6 +72,7 @@ spec:
       stops:
         - see: deleted pod/recreated-*
           all: true
+          within: 2s
           mark: now
           title: Recreate
           say: Recreate deletes all old Pods first. No Pod is **available**, or ready to serve, so requests fail.

@@ -40,6 +40,7 @@ spec:
       stops:
         - see: client_request
           all: true
+          within: 2s
           show: [deployment/shop, pod/customer, requests]
           mark: requests
           title: Connection refused
@@ -82,6 +83,7 @@ spec:
       stops:
         - see: client_request
           all: true
+          within: 2s
           show: [deployment/shop, service/shop, requests]
           mark: requests
           title: The shop responds
@@ -115,6 +117,7 @@ spec:
       stops:
         - see: client_request
           all: true
+          within: 2s
           show: [deployment/shop, service/shop, requests]
           mark: requests
           title: The same error

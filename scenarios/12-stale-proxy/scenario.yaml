@@ -20,6 +20,7 @@ spec:
       stops:
         - see: proxy_rules
           all: true
+          within: 5s
           figure: service
           mark: rules
           title: Forwarding rules
@@ -31,6 +32,7 @@ spec:
       stops:
         - see: packet
           all: true
+          within: 2s
           mark: results
           title: Connections
           say: A client on {node} opens {sent:#connection}. For each one, the rules of that node pick a Pod at random.
@@ -49,6 +51,7 @@ spec:
       stops:
         - see: packet
           all: true
+          within: 2s
           mark: results
           title: The rules remain
           say: The kernel applies the rules without kube-proxy, so all {sent:#connection} are answered.
@@ -85,6 +88,7 @@ spec:
       stops:
         - see: packet
           all: true
+          within: 2s
           mark: results
           title: Connections time out
           say: On {node}, {failed} of {sent:#connection} go to an address that no Pod has.
@@ -110,6 +114,7 @@ spec:
       stops:
         - see: packet
           all: true
+          within: 2s
           mark: results
           title: Recovery
           say: >-

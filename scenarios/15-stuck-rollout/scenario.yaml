@@ -97,6 +97,7 @@ spec:
             revision {new_revision}.
         - see: deleted pod
           all: true
+          within: 2s
           mark: old
           title: The broken Pods are deleted
           say: >-

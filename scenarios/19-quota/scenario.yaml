@@ -39,6 +39,7 @@ spec:
           say: You ask for {replicas:#replica}, and kubectl reports success. The quota counts Pods, and none exists yet.
         - see: pod_ready pod
           all: true
+          within: 2s
           after: 4s
           mark: deployment/web
           title: Pods are missing
@@ -105,6 +106,7 @@ spec:
       stops:
         - see: pod_ready pod
           all: true
+          within: 2s
           after: 1s
           title: A change triggers it
           say: >-

@@ -61,6 +61,7 @@ spec:
             application.
         - see: pod_ready pod
           all: true
+          within: 2s
           mark: nodes
           title: Spreading
           say: The Pods are **spread** evenly over the nodes. If one node fails, most of them keep running.

@@ -28,6 +28,7 @@ spec:
       stops:
         - see: pod_ready pod
           all: true
+          within: 5s
           after: 3s
           show: [deployment/web, deployment/cache]
           mark: pod/*

@@ -58,6 +58,7 @@ spec:
             the Pods, that is, deletes them.
         - see: deleted pod
           all: true
+          within: 2s
           after: 30s
           title: No replacements
           say: Pods {pods} have been evicted, and are Terminating. A Deployment would have replaced them at once.

@@ -60,6 +60,7 @@ spec:
             **heartbeat**, a node's regular sign of life.
         - see: pod_unready pod
           all: true
+          within: 2s
           after: 0s
           mark: deployment/web
           title: The failure is detected

@@ -47,6 +47,7 @@ spec:
           say: You scale to six replicas, but only two fit. The others are **unschedulable**, and stay Pending.
         - see: cluster-autoscaler.scale-up.add-nodes
           all: true
+          within: 2s
           after: 5s
           figure: cluster
           show: [deployment/web]
@@ -57,11 +58,13 @@ spec:
             asks the cloud provider for them.
         - see: created node
           all: true
+          within: 2s
           mark: node/pool-*
           title: The nodes join
           say: The machines have booted, and register as {names}. The Pods have waited for {elapsed:duration}.
         - see: pod_ready pod
           all: true
+          within: 2s
           after: 1s
           title: The Pods are scheduled
           say: The scheduler assigns Pods {pods} to the new nodes. All {replicas} replicas are ready.
@@ -70,6 +73,7 @@ spec:
       stops:
         - see: gone pod
           all: true
+          within: 2s
           after: 2s
           mark: node/pool-*
           title: The nodes are empty
@@ -84,6 +88,7 @@ spec:
                 say: The Cluster Autoscaler drains nodes itself.
         - see: cluster-autoscaler.scale-down.unneeded
           all: true
+          within: 2s
           after: 3m
           title: Unneeded nodes
           say: >-
@@ -92,6 +97,7 @@ spec:
           note: No node is removed within ten minutes of a scale-up.
         - see: gone node
           all: true
+          within: 2s
           after: 2s
           mark: node/node-1
           title: The cluster shrinks

@@ -20,6 +20,7 @@ spec:
       stops:
         - see: pod_ready pod
           all: true
+          within: 5s
           after: 3s
           show: [pod/polite, pod/deaf, pod/late]
           title: Three Pods
@@ -46,6 +47,7 @@ spec:
       stops:
         - see: deleted pod
           all: true
+          within: 2s
           after: 0s
           title: Terminating
           say: >-

@@ -79,6 +79,7 @@ spec:
             passed.
         - see: taint-eviction.countdown
           all: true
+          within: 2s
           after: 20s
           title: A second wait
           say: >-

@@ -116,6 +116,7 @@ spec:
         - see: raft_message
           where: {type: MsgHeartbeat}
           all: true
+          within: 2s
           mark: logs
           title: Writes continue
           say: >-

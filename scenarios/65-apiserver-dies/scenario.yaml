@@ -104,6 +104,7 @@ spec:
                 say: The change is stored in etcd, and the other API server can send it.
         - see: created pod
           all: true
+          within: 2s
           mark: controller-manager
           title: A timeout
           say: >-
@@ -114,6 +115,7 @@ spec:
             seconds.
         - see: pod_bound pod
           all: true
+          within: 2s
           after: 10s
           title: The nodes wait longer
           say: >-

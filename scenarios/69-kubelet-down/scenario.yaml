@@ -85,6 +85,7 @@ spec:
             stops it.
         - see: endpoints_counted endpointslice
           all: true
+          within: 2s
           mark: machine
           title: One container too many
           say: >-

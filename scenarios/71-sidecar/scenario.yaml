@@ -65,6 +65,7 @@ spec:
                 say: The kubelet, the node's agent, waits for a sidecar to start, not to exit.
         - see: image_present pod
           all: true
+          within: 2s
           after: 100ms
           show: [job/plain, job/with-sidecar, pod/with-sidecar-*]
           title: The sidecar starts first
@@ -78,6 +79,7 @@ spec:
       stops:
         - see: output
           all: true
+          within: 2s
           mark: job/with-sidecar
           title: Complete
           say: >-

@@ -68,6 +68,7 @@ spec:
       stops:
         - see: gone pod
           all: true
+          within: 2s
           after: 1s
           mark: node/node-1
           title: The first Pods are deleted

@@ -23,6 +23,7 @@ spec:
       stops:
         - see: pod_ready pod
           all: true
+          within: 2s
           figure: scheduler
           mark: nodes
           title: Requests

@@ -66,6 +66,7 @@ spec:
       stops:
         - see: packet
           all: true
+          within: 2s
           mark: pods
           title: More connections
           say: >-
@@ -144,6 +145,7 @@ spec:
       stops:
         - see: packet
           all: true
+          within: 2s
           mark: results
           title: Recovery
           say: >-

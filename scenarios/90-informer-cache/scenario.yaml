@@ -25,6 +25,7 @@ spec:
       stops:
         - see: pod_ready pod
           all: true
+          within: 2s
           figure: list-and-watch
           mark: server
           title: The stored Pods
@@ -84,6 +85,7 @@ spec:
         - see: watch_event pod
           where: {by: controller-manager}
           all: true
+          within: 5s
           mark: history
           title: More events
           say: >-

@@ -29,6 +29,7 @@ class Stop(Model):
     )
     where: dict[str, Any] = Field(default={}, description="Tests of the moment's values, as in a check.")
     all: bool = Field(False, description="Run to the last such moment in the step.")
+    within: Seconds | None = Field(None, description="With `all`: only the moments up to this long after the first.")
     after: Seconds | None = Field(None, description="Then run on for this long. `0s` finishes the instant.")
     figure: str = Field("", description="The figure. Default: that of the previous stop, and at first `cluster`.")
     mark: str = Field(
@@ -46,6 +47,8 @@ class Stop(Model):
     def _consistent(self) -> Self:
         if not self.see and (self.where or self.all):
             raise ValueError("where and all require see")
+        if self.within is not None and not self.all:
+            raise ValueError("within requires all")
         asked = _texts_of(self.ask) if self.ask else []
         for text in (self.title, self.say, self.note, *asked):
             try:

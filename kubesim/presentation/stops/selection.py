@@ -31,6 +31,7 @@ class StopSpec(msgspec.Struct, frozen=True):
     see: str = ""
     where: dict[str, Any] = {}
     all: bool = False
+    within: float | None = None
     after: float | None = None
     figure: str = ""
     mark: str = ""
@@ -127,7 +128,7 @@ class WrittenStops:
         self._times: list[float] = []  # Of each moment.
         self._taken = 0
         self.settled = 0  # The index before which no further cue can be.
-        self.due: float | None = None  # When the next stop's `after` has passed.
+        self.due: float | None = None  # When the next stop's `after` and `within` have passed.
 
     def add(self, index: int, moment: Moment) -> None:
         """Processes the next moment. `index` counts from the start of the step."""
@@ -151,11 +152,12 @@ class WrittenStops:
         chain: list[Cue] = []  # The stops that later moments cannot move, though they may still be omitted.
         for place, spec in enumerate(self._specs):
             previous = chain[-1] if chain else None
-            cue = None if spec.all else self._cue_of(place, previous)
+            cue = None if spec.all and spec.within is None else self._cue_of(place, previous)
             if cue is None:
                 break
-            if spec.after is not None and cue.seconds + spec.after + SAME_INSTANT_SECONDS >= now:
-                self.due = cue.seconds + spec.after + SAME_INSTANT_SECONDS
+            wait = max((each for each in (spec.after, spec.within) if each is not None), default=None)
+            if wait is not None and cue.seconds + wait + SAME_INSTANT_SECONDS >= now:
+                self.due = cue.seconds + wait + SAME_INSTANT_SECONDS
                 break
             chain.append(self._run_on(cue))
         cues = list(takewhile(lambda cue: not self._may_be_overtaken(cue, chain), chain[self._taken :]))
@@ -198,6 +200,9 @@ class WrittenStops:
         chosen = list(later if spec.all else islice(later, 1))
         if not chosen:
             return None
+        if spec.within is not None:
+            end = self._times[chosen[0][0]] + spec.within + SAME_INSTANT_SECONDS
+            chosen = [each for each in chosen if self._times[each[0]] <= end]
         index = chosen[-1][0]
         return Cue(spec, index, max(previous.seconds, self._times[index]), [each for _, each in chosen], place)
 

@@ -112,6 +112,16 @@ async def test_a_served_cluster_pauses_at_a_question_before_the_next_command(pat
     assert [line["text"] for line in player.sheet()["lines"] if line["style"] in ("say", "step")] == TEXTS
 
 
+async def test_a_stop_with_within_does_not_wait_for_the_end_of_its_step(path: Path, cluster: SimCluster) -> None:
+    commands = "[run a --image=nginx, run b --image=nginx, wait pod/a --for=condition=Ready, run c --image=nginx]"
+    stop = "{title: A, see: created pod, all: true, within: 100ms, say: '{pods:#Pod}.'}"
+    loaded = load_scenario(path, [f"steps=[{{kubectl: {commands}, stops: [{stop}]}}]"])
+    played = ScenarioRun(loaded, lambda _: None, cluster=cluster)
+    told = []
+    await LiveCommentary(loaded, lambda line: told.append((int(played.now), line.text))).play(played)
+    assert told == [(0, "2 Pods.")]
+
+
 async def test_an_instant_that_takes_time_on_a_served_cluster_stays_one(path: Path, cluster: SimCluster) -> None:
     recording = io.BytesIO()
     stop = "{title: A, after: 0s, mark: pod/a, say: 'Pod {marked} exists.'}"
