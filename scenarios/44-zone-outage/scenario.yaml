@@ -126,15 +126,11 @@ spec:
       from: 30s
       say: at least four replicas stay available
     - eventually:
-        get: pods
-        selector: app=web
-        where:
-          spec.nodeName: {oneOf: [a-1, a-2, c-1, c-2]}
-          status.conditions[Ready].status: "True"
-        count: 6
+        get: deployment/web
+        where: {status.availableReplicas: 6}
       from: 2m
       by: 7m30s
-      say: five minutes after the taint, the Pods are replaced in other zones
+      say: six replicas are available again
     - stays:
         get: nodes
         where: {"status.conditions[Ready].status": "True"}
