@@ -68,14 +68,14 @@ def flags_of_pod(pod: Object) -> dict[str, str]:
 
 
 def fit_flags(wanted: Mapping[str, str], real: list[Setting], nodes: int) -> FlagFit:
-    """Compares the flags. A replay requires only those that the scenario sets; it expects the defaults of the rest."""
+    """Compares the flags. A replay requires those that the scenario changes, and assumes the defaults of the rest."""
     expected = {key: text for key, text in DEFAULTS.items() if key not in LEADER_ELECTION} | dict(wanted)
     differing = {key: text for key, text in real if key in expected and not is_same(key, text, expected[key])}
     special = {key: text for key, text in wanted.items() if key in LEADER_ELECTION or not is_default(key, text)}
     advice = start_advice(special | {key: expected[key] for key in differing}, nodes)
     differences = " and ".join(f"{key}={expected[key]} (the cluster has {text})" for key, text in differing.items())
     fit = FlagFit([], [])
-    if differing.keys() & wanted.keys():
+    if differing.keys() & special.keys():
         fit.lacks.append(f"needs {differences}; {advice}")
     elif differing:
         fit.warnings.append(f"the scenario assumes {differences}; if that matters, {advice}")

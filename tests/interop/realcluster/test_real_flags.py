@@ -33,10 +33,11 @@ def test_flags_are_compared_by_value(option: str) -> None:
     assert fit_flags({GRACE: "2m"}, manager(*option.split()), 1) == ([], [])
 
 
-def test_a_changed_flag_of_the_cluster_is_refused_only_if_the_scenario_sets_it() -> None:
+@pytest.mark.parametrize("defaults", [{}, {GRACE: "50s"}])
+def test_a_changed_flag_of_the_cluster_is_refused_only_if_the_scenario_changes_it(defaults: dict[str, str]) -> None:
     real = manager("--node-monitor-grace-period=20s")
-    assert f"--extra-config={GRACE}=50s" in fit_flags({GRACE: "50s"}, real, 1).lacks[0]
-    lacks, (warning,) = fit_flags({}, real, 1)
+    assert f"--extra-config={GRACE}=40s" in fit_flags({GRACE: "40s"}, real, 1).lacks[0]
+    lacks, (warning,) = fit_flags(defaults, real, 1)
     assert not lacks
     assert f"--extra-config={GRACE}=50s" in warning
 
