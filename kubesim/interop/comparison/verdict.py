@@ -129,7 +129,9 @@ def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Sid
         return Row(text, ours, theirs, "not recorded", "not checked: a recording lacks this kind of object")
     step = min(a.step_at(ours.at or theirs.at or 0), b.step_at(theirs.at or ours.at or 0))
     if outline.changes and not ours.is_met and not theirs.is_met:
-        return compare_unmet(Row(text, ours, theirs, "agrees", step=step), rules)
+        if outline.expect[index].kinds[0] in ("always", "never"):
+            return compare_violations(Row(text, ours, theirs, "agrees", step=step), rules)
+        return Row(text, ours, theirs, "not recorded", "not checked: neither side meets it with these settings", step)
     if unmet := [f"on {side.name}, {seen.seen}" for side, seen in ((a, ours), (b, theirs)) if not seen.is_met]:
         return Row(text, ours, theirs, "differs", "; ".join(unmet), step)
     if ours.at is None or theirs.at is None:
@@ -149,8 +151,8 @@ def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Sid
     return Row(text, ours, theirs, status, remark, step)
 
 
-def compare_unmet(row: Row, rules: Rules) -> Row:
-    """Compares two changed runs, neither of which meets an expectation. They must violate it at about the same time."""
+def compare_violations(row: Row, rules: Rules) -> Row:
+    """Compares two changed runs that both violate an `always` or a `never`. They must do so at about the same time."""
     allowed = rules.tolerance.seconds + rules.slack_seconds
     apart = abs((row.a.at or 0) - (row.b.at or 0))
     if apart > allowed:

@@ -94,6 +94,13 @@ def test_changed_runs_agree_if_both_violate_an_expectation_at_about_the_same_tim
     assert judged([recording(real, real=True, **given)], [recording(5, real=False, **given)]).status == status
 
 
+@pytest.mark.parametrize("kind", ["eventually", "stays", "inTheEnd"])
+def test_a_state_that_neither_changed_run_reaches_is_not_checked(kind) -> None:
+    given = {"expect": {kind: {**READY, "where": {"status.readyReplicas": 6}}}, "changes": ["replicas=2"]}
+    report = judged([recording(150, real=True, **given)], [recording(5, real=False, **given)])
+    assert report.headline.endswith("1 expectation could not be checked.")
+
+
 def test_a_different_state_is_a_difference_although_all_expectations_are_met() -> None:
     expect = {"eventually": READY}
     report = judged([recording(5, real=True, expect=expect, replicas=3)], [recording(5, real=False, expect=expect)])
