@@ -72,6 +72,7 @@ def show_plan(session: Session, plan: Plan, title: str) -> None:
 
     click.echo(f"{title}, on context {session.access.context} ({session.access.server}, {session.version.text})")
     click.echo(f"driver {session.driver.name}; everything runs in a temporary namespace that is deleted at the end")
+    click.echo("volumes that are provisioned for that namespace are deleted too, even with the policy Retain")
     renamed = [f"{ours} is {theirs}" for ours, theirs in plan.nodes.items() if ours != theirs]
     if renamed:
         click.echo(f"nodes: {', '.join(renamed)}")
@@ -84,7 +85,7 @@ def show_plan(session: Session, plan: Plan, title: str) -> None:
     for why in plan.impossible_setup:
         click.echo(f"impossible: {why}")
     for pod in plan.static_pods:
-        click.echo(f"written before the clock starts: {pod.text}")
+        click.echo(f"written before the clock starts, as root and without admission control: {pod.text}")
     if plan.images:
         click.echo(f"pulled before the clock starts, unless a node has them: {', '.join(plan.images)}")
     for step in plan.steps:

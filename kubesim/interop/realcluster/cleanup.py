@@ -22,7 +22,7 @@ from kubesim.api.wire import Options
 from kubesim.client.client import Client
 from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, Operation, undo_of
-from kubesim.interop.realcluster.drivers.driver import COMPONENTS, run_command
+from kubesim.interop.realcluster.drivers.driver import COMPONENTS, RUNTIME, STATIC_PODS, run_command
 from kubesim.interop.realcluster.journal import Undo, read_undo, repair_patch
 from kubesim.interop.realcluster.renaming import NODE_LEASES
 from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL
@@ -32,6 +32,8 @@ from kubesim.system.processes import is_running
 GONE_SECONDS_MAX = 90
 READY_SECONDS_MAX = 90  # For each of two attempts to start a node.
 POLL_SECONDS = 1.0
+# A node can be Ready although these have not been undone, so their commands must succeed. They can be repeated.
+MUST_SUCCEED = (RUNTIME, STATIC_PODS)
 
 Tell = Callable[[str], None]
 
@@ -40,8 +42,13 @@ async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell
     """Undoes a replay as far as possible, and returns the problems."""
     problems: list[str] = []
     operations = undo_of([Operation(*done) for done in undo.operations])
+    driver = driver.with_fields(namespace=namespace)
+    needs_retry = False
     for operation in operations:
-        problems += await run_operation(driver, operation, tell)
+        failures = await run_operation(driver, operation, tell)
+        problems += failures
+        if failures and operation.what in MUST_SUCCEED:
+            needs_retry = True
     try:
         faulted = dict.fromkeys(node for what, _, node in undo.operations if what not in COMPONENTS)
         not_ready = [name for name in faulted if not await becomes_ready(client, driver, name, operations, tell)]
@@ -51,11 +58,13 @@ async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell
             if patch := repair_patch(node.object, before):
                 tell(f"clean up: restoring node {name}")
                 await client.merge_patch(NODES, name, patch)
-        related = [name for _, plural, name in undo.made if plural == NAMESPACES.plural]
+        # The journal also lists a namespace whose creation failed because it already existed.
+        listed = [name for _, plural, name in undo.made if plural == NAMESPACES.plural]
+        related = [name for name in listed if name.startswith(f"{namespace}-")]
         await reclaim_volumes(client, [namespace, *related], tell)
         for api_version, plural, name in undo.made:
             await delete_cluster_object(client, api_version, plural, name, tell)
-        if not_ready:
+        if not_ready or needs_retry:
             return problems  # The namespace holds the journal, which a later cleanup needs.
         await delete_namespace(client, namespace, tell)
         for name in related:
@@ -69,8 +78,11 @@ async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell
 
 async def run_operation(driver: Driver, operation: Operation, tell: Tell) -> list[str]:
     """Runs the commands of an operation, and returns the problems."""
+    commands = driver.commands(operation, operation.node)
+    if commands is None and operation.what in MUST_SUCCEED:
+        return [f"the driver {driver.name} cannot {operation.text}; choose another --driver"]
     problems = []
-    for command in driver.commands(operation, operation.node) or ():
+    for command in commands or ():
         tell(f"clean up: {shlex.join(command)}")
         try:
             await run_command(command)
@@ -163,6 +175,7 @@ async def wait_until_deleted(client: Client, namespace: str, tell: Tell) -> None
 def manual_commands(access: Access, driver: Driver, namespace: str, undo: Undo) -> list[str]:
     """The commands with which the user can finish the cleanup."""
     kubectl = f"kubectl --context {shlex.quote(access.context)}"
+    driver = driver.with_fields(namespace=namespace)
     lines = [
         shlex.join(command)
         for operation in undo_of([Operation(*done) for done in undo.operations])

@@ -49,8 +49,8 @@ class Journal:
         self._namespace = namespace
         self.undo = Undo(driver=driver)
 
-    async def about_to_act(self, operation: Operation) -> None:
-        """Records a fault before it is injected. A restarted machine may rejoin as a new Node object."""
+    async def record(self, operation: Operation) -> None:
+        """Records a fault before it is injected, or a repair after it. A restarted machine may rejoin as a new Node."""
         if operation.what == NODE and operation.node not in self.undo.nodes:
             self.undo.nodes = {**self.undo.nodes, operation.node: await self.look(operation.node)}
         self.undo.operations = [*self.undo.operations, (operation.what, operation.verb, operation.node)]

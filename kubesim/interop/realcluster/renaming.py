@@ -147,6 +147,8 @@ class RenamedTransport:
                 raise refusal(resource, "a replay's own namespace holds its journal, and can only be patched")
         elif is_cluster_wide(request) and not self._may_disrupt:
             raise refusal(resource, "cluster-wide changes need --allow-disruption")
+        elif resource == NAMESPACES and request.verb != "create":
+            raise refusal(resource, "a replay may only change the namespaces in `replay.namespaces`")
 
     def _outward(self, request: Request) -> Request:
         resource = request.resource

@@ -37,7 +37,15 @@ from kubesim.interop.realcluster.cluster_time import (
     skew_warning,
 )
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, choose, operations
-from kubesim.interop.realcluster.drivers.driver import CONTROL_PLANE, LINK, NODE, STATIC_PODS, Operation, run_command
+from kubesim.interop.realcluster.drivers.driver import (
+    CONTROL_PLANE,
+    LINK,
+    NODE,
+    STATIC_PODS,
+    UNDOES,
+    Operation,
+    run_command,
+)
 from kubesim.interop.realcluster.errors import RealClusterError, UnsuitableClusterError
 from kubesim.interop.realcluster.fitting import (
     RealNode,
@@ -268,7 +276,7 @@ class Session:
         for number, pod in enumerate(plan.static_pods):
             operation = Operation(STATIC_PODS, "write", plan.nodes[pod.node])
             manifest = stage.transport.substituted(pod.manifest)
-            await self._journal.about_to_act(operation)
+            await self._journal.record(operation)
             await run_commands(write_commands(self.driver, operation, number, manifest), pod.text)
 
     def _connect_as(self, login: Login) -> HttpTransport:
@@ -306,10 +314,14 @@ class Session:
             assert self._journal is not None, "the journal is created with the namespace"
             if operation.what == NODE and operation.verb in ("crash", "stop"):
                 self._stopped[node] = await self._journal.look(node)
-            await self._journal.about_to_act(operation._replace(node=node))
+            is_repair = operation.verb in UNDOES.values()
+            if not is_repair:
+                await self._journal.record(operation._replace(node=node))
             link = {"target": CONTROL_PLANE} if operation.what == LINK else {}
             self._sim.trace.emit("fault", verb=operation.verb, name=operation.target, **link)
             await run_commands(commands, operation.text)
+            if is_repair:  # The cleanup must repeat a repair that failed or was interrupted.
+                await self._journal.record(operation._replace(node=node))
             if operation.verb == "restart" and operation.what == NODE and node in self._stopped:
                 await self._welcome(node, self._stopped.pop(node))
 

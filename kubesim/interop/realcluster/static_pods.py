@@ -61,4 +61,5 @@ def mirror_names(pods: Sequence[StaticPod], nodes: Mapping[str, str]) -> dict[st
 def write_commands(driver: Driver, operation: Operation, number: int, manifest: Object) -> list[list[str]]:
     """The commands that write a manifest. It is encoded, so that no text of the scenario reaches a shell."""
     encoded = base64.b64encode(json_codec.dumps(manifest)).decode()
-    return driver.commands(operation, operation.node, base64=encoded, number=str(number)) or []
+    driver = driver.with_fields(base64=encoded, namespace=manifest["metadata"]["namespace"], number=str(number))
+    return driver.commands(operation, operation.node) or []

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from contextlib import suppress
 
 from kubesim.api.errors import ApiError, ForbiddenError, NotFoundError, TransportError
 from kubesim.api.meta import field
@@ -41,5 +40,9 @@ async def reclaim_volumes(client: Client, namespaces: Collection[str], tell: Cal
         if is_ours and field(volume.object, "spec.persistentVolumeReclaimPolicy") == "Retain":
             tell(f"clean up: deleting persistentvolume {volume.name}")
             patch = {"spec": {"persistentVolumeReclaimPolicy": "Delete"}}
-            with suppress(NotFoundError):
+            try:
                 await client.merge_patch(PERSISTENT_VOLUMES, volume.name, patch)
+            except NotFoundError:
+                continue
+            except ForbiddenError as error:
+                tell(f"clean up: ask an administrator to delete persistentvolume {volume.name}: {error}")

@@ -64,8 +64,8 @@ def kubeadm_commands(on_node: str, quote: str) -> dict[tuple[str, str], str]:
         commands[name, "crash"] = commands[name, "stop"] = f"{on_node} mv {paths[0]} {paths[1]}"
         commands[name, "restart"] = f"{on_node} mv {paths[1]} {paths[0]}"
     file = "/etc/kubernetes/manifests/kubesim-replay"
-    commands["static-pods", "write"] = f"{on_node} sh -c {quote}echo e30= | base64 -d >{file}-0.json{quote}"
-    commands["static-pods", "remove"] = f"{on_node} sh -c {quote}rm -f {file}-*.json{quote}"
+    commands["static-pods", "write"] = f"{on_node} sh -c {quote}echo e30= | base64 -d >{file}.run.0.json{quote}"
+    commands["static-pods", "remove"] = f"{on_node} sh -c {quote}rm -f {file}.run.*.json{quote}"
     return commands
 
 
@@ -109,14 +109,14 @@ def test_every_command_of_a_driver_is_one_that_its_program_documents(
 ) -> None:
     """The fake programs reject every subcommand and flag that is not in the documentation."""
     minikube("docker")
-    driver = choose("auto", access(context))
+    driver = choose("auto", access(context)).with_fields(base64="e30=", namespace="run", number="0")
     expected = EXPECTED[context]
     if not context.startswith("k3d"):
         assert list(driver.templates) == list(expected)
 
     async def main(_: Simulation) -> None:
         for what, verb in expected:
-            for command in driver.commands(Operation(what, verb, "node-2"), "m02", base64="e30=", number="0") or ():
+            for command in driver.commands(Operation(what, verb, "node-2"), "m02") or ():
                 await run_command(command)
 
     run_in_wall_time(main)

@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 
 import msgspec
 import pytest
@@ -27,7 +28,7 @@ from kubesim.history.recording import decode_lines
 from kubesim.interop.realcluster import cleanup
 from kubesim.interop.realcluster import session as session_module
 from kubesim.interop.realcluster.batch import Batch
-from kubesim.interop.realcluster.drivers import choose
+from kubesim.interop.realcluster.drivers import Driver, choose
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.journal import NodeBefore, Undo
 from kubesim.interop.realcluster.namespace_recording import attach
@@ -249,6 +250,34 @@ async def test_a_node_that_still_shows_as_ready_but_is_off_is_reported(cluster: 
     problems = await cleanup.clean(cluster.client, driver, "kubesim-old", undo, lambda _: None)
     assert problems == ["node node-2 is not Ready"]
     assert "deletionTimestamp" not in (await cluster.client.get(NAMESPACES, "kubesim-old")).object["metadata"]
+
+
+@pytest.mark.parametrize("commands", [None, ["false"]])
+@pytest.mark.parametrize(
+    ("what", "verb", "repair"), [("static-pods", "write", "remove"), ("runtime", "stop", "restart")]
+)
+async def test_the_journal_is_kept_until_a_ready_node_is_restored(
+    cluster, monkeypatch, commands, what, verb, repair
+) -> None:
+    monkeypatch.setattr(cleanup, "run_command", AsyncMock(side_effect=cleanup.CommandFailedError("failed")))
+    await cluster.kubectl.run("create namespace kubesim-old")
+    driver = Driver("exec", {(what, repair): commands} if commands else {}, {})
+    undo = Undo(operations=[(what, verb, "node-2")])
+    assert await cleanup.clean(cluster.client, driver, "kubesim-old", undo, lambda _: None)
+    assert "deletionTimestamp" not in (await cluster.client.get(NAMESPACES, "kubesim-old")).object["metadata"]
+
+
+@pytest.mark.full("real-time")
+def test_the_cleanup_repeats_a_repair_that_failed(tmp_path: Path) -> None:
+    async def main() -> None:
+        async with playground(tmp_path) as here:
+            (tmp_path / "driver.yaml").write_text('runtime: {stop: "true", restart: "false"}')
+            faults = "stop: runtime/node-2}}\n    - {fault: {restart: runtime/node-2"
+            with pytest.raises(RealClusterError, match="restart runtime/node-2"):
+                await here.play(SCENARIO.replace("crash: node-2", faults))
+            assert "clean up: false" in here.told
+
+    play(main)
 
 
 def test_a_batch_skips_aborts_and_records_each_scenario_separately(tmp_path: Path) -> None:

@@ -2,9 +2,17 @@
 
 from __future__ import annotations
 
-from kubesim.api.resources import PERSISTENT_VOLUMES
+from unittest.mock import AsyncMock
+
+import pytest
+
+from kubesim.api.errors import ForbiddenError
+from kubesim.api.resources import NAMESPACES, PERSISTENT_VOLUMES
 from kubesim.client.client import Client
 from kubesim.cluster import ADMIN
+from kubesim.interop.realcluster.cleanup import clean
+from kubesim.interop.realcluster.drivers import Driver
+from kubesim.interop.realcluster.journal import Undo
 from kubesim.interop.realcluster.renaming import RenamedTransport
 from kubesim.interop.realcluster.storage import reclaim_volumes, storage_needed
 
@@ -38,3 +46,24 @@ async def test_the_volumes_of_other_namespaces_are_hidden(cluster) -> None:
 async def test_a_cluster_without_the_class_standard_is_told_how_to_get_it(cluster) -> None:
     (need,) = await storage_needed(cluster.client)
     assert "default-storageclass" in need
+
+
+async def test_a_namespace_that_already_existed_keeps_its_volumes(cluster) -> None:
+    await create_volumes(cluster.client)
+    await cluster.kubectl("create namespace shop")
+    transport = RenamedTransport(cluster.client.transport, {}, "run", "run", may_disrupt=True)
+    with pytest.raises(ForbiddenError):
+        await Client(transport, "test", credential=ADMIN).delete(NAMESPACES, "shop")
+    await clean(
+        cluster.client, Driver("none", {}, {}), "run", Undo(made=[("v1", "namespaces", "shop")]), lambda _: None
+    )
+    volume = await cluster.client.get(PERSISTENT_VOLUMES, "pvc-2")
+    assert volume.object["spec"]["persistentVolumeReclaimPolicy"] == "Retain"
+
+
+async def test_a_volume_that_the_user_may_not_change_does_not_abort_the_cleanup(cluster, monkeypatch) -> None:
+    await create_volumes(cluster.client)
+    monkeypatch.setattr(cluster.client, "merge_patch", AsyncMock(side_effect=ForbiddenError("forbidden")))
+    told: list[str] = []
+    await reclaim_volumes(cluster.client, ["run"], told.append)
+    assert "ask an administrator" in told[-1]

@@ -64,12 +64,16 @@ class Driver(msgspec.Struct, frozen=True):
     fields: dict[str, str]
     limit: str = ""  # Why the driver supports fewer faults than usual.
 
-    def commands(self, operation: Operation, node: str, **more: str) -> list[list[str]] | None:
+    def with_fields(self, **fields: str) -> Driver:
+        """The same driver with values for more placeholders."""
+        return msgspec.structs.replace(self, fields=self.fields | fields)
+
+    def commands(self, operation: Operation, node: str) -> list[list[str]] | None:
         """The commands for an operation on the cluster's `node`; None if this driver cannot do it."""
         lines = self.templates.get((operation.what, operation.verb))
         if lines is None:
             return None
-        fields = {**self.fields, **more, "node": node}
+        fields = {**self.fields, "node": node}
         return [[word.format(**fields) for word in split_command(line)] for line in lines]
 
 
@@ -93,8 +97,8 @@ def kubeadm_templates(on_node: str, *, has_shell: bool = False) -> Templates:
         for verb, command in (("crash", stop), ("stop", stop), ("restart", start))
     }
     scripts = {
-        "write": f"echo {{base64}} | base64 -d >{MANIFESTS}/kubesim-replay-{{number}}.json",
-        "remove": f"rm -f {MANIFESTS}/kubesim-replay-*.json",
+        "write": f"echo {{base64}} | base64 -d >{MANIFESTS}/kubesim-replay.{{namespace}}.{{number}}.json",
+        "remove": f"rm -f {MANIFESTS}/kubesim-replay.{{namespace}}.*.json",
     }
     for verb, script in scripts.items():
         word = shlex.quote(script) if has_shell else script
