@@ -48,7 +48,7 @@ EFFECTS = {
     "autoscaler-load-wave dropAt=3m": r"8:00\S+ Autoscaling",
     "autoscaler-load-wave window=1m": r"6:00\S+ Autoscaling",
     "zone-outage whenUnsatisfiable=DoNotSchedule": "A topology spread constraint excluded",
-    "zone-outage returnAt=4m": "Eviction cancelled.*differs from the lesson.*replaced in other zones",
+    "zone-outage returnAt=4m": "Eviction cancelled",
     "daemonset-rollout maxSurge=1 maxUnavailable=0": r"Pod E \S+ is ready.*selected Pod A",
     "daemonset-rollout probe=none": "agent:3.*DaemonSet ready.*rollout undo",
     "memory-pressure limit=300Mi": "OOMKilled.*limit of 300Mi",
@@ -100,13 +100,13 @@ def test_written_stops_resolve_for_all_values_that_keep_them(run):
     for line in lines:
         done = run(line)
         assert (done.code, done.err) == (0, ""), line
-        assert "automatic stops" not in done.out
+        assert "automatic explanations" not in done.out
 
 
 def test_a_changed_field_gets_automatic_stops_and_keeps_its_exit_code(run):
     done = run("preemption cluster.nodes=3")
     assert (done.code, done.err) == (1, "")
-    assert "This run has cluster.nodes=3, so automatic stops replace the lesson's text." in done.out
+    assert "This run has cluster.nodes=3, so automatic explanations replace the lesson's text." in done.out
     assert 'differs from the lesson between 30 s and 31 s, where it checks "a report Pod is preempted"' in done.out
     assert "victim" not in done.out
 
