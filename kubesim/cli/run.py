@@ -410,7 +410,8 @@ def play(
     try:
         result = run_on_virtual_time(main)
     except KeyboardInterrupt:
-        telling.stops = telling.commentary = None  # The remaining stops could answer an open question.
+        telling.stops = None  # The remaining stops could answer an open question.
+        telling.commentary = None
         raise
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None

@@ -95,7 +95,8 @@ class StopPrinter:
             self._print_stop(stop)
             if stop.named_words.ask is not None and asks:
                 self._ask(stop.named_words.ask)
-        lines, self.storyboard.lines = self.storyboard.lines, []
+        lines = self.storyboard.lines
+        self.storyboard.lines = []
         self._print_lines(lines)
         for omission in self.storyboard.omissions[self._warned :]:
             self._timeline.end_progress()

@@ -143,7 +143,8 @@ class RecordingWriter:
     def _before_ready_is_lost(self, change: Change) -> None:
         if change.kind != "Node" or change.old is None or change.new.name not in self._renewed:
             return
-        old, new = (condition(each, "Ready").get("status") for each in (change.old.object, change.object))
+        old = condition(change.old.object, "Ready").get("status")
+        new = condition(change.object, "Ready").get("status")
         has_stopped_since = new == "Unknown" and change.new.name not in self._open_gaps
         if old != new and (old == "True" or has_stopped_since):
             self._open_gaps.add(change.new.name)

@@ -61,10 +61,8 @@ def requirements_of(loaded: Loaded) -> Requirements:
 def manifests_of(loaded: Loaded, command: Command) -> list[Object]:
     """The objects in the files of a command. A step may expect an invalid file, and reports it when it runs."""
     with suppress(KubectlError, ManifestError), lenient_syntax(loaded.consent.warn):
-        return [
-            each.object
-            for each in step_manifests(command, StepTerminal(loaded.folder, None, loaded.consent, loaded.expand))
-        ]
+        terminal = StepTerminal(loaded.folder, None, loaded.consent, loaded.expand)
+        return [each.object for each in step_manifests(command, terminal)]
     return []
 
 

@@ -86,8 +86,7 @@ def with_true_texts(scenario: Scenario, variation: Variation) -> Scenario:
     changes: dict[str, Any] = {"about": f"{notice}."}
     if not variation.keeps_stops:
         steps = [step.model_copy(update={"say": "", "ask": [], "stops": None}) for step in scenario.spec.steps]
-        steps[0] = steps[0].model_copy(
-            update={"say": f"{notice}, so automatic explanations replace the lesson's text."}
-        )
+        notice += ", so automatic explanations replace the lesson's text."
+        steps[0] = steps[0].model_copy(update={"say": notice})
         changes = {"about": "", "steps": steps}
     return scenario.model_copy(update={"spec": scenario.spec.model_copy(update=changes)})
