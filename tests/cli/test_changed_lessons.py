@@ -127,5 +127,11 @@ def test_automatic_stops_have_consistent_numbers_and_order(run, line, pattern):
     assert re.search(pattern, run(line).out)
 
 
+def test_a_command_that_a_changed_field_blocks_ends_with_the_run(call):
+    done = call("run", "drain", "--set", "steps.1.kubectl=create pdb web --selector=app=web --max-unavailable=0")
+    assert done.code == 1
+    assert "has not finished after 150 s" in done.out
+
+
 def test_show_lists_the_parameters(call):
     assert "a whole number from 0 to 300 (default 300)" in call("scenarios", "show", "node-failure").out

@@ -96,7 +96,8 @@ def check_budget(budget: Object, pod: Object) -> EvictionPlan:
         problem = str(condition.get("message", ""))
         why = f"The disruption budget {name} does not allow evicting pods currently because it failed sync: {problem}"
         return EvictionPlan(BROKEN_BUDGET(budget=name, problem=problem, waits_for=waits_for), _violation(why), budget)
-    why = f"The disruption budget {name} needs {counts['desired']} healthy pods and has {counts['healthy']} currently"
+    healthy = status.get("currentHealthy", 0)  # As upstream, even if it still counts a Pod that was just evicted.
+    why = f"The disruption budget {name} needs {counts['desired']} healthy pods and has {healthy} currently"
     rule = BLOCKED if is_ready(pod) else BLOCKED_UNHEALTHY
     return EvictionPlan(rule(waits_for=waits_for, **counts), _violation(why), budget)
 

@@ -337,12 +337,17 @@ class StagedRun:
         return f"{packet.from_} → {packet.to}: skipped on a real cluster"
 
     async def _command_within_run(self, number: int, step: Step, line: str) -> None:
-        """In a changed lesson, a command such as `drain` can wait forever. It is interrupted at the next step."""
+        """In a changed lesson, a command such as `drain` can wait forever. It is interrupted.
+
+        That happens at the next step, or at the end of the run if the expectations decide the exit code.
+        """
+        variation = self.loaded.variation
         spec = self.scenario.spec
         later = (each.at for each in spec.steps[number + 1 :] if each.at is not None and each.at > self.now)
-        limit = max(next(later, spec.until) - self.now, COMMAND_SECONDS_MIN)
+        end = next(later, spec.until) if variation.may_differ else spec.until
+        limit = max(end - self.now, COMMAND_SECONDS_MIN)
         try:
-            async with asyncio.timeout(limit if self.loaded.variation.may_differ else None) as timeout:
+            async with asyncio.timeout(limit if variation.is_changed_lesson else None) as timeout:
                 await self._command(number, step, line)
         except TimeoutError:
             if not timeout.expired():
