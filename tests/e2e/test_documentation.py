@@ -153,7 +153,7 @@ def test_every_documented_command_is_accepted_by_the_cli() -> None:
 
 
 def simulated() -> list[str]:
-    """Commands that make a cluster of their own. Other tests run the lessons plainly, and with `--set`."""
+    """Commands that need no served cluster. Other tests run the lessons, with and without `--set`."""
     found = [
         each.text
         for each in commands()

@@ -1,4 +1,4 @@
-"""The PersistentVolumes of a replay, and minikube's hostPath provisioner, which stands in for kubesim's."""
+"""The PersistentVolumes of a replay, and minikube's hostPath provisioner, which replaces kubesim's."""
 
 from __future__ import annotations
 

@@ -36,7 +36,7 @@ class ReplaySettings(Model):
     )
     host_path_storage: bool = Field(
         default=False,
-        description="It needs minikube's StorageClass `standard`, which also stands in for the addon network-disk.",
+        description="It needs minikube's StorageClass `standard`, which also replaces the addon network-disk.",
     )
     clock_period: Seconds = Field(
         default=0, description="The period of its CronJobs. A replay starts at the same point in it as a simulation."
