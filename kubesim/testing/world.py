@@ -10,6 +10,7 @@ from collections.abc import Coroutine
 from contextlib import ExitStack, suppress
 from typing import Any, TypeVar
 
+from kubesim.addons import Addons
 from kubesim.cluster import SimCluster
 from kubesim.sim import Simulation, collecting_rarely, resume, virtual_loop
 from kubesim.testing.clusters import Invariants, TestedCluster
@@ -25,6 +26,7 @@ class World:
     def __init__(self, options: dict[str, Any]) -> None:
         self._options = dict(options)
         self._settles = self._options.pop("settle", True)
+        self._addons = self._options.pop("addons", ())
         self._ending = ExitStack()
         self._ending.enter_context(collecting_rarely())
         self._runner = self._ending.enter_context(asyncio.Runner(loop_factory=virtual_loop))
@@ -86,6 +88,8 @@ class World:
         self._invariants = Invariants(self._cluster)
         self._story = Story(self._cluster)
         await self._cluster.start()
+        for name in self._addons:
+            await Addons(self._cluster).enable(name)
         return self._cluster
 
     async def _begin(self) -> Simulation:
