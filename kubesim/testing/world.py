@@ -29,7 +29,9 @@ class World:
         self._addons = self._options.pop("addons", ())
         self._ending = ExitStack()
         self._ending.enter_context(collecting_rarely())
-        self._runner = self._ending.enter_context(asyncio.Runner(loop_factory=virtual_loop))
+        self._loop = virtual_loop(self._options.pop("permute_seed", None))
+        self._ending.enter_context(asyncio.Runner(loop_factory=lambda: self._loop))
+        self._ending.callback(self._loop.restore_order)
         self._cluster: SimCluster | None = None
         self._invariants: Invariants | None = None
         self._story: Story | None = None
@@ -37,8 +39,7 @@ class World:
 
     def run(self, work: Coroutine[Any, Any, Result]) -> Result:
         """Runs `work` to its end on this world's loop."""
-        loop = self._runner.get_loop()
-        return resume(loop, work)  # type: ignore[arg-type]
+        return resume(self._loop, work)
 
     @property
     def cluster(self) -> SimCluster:
