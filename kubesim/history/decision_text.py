@@ -53,6 +53,11 @@ def describe_briefly(record: DecisionRecord) -> str:
     return TemplateFormatter().fill(record.rule.brief, _values_of(record, None))
 
 
+def describe_component(name: str) -> str:
+    """`the scheduler`, `the kubelet on node-1`."""
+    return f"the {name.replace('kubelet/', 'kubelet on ')}"
+
+
 def _values_of(record: DecisionRecord, now_ns: int | None) -> dict[str, Any]:
     kind, _, key = record.subject.partition(" ")
     namespace, _, name = key.rpartition("/")

@@ -23,12 +23,13 @@ from kubesim.history.narration.line_grouping import Group, LineGrouping
 from kubesim.history.narration.narrator import fault_line
 from kubesim.history.narration.obvious_causes import ObviousCauses
 from kubesim.history.narration.words import describe_fault, describe_in_past_tense, describe_reasons
+from kubesim.history.outcomes import describe_attempt
 from kubesim.history.recording import Change
 from kubesim.history.recording.moments import Write
 from kubesim.sim import Record, subject_name
 from kubesim.why.inputs import deletion_inputs, lost_pods
 from kubesim.why.past import History
-from kubesim.why.statement import Statement, age
+from kubesim.why.statement import Statement, age, is_attempt
 
 IMPORT = "import"  # The actor of the writes with which an imported scenario creates its objects.
 STEPS_MAX = 8
@@ -246,7 +247,10 @@ def _describe_step(past: History, step: Link, effect: Link | None) -> Iterator[S
         return
     because = step.event.because
     reasons = [each for each in because.reasons if each.why is not Why.TRIGGER and each.why is not Why.TIMER]
-    if because.decision is not None:
+    if because.decision is not None and is_attempt(past, because.decision):
+        text = f"{when}, {what}. {describe_attempt(because.decision)}"
+        yield Statement(text, decision=because.decision, is_attempt=True)
+    elif because.decision is not None:
         yield Statement(f"{when}, {what}. {describe_decision(because.decision).text}", decision=because.decision)
     elif reasons:
         yield Statement(f"{when}, {what}: {describe_reasons(reasons)}.")

@@ -44,7 +44,7 @@ from kubesim.history.narration.narrator import last_monitor_run_ns
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording.decisions import recorded_decisions
 from kubesim.history.recording.moments import FAULT, Heartbeat, Row, Write, beginning, recorded
-from kubesim.history.recording.scope import APPENDIX, Scope, covers, scope_of
+from kubesim.history.recording.scope import MACHINES, Scope, covers, scope_of, with_appendix
 from kubesim.history.stored_past import (
     ALL_EVENTS,
     ALL_LEASES,
@@ -73,6 +73,8 @@ class History(Interpreter):
         self.begins_ns = 0  # The start of the recorded history; 0 if the history is complete.
         self.looked_ns = 0  # The time of any run of the node monitor.
         self.records: list[Record] = []  # Faults, denied requests and scheduling attempts.
+        self.hosts: list[str] = []  # Empty if they were not recorded.
+        self.initial_revision = 0  # The writes up to this one precede the recorded history.
         self.has_decisions = True  # False for recordings of real clusters and of earlier releases.
         self.source = Source.RUN
         self.import_directory = ""  # For a running copy of an imported cluster: the directory of its scenario.
@@ -105,6 +107,10 @@ class History(Interpreter):
     @abstractmethod
     def decisions(self, name: str) -> list[DecisionRecord]:
         """The decisions about an object and about earlier objects with the same name, oldest first."""
+
+    @abstractmethod
+    def writes_after(self, record: DecisionRecord, until_ns: int) -> Iterator[Write]:
+        """The writes that follow a decision, in order. Those of other components may be omitted."""
 
     @abstractmethod
     def heartbeats(self, node: str) -> list[Heartbeat]:
@@ -295,6 +301,8 @@ class ClusterHistory(History):
         self.began_unix_ns = stored.began_unix_ns
         self.begins_ns = stored.begins_ns
         self.records = stored.records
+        self.hosts = list(cluster.sim.faults.hosts)
+        self.initial_revision = stored.begin
         self.flag_changes = stored.flag_changes
         self.looked_ns = last_monitor_run_ns(cluster.sim.trace)
         if imported := cluster.sim.trace.imported_from:
@@ -349,6 +357,15 @@ class ClusterHistory(History):
         records = self._decisions.get(name, [])
         end = bisect_right(records, self._decision_count, key=attrgetter("number"))
         return records[: bisect_right(records, self.now_ns, hi=end, key=time_of)]
+
+    @override
+    def writes_after(self, record: DecisionRecord, until_ns: int) -> Iterator[Write]:
+        for revision in range(record.after + 1, self._stored.end + 1):
+            origin = self._stored.origin(revision)
+            if origin.time_ns > until_ns:
+                return
+            if origin.by in (record.by, "") and (found := self.written(revision)):
+                yield found
 
     @override
     def heartbeats(self, node: str) -> list[Heartbeat]:
@@ -414,8 +431,7 @@ class RecordingHistory(History):
 
     def __init__(self, lines: Iterable[Row], until_seconds: float | None = None) -> None:
         super().__init__()
-        rows = list(lines)
-        rows += [each for row in rows for each in row.get(APPENDIX, ())]
+        rows = with_appendix(list(lines))
         moments = recorded(rows)
         self.began_unix_ns = beginning(rows)
         end_seconds = max((row["t"] for row in rows), default=0) if until_seconds is None else until_seconds
@@ -443,6 +459,17 @@ class RecordingHistory(History):
                 self._heartbeats.setdefault(moment.node, []).append(moment)
             else:
                 self.records.append(moment)
+        if machines := next((row[MACHINES] for row in rows if MACHINES in row), None):
+            self._add_machines(machines)
+
+    def _add_machines(self, machines: Row) -> None:
+        """The other rows show a node's heartbeats only once a gap has ended, or the node has become unready."""
+        self.hosts = machines["hosts"]
+        self.looked_ns = self.looked_ns or round(machines["monitored"] * 1e9)
+        for node, renewals in machines["heartbeats"].items():
+            beats = [Heartbeat(round(seconds * 1e9), node, goes_on) for seconds, goes_on in renewals]
+            if known := [each for each in beats if each.time_ns <= self.now_ns]:
+                self._heartbeats[node] = known
 
     def _add(self, written: Write) -> None:
         change = written.change
@@ -460,6 +487,8 @@ class RecordingHistory(History):
                 origin = Origin(origin.time_ns, "", (MISSED,))
         if MONITOR in origin.causes:
             self.looked_ns = origin.time_ns
+        if change.initial:
+            self.initial_revision = max(self.initial_revision, change.revision)
         self._newest = max(self._newest, change.revision)
         self._written[change.revision] = Write(written.time_ns, change, origin)
         own.append(change.revision)
@@ -479,6 +508,11 @@ class RecordingHistory(History):
     @override
     def decisions(self, name: str) -> list[DecisionRecord]:
         return self._decisions.get(name, [])
+
+    @override
+    def writes_after(self, record: DecisionRecord, until_ns: int) -> Iterator[Write]:
+        writes = filter(None, map(self.written, range(record.after + 1, self._newest + 1)))
+        return takewhile(lambda each: each.time_ns <= until_ns, writes)
 
     @override
     def heartbeats(self, node: str) -> list[Heartbeat]:

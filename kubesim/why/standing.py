@@ -15,13 +15,13 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED
-from kubesim.history.decision_text import describe_briefly, short_name
+from kubesim.history.decision_text import describe_briefly, describe_component, short_name
 from kubesim.history.imported import Source
 from kubesim.history.recording.moments import BREAKS, Write
 from kubesim.sim import DecisionRecord, Effect
 from kubesim.why.outages import last_fault, process_of
 from kubesim.why.past import History
-from kubesim.why.statement import BLOCKING, WORK_QUEUE, Statement, age, describe_component, statement_of
+from kubesim.why.statement import BLOCKING, WORK_QUEUE, Statement, age, statement_of
 
 # These decisions are a consequence of another one about the same object, or they state only the general mechanism.
 SECONDARY_TOPICS = ("admission", "deletion", "preemption", "node.no-schedule", "node.pod")

@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
+from itertools import chain, takewhile
+
 import msgspec
 
 from kubesim.history.decision_text import describe_decision, format_seconds, short_name
 from kubesim.history.imported import Source
 from kubesim.history.narration.events import What
+from kubesim.history.outcomes import carries_out, describe_attempt, is_watched, needs_write
 from kubesim.sim import DecisionRecord, Effect
 from kubesim.why.past import History
 
 BLOCKING = (Effect.WAITS, Effect.REFUSES)
 WORK_QUEUE = "workqueue"  # The topic of a controller's retries. They exist only in the memory of its process.
 REQUEST_TOPICS = ("admission", "eviction")  # Their decisions are about one past request.
+SAME_INSTANT_NS = 1_000_000
+ACTION_NS_MAX = 600 * 10**9  # By then, the requests of an action and their retries have ended.
 
 
 class Statement(msgspec.Struct, frozen=True):
@@ -28,6 +34,7 @@ class Statement(msgspec.Struct, frozen=True):
     event: What | None = None  # For a step of an object's history: what happened.
     is_cause: bool = False  # Whether it is the headline even though other reasons precede it.
     concise: str | None = None  # Replaces the text without `--verbose`; "" omits the statement.
+    is_attempt: bool = False  # Whether its decision is an action that has not been carried out.
 
     @property
     def rule(self) -> str:
@@ -42,6 +49,9 @@ class Statement(msgspec.Struct, frozen=True):
 
 def statement_of(past: History, record: DecisionRecord) -> Statement:
     """Describes a current decision. An action or a rejected request is in the past, so it gets its age."""
+    if is_attempt(past, record):
+        text = f"{age(record.time_ns, past.now_ns).capitalize()}: {describe_attempt(record)}"
+        return Statement(text, decision=record, time_ns=record.time_ns, is_attempt=True)
     described = describe_decision(record, past.now_ns)
     text = described.text if described.text.endswith(".") else f"{described.text}."
     if past.source is Source.SNAPSHOT and record.rule.topic == WORK_QUEUE:
@@ -54,9 +64,20 @@ def statement_of(past: History, record: DecisionRecord) -> Statement:
     return Statement(text, described.remedy, record.decision.waits_for, record, time_ns=record.time_ns)
 
 
-def describe_component(name: str) -> str:
-    """`the scheduler`, `the kubelet on node-1`."""
-    return f"the {name.replace('kubelet/', 'kubelet on ')}"
+def is_attempt(past: History, record: DecisionRecord) -> bool:
+    """Whether the history shows that an action has not been carried out."""
+    if not needs_write(record) or past.source is Source.SNAPSHOT or record.after < past.initial_revision:
+        return False
+    if not record.after:
+        return False  # An older recording lacks the order of its decisions.
+    is_complete = bool(past.hosts)  # A recording without its appendix lacks some kinds, and can end within an instant.
+    if not is_complete and (not is_watched(record) or past.now_ns - record.time_ns < SAME_INSTANT_NS):
+        return False
+    until_ns = record.time_ns + ACTION_NS_MAX
+    revisions = past.revisions(record.subject)
+    later = filter(None, map(past.written, revisions[bisect_right(revisions, record.after) :]))
+    own = takewhile(lambda each: each.time_ns <= until_ns, later)  # They are few, and usually include the result.
+    return not any(carries_out(each, record) for each in chain(own, past.writes_after(record, until_ns)))
 
 
 def age(time_ns: int, now_ns: int) -> str:

@@ -66,7 +66,7 @@ def summarize(
 def _is_start(statement: Statement) -> bool:
     """Whether it reports a creation, or a binding in a cluster with one node."""
     if statement.decision is not None and statement.rule == ONLY_NODE:
-        return not statement.decision.values.get("filtered")
+        return not statement.decision.values.get("filtered") and not statement.is_attempt
     return statement.event is What.CREATED
 
 
@@ -104,7 +104,7 @@ def _replacement(reasons: list[Statement], lines: Sequence[Line], now_ns: int) -
 
 def _text(statement: Statement, now_ns: int) -> str:
     record = statement.decision
-    if record is None or statement.rule != ONLY_NODE:
+    if record is None or statement.rule != ONLY_NODE or statement.is_attempt:
         return statement.text if statement.concise is None else statement.concise
     bound = f"Pod {record.subject.rpartition('/')[2]} was bound to {record.values['node']}"
     filtered = record.values.get("filtered")

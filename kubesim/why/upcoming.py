@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from kubesim.api.conditions import is_ready
 from kubesim.api.stored import Stored
-from kubesim.history.decision_text import short_name
+from kubesim.history.decision_text import describe_component, short_name
 from kubesim.history.narration.events import What
 from kubesim.history.narration.narrator import grace_period_end_ns
 from kubesim.history.narration.words import format_line
@@ -15,7 +15,7 @@ from kubesim.sim import DecisionRecord
 from kubesim.why.outages import CONTROLLER_MANAGER, api_outage, outage
 from kubesim.why.past import History
 from kubesim.why.standing import standing_of
-from kubesim.why.statement import Statement, describe_component
+from kubesim.why.statement import Statement
 
 
 class Deadline(NamedTuple):

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from operator import itemgetter
+from typing import TypeVar
 
 from kubesim.api.resources import LEASES, RESOURCES
 from kubesim.client.observer import BUILT_IN_KINDS, RECORDED
@@ -11,8 +13,10 @@ from kubesim.history.recording.moments import Row
 
 SCOPE = "scope"  # The key of a `Scope` in the `meta` row.
 APPENDIX = "appendix"  # The key of the row that adds all other kinds to the recording of a scenario.
+MACHINES = "machines"  # The key of the row in the appendix that has the hosts and the heartbeats.
 CLUSTER_SCOPED = frozenset(row.kind for row in RESOURCES if not row.namespaced)
 
+AnyRow = TypeVar("AnyRow", bound=Row)
 Scope = Mapping[str, Collection[str] | None]  # Kind -> the namespaces in which it is recorded; None for all.
 
 
@@ -20,6 +24,14 @@ def covers(scope: Scope, kind: str, namespace: str = "") -> bool:
     """Whether all objects of a kind in a namespace ("": in all namespaces) are recorded."""
     namespaces = scope.get(kind, ())
     return namespaces is None or namespace in namespaces
+
+
+def with_appendix(rows: Sequence[AnyRow]) -> list[AnyRow]:
+    """Adds the rows of the appendix. They replace all other rows about the same objects."""
+    appendix = [each for row in rows for each in row.get(APPENDIX, ())]
+    identity = itemgetter("kind", "namespace", "name")
+    replaced = {identity(row) for row in appendix if "verb" in row}
+    return [row for row in rows if "verb" not in row or identity(row) not in replaced] + appendix
 
 
 def scope_of(rows: Sequence[Row]) -> Scope:

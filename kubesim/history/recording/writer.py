@@ -49,6 +49,8 @@ class RecordingWriter:
         self._on_row = on_row
         self._trace = trace
         self.more_kinds: Collection[str] = ()  # Kinds that are recorded besides the usual ones, in lower case.
+        self.times_ns: dict[int, int] = {}  # By revision: when it was recorded. Only kept with `has_appendix`.
+        self.has_appendix = False
         self._renewed: dict[str, int] = {}
         self._open_gaps: set[str] = set()  # Nodes without a renewal since their `lease_last`.
         self._rules: set[str] = set()  # The rules that have been written. Only used for membership tests.
@@ -78,6 +80,8 @@ class RecordingWriter:
                 fields["request"] = origin.request
             if origin.decision is not None and origin.decision.rule.id in self._rules:
                 fields["decided"] = origin.decision.number
+        if self.has_appendix:
+            self.times_ns.setdefault(change.revision, change.time_ns)
         self._before_ready_is_lost(change)
         self.line(change.time_ns, fields)
 

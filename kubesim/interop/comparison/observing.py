@@ -17,7 +17,7 @@ from kubesim.client.observer import RECORDED
 from kubesim.history.compare.expectation_rows import Observation
 from kubesim.history.compare.recorded_run import LESSON
 from kubesim.history.compare.settled_state import State, settled_state
-from kubesim.history.recording.scope import APPENDIX
+from kubesim.history.recording.scope import APPENDIX, with_appendix
 from kubesim.lessons.scenario.check import describe_count, parse_check
 from kubesim.lessons.scenario.expectations import TrackedExpectation, Verdict, allow_slack, track_expectations
 from kubesim.lessons.scenario.outline import Outline
@@ -119,7 +119,7 @@ def end_of(rows: Sequence[Object]) -> float:
 
 def worlds(rows: Sequence[Object], times: set[float]) -> Iterator[tuple[float, MutableWorld]]:
     """Yields the objects after each instant with a change, and at each of `times` before that instant's changes."""
-    changes = [each for row in rows for each in row.get(APPENDIX, (row,)) if "verb" in each]
+    changes = [row for row in with_appendix(rows) if "verb" in row]
     world: MutableWorld = {}
     for (seconds, _), instant in groupby(sorted([*changes, *({"t": each} for each in times)], key=order_of), order_of):
         for row in instant:

@@ -464,6 +464,7 @@ class StagedRun:
             self._trace_to, self.stage.sim.trace, meta | self.recording_meta, viewer.add if viewer else None
         )
         self._writer.more_kinds = self._more_kinds()
+        self._writer.has_appendix = self._trace_to is not None
         nodes = len(self.stage.observer.latest.get("Node", ()))
         self._records_heartbeats = HEARTBEAT in self._events and nodes <= HEARTBEAT_NODES_MAX and self._shows_heartbeats
         for known in self.stage.observer.initial():
@@ -525,7 +526,7 @@ class ScenarioRun(StagedRun):
 
     def _write_appendix(self, writer: RecordingWriter) -> None:
         if self._trace_to is not None:
-            rows = appendix_of(self.cluster, self.origin_ns, writer.more_kinds)
+            rows = appendix_of(self.cluster, self.origin_ns, writer)
             writer.line(self._since(self.cluster.sim.clock.now_ns()), {APPENDIX: rows})
 
     def _host_call_refusal(self, webhook: Object) -> str:
