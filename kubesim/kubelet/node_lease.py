@@ -75,7 +75,7 @@ class NodeLease:
             except NotFoundError:
                 self._lease = None
             except (ApiError, TransportError):
-                self._lease = await self._read() or lease
+                self._lease = await self._refresh(lease)
             else:
                 return True
         if self._lease is not None:
@@ -83,11 +83,14 @@ class NodeLease:
         await self._backoff_ensure_lease()
         return True
 
-    async def _read(self) -> Stored | None:
+    async def _refresh(self, cached: Stored) -> Stored | None:
+        """Reads the Lease again. Returns None if it was deleted, which an update reports as a conflict of UIDs."""
         try:
             return await self._client.get(LEASES, self._name, NODE_LEASE_NAMESPACE)
-        except (ApiError, TransportError):
+        except NotFoundError:
             return None
+        except (ApiError, TransportError):
+            return cached
 
     async def _backoff_ensure_lease(self) -> None:
         """Renews or creates the Lease, and retries with backoff until that succeeds."""
