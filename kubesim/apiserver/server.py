@@ -183,11 +183,22 @@ class ApiServer:
 
     async def _wait_for_etcd(self) -> None:
         while True:
-            try:
-                await self._etcd.range(RangeRequest(NO_KEY))
+            if await self.check_etcd():
                 return
-            except EtcdError:
-                await asyncio.sleep(ETCD_RETRY_SECONDS)
+            await asyncio.sleep(ETCD_RETRY_SECONDS)
+
+    async def check_etcd(self) -> bool:
+        """Whether a linearizable read from etcd succeeds."""
+        try:
+            await self._etcd.range(RangeRequest(NO_KEY))
+        except EtcdError:
+            return False
+        return True
+
+    def terminate_watches(self) -> None:
+        """Ends the watches of all clients, which then reconnect."""
+        for cache in self._watch_caches():
+            cache.terminate_all_watchers()
 
     async def stop(self) -> None:
         """Terminates all client watches and stops watching etcd."""

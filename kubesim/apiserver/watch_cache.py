@@ -17,8 +17,10 @@ import asyncio
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Protocol
 
+from kubesim.api.errors import ServiceUnavailableError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED, BOOKMARK, DELETED, MODIFIED, WatchEvent
@@ -29,10 +31,12 @@ from kubesim.apiserver.watcher import Change, Watcher
 from kubesim.etcd.client import EtcdClient, Watch
 from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.messages import Event, EventType, RangeRequest, WatchRequest, WatchResponse, prefix_end
+from kubesim.sim.tasks import settle
 
 WINDOW_CHANGES_MAX = 1024
 INDEXED_OBJECTS_MIN = 200  # With fewer objects, a scan is cheaper than maintaining an index.
 RETRY_SECONDS = 1.0
+PROGRESS_REQUEST_SECONDS = 0.1
 
 
 OnChange = Callable[[str, Stored | None], None]  # Called with a key and its new object, or None after a deletion.
@@ -71,6 +75,7 @@ class WatchCache:
         self._on_change: tuple[OnChange, ...] = ()
         self._on_fill: tuple[Callable[[], None], ...] = ()
         self._waiting: list[tuple[int, asyncio.Future[None]]] = []
+        self._is_closed = False
 
     def subscribe(self, on_change: OnChange, on_fill: Callable[[], None] | None = None) -> None:
         """Registers `on_change` for every change, and `on_fill` for every relist that replaces `state`."""
@@ -86,6 +91,9 @@ class WatchCache:
         for kv in response.kvs:
             key = self.storage.key_of(kv.key)
             self.state[key] = self.storage.latest[key] = self.storage.to_stored(key, kv)
+        for key, stored in list(self.storage.latest.items()):
+            if key not in self.state and stored.revision <= response.revision:
+                del self.storage.latest[key]  # It was deleted while there was no watch.
         self._keys = list(self.state)
         self._fields.clear()
         self._lists.clear()
@@ -110,6 +118,8 @@ class WatchCache:
                 if not response.canceled and not response.compact_revision:
                     self._process_response(response)
                     continue
+                if self._is_closed:
+                    return
                 self.terminate_all_watchers()  # Changes were missed, and a watch must never have a gap.
                 await self.list_and_watch()
             except EtcdError:
@@ -157,15 +167,25 @@ class WatchCache:
         return [each for each in found if each.namespace in ("", namespace)] if namespace else found
 
     async def wait_until_fresh(self, revision: int) -> None:
-        """Waits until the cache has reached `revision`."""
+        """Waits until the cache has reached `revision`. Raises ServiceUnavailableError if it is closed first."""
         if self.revision >= revision:
             return
+        self._check_open()
         waiter = asyncio.get_running_loop().create_future()
         self._waiting.append((revision, waiter))
+        # The revision may belong to another resource, so no event may arrive. A progress notification will.
+        with requesting_progress(self._request_progress):
+            await waiter
+        self._check_open()
+
+    def _check_open(self) -> None:
+        """Fails a request that was waiting for etcd when the server stopped."""
+        if self._is_closed:
+            raise ServiceUnavailableError(f"the watch cache of {self.resource.plural} has stopped")
+
+    def _request_progress(self) -> None:
         if self._watch is not None:
-            # The revision may belong to another resource, so no event may arrive. A progress notification will.
             self._watch.request_progress()
-        await waiter
 
     def get_all_events_since(self, revision: int) -> list[Change] | None:
         """Returns the changes after `revision`, or None if the window no longer contains all of them."""
@@ -186,6 +206,7 @@ class WatchCache:
 
     def add(self, watcher: Watcher) -> None:
         """Adds a watcher, which gets the changes after `self.revision`."""
+        self._check_open()
         watcher.revision = self.revision
         self._watchers.add(watcher)
         if self.tracer is not None:
@@ -212,6 +233,9 @@ class WatchCache:
 
     def close(self) -> None:
         """Ends all client watches and the etcd watch, when the resource is no longer served."""
+        self._is_closed = True
+        for _, waiter in self._waiting:
+            settle(waiter)
         self.terminate_all_watchers()
         if self._watch is not None:
             self._watch.cancel()
@@ -229,8 +253,7 @@ class WatchCache:
         reached = [waiter for revision, waiter in self._waiting if revision <= self.revision]
         self._waiting = [(revision, waiter) for revision, waiter in self._waiting if revision > self.revision]
         for waiter in reached:
-            if not waiter.done():
-                waiter.set_result(None)
+            settle(waiter)
 
     def _process_event(self, event: Event) -> None:
         """Applies one etcd event to the state, appends it to the window, and dispatches it."""
@@ -274,6 +297,24 @@ class WatchCache:
         if self._fields:
             for index in self._fields.values():
                 index.replace(key, previous, current)
+
+
+@contextmanager
+def requesting_progress(request_progress: Callable[[], None]) -> Iterator[None]:
+    """Requests progress notifications until the block ends. One is not enough, because a member can lag or fail."""
+    loop = asyncio.get_running_loop()
+
+    def repeat() -> None:
+        nonlocal timer
+        request_progress()
+        timer = loop.call_later(PROGRESS_REQUEST_SECONDS, repeat)
+
+    request_progress()
+    timer = loop.call_later(PROGRESS_REQUEST_SECONDS, repeat)
+    try:
+        yield
+    finally:
+        timer.cancel()
 
 
 class FieldIndex:

@@ -4,13 +4,15 @@ All clients of a process share one connection. It is dropped when the server ref
 because the server's host is unreachable. A request that definitely had no effect is retried on the next server; any
 other request fails. A watch resumes there from its last revision, so no event is missed or repeated.
 
+A server that fails the load balancer's health check is used only if no other can be reached.
+
 Left out: the load balancer as a separate host that can fail.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Container, Mapping
 from typing import TypeVar
 
 from kubesim.api.errors import TransportError
@@ -23,13 +25,23 @@ from kubesim.sim import Simulation
 # The events in the trace.
 CONNECTED = "connection_opened"
 MOVED = "connection_moved"
+SLOW_REQUEST_SECONDS = 5.0  # A request that is cancelled after this long has probably reached its caller's deadline.
 Result = TypeVar("Result")
 
 
 class BalancedTransport:
     """Connects the process `source` to one of several servers; `transports` maps each endpoint to its transport."""
 
-    def __init__(self, sim: Simulation, source: str, transports: Mapping[str, InProcessTransport], gate: Gate) -> None:
+    def __init__(
+        self,
+        sim: Simulation,
+        source: str,
+        transports: Mapping[str, InProcessTransport],
+        gate: Gate,
+        unready: Container[str] = (),
+    ) -> None:
+        self._clock = sim.clock
+        self._unready = unready
         self._network = sim.network
         self._trace = sim.trace
         self._source = source
@@ -55,9 +67,17 @@ class BalancedTransport:
         """Connects to a process behind the server."""
         return await self._call_with_failover(lambda transport: transport.connect(request))
 
+    def leave_unready_server(self) -> None:
+        """Moves the connection to a ready server. If the current one is unreachable, only a timeout ends it."""
+        if self.server not in self._unready or self._is_cut(self.server):
+            return
+        if any(name not in self._unready for name in self._alternatives(self.server)):
+            self._fail_over(self.server)
+
     async def _call_with_failover(self, call: Callable[[InProcessTransport], Awaitable[Result]]) -> Result:
         for _ in self._transports:
             server = self.server
+            sent_at = self._clock.now()
             try:
                 return await call(self._transports[server])
             except TransportError as error:
@@ -65,7 +85,8 @@ class BalancedTransport:
                 if not self._fail_over(server) or not error.definite:
                     break
             except asyncio.CancelledError:  # The caller timed out, for example a leader that cannot renew its Lease.
-                if self._is_cut(server):
+                is_slow = self._clock.now() - sent_at >= SLOW_REQUEST_SECONDS
+                if self._is_cut(server) or (is_slow and self._network.is_degraded(self._source, server)):
                     self._fail_over(server)
                 raise
         raise failure
@@ -75,13 +96,18 @@ class BalancedTransport:
             self._trace.emit(CONNECTED, client=self._source, new=self.server, servers=list(self._transports))
 
     def _is_cut(self, server: str) -> bool:
-        return self._network.is_cut(self._source, server)
+        return not self._network.connects(self._source, server)
+
+    def _alternatives(self, server: str) -> list[str]:
+        """The other reachable servers in turn, the ready ones first."""
+        names = list(self._transports)
+        index = names.index(server)
+        reachable = [name for name in names[index + 1 :] + names[:index] if not self._is_cut(name)]
+        return sorted(reachable, key=lambda name: name in self._unready)
 
     def _fail_over(self, server: str) -> bool:
         """Drops the dead connection to `server`; True if another server can be reached."""
-        names = list(self._transports)
-        index = names.index(server)
-        alive = [name for name in names[index + 1 :] + names[:index] if not self._is_cut(name)]
+        alive = self._alternatives(server)
         if server == self.server and alive:
             self.server = alive[0]
             self._trace.emit(MOVED, client=self._source, old=server, new=self.server)

@@ -80,8 +80,8 @@ class InProcessTransport:
     async def watch(self, request: Request) -> WatchStream:
         """Starts a watch on the connection that all watches of this transport share."""
         await next_turn()
-        if not self._network.is_open(self._source, self._target):
-            await self._with_deadline(self._cross(self._source, self._target))
+        if self._network.has_rules or not self._network.is_open(self._source, self._target):
+            return await self._with_deadline(self._open_watch(request))
         return self._connection.carry(await self._server.watch(request))
 
     async def connect(self, request: Request) -> Session:
@@ -94,6 +94,12 @@ class InProcessTransport:
     def give_up(self) -> None:
         """Closes the shared connection, which fails all watches immediately."""
         self._connection.give_up()
+
+    async def _open_watch(self, request: Request) -> WatchStream:
+        await self._cross(self._source, self._target)
+        if self._network.is_cut(self._target, self._source):  # The handshake needs both directions.
+            await self._cross(self._target, self._source)
+        return self._connection.carry(await self._server.watch(request))
 
     async def _exchange(self, request: Request) -> Response:
         await self._cross(self._source, self._target)

@@ -3,7 +3,8 @@
 A single API server is the process `apiserver` on the control plane host. With several, each has a separate host
 (`apiserver-0` and so on) with the process `apiserver/NAME`, and the endpoint `apiserver` is a load balancer in front of
 them. A component connects to one and fails over to another when that one stops. Clients outside the simulation
-(kubectl, the observer) use any running server, and so do the kube-proxies, which share their watches.
+(kubectl, the observer) use any running server, and so do the kube-proxies, which share their watches. All clients leave
+a server that fails its health checks, provided that another one passes them.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from functools import partial
 from typing import Any
 
 from kubesim.api.connection import ApiConnection, Login
-from kubesim.api.errors import TransportError
+from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.session import Session
 from kubesim.api.wire import ClientCertificate, Request, Response, Transport, WatchStream
 from kubesim.apiserver import ApiServer
@@ -23,12 +24,15 @@ from kubesim.client.gate import Gate
 from kubesim.client.in_process import InProcessTransport
 from kubesim.client.loop_detector import LoopDetector
 from kubesim.client.throttle import RateLimit, ThrottledTransport
+from kubesim.cluster.health_checks import HealthCheck
 from kubesim.etcd.balancer import Balancer, Etcd
+from kubesim.etcd.errors import EtcdError
 from kubesim.sim import Host, Process, Simulation
 
 APISERVER = "apiserver"
 LOAD_BALANCER = "load-balancer"
 FIRST_ADDRESS = 220  # 192.168.49.220: above the addresses of nodes and etcd members.
+RESTART_SECONDS = 10.0  # The kubelet's first back-off for a container that has exited.
 ANY_THAT_RUNS = ("kubectl", "observer", "kube-proxy", "network-policy")
 
 MakeServer = Callable[[Simulation, Etcd, str], ApiServer]  # Takes a host, an etcd client and a name.
@@ -39,13 +43,23 @@ class ApiServerEndpoint:
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self.server: ApiServer | None = None
+        self.server: ApiServer | None = None  # The latest instance. Its caches can be inspected after it has stopped.
+        self.is_listening = False
+
+    def latest(self) -> ApiServer:
+        """The latest instance, running or not. Raises TransportError before the first has started."""
+        if self.server is None:
+            raise self._refusal()
+        return self.server
 
     def running(self) -> ApiServer:
-        """The running server. Raises TransportError until it has connected to etcd."""
-        if self.server is None:
-            raise TransportError(f"dial {self.name}: connect: connection refused", definite=True)
-        return self.server
+        """The running server. Raises TransportError until it has connected to etcd, and after it has stopped."""
+        if not self.is_listening:
+            raise self._refusal()
+        return self.latest()
+
+    def _refusal(self) -> TransportError:
+        return TransportError(f"dial {self.name}: connect: connection refused", definite=True)
 
     def handle(self, request: Request) -> Coroutine[Any, Any, Response]:
         """Forwards a request."""
@@ -72,6 +86,7 @@ class ApiServers(ApiServerEndpoint):
             [ApiServerEndpoint(f"{APISERVER}/{APISERVER}-{number}") for number in range(count)] if count > 1 else []
         )
         self._balanced: dict[str, BalancedTransport] = {}  # By process: all its clients share a connection.
+        self._unready: set[str] = set()  # The running servers that fail their health checks.
         self.processes: list[Process] = []
         self.on_selected: list[Callable[[ApiServer], None]] = []  # Called when `server` changes.
         self.on_none_running: list[Callable[[], None]] = []  # Called when the last server stops.
@@ -93,7 +108,7 @@ class ApiServers(ApiServerEndpoint):
         """The HTTP-level interface that kubectl uses."""
         from kubesim.apiserver.http.local import LocalConnection  # A plain run needs none.
 
-        return LocalConnection(self._sim, self.running, transport, credential, login)
+        return LocalConnection(self._sim, self.latest, transport, credential, login)
 
     def _connect_from(self, source: str) -> Transport:
         sim = self._sim
@@ -104,7 +119,7 @@ class ApiServers(ApiServerEndpoint):
             transports = {
                 each.name: InProcessTransport(sim, each, source=source, target=each.name) for each in self._endpoints
             }
-            self._balanced[source] = BalancedTransport(sim, source, transports, gate)
+            self._balanced[source] = BalancedTransport(sim, source, transports, gate, self._unready)
         return self._balanced[source]
 
     def install(self, control_plane: Host, etcd: Etcd, make: MakeServer) -> None:
@@ -122,13 +137,17 @@ class ApiServers(ApiServerEndpoint):
 
     async def _run(self, endpoint: ApiServerEndpoint, make: Callable[[str], ApiServer]) -> None:
         """The main function of one API server process, from its start until it stops."""
-        server = make(endpoint.name)
-        await server.start()
+        server = await _start_server(partial(make, endpoint.name))
         endpoint.server = server
+        endpoint.is_listening = True
         self._select_server()
         try:
+            if endpoint is not self:
+                await HealthCheck(self._sim.network, self.name, server, partial(self._set_ready, server.name)).run()
             await asyncio.get_running_loop().create_future()
         finally:
+            endpoint.is_listening = False
+            self._unready.discard(endpoint.name)
             if endpoint is not self:
                 endpoint.server = None
                 self._select_server()
@@ -136,21 +155,54 @@ class ApiServers(ApiServerEndpoint):
                 self._notify_none_running()
             await server.stop()
 
+    def _set_ready(self, name: str, is_ready: bool) -> None:
+        """Handles the result of a health check."""
+        was_ready = name not in self._unready
+        if is_ready:
+            self._unready.discard(name)
+        else:
+            self._unready.add(name)
+        for transport in self._balanced.values():
+            transport.leave_unready_server()
+        if is_ready != was_ready:
+            self._select_server()
+
     def _select_server(self) -> None:
         """Selects the server for the clients that are not connected to a particular one."""
         if self._endpoints:
             running = self.servers()
+            self.is_listening = bool(running)
             if not running:
                 self._sim.network.take_down(self.name)
                 self._notify_none_running()
                 return
             self._sim.network.bring_up(self.name)
-            if self.server is running[0]:
+            usable = [server for server in running if server.name not in self._unready] or running
+            for server in running:
+                if server not in usable:
+                    server.terminate_watches()
+            if self.server is usable[0]:
                 return
-            self.server = running[0]
+            self.server = usable[0]
         for callback in self.on_selected:
             callback(self.running())
 
     def _notify_none_running(self) -> None:
         for callback in self.on_none_running:
             callback()
+
+
+async def _start_server(make: Callable[[], ApiServer]) -> ApiServer:
+    """Starts an API server. One that loses etcd during its start exits, and is restarted."""
+    while True:
+        server = make()
+        try:
+            await server.start()
+        except (ApiError, EtcdError):
+            await server.stop()
+            await asyncio.sleep(RESTART_SECONDS)
+        except asyncio.CancelledError:
+            await server.stop()
+            raise
+        else:
+            return server

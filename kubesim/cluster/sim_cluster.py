@@ -401,7 +401,7 @@ class SimCluster(ClusterReader):
 
     def _check_policy(self, policy: Object) -> list[Object]:
         """Type-checks the CEL expressions of an admission policy, for the policy status controller."""
-        server = self._apiservers.running()
+        server = self._apiservers.latest()
         return PolicyTypeChecker(server.schema, server.catalogue).warnings(policy)
 
     def _build_control_plane(self, without: Sequence[str]) -> None:

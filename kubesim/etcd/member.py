@@ -1,9 +1,9 @@
 """One etcd member: the MVCC store, its leases and its watches, behind the simulated network.
 
 While the network has no faults, a request is a plain method call: nothing is encoded and nothing suspends. Otherwise
-each request and response travels between `source` and the member. If either is lost, the client gets
-RequestTimedOutError after REQUEST_TIMEOUT_SECONDS. A watch retransmits like a TCP connection, so faults delay its
-events but never lose them.
+each request and response travels between `source` and the member. Lost messages are retransmitted, as on a TCP
+connection, so faults delay the events of a watch but never lose them. A request without a response fails with
+RequestTimedOutError after REQUEST_TIMEOUT_SECONDS.
 
 With a `Storage`, every write is in the WAL before its response and its watch events are sent. Without one, the member
 keeps its data only in memory, which is enough for a simulated run.
@@ -43,7 +43,6 @@ from kubesim.etcd.messages import (
 from kubesim.etcd.state_machine import StateMachine
 from kubesim.etcd.watch import WatchableStore, Watcher
 from kubesim.sim import Handover, Simulation
-from kubesim.sim.network import lost
 
 if TYPE_CHECKING:  # Only a served cluster uses files.
     from kubesim.etcd.storage import Storage
@@ -101,58 +100,62 @@ class Member(EtcdClient):
         """Reads a key or a range of keys."""
         if self._network.is_free:
             return self.store.range(request)
-        return await self._round_trip(self._range(request))
+        return await self.round_trip(self.serve_range(request))
 
     async def put(self, request: PutRequest) -> PutResponse:
         """Writes one key."""
         if self._network.is_free and self._writes_directly:
             return self.store.put(request)
-        response: PutResponse = await self._round_trip(self._commit(request))
+        response: PutResponse = await self.round_trip(self.serve_write(request))
         return response
 
     async def delete_range(self, request: DeleteRangeRequest) -> DeleteRangeResponse:
         """Deletes a key or a range of keys."""
         if self._network.is_free and self._writes_directly:
             return self.store.delete_range(request)
-        response: DeleteRangeResponse = await self._round_trip(self._commit(request))
+        response: DeleteRangeResponse = await self.round_trip(self.serve_write(request))
         return response
 
     async def txn(self, request: TxnRequest) -> TxnResponse:
         """Runs a transaction atomically."""
         if self._network.is_free and self._writes_directly:
             return self.store.txn(request)
-        response: TxnResponse = await self._round_trip(self._commit(request))
+        response: TxnResponse = await self.round_trip(self.serve_write(request))
         return response
 
     async def compact(self, revision: int) -> None:
         """Discards all values that were overwritten at or before `revision`."""
-        await self._round_trip(self._commit(CompactionRequest(revision)))
+        await self.round_trip(self.serve_write(CompactionRequest(revision)))
 
     def watch(self, request: WatchRequest) -> MemberWatch:
         """Starts a watch immediately. Only its events travel over the network."""
-        watch = MemberWatch(self, self._watchable, request)
+        return self.serve_watch(request, self._source)
+
+    def serve_watch(self, request: WatchRequest, client: str) -> MemberWatch:
+        """Starts a watch whose events go to the endpoint `client`."""
+        watch = MemberWatch(self, self._watchable, request, client)
         self._watches[watch] = None
         return watch
 
     async def lease_grant(self, ttl_seconds: int, lease_id: int = 0) -> int:
         """Creates a lease and returns its ID."""
-        return await self._round_trip(self._grant(ttl_seconds, lease_id))
+        return await self.round_trip(self.serve_grant(ttl_seconds, lease_id))
 
     async def lease_revoke(self, lease_id: int) -> None:
         """Revokes a lease and deletes its keys."""
-        await self._round_trip(self._commit(LeaseRevokeRequest(lease_id)))
+        await self.round_trip(self.serve_write(LeaseRevokeRequest(lease_id)))
 
     async def lease_keep_alive(self, lease_id: int) -> int:
         """Renews a lease and returns its TTL in seconds."""
-        return await self._round_trip(self._keep_alive(lease_id))
+        return await self.round_trip(self.serve_keep_alive(lease_id))
 
     async def lease_time_to_live(self, lease_id: int, *, keys: bool = False) -> LeaseTimeToLiveResponse:
         """Returns the remaining TTL of a lease."""
-        return await self._round_trip(self._time_to_live(lease_id, keys))
+        return await self.round_trip(self.serve_time_to_live(lease_id, keys))
 
     async def change_auth(self, state: AuthState) -> None:
         """Replaces all users, roles and permissions. Raises AuthChangedError after a concurrent change."""
-        await self._round_trip(self._commit(AuthRequest(state)))
+        await self.round_trip(self.serve_write(AuthRequest(state)))
 
     def close(self) -> None:
         """Cancels all watches and stops the lease timers. The store remains readable."""
@@ -170,18 +173,22 @@ class Member(EtcdClient):
         if self._committer is not None:
             await self._committer.stop()
 
-    async def deliver_response(self) -> None:
-        """Waits until a watch response has reached `source`, retransmitting it as often as necessary."""
-        while True:
-            if await self._network.cross(self.name, self._source) or self.is_crashed:
-                return
+    async def transmit(self, source: str, target: str) -> bool:
+        """Sends a message from or to this member until it arrives. Returns False if it or the sender crashes."""
+        while not self.is_crashed:
+            if await self._network.cross(source, target):
+                return True
+            if source != self.name and self._network.is_down(source):
+                break  # An API server handles a request in the task of its client, which outlives it.
             await asyncio.sleep(RESEND_SECONDS)
+        return False
 
     def remove_watch(self, watch: MemberWatch) -> None:
         """Unregisters a watch that has ended."""
         self._watches.pop(watch, None)
 
-    async def _commit(self, request: WriteRequest) -> Any:
+    async def serve_write(self, request: WriteRequest) -> Any:
+        """Persists and applies a write that has reached the member."""
         if self._committer is None:
             return self.machine.apply(request)
         return await self._committer.commit(request)
@@ -205,18 +212,22 @@ class Member(EtcdClient):
         for watch in woken:
             watch.wake()
 
-    async def _range(self, request: RangeRequest) -> RangeResponse:
+    async def serve_range(self, request: RangeRequest) -> RangeResponse:
+        """Handles a read that has reached the member."""
         return self.store.range(request)
 
-    async def _grant(self, ttl_seconds: int, lease_id: int) -> int:
+    async def serve_grant(self, ttl_seconds: int, lease_id: int) -> int:
+        """Creates a lease, under a free ID if `lease_id` is 0."""
         request = LeaseGrantRequest(ttl_seconds, lease_id or self.machine.lessor.free_id())
-        granted: int = await self._commit(request)
+        granted: int = await self.serve_write(request)
         return granted
 
-    async def _keep_alive(self, lease_id: int) -> int:
+    async def serve_keep_alive(self, lease_id: int) -> int:
+        """Restarts the timer of a lease."""
         return self.machine.lessor.keep_alive(lease_id)
 
-    async def _time_to_live(self, lease_id: int, keys: bool) -> LeaseTimeToLiveResponse:
+    async def serve_time_to_live(self, lease_id: int, keys: bool) -> LeaseTimeToLiveResponse:
+        """Reads the timer of a lease."""
         return self.machine.lessor.time_to_live(lease_id, keys=keys)
 
     def _expire(self, lease_id: int) -> None:
@@ -225,31 +236,38 @@ class Member(EtcdClient):
         else:
             self._committer.expire(lease_id)
 
-    async def _round_trip(self, work: Coroutine[Any, Any, Result]) -> Result:
-        """Sends a request over the network, runs `work` on the member and sends the response back."""
+    async def round_trip(self, work: Coroutine[Any, Any, Result], client: str = "") -> Result:
+        """Sends a request from `client` (by default `source`), runs `work` on the member and returns the response."""
         network = self._network
-        if network.is_open(self._source, self.name) and network.is_open(self.name, self._source):
+        client = client or self._source
+        if network.is_open(client, self.name) and network.is_open(self.name, client):
             return await work
         try:
             async with asyncio.timeout(REQUEST_TIMEOUT_SECONDS):
-                if not await self._network.cross(self._source, self.name):
-                    await lost()
+                await self._send(client, self.name)
                 try:
-                    return await work
-                finally:
-                    if not await self._network.cross(self.name, self._source):
-                        await lost()
+                    response = await work
+                except EtcdError:
+                    await self._send(self.name, client)
+                    raise
+                await self._send(self.name, client)
+                return response
         except TimeoutError:
             raise RequestTimedOutError from None
         finally:
             work.close()  # Avoids the "never awaited" warning if the request was lost.
 
+    async def _send(self, source: str, target: str) -> None:
+        if not await self.transmit(source, target):
+            raise RequestTimedOutError
+
 
 class MemberWatch(Watch):
     """The client's end of a watch. Only one task may read it at a time."""
 
-    def __init__(self, member: Member, watchable: WatchableStore, request: WatchRequest) -> None:
+    def __init__(self, member: Member, watchable: WatchableStore, request: WatchRequest, client: str = "") -> None:
         self._member = member
+        self._client = client or member._source
         self._watchable = watchable
         self._waiting: asyncio.Future[None] | None = None
         self._handover: Handover | None = None
@@ -295,7 +313,7 @@ class MemberWatch(Watch):
                 self._waiting = None
         if not self._network.is_free:
             self._in_flight = response
-            await self._member.deliver_response()
+            await self._member.transmit(self._member.name, self._client)
         self._in_flight = None
         if response.canceled:
             self._end()

@@ -38,6 +38,7 @@ READ_RETRY_SECONDS = 0.5  # A ReadIndex request is sent again after this long wi
 RETRY_SECONDS = 1.0
 ENTRIES_KEPT = 5000  # --snapshot-catchup-entries
 TIMEOUTS_WITHOUT_LEADER_MAX = 3
+EXTERNAL_CLIENT = "etcdctl"  # The endpoint of the clients that use a member directly, without a `Balancer`.
 
 
 class Proposal(NamedTuple):
@@ -102,7 +103,7 @@ class Replica(Member):
         disk: ReplicaDisk,
         peers: Peers,
     ) -> None:
-        super().__init__(sim, name)
+        super().__init__(sim, name, source=EXTERNAL_CLIENT)
         self._peers = peers
         self._committed: deque[Entry] = deque()  # Committed but not yet applied.
         self._writes_directly = False
@@ -259,9 +260,10 @@ class Replica(Member):
 
     async def range(self, request: RangeRequest) -> RangeResponse:
         """Reads a key or a range of keys."""
-        return await self._round_trip(self._range(request))
+        return await self.round_trip(self.serve_range(request))
 
-    async def _commit(self, request: WriteRequest) -> Any:
+    async def serve_write(self, request: WriteRequest) -> Any:
+        """Proposes a write, and waits until this member has applied it."""
         if self._peers.is_full or (self._peers.has_alarm and needs_space(request)):
             raise NoSpaceError
         name = self._peers.name_of(self.raft.id)
@@ -274,13 +276,15 @@ class Replica(Member):
         self._peers.on_write(name, request, "done")
         return response
 
-    async def _range(self, request: RangeRequest) -> RangeResponse:
+    async def serve_range(self, request: RangeRequest) -> RangeResponse:
+        """Handles a read. Unless it is serializable, the member first catches up with the leader."""
         if not request.serializable:
             await self._submit(self.raft.read_index, idempotent=True)
         return self.store.range(request)
 
-    async def _keep_alive(self, lease_id: int) -> int:
-        ttl_seconds: int = await self._commit(LeaseKeepAliveRequest(lease_id))
+    async def serve_keep_alive(self, lease_id: int) -> int:
+        """Restarts the timer of a lease on every member."""
+        ttl_seconds: int = await self.serve_write(LeaseKeepAliveRequest(lease_id))
         return ttl_seconds
 
     def _expire(self, lease_id: int) -> None:
@@ -291,7 +295,7 @@ class Replica(Member):
         while lease_id in self.store.leases:
             if self.is_leader:
                 with suppress(LeaseNotFoundError, RequestTimedOutError):
-                    await self._commit(LeaseRevokeRequest(lease_id))
+                    await self.serve_write(LeaseRevokeRequest(lease_id))
             await asyncio.sleep(RETRY_SECONDS)
 
     async def _submit(self, submit: Callable[[int], None], *, idempotent: bool = False) -> Any:

@@ -56,6 +56,10 @@ class Link(msgspec.Struct):
         """Whether the link has no fault rules."""
         return not (self.latency_seconds or self.partitioned or self.loss or self.held or self.lag_seconds)
 
+    def is_cut(self) -> bool:
+        """Whether no message gets through."""
+        return self.partitioned or self.held is not None or self.loss >= 1
+
 
 class Endpoint(msgspec.Struct):
     """A reachable endpoint: its host and its request handler."""
@@ -154,10 +158,17 @@ class Network(msgspec.Struct):
     def is_cut(self, source: str, target: str) -> bool:
         """Whether a message sent now would not arrive for as long as the rules stay as they are."""
         return not self.is_free and (
-            self.is_down(source)
-            or self.is_down(target)
-            or any(link.partitioned or link.held for link in self._rules(source, target))
+            self.is_down(source) or self.is_down(target) or any(link.is_cut() for link in self._rules(source, target))
         )
+
+    def connects(self, one: str, other: str) -> bool:
+        """Whether messages can arrive in both directions, as a TCP connection requires."""
+        return not (self.is_cut(one, other) or self.is_cut(other, one))
+
+    def is_degraded(self, one: str, other: str) -> bool:
+        """Whether a rule loses, holds or delays the requests or responses between two endpoints."""
+        links = self._rules(one, other) + self._rules(other, one)
+        return any(link.is_cut() or link.loss or link.latency_seconds for link in links)
 
     def is_down(self, name: str) -> bool:
         """Whether an endpoint or its host is down."""
@@ -172,7 +183,7 @@ class Network(msgspec.Struct):
             and endpoint is not None
             and endpoint.host not in self._down
             and not self.is_down(source)
-            and not any(link.partitioned or link.held for link in self._rules(source, target))
+            and not any(link.is_cut() for link in self._rules(source, target))
         )
 
     async def cross(self, source: str, target: str) -> bool:

@@ -10,6 +10,7 @@ Upstream: Watch in k8s.io/apiserver/pkg/storage/cacher, which returns 410 as soo
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
 from typing import overload
 
@@ -30,8 +31,10 @@ from kubesim.apiserver.registry.get import (
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.selection import SelectionPredicate
 from kubesim.apiserver.storage import at_revision, decode
+from kubesim.apiserver.watch_cache import requesting_progress
 from kubesim.apiserver.watcher import Change, Watcher
 from kubesim.etcd.client import EtcdClient
+from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.messages import Event, EventType, WatchRequest, prefix_end
 
 INITIAL_EVENTS_END = {"k8s.io/initial-events-end": "true"}
@@ -76,6 +79,9 @@ async def watch(registry: Registry, context: RequestContext, etcd: EtcdClient) -
                 watcher.prepend_events(_initial_events(registry, selection, options))
     except ApiError as error:
         watcher.end(error)
+    except (EtcdError, asyncio.CancelledError):
+        watcher.end()
+        raise
     if options.timeout_seconds is not None:
         context.sim.loop.call_later(options.timeout_seconds, watcher.end)
     return watcher
@@ -156,16 +162,17 @@ async def _read_history(registry: Registry, version: int, until: int, etcd: Etcd
     """Reads the changes in (version, until] from etcd. Raises ExpiredError if they have been compacted."""
     prefix = registry.storage.prefix_bytes
     etcd_watch = etcd.watch(WatchRequest(prefix, prefix_end(prefix), start_revision=version + 1, prev_kv=True))
-    etcd_watch.request_progress()  # There may be no event at `until`, so ask etcd to report when it has caught up.
     changes: list[Change] = []
     reached = version
     try:
-        while reached < until:
-            response = await etcd_watch.next()
-            if response.compact_revision or response.canceled:
-                raise ExpiredError(f"too old resource version: {version} ({response.compact_revision})")
-            changes += [_to_change(event) for event in response.events if event.kv.mod_revision <= until]
-            reached = response.events[-1].kv.mod_revision if response.events else response.revision
+        # There may be no event at `until`, so ask etcd to report when it has caught up.
+        with requesting_progress(etcd_watch.request_progress):
+            while reached < until:
+                response = await etcd_watch.next()
+                if response.compact_revision or response.canceled:
+                    raise ExpiredError(f"too old resource version: {version} ({response.compact_revision})")
+                changes += [_to_change(event) for event in response.events if event.kv.mod_revision <= until]
+                reached = response.events[-1].kv.mod_revision if response.events else response.revision
     finally:
         etcd_watch.cancel()
     return changes

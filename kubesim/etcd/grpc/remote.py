@@ -145,7 +145,7 @@ class RemoteMember(Member):
         timeout_seconds = REQUEST_TIMEOUT_SECONDS * self._loop.speed  # Scaled, so that it lasts real seconds.
         try:
             async with asyncio.timeout(timeout_seconds):
-                response = await self._round_trip(send(client))
+                response = await self.round_trip(send(client))
         except (TimeoutError, EtcdError) as error:
             if isinstance(error, EtcdError) and error.code != RequestTimedOutError.code:
                 raise

@@ -41,7 +41,7 @@ def reads_alone(monkeypatch: pytest.MonkeyPatch) -> None:
     async def range_alone(self, request):
         return self.store.range(request)
 
-    monkeypatch.setattr(Replica, "_range", range_alone)
+    monkeypatch.setattr(Replica, "serve_range", range_alone)
 
 
 def skips_one(monkeypatch: pytest.MonkeyPatch) -> None:
