@@ -7,6 +7,7 @@
 * `always`, `never`, `eventually`, `until` and `leads_to` assert conditions over time.
 * `install_application`, `service_answers`, `stays_available` and `survives` test an application's availability.
 * `checked_cluster` is a cluster whose invariants are checked, for any test framework.
+* `ClusterMachine` is the base class of Hypothesis state machines over a cluster.
 * `kubesim.testing.plugin` has the pytest fixtures `cluster` and `sim`, which need no import.
 * `kubesim.testing.strategies` generates nodes, Pods, Deployments, faults and disruptions with Hypothesis.
 
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
     from kubesim.testing.fault_search.simulated import simulate
     from kubesim.testing.hosting.executables import executable
     from kubesim.testing.hosting.programs import kopf_operator, program
+    from kubesim.testing.machine import ClusterMachine
 
 _find = by_need(
     __name__,
@@ -41,10 +43,12 @@ _find = by_need(
         "fault_search.simulated": "simulate",
         "hosting.executables": "executable",
         "hosting.programs": "kopf_operator program",
+        "machine": "ClusterMachine",
     },
 )
 
 __all__ = [
+    "ClusterMachine",
     "always",
     "checked_cluster",
     "crd",

@@ -1,7 +1,7 @@
 """Conditions over time: `always`, `never`, `eventually`, `until` and `leads_to`.
 
 Each takes a function of the cluster, which is evaluated at the end of every instant in which something changed. Use
-them with the `cluster` fixture or under `simulate`. `what` describes the condition in the failure message.
+them with the `cluster` fixture, in a `ClusterMachine` or under `simulate`. `what` names the condition in a failure.
 
 A test does not pass while a condition is undecided: it waits for an effect that is due, and fails if an `await` is
 missing. Under `simulate`, conditions end when the cluster has settled after the test's body, before any cleanup.
@@ -28,6 +28,8 @@ Arguments = ParamSpec("Arguments")
 Check = Coroutine[Any, Any, None]
 Holds = Callable[[SimCluster], object]
 PRESENT: ContextVar[SimCluster] = ContextVar("kubesim_present_cluster")
+# Returns the cluster of a state machine, which starts on first use.
+START_CLUSTER: ContextVar[Callable[[], SimCluster]] = ContextVar("kubesim_start_cluster")
 SCOPE: ContextVar[ConditionScope] = ContextVar("kubesim_condition_scope")
 
 
@@ -234,7 +236,8 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
 
 def present() -> SimCluster:
     """The cluster of the current test."""
-    cluster = PRESENT.get(None)
+    start = START_CLUSTER.get(None)
+    cluster = PRESENT.get(None) if start is None else start()
     if cluster is None:
         raise LookupError("there is no cluster here: use the `cluster` fixture, or decorate the test with `simulate`")
     return cluster

@@ -5,6 +5,8 @@ from __future__ import annotations
 import sys
 import traceback
 
+BROKEN_INVARIANTS = "broken invariants:"
+
 
 class BrokenInvariantError(AssertionError):
     """An invariant of the cluster or the operator was violated."""
@@ -15,6 +17,10 @@ class MistakeError(AssertionError):
 
     def __str__(self) -> str:
         return f"test setup error: {self.args[0]}"
+
+
+class UnknownOptionError(MistakeError, TypeError):
+    """A test passes an argument that its cluster does not have."""
 
 
 class SimulatorError(Exception):
@@ -45,6 +51,14 @@ class PanicError(ExitError):
         super().__init__(status)
         self.message = message
         self.location = location
+
+
+def is_finding(error: BaseException) -> bool:
+    """Whether an error fails a property, unlike a mistake in the test, a skip or an example that was discarded."""
+    kind = type(error)
+    if isinstance(error, MistakeError) or kind.__module__.startswith(("hypothesis.", "unittest.")):
+        return False
+    return isinstance(error, Exception) or kind.__name__ == "Failed"  # That of `pytest.fail`.
 
 
 def is_internal(error: BaseException) -> bool:

@@ -2,42 +2,101 @@
 
 from __future__ import annotations
 
-import asyncio
 import inspect
 import sys
 from collections.abc import Awaitable, Iterable, Mapping
-from hashlib import shake_256
-from typing import Any, ClassVar
+from contextlib import closing
+from functools import wraps
+from typing import Any, ClassVar, TypeVar
 
-from hypothesis.stateful import RuleBasedStateMachine, get_state_machine_test, invariant
+from hypothesis.stateful import RuleBasedStateMachine
 
-from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.kubectl import KubectlError
-from kubesim.testing.errors import BrokenInvariantError
-from kubesim.testing.sweep_runs import swept
+from kubesim.kubectl.command import unknown
+from kubesim.sim import Faults
+from kubesim.testing.conditions import START_CLUSTER
+from kubesim.testing.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.machine_commands import run_command, succeeds
+from kubesim.testing.machine_seeds import SEEDED_RUN, run_seed
+from kubesim.testing.sweep_runs import is_sweep_worker, swept
 from kubesim.testing.world import World
 
-COMMAND_SECONDS_MAX = 100
-RANDOM_BYTES = 65536
+Result = TypeVar("Result")
+
+# After each action. Invariants then see its effects, and a scenario can repeat the order of all events.
+ACTION_SECONDS = 0.001
+FAULT_VERBS = [name for name in vars(Faults) if not name.startswith("_") and name not in ("find", "targets")]
 
 
 class ClusterMachine(RuleBasedStateMachine):
-    """A Hypothesis state machine with a new cluster for each run. Subclass it, and add rules and invariants."""
+    """A Hypothesis state machine with a new cluster for each run. Subclass it, and add rules and invariants.
+
+    The invariants of every cluster are checked too. Each command and each fault takes at least a virtual millisecond.
+
+    Attributes:
+        options: The arguments of the cluster, as for `@pytest.mark.cluster`. Set it in your class.
+    """
 
     options: ClassVar[Mapping[str, Any]] = {}
-    _world: World | None = None
+
+    def __init_subclass__(cls) -> None:
+        """Makes `TestCase` execute one run for each seed of a sweep."""
+        super().__init_subclass__()
+        case: Any = cls.TestCase
+        search = case.runTest
+
+        @wraps(search)
+        def run_test(self: object) -> None:
+            if "seed" in swept():
+                cls.run_seeds(())
+            else:
+                search(self)
+
+        case.runTest = run_test
+
+    def __init__(self) -> None:
+        super().__init__()
+        steps = [*self.rules, *self.invariants, *self.setup_state().initializers]
+        for function in (self.finish, *(step.function for step in steps)):
+            if inspect.iscoroutinefunction(inspect.unwrap(function)):
+                advice = "call self.kubectl and self.wait, or pass a coroutine to self.cluster.run"
+                raise MistakeError(f"{function.__name__} cannot be async in a state machine; {advice}")
+        self._world: World | None = None
+        self._outer_error = sys.exception()
+        self._start_token = START_CLUSTER.set(lambda: self.cluster)
 
     @classmethod
-    def run_seed(cls, seed: int) -> None:
-        """Executes the one run that `seed` generates."""
-        test: Any = get_state_machine_test(cls)
-        test.hypothesis.fuzz_one_input(shake_256(str(seed).encode()).digest(RANDOM_BYTES))
+    def run_seeds(cls, seeds: Iterable[int], *, shrink: bool = True) -> None:
+        """Executes one random run of full length for each seed, and raises the first failure.
+
+        Args:
+            seeds: With the same version of Hypothesis, a seed always gives the same run. It is also the default seed of
+                the cluster. Under `kubesim sweep`, the sweep's seed replaces them.
+            shrink: Whether to shrink a failure and save the counterexample.
+        """
+        chosen = [swept()["seed"]] if "seed" in swept() else list(seeds)
+        if not chosen:
+            raise MistakeError("run_seeds needs at least one seed")
+        for seed in chosen:
+            run_seed(cls, seed, shrink=shrink and not is_sweep_worker())
+
+    @classmethod
+    def run_seed(cls, seed: int, *, shrink: bool = False) -> None:
+        """Executes the run of one `seed`, also in a sweep. With `shrink`, a failure is shrunk and saved."""
+        run_seed(cls, seed, shrink=shrink)
 
     def start(self, **options: Any) -> None:
-        """Boots the cluster with these arguments, which the class's `options` override."""
-        self._world = World({"seed": 0, **options, **self.options, **swept()})
+        """Chooses the cluster in an `@initialize` rule. The class's `options` override these."""
+        if self._world is not None:
+            raise MistakeError("the cluster has already started; call `start` once, before anything uses the cluster")
+        varied = swept()
+        seed = 0
+        if (seeded := SEEDED_RUN.get()) is not None:
+            seed = seeded.seed
+            varied.pop("seed", None)
+        self._world = World({"seed": seed, **options, **self.options, **varied})
+        _ = self._world.cluster
 
     @property
     def cluster(self) -> SimCluster:
@@ -48,15 +107,17 @@ class ClusterMachine(RuleBasedStateMachine):
         return self._world.cluster
 
     def kubectl(self, command: str) -> bool:
-        """Runs a kubectl command, and returns whether it succeeded."""
-        return self.cluster.run(succeeds(self.cluster.kubectl.run(command)))
+        """Runs a kubectl `command`, and returns whether it succeeded within 100 s. A mistyped one fails the test."""
+        return self._act(run_command(self.cluster.kubectl, command))
 
     def apply(self, *manifests: Object) -> bool:
-        """Applies objects, and returns whether that succeeded."""
-        return self.cluster.run(succeeds(self.cluster.apply(*manifests)))
+        """Applies `manifests`, and returns whether that succeeded. An unknown kind or field fails the test."""
+        return self._act(succeeds(self.cluster.apply(*manifests), "apply"))
 
     def fault(self, verb: str, *arguments: object, **named: object) -> None:
-        """Calls a method of `cluster.faults`, as in `self.fault("partition", "node-1", "control-plane")`."""
+        """Calls the method `verb` of `cluster.faults`, as in `self.fault("partition", "node-1", "control-plane")`."""
+        if verb not in FAULT_VERBS:
+            raise MistakeError(f"{unknown(f'fault {verb!r}', verb, FAULT_VERBS)} (there are {', '.join(FAULT_VERBS)})")
         method = getattr(self.cluster.faults, verb)
 
         async def inject() -> None:
@@ -64,7 +125,7 @@ class ClusterMachine(RuleBasedStateMachine):
             if inspect.isawaitable(result):
                 await result
 
-        self.cluster.run(inject())
+        self._act(inject())
 
     def wait(self, seconds: float) -> None:
         """Runs the cluster for `seconds` of virtual time."""
@@ -72,35 +133,49 @@ class ClusterMachine(RuleBasedStateMachine):
 
     def require(self, name: str, problems: Iterable[str]) -> None:
         """Fails the run if there are `problems` with the property `name`."""
-        if found := list(problems):
+        if isinstance(problems, bool | str):
+            raise MistakeError("`require` takes a list of problems, which is empty if the property holds")
+        if found := list(map(str, problems)):
             raise BrokenInvariantError("\n".join([name, *found]))
 
     def finish(self) -> None:
-        """Called after the last step of a run that has not failed."""
+        """Override it to check what must hold in the end. It is called after the last step, unless the run failed."""
 
-    @invariant()
-    def cluster_invariants_hold(self) -> None:
-        """Checks the invariants of every cluster."""
+    def check_invariants(self, *arguments: Any, **named: Any) -> None:
+        """Hypothesis calls this after each step."""
         if self._world is not None:
             self._world.check(settle=False)
+        super().check_invariants(*arguments, **named)
 
     def teardown(self) -> None:
-        """Finishes the run, and stops the cluster."""
+        """Hypothesis calls this after each run. An override must call it, because it stops the cluster."""
+        error = sys.exception()
+        try:
+            if error is self._outer_error:
+                error = None
+                self.finish()
+                if self._world is not None:
+                    self._world.check()
+        except BaseException as raised:
+            error = raised
+            raise
+        finally:
+            self._close(error)
+
+    def _close(self, error: BaseException | None) -> None:
+        START_CLUSTER.reset(self._start_token)
         if self._world is None:
             return
-        try:
-            if sys.exception() is None:
-                self.finish()
-                self._world.check()
-        finally:
-            self._world.close()
+        seeded = SEEDED_RUN.get()
+        is_reported = seeded is not None and not seeded.shrinks and not is_sweep_worker()
+        with closing(self._world):
+            if error is not None:
+                self._world.explain(error, machine=type(self), is_reported=is_reported)
 
+    def _act(self, action: Awaitable[Result]) -> Result:
+        async def act() -> Result:
+            result = await action
+            await self.cluster.run_for(ACTION_SECONDS)
+            return result
 
-async def succeeds(request: Awaitable[object]) -> bool:
-    """Whether the API server accepts a request in time."""
-    try:
-        async with asyncio.timeout(COMMAND_SECONDS_MAX):
-            await request
-    except (ApiError, KubectlError, TransportError, TimeoutError):
-        return False
-    return True
+        return self.cluster.run(act())

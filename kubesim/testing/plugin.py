@@ -43,7 +43,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     """Registers the `cluster` marker."""
-    config.addinivalue_line("markers", "cluster(**arguments): SimCluster arguments for the `cluster` fixture")
+    config.addinivalue_line(
+        "markers", "cluster(**arguments): `addons` and SimCluster arguments for the `cluster` fixture"
+    )
 
 
 @pytest.fixture
@@ -261,6 +263,9 @@ def world_per_example(item: pytest.Function) -> Iterator[None]:
             if inspect.iscoroutine(result):
                 world.run(result)
             world.check()
+        except BaseException as error:
+            world.explain(error, case=item.name.partition("[")[2])
+            raise
         finally:
             world.close()
 

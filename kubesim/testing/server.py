@@ -9,15 +9,17 @@ from __future__ import annotations
 import asyncio
 import os
 import threading
-from collections.abc import Coroutine
+from collections.abc import Coroutine, Sequence
 from concurrent.futures import Future
 from pathlib import Path
 from typing import Any, TypeVar
 
 from kubesim.cluster import SimCluster
+from kubesim.lessons.boot_addons import boot_addons
 from kubesim.serve.daemon.temporary_endpoint import served
 from kubesim.sim import SimLoop, run
 from kubesim.sim.clock import wall_now
+from kubesim.testing.clusters import check_options
 
 SPEED = 10.0
 
@@ -30,7 +32,9 @@ class Server:
     `speed` is the number of virtual seconds per real second. `options` are passed to SimCluster.
     """
 
-    def __init__(self, folder: Path, speed: float = SPEED, **options: Any) -> None:
+    def __init__(self, folder: Path, speed: float = SPEED, *, addons: Sequence[str] = (), **options: Any) -> None:
+        check_options(addons, options)
+        self._addons = addons
         self.kubeconfig = folder / "kubeconfig"
         self.environment = {**os.environ, "KUBECONFIG": str(self.kubeconfig)}
         self.cluster: SimCluster  # To be used on its loop only: see `run`.
@@ -71,6 +75,7 @@ class Server:
         loop = asyncio.get_running_loop()
         assert isinstance(loop, SimLoop), "sim.run makes one"
         async with SimCluster(**self._options) as self.cluster:
+            await boot_addons(self.cluster, self._addons)
             loop.pace(self._speed)
             async with served(self.cluster, self._folder, self.kubeconfig, "default"):
                 over = asyncio.Event()

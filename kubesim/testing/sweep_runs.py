@@ -69,6 +69,12 @@ def chunks_of(runs: Iterator[Planned]) -> Iterator[tuple[Planned, ...]]:
 # The seed and settings reach a test's cluster through the environment.
 
 SWEEP = "KUBESIM_SWEEP"  # SimCluster arguments as JSON, which override those of the test.
+SWEEP_WORKER = "KUBESIM_SWEEP_WORKER"  # Not set by the command that repeats one run.
+
+
+def is_sweep_worker() -> bool:
+    """Whether a sweep runs the test. It needs only the verdict, and no counterexample."""
+    return SWEEP_WORKER in os.environ
 
 
 def swept() -> dict[str, Any]:

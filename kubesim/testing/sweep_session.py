@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from typing import Any
 
 import pytest
 from _pytest.runner import runtestprotocol
 
-from kubesim.testing.sweep_runs import SWEEP, Outcome, Planned, as_environment
+from kubesim.testing.sweep_runs import SWEEP, SWEEP_WORKER, Outcome, Planned, as_environment
 
 
 class Session:
@@ -27,18 +26,13 @@ class Session:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Function) -> bool:
         """Runs the test once for each planned run."""
-        before = os.environ.get(SWEEP)
-        try:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setenv(SWEEP_WORKER, "1")
             for planned in self._runs:
-                os.environ[SWEEP] = as_environment(planned.seed, planned.settings)
+                patch.setenv(SWEEP, as_environment(planned.seed, planned.settings))
                 item.user_properties.clear()
                 item._initrequest()  # New fixtures for every run.
                 self.outcomes.append(outcome_of(planned, runtestprotocol(item, log=False, nextitem=None)))
-        finally:
-            if before is None:
-                del os.environ[SWEEP]
-            else:
-                os.environ[SWEEP] = before
         return True
 
 

@@ -8,33 +8,38 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Coroutine
 from contextlib import ExitStack, suppress
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
-from kubesim.addons import Addons
 from kubesim.cluster import SimCluster
 from kubesim.sim import Simulation, collecting_rarely, resume, virtual_loop
 from kubesim.testing.clusters import Invariants, TestedCluster
 from kubesim.testing.conditions import PRESENT, SCOPE
+from kubesim.testing.counterexamples import record_if_final
+from kubesim.testing.errors import is_finding
 from kubesim.testing.story import Story
+
+if TYPE_CHECKING:
+    from kubesim.testing.counterexamples.saving import FinalRun
 
 Result = TypeVar("Result")
 
 
 class World:
-    """Creates a test's simulation or cluster on first use. `options` are passed to SimCluster."""
+    """Creates a test's simulation or cluster on first use. `options` are those of the `cluster` marker."""
 
     def __init__(self, options: dict[str, Any]) -> None:
         self._options = dict(options)
         self._settles = self._options.pop("settle", True)
-        self._addons = self._options.pop("addons", ())
+        self._permute_seed = self._options.pop("permute_seed", None)
         self._ending = ExitStack()
         self._ending.enter_context(collecting_rarely())
-        self._loop = virtual_loop(self._options.pop("permute_seed", None))
+        self._loop = virtual_loop(self._permute_seed)
         self._ending.enter_context(asyncio.Runner(loop_factory=lambda: self._loop))
         self._ending.callback(self._loop.restore_order)
-        self._cluster: SimCluster | None = None
+        self._cluster: TestedCluster | None = None
         self._invariants: Invariants | None = None
         self._story: Story | None = None
+        self._final_run: FinalRun | None = None
         self._sim: Simulation | None = None
 
     def run(self, work: Coroutine[Any, Any, Result]) -> Result:
@@ -77,6 +82,21 @@ class World:
             self.run(self._story.catch_up())
         return str(self._story)
 
+    def explain(
+        self, error: BaseException, *, machine: type | None = None, case: str = "", is_reported: bool = False
+    ) -> None:
+        """Adds the last events to the error of an example if it `is_reported`, or final. A final one is also saved."""
+        if self._invariants is None:
+            return
+        self._invariants.conditions.end()  # They must not replace the error.
+        if not is_finding(error):
+            return
+        if self._final_run is not None:
+            saved = self._final_run.save(error, machine=machine, case=case)  # First, because the story runs the loop.
+            error.add_note(f"\n{self.story()}\n\n{saved}\n")
+        elif is_reported:
+            error.add_note(self.story())
+
     def close(self) -> None:
         """Ends the cluster and everything else here."""
         with self._ending:
@@ -89,8 +109,9 @@ class World:
         self._invariants = Invariants(self._cluster)
         self._story = Story(self._cluster)
         await self._cluster.start()
-        for name in self._addons:
-            await Addons(self._cluster).enable(name)
+        self._final_run = record_if_final(self._cluster)
+        if self._final_run is not None:
+            self._final_run.is_permuted = self._permute_seed is not None
         return self._cluster
 
     async def _begin(self) -> Simulation:

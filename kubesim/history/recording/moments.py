@@ -144,7 +144,11 @@ def _faults(step: Record, faults: Row | list[Row]) -> Iterator[Record]:
         verb = next(key for key in fault if key not in FAULT_DETAILS)
         ends = [fault[verb]] if isinstance(fault[verb], str) else fault[verb]
         details = {key.replace("oneWay", "one_way"): fault[key] for key in FAULT_DETAILS if key in fault}
-        fields = {"verb": verb, **dict(zip(("name", "target"), ends, strict=False)), **details}
+        fields = {
+            "verb": verb.replace("lateEvents", "lag"),
+            **dict(zip(("name", "target"), ends, strict=False)),
+            **details,
+        }
         yield step._replace(event=FAULT, fields=fields)
 
 

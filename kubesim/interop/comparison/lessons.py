@@ -104,7 +104,9 @@ class LessonComparison:
         try:
             simulate_beside(self._lessons[name], real, simulated)
             report = compared((str(real),), (str(simulated),), self._rules)
-            if report.differences and report.differences == tuple(report.other_differences) and not self._rules.strict:
+            is_counterexample = self._lessons[name].scenario.spec.counterexample is not None
+            is_about_state = is_counterexample or report.differences == tuple(report.other_differences)
+            if report.differences and is_about_state and not self._rules.strict:
                 # The state can depend on the scheduler's random choice between equal nodes.
                 simulate_beside(self._lessons[name], real, simulated, SEEDS)
                 report = compared((str(real),), (str(simulated),), self._rules)

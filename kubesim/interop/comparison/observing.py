@@ -21,7 +21,8 @@ from kubesim.history.recording.scope import APPENDIX, with_appendix
 from kubesim.lessons.scenario.check import describe_count, parse_check
 from kubesim.lessons.scenario.expectations import TrackedExpectation, Verdict, allow_slack, track_expectations
 from kubesim.lessons.scenario.outline import Outline
-from kubesim.lessons.scenario.schema import Check, Timing
+from kubesim.lessons.scenario.schema import Check, Counterexample, Timing
+from kubesim.lessons.scenario.state_facts import differences, facts_of
 from kubesim.sim.clock import VIRTUAL_EPOCH, parse_timestamp
 
 ANCHOR_SECONDS = 1.0  # Lessons open a window this long before the step that it is about.
@@ -99,6 +100,15 @@ def observation_of(entry: TrackedExpectation, cause: Cause, rows: Sequence[Objec
     if entry.kind in ("always", "never"):
         return Observation(True)
     return Observation(True, at, cause.last_before(at))
+
+
+def observe_counterexample(rows: Sequence[Object], counterexample: Counterexample) -> Observation:
+    """Whether the run ends in the state of a counterexample."""
+    world: MutableWorld = {}
+    for row in rows:
+        apply_change(world, row)
+    found = differences(counterexample.state, facts_of(world))
+    return Observation(not found, seen=", and ".join(found))
 
 
 def moved(seconds: float, outline: Outline, rows: Sequence[Object]) -> float:

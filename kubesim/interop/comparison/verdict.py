@@ -20,11 +20,16 @@ from kubesim.history.compare.recorded_run import LESSON, RecordedRun
 from kubesim.history.compare.runs import Item, Report
 from kubesim.history.compare.settled_state import EXISTS, State, differing_facts
 from kubesim.interop.comparison.errors import ComparisonError
-from kubesim.interop.comparison.observing import observe_expectations, outputs_of_steps, states_before_steps
+from kubesim.interop.comparison.observing import (
+    observe_counterexample,
+    observe_expectations,
+    outputs_of_steps,
+    states_before_steps,
+)
 from kubesim.lessons.scenario import library, load_scenario
 from kubesim.lessons.scenario.expectations import track_expectations
 from kubesim.lessons.scenario.outline import Outline
-from kubesim.lessons.scenario.schema import Timing
+from kubesim.lessons.scenario.schema import Counterexample, Timing
 
 BEST_FIRST = get_args(RowStatus)
 
@@ -58,6 +63,8 @@ def judge_lesson(events: Report, rules: Rules) -> Report:
         best_row([compare_expectation(entry.index, entry.text, outline, *pair, rules) for pair in pairs])
         for entry in track_expectations(outline.expect, outline.until)
     )
+    if outline.counterexample is not None:
+        rows += (best_row([compare_counterexample(outline.counterexample, *pair) for pair in pairs]),)
     steps_run = min(len(side.outputs) for side in (*a, *b))
     rows += tuple(
         best_row([compare_output(step, *pair) for pair in pairs])
@@ -149,6 +156,18 @@ def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Sid
         durations = ours.at - ours.cause_at, theirs.at - theirs.cause_at
     status, remark = compare_durations(durations, timing, a, b, rules)
     return Row(text, ours, theirs, status, remark, step)
+
+
+def compare_counterexample(counterexample: Counterexample, a: Side, b: Side) -> Row:
+    """Compares whether two runs end in the state in which a property test failed."""
+    text = f'Reaches the state that breaks "{counterexample.property}"'
+    ours = observe_counterexample(a.run.rows, counterexample)
+    theirs = observe_counterexample(b.run.rows, counterexample)
+    unmet = "; ".join(f"on {side.name}, {seen.seen}" for side, seen in ((a, ours), (b, theirs)) if not seen.is_met)
+    step = len(a.run.steps) - 1
+    if not ours.is_met and not theirs.is_met:
+        return Row(text, ours, theirs, "not recorded", f"neither side reaches it: {unmet}", step)
+    return Row(text, ours, theirs, "differs" if unmet else "agrees", unmet, step)
 
 
 def compare_violations(row: Row, rules: Rules) -> Row:

@@ -16,8 +16,8 @@ from kubesim.api.meta import field
 from kubesim.api.quantity import milli, value
 from kubesim.api.stored import Object
 from kubesim.interop.realcluster.journal import node_before
+from kubesim.lessons.boot_addons import ADDONS_SECONDS
 from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.runner import ADDONS_SECONDS
 from kubesim.lessons.scenario.schema import NodeSpec, Spec
 from kubesim.presentation.picture.entries import total_requests
 from kubesim.runtime import HOLLOW_VERSION

@@ -37,6 +37,7 @@ from kubesim.lessons.scenario.schema import Step
 from kubesim.plurals import pluralize
 from kubesim.presentation.picture.entries import total_requests
 
+NOT_MARKED = "its author has not marked it replayable"
 LARGE_MILLI_CPU = 1000
 NODE_VERBS = ("cordon", "uncordon", "drain", "taint")
 LOOKING_VERBS = ("get", "describe", "wait", "diff")
@@ -306,12 +307,12 @@ def why_not_replayable(loaded: Loaded) -> str:
         "".join(impossible[:1]): impossible,
         "it needs specially configured nodes": isinstance(cluster.nodes, list) or cluster.kubelet,
         "it needs a custom scheduler configuration": cluster.scheduler_config,
-        f"it needs kubesim's addon {', '.join(cluster.addons)}": cluster.addons,
+        f"it needs kubesim's addon {', '.join(missing_addons(loaded))}": missing_addons(loaded),
         "it shows traffic, which is only generated in a simulation": spec.traffic
         or any(step.packet for step in spec.steps),
         "its Pods fill the simulated nodes, and it does not set `replay.freeCpu`": largest >= LARGE_MILLI_CPU,
     }
-    return next((reason for reason, holds in reasons.items() if holds), "its author has not marked it replayable")
+    return next((reason for reason, holds in reasons.items() if holds), NOT_MARKED)
 
 
 def warnings_of(loaded: Loaded, present: int) -> list[str]:
@@ -335,10 +336,16 @@ def warnings_of(loaded: Loaded, present: int) -> list[str]:
         found.append("the scenario's scheduler configuration is ignored")
     if spec.registries:
         found.append("the scenario's image registries are ignored")
-    provided = STORAGE_ADDONS if loaded.scenario.spec.replay.host_path_storage else ()
-    if addons := [name for name in spec.addons if name not in provided]:
+    if addons := missing_addons(loaded):
         found.append(f"no addons are installed for the replay; the scenario uses {', '.join(addons)}")
     return found
+
+
+def missing_addons(loaded: Loaded) -> list[str]:
+    """The scenario's addons that a real cluster does not replace."""
+    spec = loaded.scenario.spec
+    provided = STORAGE_ADDONS if spec.replay.host_path_storage else ()
+    return [name for name in spec.cluster.addons if name not in provided]
 
 
 def when_of(step: Step) -> str:

@@ -11,6 +11,7 @@ from kubesim.api.schema import Schema
 from kubesim.history.where import CheckError, Where
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.command import resource_named
+from kubesim.lessons.boot_addons import ADDONS_SECONDS
 from kubesim.lessons.exercise.files import check_of
 from kubesim.lessons.exercise.parts import Part, parse_parts, printed_text
 from kubesim.lessons.exercise.schema import ExerciseFile, ExerciseSpec, Unchanged
@@ -25,7 +26,6 @@ from kubesim.lessons.scenario.load import (
     written_out,
 )
 from kubesim.lessons.scenario.paths import problem_with
-from kubesim.lessons.scenario.runner import ADDONS_SECONDS
 from kubesim.lessons.scenario.schema import Check, Spec, Step
 
 PREPARE_SECONDS = 20  # For each command that prepares the cluster.

@@ -99,7 +99,7 @@ class TrackedExpectation(msgspec.Struct):
 
 
 class TrafficExpectation(msgspec.Struct):
-    """An expectation about how many requests succeeded or failed; decided at the end of the run."""
+    """An expectation about the results of requests, or about a counterexample; decided at the end of the run."""
 
     text: str
     limits: str

@@ -16,8 +16,8 @@ async def inject(cluster: SimCluster, fault: Fault) -> None:
     value: Any = getattr(fault, verb)
     if verb in ("crash", "restart", "pause", "resume", "corrupt", "wipe", "fill", "free"):
         getattr(faults, verb)(value)
-    elif verb == "skew":
-        faults.skew(value, fault.seconds)
+    elif verb in ("skew", "late_events"):
+        getattr(faults, verb)(value, fault.seconds)
     elif verb == "stop":
         await faults.stop(value)
     elif verb in ("partition", "hold"):

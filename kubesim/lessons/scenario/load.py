@@ -17,6 +17,7 @@ from typing import Any, NamedTuple, TypeVar
 
 import yaml
 from pydantic import ValidationError
+from pydantic.alias_generators import to_camel
 
 from kubesim.api.consent import TRUSTED, Consent, is_inside
 from kubesim.api.schema import Schema
@@ -249,7 +250,7 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Call
             yield partial(check_command, loaded, line, "steps", index, "kubectl", *own)
         if step.fault is not None:
             for name in step.fault.names:
-                yield partial(_check_target, loaded, index, step.fault.verbs[0], name)
+                yield partial(_check_target, loaded, index, to_camel(step.fault.verbs[0]), name)
         yield partial(_check_etcd, loaded, index, step)
         if step.when is not None:
             yield partial(check_check, loaded, schema, step.when, "spec", "steps", index, "when")

@@ -9,7 +9,7 @@ from pydantic import Field
 from kubesim.api.stored import Object
 from kubesim.lessons.scenario.load import Loaded
 from kubesim.lessons.scenario.model import Model
-from kubesim.lessons.scenario.schema import Expectation, Spec
+from kubesim.lessons.scenario.schema import Counterexample, Expectation, Spec
 from kubesim.lessons.scenario.traffic import describe_expectations
 from kubesim.plurals import pluralize
 
@@ -25,6 +25,7 @@ class Outline(Model):
     same_output: list[int] = Field(default=[])
     unchecked: list[tuple[str, str]] = Field(default=[])  # What a replay cannot check, and why.
     changes: list[str] = Field(default=[])  # As they were given to `--set`.
+    counterexample: Counterexample | None = None
 
     @classmethod
     def of(cls, loaded: Loaded) -> Self:
@@ -40,6 +41,7 @@ class Outline(Model):
             same_output=spec.replay.same_output,
             unchecked=unchecked_by_replay(spec),
             changes=list(loaded.variation.changes),
+            counterexample=spec.counterexample,
         )
 
     def as_object(self) -> Object:

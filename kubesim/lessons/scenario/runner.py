@@ -33,6 +33,7 @@ from kubesim.history.recording import ATTEMPT, Change, Lines, Observer, Recordin
 from kubesim.history.recording.moments import FAULT, follow
 from kubesim.history.recording.scope import APPENDIX
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError
+from kubesim.lessons.boot_addons import boot_addons
 from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
 from kubesim.lessons.scenario.faults import inject_in_step
@@ -53,7 +54,6 @@ LAST_EVENTS = 5
 COMMAND_SECONDS_MIN = 90  # Longer than the API server's request timeout.
 HEARTBEAT_RUN_SECONDS_MAX = 3600  # The recording of a longer run has only the gaps between heartbeats.
 NO_SEED = -1  # The seed of a run on a real cluster, whose randomness kubesim does not control.
-ADDONS_SECONDS = 30  # Addons start before the scenario's time begins.
 # As etcd's docs recommend: more revisions than can have been written since the snapshot.
 REVISIONS_BUMPED = 1_000_000_000
 
@@ -202,6 +202,14 @@ class StagedRun:
         ]
         self._schedule_judging()
         loads = self._loads()
+        end: Object = {"end": True}
+        counterexample = None
+        if self.scenario.spec.counterexample is not None:
+            from kubesim.lessons.scenario.counterexample import CounterexampleCheck  # Most scenarios have none.
+
+            end_ns = self.origin_ns + round(self.scenario.spec.until * 1e9)
+            counterexample = CounterexampleCheck(self.scenario.spec.counterexample, cluster.observer, end_ns)
+            looking_on.append(counterexample.close)
         try:
             async with Tasks("traffic") as tasks:
                 for load in loads:
@@ -212,6 +220,10 @@ class StagedRun:
             for entry in self.judged:
                 self._verdicts.report_at_end(entry, self.scenario.spec.expect[entry.index].check, self.now)
             self._count(loads)
+            if counterexample is not None:
+                verdict, end["stop"] = await counterexample.conclude(self.now)
+                self._counted.append(verdict)
+                self._verdicts.report_counterexample(verdict)
         finally:
             for look_away in looking_on:
                 look_away()
@@ -219,7 +231,7 @@ class StagedRun:
             self._recording.close()
         if self._writer is not None:
             self._write_appendix(self._writer)
-            self._writer.line(self._since(cluster.sim.clock.now_ns()), {"end": True})
+            self._writer.line(self._since(cluster.sim.clock.now_ns()), end)
         lines = self._lines_at_failure if self._lines_at_failure is not None else self._lines
         verdicts: list[TrackedExpectation | TrafficExpectation] = [*self.judged, *self._counted]
         result = RunResult(
@@ -337,7 +349,7 @@ class StagedRun:
         return f"{packet.from_} → {packet.to}: skipped on a real cluster"
 
     async def _command_within_run(self, number: int, step: Step, line: str) -> None:
-        """In a changed lesson, a command such as `drain` can wait forever. It is interrupted.
+        """In a changed lesson or counterexample, a command such as `drain` can wait forever. It is interrupted.
 
         That happens at the next step, or at the end of the run if the expectations decide the exit code.
         """
@@ -345,9 +357,11 @@ class StagedRun:
         spec = self.scenario.spec
         later = (each.at for each in spec.steps[number + 1 :] if each.at is not None and each.at > self.now)
         end = next(later, spec.until) if variation.may_differ else spec.until
-        limit = max(end - self.now, COMMAND_SECONDS_MIN)
+        limit = step.interrupt_after
+        if limit is None and (variation.is_changed_lesson or spec.counterexample is not None):
+            limit = max(end - self.now, COMMAND_SECONDS_MIN)
         try:
-            async with asyncio.timeout(limit if variation.is_changed_lesson else None) as timeout:
+            async with asyncio.timeout(limit) as timeout:
                 await self._command(number, step, line)
         except TimeoutError:
             if not timeout.expired():
@@ -372,7 +386,7 @@ class StagedRun:
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             self.stage.observer.flush()
             is_expected = step.refused and any(step.refused in text for text in (str(error), *printed))
-            if is_expected or self.loaded.variation.may_differ:
+            if is_expected or step.may_fail or self.loaded.variation.may_differ:
                 self.narrator.say("", REFUSED + str(error).replace(folder, ""), "output")
                 return
             how = f'was refused, but not with "{step.refused}"' if step.refused else "was refused"
@@ -521,7 +535,10 @@ class ScenarioRun(StagedRun):
 
     async def play(self) -> RunResult:
         """Runs all steps and returns the verdicts. The cluster must have booted."""
-        await self._enable_addons()
+        try:
+            await boot_addons(self.cluster, self.scenario.spec.cluster.addons)
+        except BadRequestError as error:
+            raise ScenarioError(f"{self.loaded.locate('spec', 'cluster', 'addons')}: {error}") from None
         return await super().play()
 
     def _write_appendix(self, writer: RecordingWriter) -> None:
@@ -562,21 +579,6 @@ class ScenarioRun(StagedRun):
         except ValueError as error:
             where = self.loaded.locate("spec", "steps", number, "packet")
             raise ScenarioError(f"{where}: steps.{number}.packet: {error}") from None
-
-    async def _enable_addons(self) -> None:
-        """Enables the scenario's addons before its time begins."""
-        names = self.scenario.spec.cluster.addons
-        if not names:
-            return
-        from kubesim.addons import Addons  # Most scenarios have none.
-
-        addons = Addons(self.cluster)
-        for name in names:
-            try:
-                await addons.enable(name)
-            except BadRequestError as error:
-                raise ScenarioError(f"{self.loaded.locate('spec', 'cluster', 'addons')}: {error}") from None
-        await self.cluster.run_for(ADDONS_SECONDS)
 
 
 @cache

@@ -10,7 +10,7 @@ import re
 from typing import Annotated, Any, Literal, Self
 
 from pydantic import BeforeValidator, Field, field_validator, model_validator
-from pydantic.alias_generators import to_snake
+from pydantic.alias_generators import to_camel, to_snake
 
 from kubesim.api.selectors import parse_label_selector
 from kubesim.flags.extra_config import ExtraConfig
@@ -176,6 +176,7 @@ class Fault(Model):
     pause: str | None = Field(None, description="Freeze it: it sends and receives nothing.")
     resume: str | None = Field(None, description="Unfreeze it; the queued messages are delivered.")
     skew: str | None = Field(None, description="Set a host's clock `seconds` ahead (negative: behind).")
+    late_events: str | None = Field(None, description="Delay its watch events by up to `seconds`; 0 ends that.")
     corrupt: str | None = Field(None, description="Corrupt an etcd member's disk, so that it cannot start again.")
     wipe: str | None = Field(None, description="Erase an etcd member's disk; it rejoins as a new member.")
     fill: str | None = Field(None, description="Fill an etcd member's database, which raises the NOSPACE alarm.")
@@ -187,14 +188,14 @@ class Fault(Model):
     slow: tuple[str, str] | None = Field(None, description="Delay messages by `latency`.")
     drop: tuple[str, str] | None = Field(None, description="Drop messages with `probability`.")
     one_way: bool = Field(False, description="Affect only messages from the first end to the second.")
-    seconds: float = Field(0, description="For `skew`.")
+    seconds: float = Field(0, description="For `skew` and `lateEvents`.")
     latency: Seconds = Field(0, description="For `slow`.")
     probability: float = Field(1, ge=0, le=1, description="For `drop`, from 0 to 1.")
 
     @model_validator(mode="after")
     def _one_verb(self) -> Self:
         if len(self.verbs) != 1:
-            raise ValueError(f"a fault must have exactly one of {', '.join(FAULT_VERBS)}")
+            raise ValueError(f"a fault must have exactly one of {', '.join(map(to_camel, FAULT_VERBS))}")
         return self
 
     @property
@@ -211,7 +212,7 @@ class Fault(Model):
 
 FAULT_VERBS = (
     "crash", "stop", "restart", "pause", "resume", "skew", "corrupt", "wipe", "fill", "free",
-    "partition", "repair", "hold", "release", "slow", "drop",
+    "partition", "repair", "hold", "release", "slow", "drop", "late_events",
 )  # fmt: skip
 
 
@@ -235,6 +236,8 @@ class Step(Model):
     )
     packet: PacketStep | None = Field(None, description="Test connections, and how many must succeed.")
     refused: str = Field("", description="The command must fail, with this text in its error or output.")
+    may_fail: bool = Field(False, description="The run continues if a command fails.")
+    interrupt_after: Seconds | None = Field(None, description="Interrupt a command that takes longer, and continue.")
     stops: list[Stop] | None = Field(
         None,
         description="The text and the questions of this step; `[]` shows none. Default: automatic stops.",
@@ -448,6 +451,18 @@ class Traffic(Model):
 EXPECTATIONS = ("eventually", "always", "never", "stays", "inTheEnd")
 
 
+class Counterexample(Model):
+    """The state in which [a property test](../testing.md#counterexamples) failed. A run that ends in it fails."""
+
+    property: str = Field(min_length=1, description="The name of the broken property.")
+    message: str = Field("", description="What the test reported.")
+    state: dict[str, dict[str, Any]] = Field(
+        min_length=1,
+        description="Facts by object, such as `Deployment/web: {ready: 3, podsPerNode: [2, 1, 0]}`. Only the listed "
+        "facts are compared, so you can delete those that do not matter.",
+    )
+
+
 class Spec(Model):
     """The scenario itself."""
 
@@ -463,6 +478,7 @@ class Spec(Model):
     steps: list[Step] = Field(min_length=1, description="The steps in time order; at least one.")
     traffic: list[Traffic] = Field(default=[], description="Background load.")
     expect: list[Expectation] = Field(default=[], description="The expectations.")
+    counterexample: Counterexample | None = Field(None, description="A failing property test writes this.")
 
     @property
     def has_stops(self) -> bool:

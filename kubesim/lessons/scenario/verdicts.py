@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from msgspec.structs import replace
+
 from kubesim.history.narration.narrator import Narrator
 from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
 from kubesim.lessons.scenario.schema import Check
@@ -48,6 +50,10 @@ class Verdicts:
         else:
             self._before_failure()
             self._narrator.verdict(f"✘ {text}", "failed")
+
+    def report_counterexample(self, entry: TrafficExpectation) -> None:
+        """Narrates whether the run has reached the state of its counterexample."""
+        self.report_traffic(replace(entry, written=""))
 
     def report_at_end(self, entry: TrackedExpectation, check: Check, now: float) -> None:
         """Narrates a verdict that the end of the run decides, and warns if the object of `check` never existed."""

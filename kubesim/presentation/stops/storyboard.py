@@ -88,6 +88,7 @@ class Storyboard:
         self._command = self._earlier_command = ""  # The latest command now, and at the previous stop.
         self._error: Frame | None = None  # The last frame with an error response.
         self._seconds = 0.0
+        self._last_stop: StopSpec | None = None  # The conclusion of a counterexample.
         self._has_stop = self._has_lines = False
         self._keys: set[str] = set()  # Of all objects so far. Only used for membership tests.
         self._targets: dict[str, Omission] = {}  # What the stops show or mark, with the warning if it never exists.
@@ -108,6 +109,9 @@ class Storyboard:
         """Processes the next row of the recording."""
         if "meta" in row:
             self._cluster.flags = flags_at(recorded_flags([row]), 0)
+        if "end" in row and isinstance(stop := row.get("stop"), dict):
+            title, say, note = (str(stop.get(name, "")) for name in ("title", "say", "note"))
+            self._last_stop = StopSpec(title, say, note)
         self._order.add(row)
         self._has_lines |= "line" in row
         if not row.get("initial"):  # Those rows have the times of the boot.
@@ -142,6 +146,9 @@ class Storyboard:
             if self._keys.isdisjoint(find_target(target, self._keys))
         ]
         self._targets.clear()
+        if self._last_stop is not None:
+            stops += self._stops_of([Cue(self._last_stop, self._count - 1, self._seconds)])
+            self._last_stop = None
         if self._has_lines and not self._has_stop:
             spec = StopSpec("The end", f"The run ends after {format_seconds(self._seconds)}.")
             stops += self._stops_of([Cue(spec, self._count - 1, self._seconds)])

@@ -15,9 +15,10 @@ from typing import Any
 from kubesim.api.errors import ConflictError
 from kubesim.api.resources import DEPLOYMENTS
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.lessons.boot_addons import ADDONS_SECONDS
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError
 from kubesim.lessons.scenario.questions import Question
-from kubesim.lessons.scenario.runner import ADDONS_SECONDS, ScenarioRun
+from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.presentation.picture.layout import announce_figure
 from kubesim.sim import SimulationError, Tasks
 from kubesim.web.markdown import render, render_line, render_question

@@ -25,10 +25,12 @@ from kubesim.client.informer import Informers
 from kubesim.cluster import ADMIN, NotReachedError, SimCluster
 from kubesim.cluster.reader import UnknownKindError
 from kubesim.kubectl import KubectlError
+from kubesim.lessons.boot_addons import boot_addons
 from kubesim.runtime import HOLLOW
 from kubesim.sim import Chance, DeadlockError, LivelockError, Process, run
 from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs
+from kubesim.testing.clusters import check_options
 from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.custom_kind import CustomKind, install_crd
 from kubesim.testing.errors import BrokenInvariantError, MistakeError, SimulatorError, is_internal
@@ -204,10 +206,13 @@ class Runner:
         options["seed"] = options.get("seed", 0) + self._draws
         if options.get("behavior") == HOLLOW.name:  # An operator's Pods must become Ready.
             options["behavior"] = msgspec.structs.replace(HOLLOW, completes_init_containers=True)
+        addons = options.pop("addons", ())
+        check_options(addons, options)
         cluster = RecoveringCluster(**options)
         PRESENT.set(cluster)
         story = Story(cluster)
         async with cluster:
+            await boot_addons(cluster, addons)
             for kind in self._subject.kinds:
                 await install_crd(cluster, kind.definition)
             if self._subject.rules:

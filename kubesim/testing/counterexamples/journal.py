@@ -1,0 +1,160 @@
+"""Writes down a test's kubectl commands and faults as the steps of a scenario."""
+
+from __future__ import annotations
+
+import asyncio
+import shlex
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from kubesim.api import json_codec, yaml_writer
+from kubesim.api.meta import field
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.history.narration.causes import is_command
+from kubesim.history.recording.moments import FAULT
+from kubesim.kubectl import Kubectl, KubectlError, ManifestError, Output, parse_command
+from kubesim.kubectl.documents import step_manifests
+from kubesim.kubectl.terminal import StepTerminal
+from kubesim.sim import Host, Record, because
+from kubesim.testing.counterexamples.naming import slug
+
+MANIFESTS = "manifests"
+SCENARIO_NAMES = {"lag": "lateEvents", "latency_seconds": "latency", "one_way": "oneWay"}
+
+
+class Journal:
+    """Follows a booted cluster. `on_command` is called with each command before it runs."""
+
+    def __init__(self, cluster: SimCluster, on_command: Callable[[str], None]) -> None:
+        self.steps: list[Object] = []
+        self.files: dict[str, str] = {}  # The manifests, by their path in the scenario's directory.
+        self._cluster = cluster
+        self._on_command = on_command
+        self._origin_ns = cluster.sim.clock.now_ns()
+        self._last_action_ns = self._origin_ns
+        self._first_revision = cluster.sim.decisions.revision
+        cluster.kubectl = JournalingKubectl(cluster.kubectl, self)
+        cluster.sim.trace.subscribe(self._on_record)
+
+    @property
+    def now(self) -> str:
+        """The current time in the scenario."""
+        return duration(self._cluster.sim.clock.now_ns() - self._origin_ns)
+
+    def has_other_writes(self) -> bool:
+        """Whether the test's client has written anything outside a command."""
+        return any(
+            revision > self._first_revision and origin.by == "kubectl" and not any(map(is_command, origin.causes))
+            for revision, origin in self._cluster.sim.trace.origins.items()
+        )
+
+    def add_manifests(self, objects: Sequence[Object]) -> str:
+        """Returns the path of a file with these objects."""
+        text = yaml_writer.dump_all(json_codec.loads(json_codec.dumps(objects)))
+        name = slug(f"{objects[0].get('kind')}-{field(objects[0], 'metadata.name')}".lower())
+        path = f"{MANIFESTS}/{name}.yaml"
+        version = 1
+        while self.files.setdefault(path, text) != text:
+            version += 1
+            path = f"{MANIFESTS}/{name}-{version}.yaml"
+        return path
+
+    @contextmanager
+    def command(self, line: str) -> Iterator[Object]:
+        """Adds and yields the step of the command that runs in the block."""
+        clock = self._cluster.sim.clock
+        began_ns = clock.now_ns()
+        step = self._add_step(kubectl=line)
+        self._on_command(line)
+        try:
+            with because(f"kubectl {line}"):
+                yield step
+        except asyncio.CancelledError:
+            step["interruptAfter"] = duration(max(clock.now_ns() - began_ns, 1))
+            raise
+        except Exception:
+            step["mayFail"] = True
+            raise
+        finally:
+            self._last_action_ns = clock.now_ns()
+
+    def _add_step(self, **action: object) -> Object:
+        sim = self._cluster.sim
+        now_ns = sim.clock.now_ns()
+        last_change = sim.trace.last_change
+        if now_ns != self._last_action_ns and last_change is not None and last_change.time_ns == now_ns:
+            self._origin_ns -= 1  # The test has waited for a write of this instant, so the step must follow it.
+        self._last_action_ns = now_ns
+        self.steps.append({"at": self.now, **action})
+        return self.steps[-1]
+
+    def _on_record(self, record: Record) -> None:
+        if record.event != FAULT:
+            return
+        details = dict(record.fields)
+        verb = details.pop("verb")
+        name = details.pop("name")
+        if verb == "restart":
+            for target in self._stopped_parts(name):
+                self._add_step(fault={"restart": target})
+            return
+        fault = {verb: [name, details.pop("target")] if "target" in details else name, **details}
+        self._add_step(fault={SCENARIO_NAMES.get(key, key): each for key, each in fault.items() if each is not False})
+
+    def _stopped_parts(self, name: str) -> list[str]:
+        """A test's `restart` starts only what is stopped, whereas that of a step would reboot a running target."""
+        if self._cluster.sim.network.is_down(name):
+            return [name]
+        target = self._cluster.faults.find(name)
+        processes = target.processes.values() if isinstance(target, Host) else ()
+        return [process.name for process in processes if not process.is_running]
+
+
+class JournalingKubectl(Kubectl):
+    """A kubectl that adds its commands to a journal."""
+
+    def __init__(self, kubectl: Kubectl, journal: Journal) -> None:
+        super().__init__(kubectl.client, kubectl.folder)
+        self._journal = journal
+
+    async def __call__(self, line: str, **options: Any) -> Output:
+        """See `Kubectl`."""
+        with self._journal.command(self._as_step(line)) as step:
+            output = await super().__call__(line, **options)
+            if output.code:
+                step["mayFail"] = True
+            return output
+
+    async def run(self, line: str, tell: Callable[[str], object] | None = None, **options: Any) -> list[str]:
+        """See `Kubectl.run`."""
+        with self._journal.command(self._as_step(line)):
+            return await super().run(line, tell, **options)
+
+    async def apply(self, manifest: Object, namespace: str = "") -> str:
+        """See `Kubectl.apply`."""
+        line = f"apply -f {self._journal.add_manifests([manifest])}"
+        with self._journal.command(f"{line} -n {namespace}" if namespace else line):
+            return await super().apply(manifest, namespace)
+
+    def _as_step(self, line: str) -> str:
+        """Replaces the files of -f with a copy."""
+        try:
+            command = parse_command(line)
+            manifests = step_manifests(command, StepTerminal(self.folder, None))
+        except (KubectlError, ManifestError):
+            return line  # The scenario will be invalid, so the recording is saved.
+        if not manifests:
+            return line
+        path = self._journal.add_manifests([each.object for each in manifests])
+        others = {name: values for name, values in command.flags.items() if name not in ("filename", "recursive")}
+        flags = [f"--{name}={value}" for name, values in others.items() for value in values]
+        rest = ["--", *command.rest] if command.has_dashes else []
+        return shlex.join([*command.words, "-f", path, *flags, *rest])
+
+
+def duration(nanoseconds: int) -> str:
+    """`60s` or `0.25s`, without rounding."""
+    seconds, fraction = divmod(nanoseconds, 10**9)
+    return f"{seconds}.{fraction:09}".rstrip("0").rstrip(".") + "s"

@@ -1,0 +1,79 @@
+"""Names the property that a test found broken, and the directory of its counterexample."""
+
+from __future__ import annotations
+
+import inspect
+import re
+from collections.abc import Callable
+from hashlib import sha256
+from itertools import takewhile
+from traceback import extract_tb, walk_tb
+from typing import NamedTuple
+
+from kubesim.testing.errors import BROKEN_INVARIANTS, BrokenInvariantError
+
+NAME_CHARACTERS_MAX = 80
+COLOURS = re.compile(r"\x1b\[[\d;]*m")
+
+
+class Failure(NamedTuple):
+    """A broken property. `module` and `name` give the directory."""
+
+    module: str
+    name: str
+    property: str
+    message: str
+
+
+def failure_of_test(error: BaseException, test: Callable[..., object], case: str) -> Failure:
+    """The failure of a `@given` test. `case` identifies its pytest parameters."""
+    name = re.sub(r"(?i)\btest_?", "", test.__qualname__.rpartition("<locals>.")[2])
+    return Failure(_module_of(test), slug(f"{name} {case}"), *_property_and_message(error, test))
+
+
+def failure_of_machine(error: BaseException, machine: type) -> Failure:
+    """The failure of a state machine, in a rule, an invariant or `finish`."""
+    frames = (frame for frame, _ in walk_tb(error.__traceback__) if isinstance(frame.f_locals.get("self"), machine))
+    names = (frame.f_code.co_name for frame in frames)
+    method = next((name for name in names if name not in ("check_invariants", "teardown")), "")
+    text, message = _property_and_message(error, getattr(machine, method, machine))
+    return Failure(_module_of(machine), slug(f"{machine.__name__} {text}"), text, message)
+
+
+def _property_and_message(error: BaseException, function: Callable[..., object]) -> tuple[str, str]:
+    first, *rest = COLOURS.sub("", str(error)).splitlines() or [""]
+    if first == BROKEN_INVARIANTS:
+        return "The invariants of the cluster", "\n".join(rest)
+    if isinstance(error, BrokenInvariantError) and first:
+        return first.removeprefix("this should always hold: "), "\n".join(rest)
+    if not isinstance(error, AssertionError):
+        return _property_of(function), f"{type(error).__name__}: {first}"
+    if first in ("", "assert False", "assert not True"):
+        return _property_of(function), extract_tb(error.__traceback__)[-1].line or first
+    # pytest appends the values of the expression, which contain memory addresses.
+    written = takewhile(lambda line: not line.startswith(("assert ", " +", "  ")), rest)
+    return _property_of(function), re.sub(r" at 0x\w+", "", "\n".join([first, *written]))
+
+
+def _property_of(function: Callable[..., object]) -> str:
+    """The first line of the docstring if that is a sentence, or else the name."""
+    summary = inspect.cleandoc(function.__doc__ or "").partition("\n")[0]
+    if summary.endswith("."):
+        return summary.removesuffix(".")
+    words = function.__name__.removeprefix("test_").replace("_", " ").strip()
+    return words[:1].upper() + words[1:]
+
+
+def _module_of(test: object) -> str:
+    return test.__module__.rpartition(".")[2]
+
+
+def slug(text: str) -> str:
+    """A name for a scenario or a file. If much of the text is lost, a hash keeps the name unique."""
+    spaced = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", text)
+    name = "-".join(re.findall(r"[a-z0-9]+", spaced.lower()))
+    if not name[:1].isalpha():
+        name = f"test-{name}".rstrip("-")
+    if len(name) <= NAME_CHARACTERS_MAX and text.isascii():
+        return name
+    return f"{name[:NAME_CHARACTERS_MAX].rstrip('-')}-{sha256(ascii(text).encode()).hexdigest()[:6]}"

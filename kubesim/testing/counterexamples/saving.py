@@ -1,0 +1,85 @@
+"""Records the final run of a failing example, and saves it below .kubesim/."""
+
+from __future__ import annotations
+
+import gzip
+import shlex
+from collections.abc import Callable, Mapping
+from itertools import count
+from pathlib import Path
+
+from kubesim.history.appendix import appendix_of
+from kubesim.history.recording.scope import APPENDIX
+from kubesim.lessons.scenario.counterexample import stop_of_failure
+from kubesim.lessons.scenario.state_facts import facts_of
+from kubesim.testing.clusters import TestedCluster
+from kubesim.testing.counterexamples.journal import MANIFESTS, Journal
+from kubesim.testing.counterexamples.naming import Failure, failure_of_machine, failure_of_test
+from kubesim.testing.counterexamples.scenario import SCENARIO, NoScenarioError, scenario_files, write_files
+from kubesim.testing.recorder import ClusterRecorder
+
+RECORDING = "recording.jsonl.gz"
+PAGE = "counterexample.html"
+
+
+class FinalRun:
+    """Follows a booted cluster. `test` is the function that Hypothesis runs."""
+
+    def __init__(self, cluster: TestedCluster, test: Callable[..., object]) -> None:
+        self.is_permuted = False
+        self._cluster = cluster
+        self._test = test
+        self._step_numbers = count()
+        self._recorder = ClusterRecorder(cluster, "Counterexample")
+        self._journal = Journal(cluster, self._record_command)
+
+    def save(self, error: BaseException, *, machine: type | None = None, case: str = "") -> str:
+        """Saves the run up to now, and returns what to tell the user."""
+        self._recorder.stop()
+        failure = failure_of_machine(error, machine) if machine else failure_of_test(error, self._test, case)
+        try:
+            return self._save(self._with_unique_name(failure, case))
+        except Exception as problem:  # It must not replace the test's failure.
+            return f"The counterexample could not be saved: {type(problem).__name__}: {problem}"
+
+    def _save(self, failure: Failure) -> str:
+        directory = Path(".kubesim", failure.module, failure.name)
+        try:
+            if self.is_permuted:
+                raise NoScenarioError("a scenario cannot express the option permute_seed")
+            files = scenario_files(self._cluster, self._journal, failure)
+        except NoScenarioError as reason:
+            replace_files(directory, {RECORDING: self._finish_recording(failure)})
+            command = shlex.join(["kubesim", "report", (directory / RECORDING).as_posix(), PAGE])
+            return f"The counterexample is saved as a recording, because {reason}. To watch it:\n  {command}"
+        replace_files(directory, {path: text.encode() for path, text in files.items()})
+        command = shlex.join(["kubesim", "run", directory.as_posix(), "--report", PAGE])
+        return f"The counterexample is saved as a scenario. To watch it:\n  {command}"
+
+    def _with_unique_name(self, failure: Failure, case: str) -> Failure:
+        """Hypothesis can report several failures of one test."""
+        saved = vars(self._test).setdefault("kubesim_counterexamples", {}).setdefault(failure.name, [])
+        identity = (failure, case, self._journal.steps, self._journal.files)
+        if identity not in saved:
+            saved.append(identity)
+        number = saved.index(identity) + 1
+        return failure if number == 1 else failure._replace(name=f"{failure.name}-{number}")
+
+    def _record_command(self, line: str) -> None:
+        after = self._cluster.sim.decisions.revision
+        row = {"step": {"kubectl": [line]}, "n": next(self._step_numbers), "after": after}
+        self._recorder.writer.line(self._recorder.now_ns, row)
+
+    def _finish_recording(self, failure: Failure) -> bytes:
+        recorder = self._recorder
+        recorder.writer.line(recorder.now_ns, {APPENDIX: appendix_of(self._cluster, recorder.origin_ns, ())})
+        stop = stop_of_failure(failure.property, failure.message, facts_of(self._cluster.observer.latest))
+        recorder.writer.line(recorder.now_ns, {"end": True, "stop": stop})
+        return gzip.compress(recorder.lines.getvalue(), mtime=0)
+
+
+def replace_files(directory: Path, files: Mapping[str, bytes]) -> None:
+    """Replaces an earlier counterexample."""
+    for path in (directory / SCENARIO, directory / RECORDING, *directory.glob(f"{MANIFESTS}/*.yaml")):
+        path.unlink(missing_ok=True)
+    write_files(directory, files)

@@ -1,0 +1,165 @@
+"""Builds the scenario of a counterexample, and runs it to verify that it reaches the state of the failed test."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from kubesim.api import yaml_writer
+from kubesim.api.meta import field
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.cluster.waiting import nanoseconds
+from kubesim.history.recording.facts import pod_state
+from kubesim.interop.realcluster.plan import NOT_MARKED, why_not_replayable
+from kubesim.kubelet import NodeConfig, default_nodes
+from kubesim.lessons.scenario import Loaded, load_scenario
+from kubesim.lessons.scenario.counterexample import follow_last_instant
+from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.lessons.scenario.schema import ClusterSpec, NodeSpec
+from kubesim.lessons.scenario.state_facts import ZONE, facts_of
+from kubesim.sim import run
+from kubesim.testing.clusters import TestedCluster
+from kubesim.testing.counterexamples.journal import Journal
+from kubesim.testing.counterexamples.naming import Failure
+
+SCENARIO = "scenario.yaml"
+REGION = "topology.kubernetes.io/region"
+SAME_OPTIONS = ("behavior", "etcd_members", "apiservers", "rate_limits")
+CONVERTED_OPTIONS = ("nodes", "seed", "folder", "extra_config")
+CAPACITY_FIELDS = {"cpu": "cpu", "memory": "memory", "pods": "pods", "ephemeral-storage": "disk"}
+STORAGE_ADDONS = {"default-storageclass", "storage-provisioner"}  # minikube enables these by default.
+
+PodStates = dict[str, tuple[str, str]]
+
+
+class NoScenarioError(Exception):
+    """No scenario repeats the test's run. The message says why."""
+
+
+def scenario_files(cluster: TestedCluster, journal: Journal, failure: Failure) -> dict[str, str]:
+    """The files of a verified scenario, by their relative paths. Raises NoScenarioError."""
+    if cluster.custom_components:
+        raise NoScenarioError(f"a scenario cannot run the component {cluster.custom_components[0]}")
+    if journal.has_other_writes():
+        raise NoScenarioError("a scenario cannot express writes through cluster.client")
+    state = facts_of(cluster.observer.latest)
+    spec: Object = {
+        "title": f"Counterexample: {failure.property}",
+        "replayable": False,
+        "replay": {"minNodes": max(len(cluster.nodes), 1)},
+        "seed": cluster.sim.chance.seed,
+        "cluster": cluster_section(cluster),
+        "until": journal.now,
+        "steps": merged(journal.steps) or [{"say": "The test does not change the cluster."}],
+        "counterexample": {"property": failure.property, "message": failure.message, "state": state},
+    }
+    if set(cluster.addons) == STORAGE_ADDONS:
+        spec["replay"]["hostPathStorage"] = True
+    scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": failure.name}}
+
+    def files() -> dict[str, str]:
+        return {SCENARIO: yaml_writer.dump(scenario | {"spec": spec}, width=120), **journal.files}
+
+    with TemporaryDirectory() as directory:
+        write_files(Path(directory), {path: text.encode() for path, text in files().items()})
+        loaded = verified(Path(directory), pod_states(cluster))
+        spec["replayable"] = why_not_replayable(loaded) == NOT_MARKED
+    return files()
+
+
+def write_files(directory: Path, files: Mapping[str, bytes]) -> None:
+    """Writes files by their relative paths."""
+    for path, content in files.items():
+        (directory / path).parent.mkdir(parents=True, exist_ok=True)
+        (directory / path).write_bytes(content)
+
+
+def merged(steps: Sequence[Object]) -> list[Object]:
+    """Joins the actions of one instant where a step can hold them, because components run between two steps."""
+    result: list[Object] = []
+    for step in steps:
+        last = result[-1] if result else {}
+        if last.keys() != {"at", "kubectl"} or last["at"] != step["at"] or step.keys() - {"at", "kubectl", "fault"}:
+            result.append(dict(step))
+        elif "fault" in step:
+            last["fault"] = step["fault"]
+        elif isinstance(last["kubectl"], str):
+            last["kubectl"] = [last["kubectl"], step["kubectl"]]
+        else:
+            last["kubectl"].append(step["kubectl"])
+    return result
+
+
+def cluster_section(cluster: TestedCluster) -> Object:
+    """The cluster's options in the form of a scenario."""
+    options = cluster.options
+    for name, value in options.items():
+        if value and name not in (*SAME_OPTIONS, *CONVERTED_OPTIONS):
+            raise NoScenarioError(f"a scenario cannot express the option {name}")
+    if not isinstance(cluster.behavior, str):
+        raise NoScenarioError("a scenario cannot express a custom behavior")
+    nodes = options.get("nodes", 3)
+    if not isinstance(nodes, int):
+        nodes = len(nodes) if tuple(nodes) == default_nodes(len(nodes)) else list(map(node_spec, nodes))
+    fields = {name: options[name] for name in SAME_OPTIONS if name in options}
+    fields |= {"nodes": nodes, "addons": cluster.addons, "extra_config": cluster.extra_config.flags}
+    return {"nodes": nodes} | ClusterSpec.model_validate(fields).model_dump(by_alias=True, exclude_defaults=True)
+
+
+def node_spec(node: NodeConfig) -> NodeSpec:
+    """A node in the form of a scenario."""
+    topology = {label: value for label, value in ((REGION, node.region), (ZONE, node.zone)) if value}
+    fields = {
+        "name": node.name,
+        **{CAPACITY_FIELDS[name]: amount for name, amount in node.capacity.items() if name in CAPACITY_FIELDS},
+        "resources": {name: amount for name, amount in node.capacity.items() if name not in CAPACITY_FIELDS},
+        "allocatable": node.allocatable or {},
+        "labels": {**topology, **node.labels},
+        "taints": node.taints,
+        "images": node.images,
+        "runtime": None if node.runtime == "containerd" else node.runtime,
+        "parallelPulls": 1 if node.serialize_image_pulls else node.max_parallel_image_pulls,
+    }
+    if node.configuration != NodeConfig(node.name).configuration:
+        raise NoScenarioError(f"{node.name} has a custom kubelet configuration")
+    return NodeSpec.model_validate(fields)
+
+
+def verified(directory: Path, pods: PodStates) -> Loaded:
+    """Loads and runs the scenario. It must fail, and have the test's Pods on the same nodes."""
+    try:
+        loaded = load_scenario(directory / SCENARIO)
+        with ThreadPoolExecutor(1) as thread:  # The test's event loop may be running in this thread.
+            is_same = thread.submit(run, lambda: reaches(loaded, pods)).result()
+    except Exception as error:  # It may be the test's own failure, such as the crash of a component.
+        problem = str(error).partition("\n")[0].replace(str(directory), ".")
+        raise NoScenarioError(f"the scenario does not run to its end ({problem})") from error
+    if not is_same:
+        raise NoScenarioError("the test's commands and faults alone lead to another state")
+    return loaded
+
+
+async def reaches(loaded: Loaded, pods: PodStates) -> bool:
+    """Whether a run ends in the counterexample's state, with these Pods."""
+    played = ScenarioRun(loaded, lambda _: None)
+    cluster = played.cluster
+    seen: list[PodStates] = []
+
+    async def follow() -> None:
+        played.on_step = None
+        end_ns = played.origin_ns + nanoseconds(loaded.scenario.spec.until)
+        follow_last_instant(cluster.observer, end_ns, lambda: seen.append(pod_states(cluster)))
+
+    played.on_step = follow
+    async with cluster:
+        result = await played.play()
+    return not result.ok and pods in seen
+
+
+def pod_states(cluster: SimCluster) -> PodStates:
+    """The node and the state of each Pod."""
+    pods = cluster.observer.latest.get("Pod", {})
+    return {key: (field(pod.object, "spec.nodeName"), pod_state(pod.object)) for key, pod in pods.items()}

@@ -1,0 +1,59 @@
+"""Runs the commands of a state machine, and separates the cluster's refusals from mistakes in the test."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Awaitable
+from typing import NoReturn
+
+from kubesim.client.client import Client
+from kubesim.kubectl import Kubectl, KubectlError, ManifestError, parse_command
+from kubesim.kubectl.errors import FAILURES
+from kubesim.testing.errors import MistakeError
+
+COMMAND_SECONDS_MAX = 100
+# These errors need the API server, but a correct rule never gets them.
+MISSPELLINGS = re.compile("doesn't have a resource type|no matches for kind|strict decoding error|unknown field")
+
+
+class RequestSentError(Exception):
+    """A command has passed kubectl's own checks."""
+
+
+class NoTransport:
+    """Ends a command at its first request."""
+
+    def request(self, request: object) -> NoReturn:
+        """Raises RequestSentError."""
+        raise RequestSentError(request)
+
+    watch = request
+    connect = request
+
+
+async def run_command(kubectl: Kubectl, line: str) -> bool:
+    """Whether a command succeeds in time. Raises MistakeError if it would fail on every cluster."""
+    try:
+        if mistakes := parse_command(line).mistakes:
+            raise KubectlError(mistakes[0])
+        if await succeeds(kubectl.run(line), f"kubectl {line}"):
+            return True
+        await Kubectl(Client(NoTransport(), "kubectl"), kubectl.folder).run(line)
+    except (KubectlError, ManifestError) as error:
+        raise MistakeError(f"kubectl {line}: {error}") from None
+    except RequestSentError:
+        pass
+    return False
+
+
+async def succeeds(work: Awaitable[object], what: str) -> bool:
+    """Whether the API server accepts the requests in time."""
+    try:
+        async with asyncio.timeout(COMMAND_SECONDS_MAX):
+            await work
+    except (*FAILURES, TimeoutError) as error:
+        if MISSPELLINGS.search(str(error)):
+            raise MistakeError(f"{what}: {error}") from None
+        return False
+    return True

@@ -1,0 +1,158 @@
+"""A failing Hypothesis test saves a scenario that fails in the same way, or else its recording."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+from hypothesis import Phase, example, given, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import invariant, rule
+
+from kubesim.api.resources import PODS
+from kubesim.history.recording import decode_lines, read_recording
+from kubesim.interop.comparison.observing import observe_counterexample
+from kubesim.interop.comparison.simulating import simulate
+from kubesim.kubelet import NodeConfig
+from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.lessons.scenario.outline import Outline
+from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.sim import run
+from kubesim.testing import ClusterMachine, checked_cluster, never
+
+STORED = Path(__file__).parents[1] / "golden/stored/counterexample"
+SAVED = Path(".kubesim/test_counterexamples")
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def run_saved(directory):
+    loaded = load_scenario(directory / "scenario.yaml")
+    return loaded.scenario.spec, run(lambda: run_scenario(loaded, lambda _: None))
+
+
+def last_stop(rows):
+    return stops_of(rows, draws=False)[0][-1].words
+
+
+def notes_of(body, **options):
+    @settings(phases=[Phase.explicit])
+    @example(None)
+    @given(st.none())
+    def test_no_pods(_):
+        async def main():
+            async with checked_cluster(**{"nodes": 1, **options}) as cluster:
+                await body(cluster)
+                assert not cluster.pods(), "a Pod exists"
+
+        run(main)
+
+    with pytest.raises(AssertionError, match="a Pod exists") as failure:
+        test_no_pods()
+    return "\n".join(failure.value.__notes__)
+
+
+async def run_web(cluster):
+    await cluster.kubectl("run web --image=nginx")
+    await cluster.run_for(5)
+
+
+def test_a_stored_counterexample_fails_until_its_manifest_is_fixed():
+    directory = shutil.copytree(STORED, Path("spread"))
+    manifest = directory / "manifests/deployment-web.yaml"
+    for is_fixed, text in ((False, "nodes have 2, 1 and 0"), (True, "does not reach the state")):
+        spec, result = run_saved(directory)
+        rows = list(decode_lines(simulate(load_scenario(directory / "scenario.yaml"), 7, Outline()).splitlines()))
+        assert result.ok == is_fixed
+        assert observe_counterexample(rows, spec.counterexample).is_met != is_fixed
+        say = last_stop(rows).say
+        assert text in say
+        assert "A rollout keeps the Pods spread" in say
+        fix = "matchLabelKeys: [pod-template-hash]\n        topologyKey"
+        manifest.write_text(manifest.read_text().replace("topologyKey", fix))
+
+
+def test_a_scenario_has_copies_of_files_and_follows_the_write_that_the_test_waited_for():
+    async def body(cluster):
+        await cluster.kubectl.run("create -f deployment-web.yaml --save-config")
+        await cluster.run_until(lambda: cluster.count(PODS, phase="Running") == 1)
+        await cluster.kubectl.run("scale deployment/web --replicas=2")
+        await cluster.run_until(lambda: cluster.count(PODS, phase="Running") == 2)
+
+    notes = notes_of(body, folder=STORED / "manifests")
+    assert "seed 0; last events" in notes
+    assert "kubesim run .kubesim/test_counterexamples/no-pods --report" in notes
+    spec, result = run_saved(SAVED / "no-pods")
+    assert (spec.counterexample.property, spec.counterexample.message) == ("No pods", "a Pod exists")
+    assert spec.replayable
+    assert not result.ok
+
+
+def test_the_recording_is_saved_if_no_scenario_repeats_the_run():
+    async def patch(cluster):
+        await run_web(cluster)
+        await cluster.client.merge_patch(PODS, "web", {"metadata": {"labels": {"a": "b"}}}, "default")
+
+    async def add_node(cluster):
+        cluster.add_node(NodeConfig("node-2"))
+        await run_web(cluster)
+
+    assert "writes through cluster.client" in notes_of(patch)
+    assert "lead to another state" in notes_of(add_node)
+    assert "the option without" in notes_of(run_web, without=["proxy"])
+    [recording] = (SAVED / "no-pods").iterdir()
+    assert "No pods" in last_stop(read_recording(recording)).say
+
+
+def test_an_unwritable_directory_does_not_hide_the_failure():
+    Path(".kubesim").touch()
+    assert "could not be saved" in notes_of(run_web)
+
+
+def test_a_condition_that_fails_within_an_instant_is_saved():
+    @settings(stateful_step_count=1)
+    class Web(ClusterMachine):
+        @rule()
+        def create(self):
+            never(lambda cluster: len(cluster.pods()) == 2, "two Pods")
+            self.kubectl("create deployment web --image=nginx --replicas=3")
+
+    with pytest.raises(AssertionError, match="saved as a scenario"):
+        Web.run_seeds([0])
+    assert not run_saved(SAVED / "web-never-two-pods")[1].ok
+
+
+@pytest.mark.full("searches")
+def test_a_shrunk_run_keeps_its_faults_and_its_failed_and_interrupted_commands():
+    @settings(stateful_step_count=3)
+    class Web(ClusterMachine):
+        options = {"nodes": [NodeConfig("node-1", zone="a")], "rate_limits": True, "addons": ["dns"]}
+
+        @rule(replicas=st.integers(1, 5))
+        def disrupt(self, replicas):
+            self.kubectl(f"create deployment web --image=nginx --replicas={replicas}")
+            self.kubectl("create pdb web --selector=app=web --max-unavailable=0")
+            self.fault("late_events", "scheduler", 2)
+            self.fault("slow", "node-1", "control-plane", 0.1, one_way=True)
+            self.fault("crash", "kubelet/node-1")
+            self.fault("restart", "node-1")
+            self.wait(20)
+            self.kubectl("delete pod absent")
+            self.kubectl("drain node-1 --force")
+
+        @invariant()
+        def is_empty(self):
+            assert not self.cluster.pods(owner="web")
+
+    with pytest.raises(AssertionError, match="saved as a scenario"):
+        Web.run_seeds([0])
+    spec, result = run_saved(SAVED / "web-is-empty")
+    assert spec.steps[0].kubectl[0].endswith("--replicas=1")
+    assert spec.steps[2].fault.late_events == "scheduler"
+    assert spec.steps[5].fault.restart == "kubelet/node-1"
+    assert spec.steps[-2].may_fail
+    assert spec.steps[-1].interrupt_after == 100
+    assert not spec.replayable
+    assert not result.ok
