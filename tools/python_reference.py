@@ -24,7 +24,9 @@ TESTING = (
     "simulate", "crd", "program", "kopf_operator", "always", "never", "eventually", "until", "leads_to",
     "install_application", "service_answers", "stays_available", "survives", "availability.rollout",
     "availability.drain", "availability.crash", "availability.zone_loss", "checked_cluster", "executable",
+    "ClusterMachine",
 )  # fmt: skip
+INTERNAL = ("Kubectl.check", "ClusterMachine.check_invariants")
 SECTIONS = {
     "A simulated cluster": ("kubesim.cluster.SimCluster", "kubesim.kubelet.NodeConfig", "kubesim.sim.run"),
     "Faults": ("kubesim.sim.Faults",),
@@ -44,7 +46,7 @@ def declaration(function: Callable[..., object]) -> ast.FunctionDef | ast.AsyncF
 def signature(name: str, function: Callable[..., object]) -> str:
     """`async name(parameters) -> result`, without `self`."""
     node = declaration(function)
-    node.args.args = [argument for argument in node.args.args if argument.arg != "self"]
+    node.args.args = [argument for argument in node.args.args if argument.arg not in ("self", "cls")]
     prefix = "async " if isinstance(node, ast.AsyncFunctionDef) else ""
     result = f" -> {ast.unparse(node.returns)}" if node.returns and node.name != "__init__" else ""
     return f"{prefix}{name}({ast.unparse(node.args)}){result}"
@@ -56,8 +58,13 @@ def members(cls: type) -> Iterator[str]:
     for base in cls.__mro__:
         if base.__module__.startswith("kubesim."):
             attributes |= {name: value for name, value in vars(base).items() if name not in attributes}
-    for name, value in attributes.items():
-        if name.startswith("_") or not (isinstance(value, property) or inspect.isfunction(value)):
+    for name, attribute in attributes.items():
+        value = attribute.__func__ if isinstance(attribute, classmethod) else attribute
+        if (
+            name.startswith("_")
+            or f"{cls.__name__}.{name}" in INTERNAL
+            or not (isinstance(value, property) or inspect.isfunction(value))
+        ):
             continue
         if inspect.isfunction(value) and value.__name__ != name:  # An alias.
             continue

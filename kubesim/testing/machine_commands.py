@@ -14,7 +14,10 @@ from kubesim.testing.errors import MistakeError
 
 COMMAND_SECONDS_MAX = 100
 # These errors need the API server, but a correct rule never gets them.
-MISSPELLINGS = re.compile("doesn't have a resource type|no matches for kind|strict decoding error|unknown field")
+MISSPELLINGS = re.compile(
+    "doesn't have a resource type|no matches for kind|strict decoding error|unknown (field|kind|resource)"
+    "|(apiVersion|kind) not set"
+)
 
 
 class RequestSentError(Exception):

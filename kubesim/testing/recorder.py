@@ -19,7 +19,9 @@ from kubesim.sim import Record
 class ClusterRecorder:
     """Writes the current objects to `lines`, and everything that happens until `stop`."""
 
-    def __init__(self, cluster: SimCluster, title: str, *, omitted_styles: Collection[str] = ()) -> None:
+    def __init__(
+        self, cluster: SimCluster, title: str, *, omitted_styles: Collection[str] = (), has_appendix: bool = False
+    ) -> None:
         sim = self._sim = cluster.sim
         self._omitted_styles = omitted_styles
         self._events = recorded_events() | {FAULT, PROGRAM}
@@ -27,6 +29,7 @@ class ClusterRecorder:
         self.lines = BytesIO()
         meta = {"scenario": {"name": title, "about": title}, "seed": sim.chance.seed, "start": sim.clock.timestamp()}
         self.writer = RecordingWriter(self.lines, sim.trace, meta)
+        self.writer.has_appendix = has_appendix
         for change in cluster.observer.initial():
             self.writer.change(change)
         self._subscriptions = [

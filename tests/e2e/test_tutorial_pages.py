@@ -37,6 +37,8 @@ def test_a_tutorial_prints_what_its_page_shows(page, unstarted, programs_of):
             (directory / title).parent.mkdir(parents=True, exist_ok=True)
             (directory / title).write_text(text, encoding="utf-8")
             continue
+        if language == "sh" and text.startswith("minikube start"):  # It needs a real cluster.
+            continue
         assert language == "console", f"this block would not be tested: {text}"
         for step in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:
             command, *shown = step.splitlines()

@@ -2,6 +2,7 @@
 
 import shutil
 from pathlib import Path
+from typing import ClassVar
 
 import pytest
 from hypothesis import Phase, example, given, settings
@@ -41,7 +42,7 @@ def notes_of(body, **options):
     @settings(phases=[Phase.explicit])
     @example(None)
     @given(st.none())
-    def test_no_pods(_):
+    def no_pods(_):
         async def main():
             async with checked_cluster(**{"nodes": 1, **options}) as cluster:
                 await body(cluster)
@@ -50,7 +51,7 @@ def notes_of(body, **options):
         run(main)
 
     with pytest.raises(AssertionError, match="a Pod exists") as failure:
-        test_no_pods()
+        no_pods()
     return "\n".join(failure.value.__notes__)
 
 
@@ -128,7 +129,7 @@ def test_a_condition_that_fails_within_an_instant_is_saved():
 def test_a_shrunk_run_keeps_its_faults_and_its_failed_and_interrupted_commands():
     @settings(stateful_step_count=3)
     class Web(ClusterMachine):
-        options = {"nodes": [NodeConfig("node-1", zone="a")], "rate_limits": True, "addons": ["dns"]}
+        options: ClassVar = {"nodes": [NodeConfig("node-1", zone="a")], "rate_limits": True, "addons": ["dns"]}
 
         @rule(replicas=st.integers(1, 5))
         def disrupt(self, replicas):
@@ -139,6 +140,7 @@ def test_a_shrunk_run_keeps_its_faults_and_its_failed_and_interrupted_commands()
             self.fault("crash", "kubelet/node-1")
             self.fault("restart", "node-1")
             self.wait(20)
+            self.cluster.registries.down("docker.io", how="timeout")
             self.kubectl("delete pod absent")
             self.kubectl("drain node-1 --force")
 
@@ -152,6 +154,7 @@ def test_a_shrunk_run_keeps_its_faults_and_its_failed_and_interrupted_commands()
     assert spec.steps[0].kubectl[0].endswith("--replicas=1")
     assert spec.steps[2].fault.late_events == "scheduler"
     assert spec.steps[5].fault.restart == "kubelet/node-1"
+    assert spec.steps[6].registry[0].how == "timeout"
     assert spec.steps[-2].may_fail
     assert spec.steps[-1].interrupt_after == 100
     assert not spec.replayable

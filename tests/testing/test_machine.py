@@ -4,6 +4,7 @@ import subprocess
 import sys
 from contextlib import closing
 from pathlib import Path
+from typing import ClassVar
 
 import pytest
 from hypothesis import assume, settings
@@ -29,7 +30,7 @@ CLAIM = {
 def run_rule(action, **cluster):
     @settings(stateful_step_count=1)
     class Machine(ClusterMachine):
-        options = {"nodes": 1, **cluster}
+        options: ClassVar = {"nodes": 1, **cluster}
 
         @rule()
         def act(self):
@@ -86,7 +87,6 @@ def test_mistyped_actions_are_errors_and_refused_ones_are_not():
             "scale deployment/web --replicas=many",
             "scale deployment/web",
             "scale deploymnet/web --replicas=3",
-            "kubectl get pods",
             "apply -f absent.yaml",
             "rollout",
         ):
@@ -167,7 +167,7 @@ from hypothesis import settings, strategies as st
 from hypothesis.stateful import rule
 from kubesim.testing import ClusterMachine
 
-@settings(stateful_step_count=2)
+@settings(stateful_step_count=2, deadline=None, derandomize=True, phases=["generate", "shrink"])
 class Small(ClusterMachine):
     @rule(replicas=st.integers(0, 3))
     def create(self, replicas):

@@ -58,7 +58,7 @@ def test_an_unknown_marker_argument_is_an_error(pytester: pytest.Pytester) -> No
     """
     found, printed = outcomes(pytester, text)
     assert found == {"errors": 1}
-    assert "unexpected keyword argument 'nods'" in printed
+    assert "unknown cluster option 'nods'; did you mean \"nodes\"?" in printed
 
 
 def test_a_broken_invariant_fails_a_test_that_would_pass(pytester: pytest.Pytester) -> None:

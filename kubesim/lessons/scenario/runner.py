@@ -160,6 +160,7 @@ class StagedRun:
         self._writer: RecordingWriter | None = None
         # Then no idle time is skipped, so that the revisions are the same with and without a recording.
         self._shows_heartbeats = self.scenario.spec.until <= HEARTBEAT_RUN_SECONDS_MAX
+        self._shows_heartbeats &= self.scenario.spec.counterexample is None  # Its test has skipped idle time.
         self._records_heartbeats = False
         self._recording = ExitStack()  # Ends the subscriptions of the recording.
         self._lines: list[Line] = []

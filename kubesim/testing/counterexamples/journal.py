@@ -1,11 +1,13 @@
-"""Writes down a test's kubectl commands and faults as the steps of a scenario."""
+"""Writes down a test's kubectl commands, faults and changes to image registries as the steps of a scenario."""
 
 from __future__ import annotations
 
 import asyncio
+import inspect
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
 from kubesim.api import json_codec, yaml_writer
@@ -21,6 +23,15 @@ from kubesim.sim import Host, Record, because
 from kubesim.testing.counterexamples.naming import slug
 
 MANIFESTS = "manifests"
+REGISTRY_ARGUMENTS = {
+    "publish": (),
+    "delete": (),
+    "up": (),
+    "down": ("how",),
+    "slow": ("speed",),
+    "limit": ("pulls", "window"),
+    "private": ("username", "password"),
+}
 SCENARIO_NAMES = {"lag": "lateEvents", "latency_seconds": "latency", "one_way": "oneWay"}
 
 
@@ -37,6 +48,8 @@ class Journal:
         self._first_revision = cluster.sim.decisions.revision
         cluster.kubectl = JournalingKubectl(cluster.kubectl, self)
         cluster.sim.trace.subscribe(self._on_record)
+        for verb in REGISTRY_ARGUMENTS:
+            setattr(cluster.registries, verb, partial(self._change_registry, getattr(cluster.registries, verb)))
 
     @property
     def now(self) -> str:
@@ -90,6 +103,12 @@ class Journal:
         self.steps.append({"at": self.now, **action})
         return self.steps[-1]
 
+    def _change_registry(self, method: Callable[..., object], *arguments: object, **named: object) -> object:
+        verb = method.__name__
+        values = inspect.signature(method).bind(*arguments, **named).args
+        self._add_step(registry=dict(zip((verb, *REGISTRY_ARGUMENTS[verb]), values, strict=False)))
+        return method(*arguments, **named)
+
     def _on_record(self, record: Record) -> None:
         if record.event != FAULT:
             return
@@ -140,6 +159,7 @@ class JournalingKubectl(Kubectl):
 
     def _as_step(self, line: str) -> str:
         """Replaces the files of -f with a copy."""
+        line = line.strip().removeprefix("kubectl ")
         try:
             command = parse_command(line)
             manifests = step_manifests(command, StepTerminal(self.folder, None))

@@ -30,7 +30,7 @@ class FinalRun:
         self._cluster = cluster
         self._test = test
         self._step_numbers = count()
-        self._recorder = ClusterRecorder(cluster, "Counterexample")
+        self._recorder = ClusterRecorder(cluster, "Counterexample", has_appendix=True)
         self._journal = Journal(cluster, self._record_command)
 
     def save(self, error: BaseException, *, machine: type | None = None, case: str = "") -> str:
@@ -72,7 +72,9 @@ class FinalRun:
 
     def _finish_recording(self, failure: Failure) -> bytes:
         recorder = self._recorder
-        recorder.writer.line(recorder.now_ns, {APPENDIX: appendix_of(self._cluster, recorder.origin_ns, ())})
+        recorder.writer.line(
+            recorder.now_ns, {APPENDIX: appendix_of(self._cluster, recorder.origin_ns, recorder.writer)}
+        )
         stop = stop_of_failure(failure.property, failure.message, facts_of(self._cluster.observer.latest))
         recorder.writer.line(recorder.now_ns, {"end": True, "stop": stop})
         return gzip.compress(recorder.lines.getvalue(), mtime=0)
