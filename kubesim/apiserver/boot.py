@@ -77,22 +77,22 @@ async def store_boot_objects(server: ServerInterface, address: str, *, is_served
     """Creates the bootstrap objects that do not exist yet. `address` is the server's advertise address."""
     if is_served:
         for resource, obj in bootstrap_objects():
-            stored = await _write_missing(server, resource, obj)
+            stored = await write_missing(server, resource, obj)
             if stored is not None:
                 server.authorizer.index.set(resource, stored.key, stored.object)
         for resource, obj in system_objects(server.sim.clock.timestamp(), server.authority):
-            await _write_missing(server, resource, obj)
+            await write_missing(server, resource, obj)
     for resource, obj in boot_objects(address):
-        await _create_missing(server, resource, obj)
+        await create_missing(server, resource, obj)
 
 
 async def store_system_namespaces(server: ServerInterface) -> None:
     """Recreates deleted system namespaces. Without kube-node-lease, no kubelet could renew its Lease."""
     for name in SYSTEM_NAMESPACES:
-        await _create_missing(server, NAMESPACES, {"metadata": {"name": name}})
+        await create_missing(server, NAMESPACES, {"metadata": {"name": name}})
 
 
-async def _create_missing(server: ServerInterface, resource: Resource, obj: Object) -> None:
+async def create_missing(server: ServerInterface, resource: Resource, obj: Object) -> None:
     """Creates an object through the normal request path, unless it exists."""
     registry = server.registries.get((resource.group, resource.plural))
     metadata = obj["metadata"]
@@ -104,7 +104,7 @@ async def _create_missing(server: ServerInterface, resource: Resource, obj: Obje
         await create(registry, RequestContext(server.sim, request, API_SERVER))
 
 
-async def _write_missing(server: ServerInterface, resource: Resource, obj: Object) -> Stored | None:
+async def write_missing(server: ServerInterface, resource: Resource, obj: Object) -> Stored | None:
     """Writes an object directly to storage, without defaulting or admission. Returns None if it exists."""
     registry = server.registries.get((resource.group, resource.plural))
     metadata = obj["metadata"]

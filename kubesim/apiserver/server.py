@@ -66,6 +66,7 @@ from kubesim.apiserver.boot import (
     sync_rbac_index,
     sync_service_cidrs,
 )
+from kubesim.apiserver.boot_repair import keep_boot_objects
 from kubesim.apiserver.crd.catalogue import Catalogue
 from kubesim.apiserver.crd.conversion import served_versions
 from kubesim.apiserver.crd.custom_object import custom_kind, custom_registries, version_of, with_defaults
@@ -180,6 +181,7 @@ class ApiServer:
         self._sync_pools()
         FlowSchemaStatusController(self, self._tasks, stores_defaults=self._writes_policy).start()
         await store_boot_objects(self, self._address, is_served=self._writes_policy)
+        keep_boot_objects(self, self._tasks, self._address, is_served=self._writes_policy)
 
     async def _wait_for_etcd(self) -> None:
         while True:

@@ -1,4 +1,4 @@
-"""Two API servers: the clients of one that crashes fail over to the other, and nothing is lost or duplicated."""
+"""API server failures: clients fail over to another server or wait for a restart, and nothing is lost or duplicated."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from kubesim.cluster import SimCluster
 
 ADMIN = ClientCertificate("kubernetes-admin", ("system:masters",))
 TWO = pytest.mark.cluster(apiservers=2)
+MEMBERS = ("etcd-0", "etcd-1", "etcd-2")
 FIRST, SECOND = "apiserver/apiserver-0", "apiserver/apiserver-1"
 
 
@@ -98,3 +99,43 @@ async def test_a_write_without_a_response_is_not_retried(cluster: SimCluster) ->
     await client.create(CONFIG_MAPS, {"metadata": {"name": "b", "namespace": "default"}})
     assert cluster.sim.clock.now() - before == 30
     cluster.faults.resume("apiserver-0")
+
+
+async def test_clients_leave_a_server_that_cannot_reach_etcd() -> None:
+    async with SimCluster(1, apiservers=2, etcd_members=3) as cluster:
+        for member in MEMBERS:
+            cluster.faults.partition("apiserver-0", member)
+        await cluster.run_for(7)
+        assert moves(cluster) == [(cluster.sim.clock.now() - 1, "controller-manager", SECOND)]
+        await cluster.kubectl.run("create deployment web --image=nginx")
+        await cluster.run_until(lambda: ready(cluster) == 1, timeout_seconds=30)
+        for member in MEMBERS:
+            cluster.faults.partition("apiserver-1", member)
+        with pytest.raises(TransportError, match="no answer"):
+            await cluster.client.create(SERVICES, service("web"))
+
+
+async def test_a_restarted_server_refuses_connections_until_it_has_reached_etcd() -> None:
+    async with SimCluster(1, etcd_members=3) as cluster:
+        for host in (*MEMBERS, "control-plane"):
+            cluster.faults.crash(host)
+        cluster.faults.restart("control-plane")
+        await cluster.run_for(5)
+        with pytest.raises(TransportError, match="connection refused"):
+            await cluster.client.watch(SERVICES)
+
+
+async def test_a_server_that_loses_etcd_during_its_start_is_restarted() -> None:
+    async with SimCluster(1, etcd_members=3) as cluster:
+        cluster.faults.slow("apiserver", "etcd-0", 0.1)
+        cluster.faults.crash("apiserver")
+        cluster.faults.restart("apiserver")
+        await cluster.run_for(1)
+        for member in MEMBERS:
+            cluster.faults.crash(member)
+        cluster.faults.repair("apiserver", "etcd-0")
+        await cluster.run_for(25)
+        for member in MEMBERS:
+            cluster.faults.restart(member)
+        await cluster.run_for(15)
+        assert (await cluster.client.get(SERVICES, "kubernetes", "default")).name == "kubernetes"

@@ -172,3 +172,19 @@ async def test_a_stopped_cluster_leaves_no_running_tasks(sim: Simulation) -> Non
     revision = cluster.etcd.store.revision
     await cluster.run_for(600)
     assert cluster.etcd.store.revision == revision
+
+
+async def test_components_create_their_own_objects_again() -> None:
+    objects_and_seconds = {
+        "lease node-1 -n kube-node-lease": 11,
+        "lease kube-scheduler kube-controller-manager -n kube-system": 3,
+        "endpointslice/kubernetes endpoints/kubernetes service/kubernetes": 11,
+        "configmap/kube-root-ca.crt serviceaccount/default": 1,
+        "configmap extension-apiserver-authentication -n kube-system": 2,
+        "flowschema/catch-all prioritylevelconfiguration/system": 61,
+    }
+    async with SimCluster(1, writes_policy=True) as cluster:
+        for objects, seconds in objects_and_seconds.items():
+            await cluster.kubectl.run(f"delete {objects}")
+            await cluster.run_for(seconds)
+            assert await cluster.kubectl.run(f"get {objects}")

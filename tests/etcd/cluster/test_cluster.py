@@ -244,3 +244,37 @@ async def test_a_restore_with_a_revision_bump_ends_every_watch(sim: Simulation) 
     assert (response.canceled, response.compact_revision) == (True, 1002)
     found = await etcd.range(A)
     assert (found.revision, found.kvs[0].value, found.kvs[0].mod_revision) == (1002, b"1", 2)
+
+
+async def test_all_watches_leave_a_member_that_has_no_leader(sim: Simulation) -> None:
+    etcd = started(sim)
+    await next_turn()
+    readers = [sim.loop.create_task(etcd.watch(WatchRequest(b"a")).next()) for _ in range(4)]
+    for peer in ("etcd-1", "etcd-2"):
+        sim.faults.partition("etcd-0", peer)
+    await asyncio.sleep(6)
+    await etcd.put(PutRequest(b"a", b"1"))
+    assert [(await reader).revision for reader in readers] == [2] * 4
+    assert sim.clock.now() == 6
+
+
+@pytest.mark.parametrize("fault", ["pause", "crash", "partition"])
+async def test_a_watch_leaves_an_unreachable_member_at_the_keep_alive_timeout(sim: Simulation, fault: str) -> None:
+    etcd = started(sim)
+    await next_turn()
+    watch = etcd.watch(WatchRequest(b"a"))
+    if fault == "partition":
+        sim.faults.partition("etcd-0", "control-plane", one_way=True)
+    else:
+        getattr(sim.faults, fault)("etcd-0")
+    await etcd.cluster.replicas["etcd-2"].put(PutRequest(b"a", b"1"))
+    assert (await watch.next()).revision == 2
+    assert sim.clock.now() == 40
+
+
+async def test_a_watch_that_waits_for_a_member_can_be_cancelled(sim: Simulation) -> None:
+    etcd = started(sim)
+    sim.faults.partition("control-plane", "*")
+    watch = etcd.watch(WatchRequest(b"a"))
+    sim.loop.call_later(1, watch.cancel)
+    assert (await watch.next()).canceled
