@@ -135,6 +135,7 @@ class WarningKind(StrEnum):
     SHORT_GRACE_PERIOD = "short-grace-period"
     NOT_SPREAD = "not-spread"
     NO_PDB = "no-pdb"
+    TOLERATES_CORDON = "tolerates-cordon"
     UNDECLARED_PORT = "undeclared-port"
     MIXED_BACKENDS = "mixed-backends"
     EARLY_LIVENESS_PROBE = "early-liveness-probe"

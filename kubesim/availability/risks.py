@@ -9,11 +9,16 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+import msgspec
+
 from kubesim.api import json_codec
 from kubesim.api.meta import field
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, POD_DISRUPTION_BUDGETS, SERVICES
+from kubesim.api.scheduling import tolerates
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
+from kubesim.api.views.core_affinity import Toleration
+from kubesim.api.views.core_node import Taint
 from kubesim.availability.findings import FindingKind, Fix, Mistake, Risk, WarningKind, subject_of
 from kubesim.availability.fixes import PREFERRED, REQUIRED, budget_field, budgets_of, pod_field
 from kubesim.availability.ports import PodPorts, client_ports, probed_ports
@@ -32,6 +37,7 @@ from kubesim.cluster import SimCluster
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, annotated_behaviours
 from kubesim.sim import subject_name
 
+CORDON = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")
 DEFAULT_PORTS = (80, 8080)  # They are left over from templates and examples.
 VERSION_LABELS = ("helm.sh/chart", "chart", "app.kubernetes.io/version")
 VERSION = re.compile(r"\d+\.\d+")
@@ -59,6 +65,7 @@ class WorkloadRisks:
         yield from self._shutdown()
         yield from self._spreading()
         yield from self._evictions()
+        yield from self._cordons()
         yield from self._governing_service()
         yield from self._immutable_versions()
         for container in self._pod.containers:
@@ -115,6 +122,14 @@ class WorkloadRisks:
         ):
             fix = Fix(subject_name(budgets[0]), budget_field(budgets[0]), "Keep at least one Pod available.")
             yield Risk(WarningKind.NO_PDB, self._subject, summary, fix)
+
+    def _cordons(self) -> Iterator[Risk]:
+        """A drain does not evict the Pods of a DaemonSet, which always tolerate a cordon."""
+        tolerations = msgspec.convert(self._template["spec"].get("tolerations") or [], list[Toleration])
+        if self._workload.kind != "DaemonSet" and any(tolerates(each, CORDON) for each in tolerations):
+            summary = f"The Pods of {self._subject} tolerate a cordon, so they can return to a drained node"
+            advice = f"Tolerate only the taints that the Pods need, by key, and not {CORDON.key}."
+            yield self._risk(WarningKind.TOLERATES_CORDON, summary, "tolerations", advice)
 
     def _governing_service(self) -> Iterator[Risk]:
         """A missing governing Service matters only if the Pods use the DNS names that it would give them."""

@@ -147,7 +147,7 @@ def why(past: History, resource: Resource, key: str, *, attempts: bool = True) -
         now=f"{prefix}{short_name(name)} {state}.",
         reasons=reasons,
         changes=changes,
-        notes=list(_notes(past, standing)),
+        notes=list(_notes(past, standing, reasons)),
         awaited=[] if past.source is Source.SNAPSHOT else deadlines_of(past, stored, reasons),
         lines=chain.lines(),
         seconds=past.now_ns / 1e9,
@@ -177,8 +177,8 @@ def _arrange(
     others = unreported(standing.others, [*own, *(each for found in chains for each in found)])
     deletion = chains.pop(0) if is_deleted and chains else []
     if stored is not None and (own or deletion):
-        chains += [[each] for each in others if _is_background(each)]
-        others = []
+        chains += [[each] for each in others if _is_background(each) and not each.is_attempt]
+        others = [each for each in others if each.is_attempt]
     # The chain directly follows the statements that lead to it.
     trailing = [each for each in own[1:] if each.is_blocking and not each.waits_for]
     leading = [each for each in own if each not in trailing]
@@ -218,9 +218,10 @@ def _is_background(statement: Statement) -> bool:
     return record is not None and (record.rule.effect is Effect.ACTS or record.rule.topic == "admission.mutation")
 
 
-def _notes(past: History, standing: Standing) -> Iterator[Statement]:
+def _notes(past: History, standing: Standing, reasons: list[Statement]) -> Iterator[Statement]:
     yield from (each for each in standing.outdated if each.is_blocking)
-    yield from filter(None, [api_outage(past)])
+    if (api := api_outage(past)) and not any(api.text in each.text for each in reasons):
+        yield api
     if not past.has_decisions:
         yield Statement(NO_DECISIONS)
     if past.context:

@@ -27,6 +27,7 @@ from kubesim.history.outcomes import describe_attempt
 from kubesim.history.recording import Change
 from kubesim.history.recording.moments import Write
 from kubesim.sim import Record, subject_name
+from kubesim.why.fault_text import describe_link
 from kubesim.why.inputs import deletion_inputs, lost_pods
 from kubesim.why.past import History
 from kubesim.why.statement import Statement, age, is_attempt
@@ -36,7 +37,6 @@ STEPS_MAX = 8
 LINKS_MAX = 200
 ALIKE_MAX = 20  # At most this many equal causes are followed.
 MILESTONES = (*SPEC_CHANGES, What.DELETED, What.POD_BOUND, What.NODE_CORDONED, What.NODE_UNCORDONED)
-ENDS_TROUBLE = ("restart", "start", "resume", "repair", "release")
 # Omitted, because the sentence about the current state already covers them.
 OBVIOUS = (
     FactPattern("", What.POD_READY, What.NODE_UNTAINTED, What.POD_WAITS, What.REPORTED),
@@ -175,14 +175,10 @@ class Chain:
 
     def _fault_of(self, change: Change) -> Record | None:
         """Finds the fault that stopped a node's heartbeats."""
-        node = change.new.name
-        time_ns = change.time_ns
-        for record in self._past.faults:
-            fields = record.fields
-            if record.time_ns > time_ns or not {node, f"kubelet/{node}"}.intersection(map(str, fields.values())):
-                continue
-            return None if fields["verb"] in ENDS_TROUBLE else record
-        return None
+        kubelet = f"kubelet/{change.new.name}"
+        faults = self._past.faults_at(change.time_ns)
+        found = faults.halts(kubelet) or faults.against_connection(kubelet) or faults.disturbances(kubelet)
+        return next(iter(found), None)
 
 
 def own_changes(past: History, chain: Chain, name: str) -> list[Link]:
@@ -259,7 +255,13 @@ def _describe_step(past: History, step: Link, effect: Link | None) -> Iterator[S
         yield Statement(f"{when}, {what}{_describe_writer(step.event.actor)}.", concise=concise)
     if step.fault is not None:
         fields = step.fault.fields
-        yield Statement(f"{_before(step.fault.time_ns, time_ns)}, {fields['name']} {describe_fault(fields['verb'])}.")
+        yield Statement(
+            f"{_before(step.fault.time_ns, time_ns)}, {_faulty_part(step.fault)} {describe_fault(fields['verb'])}."
+        )
+
+
+def _faulty_part(fault: Record) -> str:
+    return f"the network {describe_link(fault)}" if "target" in fault.fields else fault.fields["name"]
 
 
 def _is_deletion(step: Link) -> bool:

@@ -10,7 +10,7 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import format_list
-from kubesim.why.outages import CONTROLLER_MANAGER, api_outage, node_outage, outage
+from kubesim.why.outages import api_outage, node_outage
 from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History
 from kubesim.why.state import pods_on
@@ -73,9 +73,7 @@ def unnoticed_outages(past: History, workload: Stored) -> Iterator[Statement]:
     """Reports the nodes that are down while a workload's Pods on them still show as Ready."""
     if workload.object["kind"] not in WORKLOADS:
         return
-    api = api_outage(past)
-    if api is not None and api != outage(past, CONTROLLER_MANAGER):  # `obstacles` reports the latter.
-        yield replace(api, text=f"{api.text} Meanwhile, the status is not updated.")
+    api = api_outage(past)  # `obstacles` reports it.
     for node in past.living("Node"):
         if (down := node_outage(past, node.name)) is None or (api is not None and api.text in down.text):
             continue

@@ -26,7 +26,6 @@ class Inspection(msgspec.Struct):
     has_dns: bool  # Whether Pods query CoreDNS.
     control_plane_node: str = ""  # The node with which the control plane stops, if there is one.
     restarted_ns: int | None = None  # When the cluster booted from stored objects, and got its earlier faults again.
-    etcd_outage: Finding | None = None
     findings: list[Finding] = []
     starting: list[Stored] = []  # Pods whose program does not listen yet.
     not_run: list[Stored] = []  # Pods whose program is not simulated.

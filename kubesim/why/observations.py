@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from msgspec.structs import replace
+
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli
@@ -15,9 +17,12 @@ from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.history.decision_text import format_list
 from kubesim.plurals import pluralize
-from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, api_outage, node_outage, outage
+from kubesim.why.active_faults import amount_of
+from kubesim.why.fault_text import fault_statement
+from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, api_outage, disturbance, node_outage, outage, process_of
+from kubesim.why.ownership import is_active, is_controlled_by
 from kubesim.why.past import History
-from kubesim.why.standing import Standing
+from kubesim.why.standing import FAILED_SYNC, Standing, is_unobserved
 from kubesim.why.state import labels_of, pods_on
 from kubesim.why.statement import Statement
 
@@ -28,6 +33,12 @@ RECONCILED_KINDS = (
 )  # fmt: skip
 ROOT_CAUSE = 100  # A depth that puts a remedy first.
 ALMOST_FULL = 0.9
+REACTION_NS = 1_000_000_000
+WAITS_FOR_TIMESTAMP = ("min-ready", "cronjob.next-run", "job.back-off", "ttl-after-finished.")  # Parts of identifiers.
+METRICS_WAITS = ("hpa.metrics-failed", "hpa.no-metrics-api")
+SCHEDULER_DELAYS = ("scheduler.back-off", "scheduler.not-leader")
+ADDON_WAITS = {"metrics-server": METRICS_WAITS, "custom-metrics": METRICS_WAITS}
+PROVISIONERS = {}
 
 
 def obstacles(past: History, stored: Stored, standing: Standing) -> Iterator[Statement]:
@@ -38,9 +49,81 @@ def obstacles(past: History, stored: Stored, standing: Standing) -> Iterator[Sta
         yield from _pod_obstacles(past, stored, standing)
     elif kind == "Node":
         yield from _node_obstacles(past, stored)
-    elif kind in RECONCILED_KINDS and (found := outage(past, CONTROLLER_MANAGER)):
-        text = f"{found.text} Meanwhile, no controller reconciles anything, so the status can be out of date."
-        yield Statement(text, found.remedy, depth=ROOT_CAUSE)
+    if kind in RECONCILED_KINDS or _awaits_finalizers(obj):
+        yield from _controller_obstacles(past, stored, standing)
+    else:
+        yield from _obstacles_of_attempts(past, standing)
+    if past.faults:
+        yield from _addon_outages(past, standing)
+        yield from _skewed_clocks(past, stored, standing)
+
+
+def _awaits_finalizers(obj: Object) -> bool:
+    metadata = obj["metadata"]
+    return "deletionTimestamp" in metadata and (obj["kind"] == "Namespace" or bool(metadata.get("finalizers")))
+
+
+def _controller_obstacles(past: History, stored: Stored, standing: Standing) -> Iterator[Statement]:
+    manager = outage(past, CONTROLLER_MANAGER)
+    if (api := api_outage(past)) and api != manager:
+        yield replace(api, text=f"{api.text} Meanwhile, the status is not updated.", depth=ROOT_CAUSE)
+    if manager:
+        text = f"{manager.text} Meanwhile, no controller reconciles anything, so the status can be out of date."
+        yield Statement(text, manager.remedy, depth=ROOT_CAUSE)
+    elif (found := _delay(past, stored, CONTROLLER_MANAGER)) and _is_unreconciled(past, stored, standing):
+        yield found
+
+
+def _is_unreconciled(past: History, stored: Stored, standing: Standing) -> bool:
+    """Whether a controller has not seen an object or its Pods as they are, or its requests have not succeeded."""
+    if any(each.rule.startswith("admission.") for each in standing.blocking):
+        return False
+    if standing.is_empty or is_unobserved(stored.object) or any(each.is_attempt for each in standing.others):
+        return True
+    if any(each.rule.endswith((*FAILED_SYNC, ".expectations")) for each in (*standing.blocking, *standing.outdated)):
+        return True
+    if stored.object["kind"] not in ("Deployment", "ReplicaSet", "StatefulSet"):
+        return False
+    pods = [pod for pod in past.living_in("Pod", stored.namespace) if is_controlled_by(past, pod, stored)]
+    ready = sum(is_active(pod) and is_ready(pod.object) for pod in pods)
+    return ready != (field(stored.object, "status.readyReplicas") or 0)
+
+
+def _delay(past: History, stored: Stored, process: str) -> Statement | None:
+    """Reports the faults that delay a process, unless it has had no time to react to an object."""
+    last = past.written(stored.revision) if past.faults else None
+    if last is None or past.now_ns - last.time_ns < REACTION_NS:
+        return None
+    found = disturbance(past, process)
+    return found and replace(found, depth=ROOT_CAUSE)
+
+
+def _obstacles_of_attempts(past: History, standing: Standing) -> Iterator[Statement]:
+    attempts = (each.decision for each in standing.others if each.is_attempt and each.decision)
+    if CONTROLLER_MANAGER in map(process_of, attempts):
+        yield from filter(None, [outage(past, CONTROLLER_MANAGER) or api_outage(past)])
+
+
+def _addon_outages(past: History, standing: Standing) -> Iterator[Statement]:
+    faulty = {each.fields.get(end) for each in past.faults for end in ("name", "target")}
+    for addon, rules in ADDON_WAITS.items():
+        is_awaited = addon in faulty and any(each.rule.startswith(rules) for each in standing.blocking)
+        if is_awaited and (found := outage(past, addon) or disturbance(past, addon)):
+            yield replace(found, depth=ROOT_CAUSE)
+
+
+def _skewed_clocks(past: History, stored: Stored, standing: Standing) -> Iterator[Statement]:
+    """Reports the clocks that prolong a controller's wait: its own is behind, or that of a Pod's node is ahead."""
+    faults = past.active_faults
+    for wait in standing.blocking:
+        if not any(word in wait.rule for word in WAITS_FOR_TIMESTAMP):
+            continue
+        skews = [each for each in faults.of("skew", CONTROLLER_MANAGER) if amount_of(each) < 0]
+        pods = past.living("Pod", naming=stored.uid)
+        for node in (field(pod.object, "spec.nodeName") for pod in pods if is_controlled_by(past, pod, stored)):
+            skews += [each for each in faults.of("skew", f"kubelet/{node}") if amount_of(each) > 0]
+        if found := fault_statement(past, skews, "A controller waits longer than the spec requires."):
+            yield replace(found, depth=ROOT_CAUSE)
 
 
 def _node_obstacles(past: History, node: Stored) -> Iterator[Statement]:
@@ -57,9 +140,14 @@ def _pod_obstacles(past: History, pod: Stored, standing: Standing) -> Iterator[S
     node = spec.get("nodeName")
     if _is_finished(pod.object) or "deletionTimestamp" in pod.object["metadata"]:
         return  # A deleted Pod has a decision that waits for its node.
+    is_explained = any(each.rule not in SCHEDULER_DELAYS for each in standing.blocking)
     if not node:
-        if spec.get("schedulerName") == "default-scheduler" and (found := outage(past, SCHEDULER)):
-            yield Statement(f"Pod {pod.name} is not being scheduled. {found.text}", found.remedy)
+        found = api_outage(past)
+        if spec.get("schedulerName") == "default-scheduler":
+            delay = None if is_explained else _delay(past, pod, SCHEDULER)
+            found = outage(past, SCHEDULER) or found or delay
+        if found:
+            yield Statement(f"Pod {pod.name} is not being scheduled. {found.text}", found.remedy, is_cause=True)
         return
     if past.get("Node", node) is None and past.keys("Node"):  # A recording of one namespace has no Nodes at all.
         yield Statement(f"Pod {pod.name} is bound to Node {node}, which does not exist.")
@@ -67,6 +155,8 @@ def _pod_obstacles(past: History, pod: Stored, standing: Standing) -> Iterator[S
         failed = "the control plane" if api_outage(past) else f"its node {node}"
         text = f"The status of Pod {pod.name} may be out of date, because {failed} has an outage."
         yield Statement(text, waits_for=(f"Node {node}",))
+    elif not is_ready(pod.object) and not is_explained:
+        yield from filter(None, [api_outage(past) or _delay(past, pod, f"kubelet/{node}")])
 
 
 def _is_finished(pod: Object) -> bool:

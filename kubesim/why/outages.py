@@ -1,25 +1,26 @@
-"""Finds the components and nodes that are down, from the injected faults and the nodes' heartbeats."""
+"""Finds the components and nodes that are down or cut off, from the injected faults and the nodes' heartbeats."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import islice
+from itertools import islice, takewhile
 
 from kubesim.flags.history import flags_at
-from kubesim.history.decision_text import format_seconds
+from kubesim.history.decision_text import describe_decision, format_seconds
 from kubesim.history.narration.words import describe_fault
 from kubesim.history.recording.moments import BREAKS, RECOVERIES
 from kubesim.sim import DecisionRecord, Record
+from kubesim.why.active_faults import APISERVER, ETCD, POWER_OFF, all_broken, host_of
+from kubesim.why.fault_text import describe_target, fault_statement, remedy_for, when
 from kubesim.why.past import History
-from kubesim.why.statement import Statement, age
+from kubesim.why.statement import Statement
 
-CONTROL_PLANE = "control-plane"
 CONTROLLER_MANAGER = "controller-manager"
 SCHEDULER = "scheduler"
-APISERVER = "apiserver"
-ETCD = "etcd"
 CONTROL_PLANE_PROCESSES = (APISERVER, ETCD, CONTROLLER_MANAGER, SCHEDULER)
-POWER_OFF = ("stop", "crash")
+NOT_STORED = "so the API server cannot store changes"
+FAILOVER_NS = 90 * 10**9  # By then, the requests and keep-alives to a failed server have timed out.
+REPAIRS = (*RECOVERIES, "start", "repair", "release", "free")
 ELECTED = (SCHEDULER, CONTROLLER_MANAGER)  # They work only while they hold a leader election Lease.
 
 
@@ -34,37 +35,83 @@ def last_fault(past: History, process: str) -> Record | None:
 
 
 def _faults_of(past: History, process: str) -> Iterator[Record]:
-    host = process.partition("/")[2] if process.startswith(("kubelet/", "runtime/")) else CONTROL_PLANE
-    faults = (each for each in past.faults if each.fields["name"] in (process, host))
+    faults = (each for each in past.faults if each.fields["name"] in (process, host_of(process)))
     return (each for each in faults if each.fields["verb"] in BREAKS + RECOVERIES)
 
 
 def outage(past: History, process: str) -> Statement | None:
-    """Reports a process that is down, or that may still wait for the leader election Lease after a crash."""
-    if found := _control_plane_node_outage(past, process):
+    """Reports a process that is down, that cannot reach the API server, or that is not the leader."""
+    if found := _control_plane_node_outage(past, process) or _broken_manifest(past, process):
         return found
-    if process == ETCD and past.inspection is not None and (etcd := past.inspection.etcd_outage):
-        return Statement(etcd.text, etcd.remedy, is_cause=True)
-    fault = last_fault(past, process)
-    if fault is None:
+    faults = past.active_faults
+    if process == APISERVER:
+        effect = "No API server is available." if len(faults.apiservers) > 1 else ""
+        return fault_statement(past, all_broken(map(faults.halts, faults.apiservers)), effect)
+    if process == ETCD:
+        return _etcd_outage(past)
+    if process.startswith("runtime/"):  # The kubelet calls it without the network, so a pause has no effect.
+        return fault_statement(past, [each for each in faults.halts(process) if each.fields["verb"] in POWER_OFF])
+    if halts := faults.halts(process):
+        return fault_statement(past, halts)
+    if cuts := faults.against_connection(process):
+        return fault_statement(past, cuts, f"{describe_target(past, process)} cannot reach the API server.")
+    return _lost_leadership(past, process) or _election_wait(past, process)
+
+
+def disturbance(past: History, process: str) -> Statement | None:
+    """Reports the faults that can delay a process. They may be harmless, so ask only if its work is overdue."""
+    if api_outage(past):
         return None
-    name = fault.fields["name"]
-    verb = fault.fields["verb"]
-    seconds = (past.now_ns - fault.time_ns) / 1e9
-    ago = _when(past, fault)
-    if verb == "crash" and past.inspection is not None and (manifest := past.inspection.manifests.get(name)):
-        return Statement(f"The {name} is not running. {manifest.text}", manifest.remedy, is_cause=True)
-    if verb in BREAKS:
-        return Statement(
-            f"{_describe_process(past, name)} {describe_fault(verb)} {ago}.", _remedy(past, name, verb), is_cause=True
-        )
+    faults = past.active_faults
+    recent = [each for each in faults.failovers(process) if past.now_ns - each.time_ns < FAILOVER_NS]
+    name = describe_target(past, process)
+    lasting = fault_statement(past, faults.disturbances(process), f"{name} gets late or no responses from the API.")
+    return lasting or fault_statement(past, recent, f"{name} is delayed until the control plane has failed over.")
+
+
+def _broken_manifest(past: History, process: str) -> Statement | None:
+    manifest = past.inspection.manifests.get(process) if past.inspection else None
+    faults = past.active_faults
+    halts = faults.against_quorum(faults.cuts) if process == ETCD else faults.halts(process)
+    if manifest is None or not any(each.fields["verb"] == "crash" for each in halts):
+        return None
+    text = f"{describe_target(past, process)} is not running. {manifest.text}"
+    return Statement(text, manifest.remedy, is_cause=True)
+
+
+def _etcd_outage(past: History) -> Statement | None:
+    faults = past.active_faults
+    if found := faults.against_quorum(faults.cuts):
+        state = "has no quorum" if len(faults.members) > 1 else "is not running"
+        return fault_statement(past, found, f"etcd {state}, {NOT_STORED}.")
+    if found := all_broken(faults.against_storage(each) for each in faults.apiservers if not faults.halts(each)):
+        return fault_statement(past, found, f"etcd is unreachable, {NOT_STORED}.")
+    for member in map(host_of, faults.members):
+        alarms = [each for each in past.decisions(f"Member {member}") if each.rule.topic == "etcd.alarm"]
+        if alarms and alarms[-1].rule.id == "etcd.alarm.nospace":
+            alarm = describe_decision(alarms[-1])
+            remedy = f"{alarm.remedy} In a scenario: `fault: {{free: {member}}}`."
+            return Statement(f"etcd is full, {NOT_STORED}. {alarm.text}", remedy, is_cause=True)
+    return None
+
+
+def _lost_leadership(past: History, process: str) -> Statement | None:
+    """Reports the faults that keep a process from holding its leader election Lease."""
+    rules = [each.rule.id for each in past.decisions(f"Lease kube-system/kube-{process}")]
+    since_elected = takewhile(lambda rule: rule != "leader-election.acquired", reversed(rules))
+    return disturbance(past, process) if "leader-election.renewal.failed" in since_elected else None
+
+
+def _election_wait(past: History, process: str) -> Statement | None:
+    """Reports a process that may still wait for the leader election Lease after a crash."""
     faults = list(islice(_faults_of(past, process), 2))
     if process not in ELECTED or [each.fields["verb"] for each in faults] != ["restart", "crash"]:
         return None
+    seconds = (past.now_ns - faults[0].time_ns) / 1e9
     previous = flags_at(past.flag_changes, faults[1].time_ns).leader_election(process)
     if previous.leader_elect and past.flags.leader_election(process).leader_elect and seconds < previous.lease_duration:
         wait = f"waits up to {previous.lease_duration:g} s for the previous leader's Lease to expire"
-        return Statement(f"The {process} was started {ago} and {wait}.")
+        return Statement(f"The {process} was started {when(past, faults[0])} and {wait}.")
     return None
 
 
@@ -81,15 +128,8 @@ def _control_plane_node_outage(past: History, process: str) -> Statement | None:
     fault = next((each for each in _faults_of(past, node) if each.fields["name"] == node), None)
     if fault is None or (verb := fault.fields["verb"]) not in POWER_OFF:
         return None
-    text = f"Node {node}, which runs the control plane, {describe_fault(verb)} {_when(past, fault)}."
-    return Statement(text, _remedy(past, node, verb), is_cause=True)
-
-
-def _when(past: History, fault: Record) -> str:
-    restarted_ns = past.inspection.restarted_ns if past.inspection else None
-    if restarted_ns is not None and fault.time_ns <= restarted_ns:
-        return "before the cluster was restarted"
-    return age(fault.time_ns, past.now_ns)
+    text = f"Node {node}, which runs the control plane, {describe_fault(verb)} {when(past, fault)}."
+    return Statement(text, remedy_for(past, fault), is_cause=True)
 
 
 def node_outage(past: History, node: str) -> Statement | None:
@@ -105,25 +145,13 @@ def node_outage(past: History, node: str) -> Statement | None:
         )
     if (found := api_outage(past)) is not None:
         return Statement(f"{found.text} The kubelet of {node} cannot report its status.", found.remedy, is_cause=True)
+    silence = f"Node {node} has sent no heartbeat for {format_seconds(seconds)}."
+    if (found := disturbance(past, f"kubelet/{node}")) is not None:
+        return Statement(f"{silence} {found.text}", found.remedy, is_cause=True)
+    if any(each.fields["verb"] in REPAIRS and past.now_ns - each.time_ns < FAILOVER_NS for each in past.faults):
+        return Statement(f"{silence} A fault has just ended, and the kubelet keeps retrying.", is_cause=True)
     return Statement(
-        f"Node {node} has sent no heartbeat for {format_seconds(seconds)}.",
+        silence,
         f"The kubelet of {node} must be running and able to reach the API server.",
         is_cause=True,
     )
-
-
-def _describe_process(past: History, name: str) -> str:
-    process, _, node = name.partition("/")
-    if process == "kubelet":
-        return f"The kubelet of {node}"
-    if process == "runtime":
-        return f"The container runtime of {node}"
-    return f"Node {name}" if past.revisions(f"Node {name}") else f"The {name}"
-
-
-def _remedy(past: History, name: str, verb: str) -> str:
-    if verb == "pause":
-        return f"Resume {name}."
-    group = "node" if past.revisions(f"Node {name}") else "component"
-    arguments = name.replace("runtime/", "container-runtime/").replace("/", " ")
-    return f"Start {name} again: `kubesim {group} start {arguments}`."

@@ -24,7 +24,8 @@ from kubesim.why.attempts import unresolved_attempts
 from kubesim.why.connectivity import network_findings
 from kubesim.why.findings import Finding
 from kubesim.why.health import CHECKED_KINDS, Health, Suspect
-from kubesim.why.outages import CONTROL_PLANE_PROCESSES, api_outage, node_outage, outage
+from kubesim.why.node_network import node_network
+from kubesim.why.outages import CONTROL_PLANE_PROCESSES, api_outage, disturbance, node_outage, outage
 from kubesim.why.overload import overload_findings
 from kubesim.why.past import History
 from kubesim.why.references.namespace import reference_findings
@@ -86,7 +87,7 @@ def _new_findings(past: History, health: Health, suspects: list[Suspect], namesp
     listed = {each.uid for suspect in suspects for each in suspect.objects if each.object["kind"] not in ROUTING_KINDS}
     listed |= {suspect.evidence.uid for suspect in suspects}
     dependents = {each.uid for suspect in suspects for each in suspect.objects}
-    findings = [*network_findings(past), *reference_findings(past, namespace)]
+    findings = [*node_network(past, namespace), *network_findings(past), *reference_findings(past, namespace)]
     found: dict[str, Finding] = {}
     for finding in sorted(findings, key=lambda each: (each.may_be_intended, bool(each.objects))):
         key = health.owner_of(finding.objects[0]).uid if finding.objects else finding.text
@@ -163,10 +164,11 @@ def _common_silence(past: History) -> str:
     nodes = [each.name for each in past.living("Node")]
     if len(nodes) < 2 or not all(node_outage(past, name) and not outage(past, f"kubelet/{name}") for name in nodes):
         return ""
-    found = api_outage(past)
-    return (
-        found.text if found else "No node has renewed its Lease recently. Check the API server, etcd and the network."
-    )
+    if found := api_outage(past):
+        return found.text
+    if any(disturbance(past, f"kubelet/{name}") or outage(past, f"runtime/{name}") for name in nodes):
+        return ""
+    return "No node has renewed its Lease recently. Check the API server, etcd and the network."
 
 
 def _cause_of(past: History, stored: Stored, outages: list[str]) -> str:

@@ -11,7 +11,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 from copy import copy
 from functools import cached_property
-from itertools import islice, takewhile
+from itertools import count, islice, takewhile
 from operator import attrgetter
 from typing import Any
 
@@ -57,6 +57,7 @@ from kubesim.history.stored_past import (
 )
 from kubesim.sim import Cause, DecisionRecord, Origin, Record
 from kubesim.sim.clock import parse_timestamp_ns
+from kubesim.why.active_faults import ActiveFaults
 from kubesim.why.findings import Inspection
 
 RECENT_MAX = 100  # This many of an object's latest changes are all read.
@@ -198,6 +199,17 @@ class History(Interpreter):
     def faults(self) -> list[Record]:
         """The injected faults, newest first."""
         return [record for record in reversed(self.records) if record.event == FAULT]
+
+    @cached_property
+    def active_faults(self) -> ActiveFaults:
+        """The injected faults that have not ended."""
+        return self.faults_at(self.now_ns)
+
+    def faults_at(self, time_ns: int) -> ActiveFaults:
+        """The injected faults that were in effect at a time."""
+        faults = (each for each in reversed(self.faults) if each.time_ns <= time_ns)
+        members = takewhile(lambda name: self.decisions(f"Member {name}"), (f"etcd-{number}" for number in count()))
+        return ActiveFaults(faults, self.hosts or [*self.keys("Node"), *members])
 
     # -- for the interpreter ---------------------------------------------------------------------------
 

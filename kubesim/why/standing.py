@@ -17,7 +17,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED
 from kubesim.history.decision_text import describe_briefly, describe_component, short_name
 from kubesim.history.imported import Source
-from kubesim.history.recording.moments import BREAKS, Write
+from kubesim.history.recording.moments import Write
 from kubesim.sim import DecisionRecord, Effect
 from kubesim.why.outages import last_fault, process_of
 from kubesim.why.past import History
@@ -178,8 +178,7 @@ def _precedes(record: DecisionRecord, write: Write) -> bool:
 
 
 def _why_outdated(past: History, record: DecisionRecord, stored: Stored | None) -> str:
-    fault = last_fault(past, process_of(record))
-    if fault is not None and fault.fields["verb"] in BREAKS:
+    if past.active_faults.halts(process_of(record)):
         return f"{describe_component(process_of(record))} is not running"
     if record.until_ns is not None and record.until_ns + DEADLINE_SLACK_NS < past.now_ns:
         return f"its wait ended {age(record.until_ns, past.now_ns)}"

@@ -46,6 +46,7 @@ LASTING_SECONDS = 5.0  # A shorter wait is part of normal operation.
 NOTABLE_MAX = 10  # In a step.
 BASIC_MAX = 2  # Of each type in a lesson.
 LONG_LESSON = 12  # After this many stops, a lesson shows no more basic news, and repeats little except results.
+ATTEMPTED = "attempted"
 CREATION = "replicaset.scale-up"
 POD_PROGRESS = (What.POD_BOUND, What.POD_READY)
 SELECTED_MAX = 50
@@ -216,6 +217,8 @@ class AutomaticStops:
             self._unreported.pop(key, None)
             for rule in self._waits.pop(key, {}).values():
                 self._end_wait(key, rule, now)
+        for news in self._queue:
+            news.confirm(write)
         decision = write.origin.decision
         writer = self._deciders.get(decision.number) if decision else None
         if writer is None and self._has_command and is_by_user(write) and self._is_acting(now):
@@ -264,6 +267,7 @@ class AutomaticStops:
         similar = self._latest.get(news.key)
         if similar is not None and similar.sources and self._can_grow(similar, now):
             similar.sources += news.sources
+            similar.unstored |= news.unstored
             if similar.actor != news.actor:
                 similar.actor = similar.actor.partition("/")[0]  # `kubelet`, for those of several nodes.
             if similar.type != CREATION:  # It ends with its last Pod, not with a retry that is refused.
@@ -312,6 +316,7 @@ class AutomaticStops:
             if self._latest.get(news.key) is news:
                 del self._latest[news.key]
             news.is_decided = True
+            news.sources = news.succeeded or news.sources
             if news.has_happened and self._is_wanted(news) and not self._is_shown_by_next(news):
                 self._count(news)
                 self._cues.append(self._cue_of(news))
@@ -336,6 +341,8 @@ class AutomaticStops:
         seen = self._in_step
         if news.rank is Rank.SCRIPT:
             return True
+        if news.is_decided and not news.succeeded and seen[ATTEMPTED, news.key]:
+            return False
         if news.rank is Rank.ESSENTIAL:
             return any(not seen[news.type, key] for key in news.identities)
         stops = self._in_lesson[None] if self._has_steps else 0
@@ -354,6 +361,9 @@ class AutomaticStops:
         return stops < LONG_LESSON or not times or (is_result and (bool(news.variant) or not seen[news.type]))
 
     def _count(self, news: News) -> None:
+        if not news.succeeded:  # A retry that succeeds is still news.
+            self._in_step[ATTEMPTED, news.key] += 1
+            return
         self._in_step.update((news.key, news.type, news.rank))
         self._in_lesson.update((None, news.type))
         if news.rank is Rank.ESSENTIAL:

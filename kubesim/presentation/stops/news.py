@@ -11,6 +11,7 @@ import msgspec
 from kubesim.api.meta import controller_of
 from kubesim.history.narration.events import Fact, Line, What
 from kubesim.history.narration.meaning import facts_of_change
+from kubesim.history.outcomes import carries_out, is_watched, needs_write
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.picture.actors import CLIENTS, component_of
 from kubesim.presentation.picture.beats import HEARTBEATS
@@ -115,6 +116,7 @@ class News(msgspec.Struct, eq=False):
     variant: str = ""  # Distinguishes repetitions.
     limit: int = WORKLOADS_MAX  # How many of its type a step shows.
     written: list[Fact] = []  # What the decisions or commands changed.
+    unstored: dict[int, DecisionRecord] = {}  # By number: its actions that no write has carried out yet.
     began: float = 0.0
     seconds: float = 0.0  # The time of its last moment.
     first: int = 0  # The indexes of its first and last moment.
@@ -140,6 +142,22 @@ class News(msgspec.Struct, eq=False):
     def has_happened(self) -> bool:
         """False if a wait has ended early, or if no Pod could be created."""
         return bool(self.sources) and (self.type != "replicaset.scale-up" or bool(self.written))
+
+    def confirm(self, write: Write) -> None:
+        """Notes the actions that a write carries out."""
+        if not self.unstored:
+            return
+        own = write.origin.decision and self.unstored.get(write.origin.decision.number)
+        for record in [own] if own else list(self.unstored.values()):
+            if carries_out(write, record):
+                del self.unstored[record.number]
+
+    @property
+    def succeeded(self) -> list[Source]:
+        """Its sources, without the actions that were only attempted."""
+        return [
+            each for each in self.sources if not isinstance(each, DecisionRecord) or each.number not in self.unstored
+        ]
 
     @property
     def lines(self) -> list[Line]:
@@ -200,7 +218,8 @@ def news_of_decision(record: DecisionRecord, replaced: Rule | None) -> News | No
         return None  # It is recorded for the target, too.
     kind = "pod-ranking" if rule.topic == "pod-ranking" else rule.id
     repetition = str(record.values.get(variant, "")) if variant else ""
-    return News(rank, kind, record.by, [record], group_of(record.subject), repetition, limit)
+    unstored = {record.number: record} if needs_write(record) and is_watched(record) else {}
+    return News(rank, kind, record.by, [record], group_of(record.subject), repetition, limit, unstored=unstored)
 
 
 @cache

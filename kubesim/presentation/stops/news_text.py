@@ -11,6 +11,7 @@ from typing import Any
 from kubesim.history.decision_text import format_blockers, format_list, format_seconds, short_name
 from kubesim.history.narration.events import REFUSED, Fact, Line, What, values
 from kubesim.history.narration.words import describe_reasons, headline, text_of
+from kubesim.history.outcomes import describe_attempt
 from kubesim.presentation.picture.actors import CONTROLLER_MANAGER, component_of
 from kubesim.presentation.stops.news import News
 from kubesim.presentation.stops.selection import StopSpec
@@ -191,6 +192,9 @@ FAULT_TITLES = {
 def spec_of(news: News, now: float) -> StopSpec:
     """Returns the words of a stop at the time `now`."""
     first = news.sources[0]
+    if isinstance(first, DecisionRecord) and not news.succeeded:
+        others = f" The same applies to {_named(news.objects[1:])}." if news.objects[1:] else ""
+        return StopSpec(f"{_title(first.rule.id)} (attempt)", escape_markdown(describe_attempt(first) + others))
     if isinstance(first, DecisionRecord):
         title, text = _title(first.rule.id), _of_decisions(news, now)
     elif isinstance(first, Fact):

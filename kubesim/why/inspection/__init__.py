@@ -1,7 +1,7 @@
 """Reads from a running simulation what a connection would meet, without opening one.
 
 Even a traced packet waits on a slow link, draws a random number on a lossy one, and can reach a user's program. So
-`endpoints.py` and `infrastructure.py` only read the state of the containers, kube-proxy, the links and CoreDNS.
+`endpoints.py` and `infrastructure.py` only read the state of the containers and of CoreDNS.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from kubesim.sim import Record
 from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.findings import Inspection
 from kubesim.why.inspection.endpoints import EndpointInspector
-from kubesim.why.inspection.infrastructure import changed_manifests, dns_answers, etcd_outage, node_network
+from kubesim.why.inspection.infrastructure import changed_manifests, dns_answers
 from kubesim.why.ownership import is_active
 from kubesim.why.past import ClusterHistory
 
@@ -26,12 +26,10 @@ async def inspected_history(cluster: SimCluster, namespace: str, until_ns: int |
     network = cluster.pod_network
     inspection = Inspection(namespace, has_dns=network.resolver is not network.table_resolver)
     inspection.control_plane_node = cluster.control_plane_node
-    inspection.etcd_outage = etcd_outage(cluster)
     if _is_restarted(past):
         inspection.restarted_ns = cluster.booted_ns
         past.records = [*_earlier_power_offs(cluster, past), *past.records]
     inspection.manifests = dict(changed_manifests(cluster))
-    inspection.findings += node_network(cluster, pods)
     if "dns" in cluster.enabled_addons:
         inspection.findings += dns_answers(cluster, namespace)
     await EndpointInspector(cluster, past, inspection).inspect(pods)

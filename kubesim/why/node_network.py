@@ -1,0 +1,47 @@
+"""Finds the faults of kube-proxy and of the links between nodes, which no status shows."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import combinations
+
+from kubesim.api.meta import field
+from kubesim.api.traffic import kernel_of
+from kubesim.history.decision_text import format_list
+from kubesim.sim import Record
+from kubesim.why.fault_text import fault_statement
+from kubesim.why.findings import Finding
+from kubesim.why.outages import outage
+from kubesim.why.ownership import is_active
+from kubesim.why.past import History
+
+LINKED_NODES_MAX = 20  # The links between this many nodes are examined, beginning with those of the namespace's Pods.
+STALE_RULES = "There, the rules do not follow changes to Services and their endpoints."
+
+
+def node_network(past: History, namespace: str) -> Iterator[Finding]:
+    """Yields the findings for the Pods of a namespace. A node that is down or cut off is reported as a whole."""
+    pods = list(filter(is_active, past.living_in("Pod", namespace))) if past.faults else []
+    if not pods:
+        return
+    faults = past.active_faults
+    nodes = [each.name for each in past.living("Node") if not outage(past, f"kubelet/{each.name}")]
+    stopped = {name: faults.halts(f"kube-proxy/{name}") for name in nodes}
+    yield from _finding(past, stopped, f"kube-proxy is not running on {{}}. {STALE_RULES}")
+    cut_off = {name: faults.against_connection(f"kube-proxy/{name}") for name in nodes}
+    yield from _finding(past, cut_off, f"kube-proxy on {{}} gets no updates from the API server. {STALE_RULES}")
+    used = {field(pod.object, "spec.nodeName") for pod in pods}
+    nodes.sort(key=lambda name: name not in used)
+    pairs = [pair for pair in combinations(nodes[:LINKED_NODES_MAX], 2) if pair[0] in used]
+    links = {f"from {one} to {other}": (kernel_of(one), kernel_of(other)) for one, other in pairs}
+    cut = {name: faults.cuts(*ends) for name, ends in links.items()}
+    yield from _finding(past, cut, "The network is partitioned, so Pods cannot connect {}.")
+    if impaired := [name for name, ends in links.items() if faults.between(*ends) and not cut[name]]:
+        yield Finding(f"A fault delays or drops the traffic {format_list(impaired)}.", may_be_intended=True)
+
+
+def _finding(past: History, faults: dict[str, list[Record]], template: str) -> Iterator[Finding]:
+    """Fills in a template with the places that have faults, if any have."""
+    places = [place for place, found in faults.items() if found]
+    if cause := fault_statement(past, [fault for place in places for fault in faults[place]]):
+        yield Finding(template.format(format_list(places)), remedy=cause.remedy)

@@ -1,0 +1,119 @@
+"""`why` names the fault that blocks an object and a remedy that works, live and from a recording."""
+
+import asyncio
+import re
+
+import pytest
+
+from kubesim.api import go_yaml
+from kubesim.api.resources import DEPLOYMENTS
+from kubesim.cluster import SimCluster
+from kubesim.lessons.scenario.faults import inject
+from kubesim.lessons.scenario.schema import Fault
+from kubesim.serve.control.components import switch
+from kubesim.serve.control.why import explain_object
+from kubesim.testing.checks.explanations import Explanations
+
+PLAIN = {}
+REDUNDANT = {"etcd_members": 3, "apiservers": 2}
+ASKED = ["", "deployment/web", "node/node-1"]
+BLOCKING = [
+    (PLAIN, "partition: [scheduler, apiserver]", "partition between scheduler and apiserver"),
+    (PLAIN, "crash: control-plane", "host control-plane crashed"),
+    (REDUNDANT, "fill: etcd-1", "etcd-1 has raised the NOSPACE alarm"),
+]
+MORE_BLOCKING = [
+    (PLAIN, "pause: control-plane", "control-plane was paused"),
+    (PLAIN, "stop: scheduler", "scheduler was stopped"),
+    (PLAIN, "pause: scheduler; restart: scheduler", "scheduler was paused"),
+    (PLAIN, "crash: node-1; restart: kubelet/node-1", "Node node-1 crashed"),
+    (PLAIN, "crash: apiserver", "apiserver crashed"),
+    (PLAIN, "crash: runtime/node-1", "runtime of node-1 crashed"),
+    (PLAIN, "pause: kubelet/node-1", "kubelet of node-1 was paused"),
+    (PLAIN, "hold: [apiserver, controller-manager], oneWay: true", "from apiserver to controller-manager are held"),
+    (PLAIN, "partition: [scheduler, control-plane]", "partition between scheduler and control-plane"),
+    (PLAIN, "partition: [control-plane, node-1], oneWay: true", "partition from control-plane to node-1"),
+    (PLAIN, "partition: [node-1, '*']", "partition between node-1 and all"),
+    (PLAIN, "partition: [apiserver, '*']", "partition between apiserver and all"),
+    (PLAIN, "drop: [scheduler, apiserver], probability: 0.9", "drop 90%"),
+    (PLAIN, "drop: [controller-manager, apiserver], probability: 0.9", "drop 90%"),
+    (PLAIN, "drop: [kubelet/node-1, apiserver], probability: 0.99", "drop 99%"),
+    (PLAIN, "slow: [controller-manager, apiserver], latency: 20", "slow"),
+    (PLAIN, "slow: [scheduler, apiserver], latency: 40", "slow"),
+    (PLAIN, "slow: [node-1, control-plane], latency: 40", "slow"),
+    (PLAIN, "skew: node-1, seconds: 200", "clock of node-1"),
+    (PLAIN, "skew: control-plane, seconds: -200", "clock of control-plane"),
+    (REDUNDANT, "crash: etcd/etcd-0; pause: etcd-1", "etcd has no quorum"),
+    (REDUNDANT, "crash: etcd-0; partition: [etcd-1, etcd/etcd-2]", "etcd has no quorum"),
+    (REDUNDANT, "crash: etcd-0; slow: [etcd-1, etcd-2], latency: 20", "slow"),
+    (REDUNDANT, "crash: apiserver-0; crash: apiserver/apiserver-1", "No API server"),
+    (REDUNDANT, "crash: apiserver-0; partition: [scheduler, apiserver-1]", "between scheduler and apiserver-1"),
+    ({"etcd_members": 3}, "; ".join(f"partition: [control-plane, etcd-{n}]" for n in range(3)), "etcd is unreachable"),
+]
+
+
+async def inject_all(cluster, faults):
+    for text in faults.split("; "):
+        await inject(cluster, Fault.model_validate(go_yaml.load(f"{{{text}}}")))
+
+
+async def follow(cluster, remedies):
+    """Runs the faults and the commands of kubesim in some remedies."""
+    for fault in re.findall(r"`fault: \{(.*?)\}`", remedies):
+        await inject_all(cluster, fault)
+    for name, node in re.findall(r"`kubesim component start ([\w-]+) ?(.*?)`", remedies):
+        await switch(cluster, None, name, "start", {"node": node})
+    for node in re.findall(r"`kubesim node start (.*?)`", remedies):
+        cluster.faults.restart(node)
+
+
+def available(cluster):
+    return cluster.get(DEPLOYMENTS, "default/web").object["status"].get("availableReplicas")
+
+
+async def scale_up(cluster, faults):
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
+    await cluster.kubectl.run("""patch deployment web -p '{"spec": {"minReadySeconds": 1}}'""")
+    await asyncio.sleep(10)
+    await cluster.client.merge_patch(DEPLOYMENTS, "web", {"spec": {"replicas": 6}}, "default")
+    await inject_all(cluster, faults)
+
+
+@pytest.mark.parametrize(
+    ("options", "faults", "cause"),
+    [*BLOCKING, *(pytest.param(*row, marks=pytest.mark.full("searches")) for row in MORE_BLOCKING)],
+)
+async def test_a_blocking_fault_is_named_with_a_remedy_that_works(options, faults, cause):
+    async with SimCluster(nodes=3, **options) as cluster:
+        explanations = Explanations(cluster)
+        await scale_up(cluster, faults)
+        for seconds in (25, 75):
+            await asyncio.sleep(seconds)
+            assert available(cluster) != 6
+            answer = await explain_object(cluster, {"object": "deployment/web"})
+            assert cause in answer["summary"]["headline"], answer["said"]
+            assert "must be running" not in str(answer["summary"])
+            assert await explanations.problems(ASKED) == []
+        problems = (await explain_object(cluster, {}))["problems"]
+        assert all(cause in each["cause"] for each in problems), problems
+        assert problems or faults.startswith("skew")
+
+        await follow(cluster, " ".join(answer["summary"]["remedies"]))
+        await asyncio.sleep(150)
+        assert available(cluster) == 6
+        assert (await explain_object(cluster, {}))["problems"] == []
+        assert await explanations.problems(ASKED) == []
+
+
+async def test_harmless_and_repaired_faults_are_not_the_cause_of_another_problem():
+    async with SimCluster(nodes=1, **REDUNDANT) as cluster:
+        await inject_all(
+            cluster,
+            "crash: etcd/etcd-1; skew: node-1, seconds: 5; slow: [node-1, apiserver-0], latency: 0.2; "
+            "hold: [scheduler, '*']; release: ['*', scheduler]",
+        )
+        await cluster.kubectl.run("create deployment web --image=busybox")
+        await asyncio.sleep(25)
+        answer = await explain_object(cluster, {"object": "deployment/web"})
+        assert not re.search("etcd|clock|network|fault:", str(answer["summary"]))
+        assert len((await explain_object(cluster, {}))["problems"]) == 1
