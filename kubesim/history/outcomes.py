@@ -18,6 +18,7 @@ API_CLIENTS = ("kubesim.controllers", "kubesim.scheduler", "kubesim.addons", "ku
 KUBELET_WRITES = ("kubelet.static.recreate-mirror",)
 # In these tables, an entry matches the start of a rule's identifier.
 MAY_WRITE_NOTHING = ("cluster-autoscaler.scale-", "namespace.content.", "node.no-execute.re")
+RECORDED_AFTER_WRITE = ("deployment.replica-set.",)
 # These take several writes, such as a condition and then the deletion. Only the last one counts.
 POD_DELETIONS = ("taint-eviction.", "preemption.victim.", "pod-gc.", "eviction.", "cluster-autoscaler.drain.")
 BINDINGS = {
@@ -33,8 +34,10 @@ WATCHED_KINDS = frozenset(row.kind for row in RECORDED)
 def needs_write(record: DecisionRecord) -> bool:
     """Whether a decision is an action that has no effect until the API server has stored it."""
     rule = record.rule
-    if rule.effect is not Effect.ACTS or rule.id.startswith(MAY_WRITE_NOTHING):
+    if rule.effect is not Effect.ACTS or rule.id.startswith((*MAY_WRITE_NOTHING, *RECORDED_AFTER_WRITE)):
         return False
+    if record.subject.startswith("Lease "):
+        return False  # No history has the writes of Leases.
     return rule.module.startswith(API_CLIENTS) or rule.id in KUBELET_WRITES
 
 

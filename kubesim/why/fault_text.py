@@ -90,7 +90,7 @@ def remedy_for(past: History, fault: Record) -> str:
         case "pause":
             return f"Resume {name}: `fault: {{resume: {name}}}`."
         case "skew":
-            return f"Correct the clock: `fault: {{skew: {name}, seconds: 0}}`."
+            return f"Correct the clock: `fault: {{skew: {name}, seconds: 0}}`. A wait that has begun can still last."
         case "lag":
             return f'End the delay: `cluster.faults.late_events("{name}", 0)`.'
         case "corrupt":

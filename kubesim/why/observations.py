@@ -37,8 +37,8 @@ REACTION_NS = 1_000_000_000
 WAITS_FOR_TIMESTAMP = ("min-ready", "cronjob.next-run", "job.back-off", "ttl-after-finished.")  # Parts of identifiers.
 METRICS_WAITS = ("hpa.metrics-failed", "hpa.no-metrics-api")
 SCHEDULER_DELAYS = ("scheduler.back-off", "scheduler.not-leader")
-ADDON_WAITS = {"metrics-server": METRICS_WAITS, "custom-metrics": METRICS_WAITS}
-PROVISIONERS = {}
+# The processes of the addons that provision and attach volumes.
+STORAGE_ADDONS = {"k8s.io/minikube-hostpath": "storage-provisioner", "disk.csi.kubesim.dev": "network-disk"}
 
 
 def obstacles(past: History, stored: Stored, standing: Standing) -> Iterator[Statement]:
@@ -54,7 +54,7 @@ def obstacles(past: History, stored: Stored, standing: Standing) -> Iterator[Sta
     else:
         yield from _obstacles_of_attempts(past, standing)
     if past.faults:
-        yield from _addon_outages(past, standing)
+        yield from _addon_outages(past, stored, standing)
         yield from _skewed_clocks(past, stored, standing)
 
 
@@ -78,7 +78,8 @@ def _is_unreconciled(past: History, stored: Stored, standing: Standing) -> bool:
     """Whether a controller has not seen an object or its Pods as they are, or its requests have not succeeded."""
     if any(each.rule.startswith("admission.") for each in standing.blocking):
         return False
-    if standing.is_empty or is_unobserved(stored.object) or any(each.is_attempt for each in standing.others):
+    is_new = standing.is_empty and stored.object["kind"] != "Service"  # Not every Service has a decision.
+    if is_new or is_unobserved(stored.object) or any(each.is_attempt for each in standing.others):
         return True
     if any(each.rule.endswith((*FAILED_SYNC, ".expectations")) for each in (*standing.blocking, *standing.outdated)):
         return True
@@ -104,12 +105,26 @@ def _obstacles_of_attempts(past: History, standing: Standing) -> Iterator[Statem
         yield from filter(None, [outage(past, CONTROLLER_MANAGER) or api_outage(past)])
 
 
-def _addon_outages(past: History, standing: Standing) -> Iterator[Statement]:
+def _addon_outages(past: History, stored: Stored, standing: Standing) -> Iterator[Statement]:
     faulty = {each.fields.get(end) for each in past.faults for end in ("name", "target")}
-    for addon, rules in ADDON_WAITS.items():
-        is_awaited = addon in faulty and any(each.rule.startswith(rules) for each in standing.blocking)
-        if is_awaited and (found := outage(past, addon) or disturbance(past, addon)):
+    for addon in _awaited_addons(stored, standing):
+        if addon in faulty and (found := outage(past, addon)):
             yield replace(found, depth=ROOT_CAUSE)
+
+
+def _awaited_addons(stored: Stored, standing: Standing) -> Iterator[str]:
+    if stored.object["kind"] == "Ingress":
+        yield "ingress"
+    if any(pending_load_balancer(stored)):
+        yield from ("metallb", "cloud-load-balancers")
+    for record in (each.decision for each in standing.blocking if each.decision):
+        driver = record.values.get("provisioner") or record.values.get("driver")
+        if driver in STORAGE_ADDONS:
+            yield STORAGE_ADDONS[driver]
+        elif record.rule.id in METRICS_WAITS:
+            yield from ("metrics-server", "custom-metrics")
+        elif record.rule.id == "scheduler.insufficient-resources":
+            yield "cluster-autoscaler"
 
 
 def _skewed_clocks(past: History, stored: Stored, standing: Standing) -> Iterator[Statement]:
@@ -119,7 +134,7 @@ def _skewed_clocks(past: History, stored: Stored, standing: Standing) -> Iterato
         if not any(word in wait.rule for word in WAITS_FOR_TIMESTAMP):
             continue
         skews = [each for each in faults.of("skew", CONTROLLER_MANAGER) if amount_of(each) < 0]
-        pods = past.living("Pod", naming=stored.uid)
+        pods = past.living("Pod", naming=stored.uid) if "min-ready" in wait.rule else []
         for node in (field(pod.object, "spec.nodeName") for pod in pods if is_controlled_by(past, pod, stored)):
             skews += [each for each in faults.of("skew", f"kubelet/{node}") if amount_of(each) > 0]
         if found := fault_statement(past, skews, "A controller waits longer than the spec requires."):
@@ -156,7 +171,10 @@ def _pod_obstacles(past: History, pod: Stored, standing: Standing) -> Iterator[S
         text = f"The status of Pod {pod.name} may be out of date, because {failed} has an outage."
         yield Statement(text, waits_for=(f"Node {node}",))
     elif not is_ready(pod.object) and not is_explained:
-        yield from filter(None, [api_outage(past) or _delay(past, pod, f"kubelet/{node}")])
+        kubelet = f"kubelet/{node}"
+        is_unseen = not field(pod.object, "status.containerStatuses")
+        delay = _delay(past, pod, kubelet) if is_unseen or past.active_faults.disturbances(kubelet) else None
+        yield from filter(None, [api_outage(past) or delay])
 
 
 def _is_finished(pod: Object) -> bool:

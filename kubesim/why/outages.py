@@ -63,10 +63,17 @@ def disturbance(past: History, process: str) -> Statement | None:
     if api_outage(past):
         return None
     faults = past.active_faults
-    recent = [each for each in faults.failovers(process) if past.now_ns - each.time_ns < FAILOVER_NS]
     name = describe_target(past, process)
-    lasting = fault_statement(past, faults.disturbances(process), f"{name} gets late or no responses from the API.")
-    return lasting or fault_statement(past, recent, f"{name} is delayed until the control plane has failed over.")
+    if lasting := faults.disturbances(process):
+        return fault_statement(past, lasting, f"{name} gets late or no responses from the API server.")
+    if _is_recovering(past):
+        return None
+    recent = [each for each in faults.failovers(process) if past.now_ns - each.time_ns < FAILOVER_NS]
+    return fault_statement(past, recent, f"{name} is delayed until the control plane has failed over.")
+
+
+def _is_recovering(past: History) -> bool:
+    return any(each.fields["verb"] in REPAIRS and past.now_ns - each.time_ns < FAILOVER_NS for each in past.faults)
 
 
 def _broken_manifest(past: History, process: str) -> Statement | None:
@@ -148,7 +155,7 @@ def node_outage(past: History, node: str) -> Statement | None:
     silence = f"Node {node} has sent no heartbeat for {format_seconds(seconds)}."
     if (found := disturbance(past, f"kubelet/{node}")) is not None:
         return Statement(f"{silence} {found.text}", found.remedy, is_cause=True)
-    if any(each.fields["verb"] in REPAIRS and past.now_ns - each.time_ns < FAILOVER_NS for each in past.faults):
+    if _is_recovering(past):
         return Statement(f"{silence} A fault has just ended, and the kubelet keeps retrying.", is_cause=True)
     return Statement(
         silence,

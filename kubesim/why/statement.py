@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from itertools import chain, takewhile
+from itertools import chain, islice, takewhile
 
 import msgspec
 
@@ -17,6 +17,7 @@ from kubesim.why.past import History
 BLOCKING = (Effect.WAITS, Effect.REFUSES)
 WORK_QUEUE = "workqueue"  # The topic of a controller's retries. They exist only in the memory of its process.
 REQUEST_TOPICS = ("admission", "eviction")  # Their decisions are about one past request.
+REPETITIONS_MAX = 10
 SAME_INSTANT_NS = 1_000_000
 ACTION_NS_MAX = 600 * 10**9  # By then, the requests of an action and their retries have ended.
 
@@ -73,11 +74,22 @@ def is_attempt(past: History, record: DecisionRecord) -> bool:
     is_complete = bool(past.hosts)  # A recording without its appendix lacks some kinds, and can end within an instant.
     if not is_complete and (not is_watched(record) or past.now_ns - record.time_ns < SAME_INSTANT_NS):
         return False
+    # With a stale cache, a component repeats an action that has already succeeded.
+    equal = (each for each in reversed(past.decisions(record.subject)) if _is_repeated_by(each, record))
+    return not any(_is_stored(past, each) for each in chain([record], islice(equal, REPETITIONS_MAX)))
+
+
+def _is_repeated_by(earlier: DecisionRecord, record: DecisionRecord) -> bool:
+    has_same_input = earlier.time_ns == record.time_ns or 0 < earlier.revision == record.revision
+    return earlier.number < record.number and has_same_input and earlier.decision == record.decision
+
+
+def _is_stored(past: History, record: DecisionRecord) -> bool:
     until_ns = record.time_ns + ACTION_NS_MAX
     revisions = past.revisions(record.subject)
     later = filter(None, map(past.written, revisions[bisect_right(revisions, record.after) :]))
     own = takewhile(lambda each: each.time_ns <= until_ns, later)  # They are few, and usually include the result.
-    return not any(carries_out(each, record) for each in chain(own, past.writes_after(record, until_ns)))
+    return any(carries_out(each, record) for each in chain(own, past.writes_after(record, until_ns)))
 
 
 def age(time_ns: int, now_ns: int) -> str:

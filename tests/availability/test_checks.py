@@ -246,6 +246,8 @@ CASES: dict[str, tuple[list[Object], str]] = {
         "autoscaling selector, autoscaling scaleTargetRef, autoscaling selector",
     ),
     "a version in the selector": ([versioned("app.kubernetes.io/version", "1.2")], "immutable-version selector"),
+    "every taint tolerated": ([deployment(tolerations=[{"operator": "Exists"}])], "tolerates-cordon tolerations"),
+    "NoExecute tolerated": ([deployment(tolerations=[{"operator": "Exists", "effect": "NoExecute"}])], ""),
     "a track in the selector": ([versioned("version", "v1")], ""),
     "peers without DNS names": ([stateful_set("peers")], "missing-target serviceName"),
 }

@@ -47,7 +47,11 @@ MORE_BLOCKING = [
     (REDUNDANT, "crash: etcd-0; partition: [etcd-1, etcd/etcd-2]", "etcd has no quorum"),
     (REDUNDANT, "crash: etcd-0; slow: [etcd-1, etcd-2], latency: 20", "slow"),
     (REDUNDANT, "crash: apiserver-0; crash: apiserver/apiserver-1", "No API server"),
-    (REDUNDANT, "crash: apiserver-0; partition: [scheduler, apiserver-1]", "between scheduler and apiserver-1"),
+    (
+        REDUNDANT,
+        "crash: apiserver/apiserver-0; partition: [scheduler, apiserver-1]",
+        "between scheduler and apiserver-1",
+    ),
     ({"etcd_members": 3}, "; ".join(f"partition: [control-plane, etcd-{n}]" for n in range(3)), "etcd is unreachable"),
 ]
 

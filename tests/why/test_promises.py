@@ -25,10 +25,11 @@ ASKED = (
 LONGEST_WAIT_SECONDS = 700
 REACTION_SECONDS = 150  # The longest retry interval after a blocker is gone: the kubelet's, for a volume.
 
+NO_IMAGE = "nginx:no-such-tag"
 POD_SPECS = {
     "healthy": ({}, {}),
     "crashes": ({"image": "busybox", "command": ["sh", "-c", "sleep 3; exit 1"]}, {}),
-    "no image": ({"image": "nginx:no-such-tag"}, {}),
+    "no image": ({"image": NO_IMAGE}, {}),
     "too large": ({"resources": {"requests": {"cpu": "1500m"}}}, {}),
     "slow to start": ({"readinessProbe": {"httpGet": {"port": 80}, "initialDelaySeconds": 90}}, {}),
     "never ready": ({"readinessProbe": {"httpGet": {"port": 81}}}, {}),
@@ -88,6 +89,7 @@ def situations(draw):
 
 async def set_up(cluster, situation):
     workload, seconds, steps = situation
+    cluster.registries.delete(NO_IMAGE)
     await cluster.apply(workload)
     await cluster.run_for(seconds)
     for step, pause in steps:
@@ -175,6 +177,11 @@ def test_the_decision_changes_when_the_named_blockers_are_removed(situation, see
                     assert_changed(cluster, record)
 
     run(check)
+
+
+async def test_the_pod_without_an_image_waits_for_a_pull(cluster):
+    await set_up(cluster, (manifest("StatefulSet", {}, "no image"), 70, []))
+    assert "kubelet.container.image-pull-back-off" in [each.rule.id for each in current_decisions(cluster)]
 
 
 async def test_a_retry_that_waits_for_the_api_server_replaces_the_back_off(cluster):
