@@ -53,10 +53,13 @@ def _has_gap(stored: StoredHistory, key: bytes, origin_ns: int, writer: Recordin
     """Whether etcd has a more exact history of an object than the recording has."""
     if stored.begins_ns > origin_ns:
         return False  # etcd was compacted or restored.
-    for kv in stored.history(key):
+    kvs = stored.history(key)
+    for kv in kvs:
         time_ns = stored.origin(kv.mod_revision).time_ns - origin_ns
         if time_ns > 0 and writer.times_ns.get(kv.mod_revision) != time_ns:
             return True
+        if time_ns == 0 and kv is kvs[-1] and kv.mod_revision not in writer.times_ns:
+            return True  # The earlier writes of the first instant may precede the recording.
     return False
 
 

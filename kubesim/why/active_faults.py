@@ -12,6 +12,7 @@ from kubesim.sim.network import ANY
 CONTROL_PLANE = "control-plane"
 APISERVER = "apiserver"
 ETCD = "etcd"
+SINGLE_MEMBER = "etcd-0"
 POWER_OFF = ("stop", "crash")
 LINK_FAULTS = ("partition", "hold", "drop", "slow")
 AMOUNTS = ("probability", "latency", "latency_seconds", "seconds")
@@ -45,6 +46,8 @@ class ActiveFaults:
         for fault in faults:
             if "target" in fault.fields:
                 self._apply_to_link(fault, fault.fields["verb"])
+            elif self.members == [ETCD] and fault.fields["name"] == SINGLE_MEMBER:
+                self._apply(fault._replace(fields=fault.fields | {"name": ETCD}), fault.fields["verb"], ETCD)
             else:
                 self._apply(fault, fault.fields["verb"], fault.fields["name"])
 
@@ -127,7 +130,7 @@ class ActiveFaults:
         for server in (each for each in self.apiservers if not self.halts(each)):
             links = [fault for peer in (client, *self.members) for fault in self.between(server, peer)]
             found += [fault for fault in links if not _is_cut(fault)]
-            found += [*self.against_storage(server), *self.of("lag", server)]
+            found += self.of("lag", server)
         return found
 
     def failovers(self, client: str) -> list[Record]:

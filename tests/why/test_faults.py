@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from kubesim.addons import Addons
 from kubesim.api import go_yaml
 from kubesim.api.resources import DEPLOYMENTS
 from kubesim.cluster import SimCluster
@@ -107,6 +108,20 @@ async def test_a_blocking_fault_is_named_with_a_remedy_that_works(options, fault
         assert available(cluster) == 6
         assert (await explain_object(cluster, {}))["problems"] == []
         assert await explanations.problems(ASKED) == []
+
+
+async def test_a_crashed_provisioner_is_the_cause_of_a_pending_pvc():
+    async with SimCluster(nodes=1) as cluster:
+        for addon in ("default-storageclass", "storage-provisioner"):
+            await Addons(cluster).enable(addon)
+        cluster.faults.crash("storage-provisioner")
+        spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+        await cluster.apply(
+            {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "a"}, "spec": spec}
+        )
+        await asyncio.sleep(5)
+        answer = await explain_object(cluster, {"object": "pvc/a"})
+        assert "storage-provisioner crashed" in answer["summary"]["headline"]
 
 
 async def test_harmless_and_repaired_faults_are_not_the_cause_of_another_problem():
