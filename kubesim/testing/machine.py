@@ -9,6 +9,7 @@ from contextlib import closing
 from functools import wraps
 from typing import Any, ClassVar, TypeVar
 
+from hypothesis import HealthCheck, settings
 from hypothesis.stateful import RuleBasedStateMachine
 
 from kubesim.api.stored import Object
@@ -39,18 +40,25 @@ class ClusterMachine(RuleBasedStateMachine):
     """
 
     options: ClassVar[Mapping[str, Any]] = {}
+    _hypothesis_internal_settings_applied: ClassVar[bool]
 
     def __init_subclass__(cls) -> None:
-        """Makes `TestCase` execute one run for each seed of a sweep."""
+        """Makes `TestCase` inherit its settings, have no deadline, and execute one run for each seed of a sweep."""
         super().__init_subclass__()
         case: Any = cls.TestCase
         search = case.runTest
+        base = next(each for each in cls.__bases__ if issubclass(each, ClusterMachine))
+        if base is not ClusterMachine:
+            case.settings = base.TestCase.settings
+        cls._hypothesis_internal_settings_applied = False  # Otherwise `@settings` rejects a subclass.
 
         @wraps(search)
-        def run_test(self: object) -> None:
+        def run_test(self: Any) -> None:
             if "seed" in swept():
                 cls.run_seeds(())
             else:
+                checks = {*self.settings.suppress_health_check, HealthCheck.too_slow}
+                self.settings = settings(self.settings, deadline=None, suppress_health_check=checks)
                 search(self)
 
         case.runTest = run_test
@@ -112,6 +120,8 @@ class ClusterMachine(RuleBasedStateMachine):
 
     def apply(self, *manifests: Object) -> bool:
         """Applies `manifests`, and returns whether that succeeded. An unknown kind or field fails the test."""
+        if any("kind" not in each or "metadata" not in each for each in manifests):
+            raise MistakeError("`apply` takes dictionaries with apiVersion, kind and metadata")
         return self._act(succeeds(self.cluster.apply(*manifests), "apply"))
 
     def fault(self, verb: str, *arguments: object, **named: object) -> None:

@@ -16,7 +16,6 @@ COMMAND_SECONDS_MAX = 100
 # These errors need the API server, but a correct rule never gets them.
 MISSPELLINGS = re.compile(
     "doesn't have a resource type|no matches for kind|strict decoding error|unknown (field|kind|resource)"
-    "|(apiVersion|kind) not set"
 )
 
 

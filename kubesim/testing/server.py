@@ -19,7 +19,7 @@ from kubesim.lessons.boot_addons import boot_addons
 from kubesim.serve.daemon.temporary_endpoint import served
 from kubesim.sim import SimLoop, run
 from kubesim.sim.clock import wall_now
-from kubesim.testing.clusters import check_options
+from kubesim.testing.tested_cluster import check_options
 
 SPEED = 10.0
 

@@ -12,11 +12,12 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from kubesim.cluster import SimCluster
 from kubesim.sim import Simulation, collecting_rarely, resume, virtual_loop
-from kubesim.testing.clusters import Invariants, TestedCluster
+from kubesim.testing.clusters import Invariants
 from kubesim.testing.conditions import PRESENT, SCOPE
-from kubesim.testing.counterexamples import record_if_final
+from kubesim.testing.counterexamples.detection import record_if_final
 from kubesim.testing.errors import is_finding
 from kubesim.testing.story import Story
+from kubesim.testing.tested_cluster import TestedCluster
 
 if TYPE_CHECKING:
     from kubesim.testing.counterexamples.saving import FinalRun

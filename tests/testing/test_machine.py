@@ -64,6 +64,18 @@ def test_a_sweep_does_not_replace_the_seed_that_a_machine_chooses(monkeypatch):
     assert seeds == [5, 9]
 
 
+def test_a_subclass_inherits_or_replaces_the_settings():
+    @settings(stateful_step_count=3)
+    class Base(ClusterMachine): ...
+
+    class Same(Base): ...
+
+    @settings(stateful_step_count=4)
+    class Longer(Base): ...
+
+    assert [each.TestCase.settings.stateful_step_count for each in (Base, Same, Longer)] == [3, 3, 4]
+
+
 def test_discarded_runs_do_not_pass():
     with pytest.raises(MistakeError, match="discarded all"):
         run_rule(lambda _: assume(False))
@@ -167,7 +179,7 @@ from hypothesis import settings, strategies as st
 from hypothesis.stateful import rule
 from kubesim.testing import ClusterMachine
 
-@settings(stateful_step_count=2, deadline=None, derandomize=True, phases=["generate", "shrink"])
+@settings(stateful_step_count=2, derandomize=True, phases=["generate", "shrink"])
 class Small(ClusterMachine):
     @rule(replicas=st.integers(0, 3))
     def create(self, replicas):

@@ -183,6 +183,7 @@ def type_words(model: type[BaseModel], name: str) -> str:
     text = re.sub(r"\bNone\b", "", str(written)).strip(" |")
     text = re.sub(r"Annotated\[(\w+), Field\(.*?\)\]", r"\1", text)
     text = re.sub(r"tuple\[str, str\]", "list of two texts", text)
+    text = text.replace("dict[str, dict[str, Any]]", "map to maps")
     text = re.sub(r"dict\[str, (\w+)\]", r"map to \1", text)
     text = re.sub(r"list\[(\w+)\]", r"list of \1", text)
     linked = {found.__name__ for found in models_in(annotation)}

@@ -12,11 +12,11 @@ from kubesim.history.appendix import appendix_of
 from kubesim.history.recording.scope import APPENDIX
 from kubesim.lessons.scenario.counterexample import stop_of_failure
 from kubesim.lessons.scenario.state_facts import facts_of
-from kubesim.testing.clusters import TestedCluster
 from kubesim.testing.counterexamples.journal import MANIFESTS, Journal
 from kubesim.testing.counterexamples.naming import Failure, failure_of_machine, failure_of_test
 from kubesim.testing.counterexamples.scenario import SCENARIO, NoScenarioError, scenario_files, write_files
 from kubesim.testing.recorder import ClusterRecorder
+from kubesim.testing.tested_cluster import TestedCluster
 
 RECORDING = "recording.jsonl.gz"
 PAGE = "counterexample.html"

@@ -21,9 +21,9 @@ from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.schema import ClusterSpec, NodeSpec
 from kubesim.lessons.scenario.state_facts import ZONE, facts_of
 from kubesim.sim import run
-from kubesim.testing.clusters import TestedCluster
 from kubesim.testing.counterexamples.journal import Journal
 from kubesim.testing.counterexamples.naming import Failure
+from kubesim.testing.tested_cluster import TestedCluster
 
 SCENARIO = "scenario.yaml"
 REGION = "topology.kubernetes.io/region"

@@ -30,7 +30,6 @@ from kubesim.runtime import HOLLOW
 from kubesim.sim import Chance, DeadlockError, LivelockError, Process, run
 from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs
-from kubesim.testing.clusters import check_options
 from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.custom_kind import CustomKind, install_crd
 from kubesim.testing.errors import BrokenInvariantError, MistakeError, SimulatorError, is_internal
@@ -47,6 +46,7 @@ from kubesim.testing.leadership import is_kopf_peering
 from kubesim.testing.others import RecoveringCluster
 from kubesim.testing.steps import is_from_webhook, stuck_deletion_error
 from kubesim.testing.story import Story
+from kubesim.testing.tested_cluster import check_options
 from kubesim.testing.varying import FinalState, VaryingValues
 
 if TYPE_CHECKING:

@@ -1,0 +1,25 @@
+"""Detects Hypothesis' final run of a failing example. Only that is recorded, so a search is no slower."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from kubesim.testing.counterexamples.saving import FinalRun
+    from kubesim.testing.tested_cluster import TestedCluster
+
+
+def record_if_final(cluster: TestedCluster) -> FinalRun | None:
+    """Starts recording a booted cluster if Hypothesis would report a failure of the current example."""
+    if "hypothesis" not in sys.modules:
+        return None
+    from hypothesis.control import current_build_context, currently_in_test_context
+
+    from kubesim.testing.sweep_runs import is_sweep_worker
+
+    if not currently_in_test_context() or not current_build_context().is_final or is_sweep_worker():
+        return None
+    from kubesim.testing.counterexamples.saving import FinalRun
+
+    return FinalRun(cluster, current_build_context().wrapped_test)
