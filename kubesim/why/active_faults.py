@@ -99,9 +99,19 @@ class ActiveFaults:
         """The faults of a connection that let no message through."""
         return list(filter(_is_cut, self.between(one, other)))
 
+    def _against_member(self, member: str, broken: LinkFaults) -> list[Record]:
+        """The faults that halt an etcd member or its writes to its disk, which sends no responses."""
+        if member == ETCD:
+            return self.halts(member)
+        disk = f"disk/{host_of(member)}"
+        links = [
+            each for each in broken(member, disk) if not (each.fields.get("one_way") and each.fields["name"] == disk)
+        ]
+        return [*self.halts(member), *self.halts(disk), *links]
+
     def serving_members(self, broken: LinkFaults) -> list[str]:
         """The etcd members that can lead a quorum or follow such a leader, without the links that are `broken`."""
-        running = [each for each in self.members if not self.halts(each)]
+        running = [each for each in self.members if not self._against_member(each, broken)]
         groups = [[each for each in running if each == leader or not broken(leader, each)] for leader in running]
         quorums = [group for group in groups if 2 * len(group) > len(self.members)]
         return [each for each in running if any(each in group for group in quorums)]
@@ -110,9 +120,9 @@ class ActiveFaults:
         """The faults that leave etcd without a quorum; none if it has one."""
         if self.serving_members(broken):
             return []
-        running = [each for each in self.members if not self.halts(each)]
+        running = [each for each in self.members if not self._against_member(each, broken)]
         links = [fault for pair in combinations(running, 2) for fault in broken(*pair)]
-        return [fault for each in self.members for fault in self.halts(each)] + links
+        return [fault for each in self.members for fault in self._against_member(each, broken)] + links
 
     def against_storage(self, server: str) -> list[Record]:
         """The faults that keep an API server from every serving member of etcd."""
@@ -135,9 +145,9 @@ class ActiveFaults:
 
     def failovers(self, client: str) -> list[Record]:
         """The faults of redundant parts, which delay a client only until it has switched to another one."""
-        servers = [*self.apiservers, *self.members]
         links = [*product([client, *self.members], self.apiservers), *combinations(self.members, 2)]
-        halts = [fault for each in servers for fault in self.halts(each)]
+        halts = [fault for each in self.apiservers for fault in self.halts(each)]
+        halts += [fault for each in self.members for fault in self._against_member(each, self.between)]
         return halts + [fault for link in links for fault in self.cuts(*link)]
 
 

@@ -17,6 +17,7 @@ PROCESSES = {
     "runtime": "The container runtime of",
     "kube-proxy": "The kube-proxy of",
     "etcd": "The etcd member",
+    "disk": "The disk of",
     "apiserver": "The API server on",
 }
 COMPONENTS = ("apiserver", "controller-manager", "etcd", "scheduler")  # `kubesim component start` takes these.
@@ -104,6 +105,6 @@ def _start_command(past: History, name: str) -> str:
         return f"kubesim node start {name}"
     if name in COMPONENTS or process == "apiserver":
         return f"kubesim component start {process}"
-    if process in PROCESSES:
+    if process in PROCESSES and process != "disk":
         return f"kubesim component start {process.replace('runtime', 'container-runtime')} {host}"
     return f"fault: {{restart: {name}}}"

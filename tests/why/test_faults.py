@@ -45,6 +45,7 @@ MORE_BLOCKING = [
     (PLAIN, "skew: node-1, seconds: 200", "clock of node-1"),
     (PLAIN, "skew: control-plane, seconds: -200", "clock of control-plane"),
     (REDUNDANT, "crash: etcd/etcd-0; pause: etcd-1", "etcd has no quorum"),
+    (REDUNDANT, "crash: disk/etcd-0; pause: disk/etcd-1", "disk of etcd-0 crashed"),
     (REDUNDANT, "crash: etcd-0; partition: [etcd-1, etcd/etcd-2]", "etcd has no quorum"),
     (REDUNDANT, "crash: etcd-0; slow: [etcd-1, etcd-2], latency: 20", "slow"),
     (REDUNDANT, "crash: apiserver-0; crash: apiserver/apiserver-1", "No API server"),
