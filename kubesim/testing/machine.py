@@ -65,7 +65,7 @@ class ClusterMachine(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
-        steps = [*self.rules, *self.invariants, *self.setup_state().initializers]
+        steps: list[Any] = [*self.rules, *self.invariants, *self.setup_state().initializers]
         for function in (self.finish, *(step.function for step in steps)):
             if inspect.iscoroutinefunction(inspect.unwrap(function)):
                 advice = "call self.kubectl and self.wait, or pass a coroutine to self.cluster.run"

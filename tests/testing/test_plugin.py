@@ -199,3 +199,28 @@ def test_the_plugin_imports_the_cluster_only_when_a_test_needs_it(pytester: pyte
             assert printed.strip() == "False"
     """
     assert outcomes(pytester, text)[0] == {"passed": 1}
+
+
+@pytest.mark.full("programs")
+def test_each_failure_under_given_gets_a_separate_counterexample(pytester: pytest.Pytester) -> None:
+    text = """
+        import pytest
+        from hypothesis import given, settings, strategies as st
+
+        @pytest.mark.parametrize("name", ["web", pytest.param("db", marks=pytest.mark.cluster(permute_seed=1))])
+        @settings(phases=["generate", "shrink"], derandomize=True)
+        @given(is_first=st.booleans())
+        async def test_pods(cluster, name, is_first):
+            await cluster.kubectl(f"run {name} --image=nginx")
+            assert is_first
+            pytest.fail("the second failure")
+    """
+    printed = pytester.runpytest_subprocess(pytester.makepyfile(test_two=text)).stdout.str()
+    assert "seed 7; last events" in printed
+    saved = pytester.path.glob(".kubesim/test_two/*/*")
+    assert {f"{path.parent.name}/{path.name}" for path in saved} == {
+        "pods-web/scenario.yaml",
+        "pods-web-2/scenario.yaml",
+        "pods-db/recording.jsonl.gz",
+        "pods-db-2/recording.jsonl.gz",
+    }

@@ -478,7 +478,7 @@ class Spec(Model):
     steps: list[Step] = Field(min_length=1, description="The steps in time order; at least one.")
     traffic: list[Traffic] = Field(default=[], description="Background load.")
     expect: list[Expectation] = Field(default=[], description="The expectations.")
-    counterexample: Counterexample | None = Field(None, description="A failing property test writes this.")
+    counterexample: Counterexample | None = Field(default=None, description="A failing property test writes this.")
 
     @property
     def has_stops(self) -> bool:

@@ -12,7 +12,7 @@ from typing import Any
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Object
-from kubesim.history.compare.settled_state import has_restarted, label, objects_of, service_facts, workload_of
+from kubesim.history.user_objects import has_restarted, label, objects_of, service_facts, workload_of
 from kubesim.history.where import World
 
 Facts = dict[str, dict[str, Any]]  # `Deployment/web` -> `ready` -> 3

@@ -27,6 +27,8 @@ def active_faults(cluster: SimCluster) -> list[Object]:
         found.append({"stop": SINGLE_ETCD})
     links = network.links()
     for (source, target), link in links.items():
+        if source == ANY and link.lag_seconds:
+            found.append({"lateEvents": target, "seconds": link.lag_seconds})
         reverse = _link_faults(links.get((target, source), Link()))
         for verb, fields in _link_faults(link).items():
             if reverse.get(verb) != fields:

@@ -59,7 +59,7 @@ def _property_of(function: Callable[..., object]) -> str:
     """The first line of the docstring if that is a sentence, or else the name."""
     summary = inspect.cleandoc(function.__doc__ or "").partition("\n")[0]
     if summary.endswith("."):
-        return summary.removesuffix(".")
+        return summary.removesuffix(".").replace("`", "")
     words = function.__name__.removeprefix("test_").replace("_", " ").strip()
     return words[:1].upper() + words[1:]
 
