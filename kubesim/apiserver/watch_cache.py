@@ -303,6 +303,7 @@ class WatchCache:
 def requesting_progress(request_progress: Callable[[], None]) -> Iterator[None]:
     """Requests progress notifications until the block ends. One is not enough, because a member can lag or fail."""
     loop = asyncio.get_running_loop()
+    timer: asyncio.TimerHandle
 
     def repeat() -> None:
         nonlocal timer

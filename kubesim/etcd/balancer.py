@@ -53,7 +53,7 @@ if TYPE_CHECKING:
 DIAL_RETRY_SECONDS = 0.5
 DIAL_SECONDS_MAX = 20.0
 KEEP_ALIVE_SECONDS = 40.0  # The API server's client sends a keep-alive after 30 s and times out after 10 s more.
-SLOW_REQUEST_SECONDS = 5.0  # A request that is cancelled after this long has probably reached its caller's deadline.
+SLOW_REQUEST_SECONDS = 5.0  # After such a request over a faulty link, the next member has its turn.
 
 Result = TypeVar("Result")
 
@@ -219,16 +219,15 @@ class Balancer(EtcdClient):
             sent_at = self._loop.time()
             try:
                 return await member.round_trip(serve(member), self._source)
-            except asyncio.CancelledError:
-                is_slow = self._loop.time() - sent_at >= SLOW_REQUEST_SECONDS
-                if is_slow and self._network.is_degraded(self._source, member.name):
-                    self._fail_over(current)
-                raise
             except RequestTimedOutError:
                 self._fail_over(current)
                 tries -= 1
                 if not tries:
                     raise
+            finally:  # Also if the caller's own deadline has cancelled the request.
+                is_slow = self._loop.time() - sent_at >= SLOW_REQUEST_SECONDS
+                if is_slow and self._network.is_degraded(self._source, member.name):
+                    self._fail_over(current)
 
 
 Etcd = Member | Balancer  # What an API server connects to: a single member or a cluster.

@@ -278,3 +278,12 @@ async def test_a_watch_that_waits_for_a_member_can_be_cancelled(sim: Simulation)
     watch = etcd.watch(WatchRequest(b"a"))
     sim.loop.call_later(1, watch.cancel)
     assert (await watch.next()).canceled
+
+
+async def test_only_one_request_waits_for_a_very_slow_link(sim: Simulation) -> None:
+    etcd = started(sim)
+    await next_turn()
+    sim.faults.slow("control-plane", "etcd-0", 3)
+    await etcd.range(A)
+    await etcd.range(A)
+    assert sim.clock.now() == 6
