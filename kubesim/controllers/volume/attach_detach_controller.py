@@ -29,6 +29,7 @@ from kubesim.controllers.volume.attach_detach_plan import (
     MULTI_ATTACH,
     NAME_PREFIX,
     NOT_NEEDED,
+    attachment_for,
     attachment_name,
     multi_attach_message,
     node_of,
@@ -66,6 +67,8 @@ class AttachDetachController(Controller):
         self._attach_reported: dict[tuple[str, str], None] = {}
         # Volume → the objects that wait for it, each with the decision that ends the wait.
         self._waiting: dict[str, list[tuple[Stored, Decision]]] = {}
+        # Node's UID → its `status.volumesAttached`. A patch replaces the whole list, and the cache may lack the last.
+        self._listed_volumes: dict[str, set[str]] = {}
         # What remains known of deleted nodes: the volumes that they never unmounted.
         self._deleted_nodes: dict[str, Stored] = {}
         self._attachments.add_index(VOLUME_INDEX, lambda one: (volume_of(one),))
@@ -101,7 +104,6 @@ class AttachDetachController(Controller):
         scopes = self._record_decisions(volume, plan.decisions, desired)
         for attachment in plan.detach:
             with scopes.pop(node_of(attachment), nullcontext()):
-                await self._update_volumes_attached(node_of(attachment), remove=unique_name(volume))
                 await self._detach(key, attachment)
         for node in plan.blocked:
             self._report_multi_attach_error(volume, node, desired)
@@ -186,6 +188,7 @@ class AttachDetachController(Controller):
 
     async def _detach(self, key: str, attachment: Stored) -> None:
         self._attach_reported.pop((key, node_of(attachment)), None)
+        await self._update_volumes_attached(node_of(attachment), remove=attachment.name)
         if attachment.metadata.deletion_timestamp:
             return
         try:
@@ -221,17 +224,18 @@ class AttachDetachController(Controller):
             self.recorder.event(pod, "Warning", "FailedAttachVolume", multi_attach_message(volume.name, pod, others))
 
     async def _update_volumes_attached(self, node_name: str, *, add: str = "", remove: str = "") -> None:
-        """Adds a volume to, or removes one from, a node's `status.volumesAttached`."""
+        """Adds a volume to a node's `status.volumesAttached`, or removes that of the VolumeAttachment `remove`."""
         node = self._nodes.get(node_name)
         if node is None:
             return
-        attached = (node.object.get("status") or {}).get("volumesAttached") or []
-        changed = [each for each in attached if each["name"] != (add or remove)]
-        if add:
-            changed.append({"name": add, "devicePath": ""})
-        if len(changed) == len(attached):
+        cached = {each["name"] for each in node.view(Node).status.volumes_attached}
+        before = self._listed_volumes.get(node.uid, cached)
+        names = before | {add} if add else {name for name in before if attachment_for(name, node_name) != remove}
+        self._listed_volumes[node.uid] = names
+        if names == before == cached:
             return
-        patch = {"status": {"volumesAttached": sorted(changed, key=lambda each: str(each["name"])) or None}}
+        attached = [{"name": name, "devicePath": ""} for name in sorted(names)]
+        patch = {"status": {"volumesAttached": attached or None}}
         try:
             await self.client.patch(NODES, node_name, patch, subresource="status")
         except NotFoundError:
@@ -295,6 +299,7 @@ class AttachDetachController(Controller):
             self._enqueue_volumes_of_node(node)
 
     def _node_deleted(self, node: Stored) -> None:
+        self._listed_volumes.pop(node.uid, None)
         self._deleted_nodes.pop(node.name, None)
         if in_use := node.view(Node).status.volumes_in_use:
             remains = {"metadata": {"name": node.name}, "status": {"volumesInUse": list(in_use)}}

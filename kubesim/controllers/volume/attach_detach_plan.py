@@ -49,6 +49,12 @@ def unique_name(volume: Stored) -> str:
     return f"kubernetes.io/csi/{source.driver}^{source.volume_handle}"
 
 
+def attachment_for(unique: str, node: str) -> str:
+    """Returns the name of the VolumeAttachment for a `unique_name`, even if its PersistentVolume has been deleted."""
+    driver, _, handle = unique.removeprefix("kubernetes.io/csi/").partition("^")
+    return attachment_name(handle, driver, node)
+
+
 def is_multi_attach_allowed(volume: Stored) -> bool:
     """Whether the volume can be attached to several nodes at once. This is assumed if it has no access modes."""
     modes = volume.view(PersistentVolume).spec.access_modes
