@@ -83,8 +83,12 @@ class PodSyncer:
 
     def publish(self, pod: PodState, *, ended: bool = False) -> None:
         """Generates the Pod's status and sends it if it changed."""
-        if not self._suppresses_status(pod):
-            self._publish(pod, generate_api_pod_status(self._facts(pod, ended=ended)))
+        if self._suppresses_status(pod):
+            return
+        status = generate_api_pod_status(self._facts(pod, ended=ended))
+        if status["phase"] in TERMINAL and self.running(pod):
+            status["phase"] = pod.status["phase"]  # A terminal phase frees the Pod's resources, so it has to wait.
+        self._publish(pod, status)
 
     def _publish(self, pod: PodState, status: dict[str, Any]) -> None:
         if status != pod.status:

@@ -97,6 +97,7 @@ class PodWorkers:
         pod.gone = True
         pod.stored = stored
         self._syncer.statuses.forget(pod)
+        self._admission.release(pod)  # As upstream, even if its containers still run (kubernetes#104824).
         if pod.stage is Stage.FINISHED:
             self._forget(pod)
             return

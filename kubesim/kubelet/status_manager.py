@@ -119,12 +119,13 @@ class StatusManager:
         if sent is None or pod.gone or (pod.is_static and pod.mirror is None):
             return True
         status = pod.status
+        is_final = pod.stage is Stage.FINISHED  # The Pod may finish while an earlier status is on its way.
         try:
             if status is not sent:
                 await self._patch(pod, sent, status)
                 if pod in self._sent:
                     self._sent[pod] = status
-            if pod.stage is Stage.FINISHED and pod.deleting and not pod.gone:
+            if is_final and pod.deleting and not pod.gone:
                 await self._client.delete(
                     PODS, pod.stored.name, pod.stored.namespace, grace_period_seconds=0, uid=pod.uid
                 )
