@@ -96,7 +96,7 @@ class Cluster:
         self.disks = {name: ReplicaDisk(number, numbers) for number, name in zip(numbers, self.names, strict=True)}
         self._names = dict(zip(numbers, self.names, strict=True))  # By Raft ID, including removed members.
         self.replicas: dict[str, Replica] = {}  # The running members.
-        self._last_machine = StateMachine(sim.loop, lambda: 0, lambda _: None)  # Of the member that stopped last.
+        self._stopped_machine = empty_machine(sim)  # The most up-to-date state of a member that has stopped.
         self._storage: Storage | None = None
         self._survives_power_loss = False
         self.is_full = False
@@ -127,13 +127,13 @@ class Cluster:
 
     @property
     def store(self) -> MvccStore:
-        """The store of the most up-to-date running member, for readers outside the simulation."""
+        """The store of the most up-to-date member, for readers outside the simulation."""
         return self._latest_machine.store
 
     @property
     def _latest_machine(self) -> StateMachine:
         machines = [replica.machine for replica in self.replicas.values()]
-        return max(machines, key=lambda machine: machine.store.revision, default=self._last_machine)
+        return newest(*machines, self._stopped_machine)
 
     # -- persistence, backup and restore ----------------------------------------------------------------
 
@@ -152,6 +152,7 @@ class Cluster:
 
     def bootstrap_from(self, state: StoreState) -> None:
         """Gives every member a new disk with this state, for its next start."""
+        self._stopped_machine = empty_machine(self._sim)
         numbers = tuple(disk.number for disk in self.disks.values())
         for name, number in zip(self.names, numbers, strict=True):
             disk = self.disks[name] = ReplicaDisk(number, numbers)
@@ -322,7 +323,7 @@ class Cluster:
                 await wait_forever()
             finally:
                 del self.replicas[name]
-                self._last_machine = replica.machine
+                self._stopped_machine = newest(replica.machine, self._stopped_machine)
                 replica.crash()
                 if not is_refused:
                     self.decide(name, STOPPED(members=len(self.names), quorum=len(self.names) // 2 + 1))
@@ -402,6 +403,16 @@ class MachineDisk:
     def free(self) -> None:
         """Frees space and disarms the alarm, as an administrator does after compaction and defragmentation."""
         self._cluster.set_alarm(self._name, is_on=False)
+
+
+def empty_machine(sim: Simulation) -> StateMachine:
+    """A state machine without keys."""
+    return StateMachine(sim.loop, lambda: 0, lambda _: None)
+
+
+def newest(*machines: StateMachine) -> StateMachine:
+    """The first of the state machines with the highest revision."""
+    return max(machines, key=lambda machine: machine.store.revision)
 
 
 async def wait_forever() -> None:
