@@ -8,6 +8,7 @@
 * `install_application`, `service_answers`, `stays_available` and `survives` test an application's availability.
 * `checked_cluster` is a cluster whose invariants are checked, for any test framework.
 * `ClusterMachine` is the base class of Hypothesis state machines over a cluster.
+* `WholeClusterMachine` is such a machine with random clusters, workloads, commands and faults.
 * `kubesim.testing.plugin` has the pytest fixtures `cluster` and `sim`, which need no import.
 * `kubesim.testing.strategies` generates nodes, Pods, Deployments, faults and disruptions with Hypothesis.
 
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     from kubesim.testing.hosting.executables import executable
     from kubesim.testing.hosting.programs import kopf_operator, program
     from kubesim.testing.machine import ClusterMachine
+    from kubesim.testing.whole_cluster.machine import WholeClusterMachine
 
 _find = by_need(
     __name__,
@@ -44,11 +46,13 @@ _find = by_need(
         "hosting.executables": "executable",
         "hosting.programs": "kopf_operator program",
         "machine": "ClusterMachine",
+        "whole_cluster.machine": "WholeClusterMachine",
     },
 )
 
 __all__ = [
     "ClusterMachine",
+    "WholeClusterMachine",
     "always",
     "checked_cluster",
     "crd",

@@ -80,14 +80,16 @@ def _taints(pod: Object, node: Object) -> Iterator[str]:
             yield f"taint {taint['key']}"
 
 
+def tolerates(toleration: Mapping[str, Any], taint: Mapping[str, Any]) -> bool:
+    """Whether a toleration matches a taint."""
+    same_key = toleration.get("key", "") in ("", taint["key"])
+    same_effect = toleration.get("effect", "") in ("", taint["effect"])
+    exists = toleration.get("operator") == "Exists"
+    return same_key and same_effect and (exists or toleration.get("value", "") == taint.get("value", ""))
+
+
 def _tolerated(pod: Object, taint: Mapping[str, Any]) -> bool:
-    for toleration in pod["spec"].get("tolerations") or ():
-        same_key = toleration.get("key", "") in ("", taint["key"])
-        same_effect = toleration.get("effect", "") in ("", taint["effect"])
-        exists = toleration.get("operator") == "Exists"
-        if same_key and same_effect and (exists or toleration.get("value", "") == taint.get("value", "")):
-            return True
-    return False
+    return any(tolerates(toleration, taint) for toleration in pod["spec"].get("tolerations") or ())
 
 
 def _ports(pod: Object, here: Sequence[Object]) -> Iterator[str]:

@@ -1,0 +1,276 @@
+"""The state machine of the whole cluster: random commands and faults, and then a recovery in three stages."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from typing import Any
+
+from hypothesis import HealthCheck, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import initialize, invariant, precondition, rule
+
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.etcd.errors import EtcdError
+from kubesim.flags.delays import extra_delays
+from kubesim.kubelet import NodeConfig
+from kubesim.testing.checks import check_settled
+from kubesim.testing.checks.explanations import Explanations
+from kubesim.testing.machine import ClusterMachine
+from kubesim.testing.whole_cluster import progress, remedies, safety, traffic
+from kubesim.testing.whole_cluster.consistency import Counter
+from kubesim.testing.whole_cluster.fault_log import RECONNECT_SECONDS, REPAIRS, FaultLog, LoggedFault
+from kubesim.testing.whole_cluster.generators import commands, faults, workloads
+from kubesim.testing.whole_cluster.generators.clusters import choice, clusters
+from kubesim.testing.whole_cluster.generators.faults import Fault
+from kubesim.testing.whole_cluster.generators.pods import MISSING_IMAGE
+from kubesim.testing.whole_cluster.progress.situation import Situation
+from kubesim.testing.whole_cluster.state import State
+from kubesim.testing.whole_cluster.store_history import StoreHistory
+
+# An eviction takes 350 s, a forced detach 360 s, and a controller's back-off up to 1000 s.
+RECOVERY_SECONDS_MAX = 1800
+POLL_SECONDS = 17
+REGISTER_SECONDS = 35  # The first request may go to a lost API server, and time out.
+REJOIN_SECONDS = 30  # Until an etcd member with a new disk counts towards the quorum again.
+ACCEPTS_WRITES = "The API server accepts writes"
+PAUSES = choice(0, 0.001, 0.3, 1, 4, 4, 15, 15, 40)  # Mostly short, so that a step meets the controllers at work.
+DURATIONS = choice(0.1, 5, 20, 70, 400)
+ADDONS = {"volumes": "network-disk", "autoscaling": "metrics-server"}
+
+
+def command_rule(generate: Callable[[State], st.SearchStrategy[str]]) -> Callable[..., None]:
+    """A rule that runs one of the generated commands."""
+
+    def run(self: WholeClusterMachine, command: str, pause: float) -> None:
+        self.kubectl(command)
+        self.wait(pause)
+
+    run.__name__ = generate.__name__
+    strategy = st.runner().flatmap(lambda machine: generate(machine._history.state))
+    is_possible = precondition(lambda machine: not generate(machine._history.state).is_empty)
+    return is_possible(rule(command=strategy, pause=PAUSES)(run))
+
+
+def fault_rule(generate: Callable[[SimCluster], st.SearchStrategy[list[Fault]]]) -> Callable[..., None]:
+    """A rule that injects generated faults for some seconds, during which other steps follow."""
+
+    def run(self: WholeClusterMachine, faults: list[Fault], seconds: float, pause: float) -> None:
+        self._inject(faults, seconds)
+        self.wait(pause)
+
+    run.__name__ = f"faults_{generate.__name__}"
+    strategy = st.runner().flatmap(lambda machine: generate(machine.cluster))
+    is_possible = precondition(lambda machine: not generate(machine.cluster).is_empty)
+    return is_possible(rule(faults=strategy, seconds=DURATIONS, pause=PAUSES)(run))
+
+
+@settings(stateful_step_count=16, deadline=None, suppress_health_check=list(HealthCheck))
+class WholeClusterMachine(ClusterMachine):
+    """Runs random workloads, commands and faults on a random cluster, and checks safety, progress and explanations.
+
+    A subclass can add rules and invariants, and fix arguments of the cluster in `options`.
+    """
+
+    scaling = command_rule(commands.scaling)
+    rollouts = command_rule(commands.rollouts)
+    failing_rollouts = command_rule(commands.failing_rollouts)
+    deletions = command_rule(commands.deletions)
+    pod_disruptions = command_rule(commands.pod_disruptions)
+    resizes = command_rule(commands.resizes)
+    drains = command_rule(commands.drains)
+    node_changes = command_rule(commands.node_changes)
+
+    faults_of_nodes = fault_rule(faults.of_nodes)
+    faults_of_node_processes = fault_rule(faults.of_node_processes)
+    faults_of_control_plane = fault_rule(faults.of_control_plane)
+    faults_of_etcd = fault_rule(faults.of_etcd)
+    faults_of_clocks = fault_rule(faults.of_clocks)
+    faults_of_caches = fault_rule(faults.of_caches)
+
+    @initialize(options=clusters(), kinds=workloads.kinds(), features=workloads.features(), data=st.data())
+    def create_cluster(self, options: Object, kinds: list[str], features: list[str], data: st.DataObject) -> None:
+        """Boots the cluster, and applies the first workloads."""
+        self._kinds = kinds
+        self._features = features
+        self.start(**with_nodes(options), addons=[ADDONS[name] for name in features if name in ADDONS])
+        self.cluster.registries.delete(MISSING_IMAGE)
+        self._minority = data.draw(faults.of_minority(self.cluster), "the faults that remain after the last step")
+        self.apply(*data.draw(workloads.applications(kinds, features), "the first objects"))
+        self.wait(data.draw(choice(0, 2, 30, 30, 30), "pause"))
+
+    def start(self, **options: Any) -> None:
+        """Boots the cluster, and begins to follow its history."""
+        super().start(**options)
+        self._faults = FaultLog(self.cluster.runtimes)
+        self.cluster.sim.trace.subscribe(self._faults.see)
+        self._history = StoreHistory(self.cluster, self._faults)
+        self._repairs: list[tuple[float, LoggedFault]] = []  # With the time at which each is due.
+        self._minority = []
+        self._explanations: Explanations | None = Explanations(self.cluster)
+        self._counter = Counter(self)
+
+    @rule(manifest=st.runner().flatmap(lambda machine: machine._workloads()), pause=PAUSES)
+    def apply_workload(self, manifest: Object, pause: float) -> None:
+        """Changes a workload, or creates it again."""
+        self.apply(manifest)
+        self.wait(pause)
+
+    @rule()
+    def increment_counter(self) -> None:
+        """Reads and writes one object."""
+        self.require("Reads and writes are linearizable", self._counter.increment())
+
+    @rule(seconds=choice(10, 70, 70, 400))
+    def pass_time(self, seconds: float) -> None:
+        """Lets timeouts expire."""
+        self.wait(seconds)
+
+    @precondition(lambda self: "compaction" in self._features)
+    @rule()
+    def compact_etcd(self) -> None:
+        """Discards etcd's history, so that a watch which is behind has to list again."""
+        self._explanations = None  # `why` reads that history.
+        with suppress(EtcdError, TimeoutError):
+            self.cluster.run(compact(self.cluster, self._history.revision))
+
+    def wait(self, seconds: float) -> None:
+        """Runs the cluster for `seconds`, and repairs the faults whose time is up."""
+        clock = self.cluster.sim.clock
+        end = clock.now() + seconds
+        self._repairs.sort(key=lambda repair: repair[0])
+        while self._repairs and self._repairs[0][0] <= end:
+            due, fault = self._repairs.pop(0)
+            super().wait(max(0, due - clock.now()))
+            self.safety_holds()
+            self._repair(fault)
+        super().wait(max(0, end - clock.now()))
+        self.safety_holds()
+
+    @invariant()
+    def safety_holds(self) -> None:
+        """Checks the writes since the last call, the etcd members and the routing."""
+        for write in self._history.new_writes():
+            for name, violations in safety.PROPERTIES.items():
+                self.require(name, (f"{write.after.seconds:.3f} s: {each}" for each in violations(write)))
+        self.require("All etcd members have the same history", self._history.divergent_members())
+        self.require("Traffic goes only to Pods that kube-proxy knew to be ready", traffic.misrouted(self.cluster))
+
+    def finish(self) -> None:
+        """Requires progress with a broken minority, then with no fault, and then after all workloads are deleted."""
+        self._check_explanations()
+        self._repair_all()
+        if self._minority:
+            if self._faults.has_had("corrupt"):
+                self.wait(REJOIN_SECONDS)
+            self._inject(self._minority, math.inf)
+            self._insist(lambda: self.apply(workloads.canary("minority")))
+            self._converge()
+            self._check_explanations()
+            self._repair_all()
+        self._insist(lambda: self.apply(workloads.canary("repaired")))
+        self._converge(remedies.resumptions)
+        self.increment_counter()
+        self._insist(lambda: self.kubectl(f"delete {','.join(workloads.NAMES)},pods,pvc --all --wait=false"))
+        self._converge()
+
+    def _check_explanations(self) -> None:
+        if self._explanations is None:
+            return
+        objects = ["", *(f"{kind.lower()}/{workloads.NAMES[kind]}" for kind in self._kinds)]
+        problems = self.cluster.run(self._explanations.problems(objects))
+        self.require("Explanations agree with the recording and with etcd", problems)
+
+    def _insist(self, write: Callable[[], bool]) -> None:
+        """Repeats a write while clients may still be failing over."""
+        clock = self.cluster.sim.clock
+        deadline = clock.now() + RECONNECT_SECONDS
+        while not write():
+            if clock.now() > deadline:
+                self.require(ACCEPTS_WRITES, [f"no write has succeeded for {RECONNECT_SECONDS} s"])
+            self.wait(POLL_SECONDS)
+
+    def _workloads(self) -> st.SearchStrategy[Object]:
+        return st.one_of([workloads.workloads(kind, self._features) for kind in self._kinds])
+
+    def _inject(self, faults: Sequence[Fault], seconds: float) -> None:
+        for fault in faults:
+            named = {"one_way": True} if fault.one_way else {}
+            self.fault(fault.verb, *fault.arguments, **named)
+            self._repairs.insert(0, (self.cluster.sim.clock.now() + seconds, self._faults.faults[-1]))
+
+    def _repair(self, fault: LoggedFault) -> None:
+        if fault in self._faults.present():
+            amounts = [0] if fault.seconds else []
+            self.fault(REPAIRS[fault.verb], *fault.targets, *amounts)
+            if fault.verb == "corrupt":
+                self._restart(*fault.targets)
+
+    def _repair_all(self) -> None:
+        self._repairs.clear()
+        for fault in reversed(self._faults.present()):
+            self._repair(fault)
+
+    def _converge(self, more_remedies: Callable[[State], Iterable[str]] = lambda _: ()) -> None:
+        clock = self.cluster.sim.clock
+        deadline = clock.now() + RECOVERY_SECONDS_MAX + sum(extra_delays(self.cluster.extra_config))
+        lost = [node for node in self.cluster.runtimes if any(each.affects(node) for each in self._faults.present())]
+        while True:
+            self.wait(POLL_SECONDS)
+            situation = Situation(self.cluster, self._history.state, lost)
+            due = [*remedies.preparations(situation.state), *more_remedies(situation.state)]
+            name, problems = self._unmet_property(situation)
+            if not problems and not due:
+                return
+            if clock.now() > deadline:
+                self.require(name, problems)
+                self.require(ACCEPTS_WRITES, (f"kubectl {each} fails" for each in due))
+            for command in (*due, *remedies.workarounds(situation)):
+                self.kubectl(command)
+            self._register_deleted_nodes(situation)
+
+    def _unmet_property(self, situation: Situation) -> tuple[str, list[str]]:
+        for name, check in progress.PROPERTIES.items():
+            if problems := list(check(situation)):
+                return name, problems
+        if not self._faults.present() and (violations := self.cluster.run(check_settled(self.cluster))):
+            return violations[0].invariant, list(map(str, violations))
+        return "A Service answers", self.cluster.run(traffic.unanswered(situation))
+
+    def _register_deleted_nodes(self, situation: Situation) -> None:
+        """A kubelet registers its node only when it starts."""
+        working = [node for node in self.cluster.runtimes if node not in situation.lost_nodes]
+        deleted = [node for node in working if situation.state.get("Node", node) is None]
+        if not deleted:
+            return
+        for node in deleted:
+            self._restart(f"kubelet/{node}")
+        self.wait(REGISTER_SECONDS)
+        if deleted == working:
+            # As upstream, evictions stay paused if a full disruption ends because a new zone appears.
+            self._restart("controller-manager")
+
+    def _restart(self, target: str) -> None:
+        self.fault("crash", target)
+        self.fault("restart", target)
+
+
+async def compact(cluster: SimCluster, revision: int) -> None:
+    """Asks etcd to compact, as a real API server does every five minutes."""
+    async with asyncio.timeout(POLL_SECONDS):
+        await cluster.etcd.compact(revision)
+
+
+def with_nodes(options: Object) -> Object:
+    """Replaces the numbers of nodes and zones by a configuration for each node. Every second node is in the pool a."""
+    zones = "abc"[: options.get("zones", 1)]
+    nodes = []
+    for index in range(options["nodes"]):
+        labels = {"topology.kubernetes.io/zone": zones[index % len(zones)]}
+        if index % 2 == 0:
+            labels["pool"] = "a"
+        nodes.append(NodeConfig(name=f"node-{index + 1}", labels=labels))
+    return {**{name: value for name, value in options.items() if name != "zones"}, "nodes": nodes}

@@ -1,0 +1,56 @@
+"""The commands with which an administrator ends the waits that real Kubernetes does not end by itself."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubesim.testing.whole_cluster.generators.commands import patch
+from kubesim.testing.whole_cluster.generators.pods import TAINT, is_generated
+from kubesim.testing.whole_cluster.progress.situation import Situation
+from kubesim.testing.whole_cluster.state import State
+from kubesim.why import ClusterHistory
+
+AMPLE_QUOTA = "100"
+
+
+def preparations(state: State) -> Iterator[str]:
+    """Removes the users' settings with which a cluster never converges."""
+    for node in state.all("Node"):
+        if any(each["key"] == TAINT for each in node.spec.get("taints", ())):
+            yield f"taint node {node.name} {TAINT}-"
+    for quota in state.all("ResourceQuota"):
+        if quota.get("spec.hard.pods", AMPLE_QUOTA) != AMPLE_QUOTA:
+            yield f"patch quota {quota.name} {patch(hard={'pods': AMPLE_QUOTA})}"
+    for cron_job in state.all("CronJob"):
+        if not cron_job.spec["suspend"]:
+            yield f"patch cronjob {cron_job.name} {patch(suspend=True)}"
+    for pod in state.all("Pod"):
+        if is_generated(pod) and pod.name.startswith("db-") and "app" not in pod.labels and not pod.is_terminating:
+            yield f"delete pod {pod.name} --wait=false"  # A released Pod blocks its name in a StatefulSet.
+
+
+def resumptions(state: State) -> Iterator[str]:
+    """Undoes cordons, pauses and suspensions."""
+    yield from (f"uncordon {each.name}" for each in state.all("Node") if each.spec.get("unschedulable"))
+    yield from (f"rollout resume deployment/{each.name}" for each in state.all("Deployment") if each.spec.get("paused"))
+    yield from (f"patch job {each.name} {patch(suspend=False)}" for each in state.all("Job") if each.spec["suspend"])
+
+
+def workarounds(situation: Situation) -> Iterator[str]:
+    """Works around the known flaws of Kubernetes, if a component says that it has met one."""
+    state = situation.state
+    history = ClusterHistory(situation.cluster)
+
+    def last_rule(subject: str, topic: str) -> str:
+        rules = [each.rule.id for each in history.decisions(subject) if each.rule.topic == topic]
+        return rules[-1] if rules else ""
+
+    # The StatefulSet controller does not watch PVCs, so the deletion of a stale PVC triggers no sync.
+    if state.get("StatefulSet", "db") and last_rule("StatefulSet default/db", "statefulset") == "statefulset.stale-pvc":
+        yield f"annotate statefulset db --overwrite sync={situation.cluster.sim.clock.now():.0f}"
+    # A Recreate Deployment with two active ReplicaSets cannot be scaled, which stops its rollout.
+    if (
+        state.get("Deployment", "web")
+        and last_rule("Deployment default/web", "deployment") == "deployment.scaling-unresolved"
+    ):
+        yield f"patch deployment web {patch(strategy={'type': 'RollingUpdate'})}"

@@ -1,0 +1,112 @@
+"""The objects in etcd at one revision, in a form that makes properties short."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from kubesim.api.conditions import condition
+from kubesim.api.meta import controller_of, field
+from kubesim.api.stored import Object
+from kubesim.testing.checks.placement import placement_problems, selects
+
+
+class ApiObject:
+    """One revision of an object of any kind."""
+
+    def __init__(self, obj: Object) -> None:
+        self.raw = obj
+        self.kind: str = obj["kind"]
+        self.metadata: Object = obj["metadata"]
+        self.spec: Object = obj.get("spec") or {}
+        self.status: Object = obj.get("status") or {}
+        self.name: str = self.metadata["name"]
+        self.uid: str = self.metadata["uid"]
+        self.labels: Mapping[str, str] = self.metadata.get("labels") or {}
+        self.annotations: Mapping[str, str] = self.metadata.get("annotations") or {}
+        self.controller: Object = controller_of(obj) or {}
+        self.node: str = self.spec.get("nodeName", "")
+        self.is_terminating = "deletionTimestamp" in self.metadata
+        self.is_finished = self.status.get("phase") in ("Succeeded", "Failed")
+        self.is_active = not self.is_terminating and not self.is_finished
+        self.is_ready = self.is_active and self.has("Ready")
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.name}"
+
+    def get(self, path: str, default: Any = None) -> Any:
+        """The value at a dotted path."""
+        value = field(self.raw, path)
+        return default if value is None else value
+
+    def condition(self, type_: str) -> Object:
+        """The condition of that type, or an empty one."""
+        return condition(self.raw, type_)
+
+    def has(self, type_: str) -> bool:
+        """Whether a condition is True."""
+        return self.condition(type_).get("status") == "True"
+
+    def containers(self) -> list[Object]:
+        """The statuses of a Pod's init containers and containers."""
+        return [*self.status.get("initContainerStatuses", ()), *self.status.get("containerStatuses", ())]
+
+    def claims(self) -> list[str]:
+        """The names of a Pod's PersistentVolumeClaims."""
+        sources = (volume.get("persistentVolumeClaim") for volume in self.spec.get("volumes", ()))
+        return [source["claimName"] for source in sources if source]
+
+
+class State:
+    """An immutable snapshot of the cluster-scoped objects and those in the namespace default, and of all Pods."""
+
+    def __init__(self, objects: Mapping[str, Mapping[str, ApiObject]], seconds: float) -> None:
+        self._objects = objects  # By kind and name. A Pod of another namespace has the kind `NAMESPACE/Pod`.
+        self.seconds = seconds
+
+    def changed(self, kind: str, name: str, obj: ApiObject | None, seconds: float) -> State:
+        """The state after a write. `obj` is None for a deletion."""
+        objects = dict(self._objects.get(kind, {}))
+        if obj is None:
+            objects.pop(name, None)
+        else:
+            objects[name] = obj
+        return State({**self._objects, kind: objects}, seconds)
+
+    def all(self, *kinds: str) -> list[ApiObject]:
+        """The objects of these kinds."""
+        return [obj for kind in kinds for obj in self._objects.get(kind, {}).values()]
+
+    def get(self, kind: str, name: str) -> ApiObject | None:
+        """The object with this name."""
+        return self._objects.get(kind, {}).get(name)
+
+    def resolve(self, reference: Object) -> ApiObject | None:
+        """The object that a reference with `kind`, `name` and `uid` points to."""
+        found = self.get(reference.get("kind", ""), reference.get("name", ""))
+        return found if found and found.uid == reference["uid"] else None
+
+    def version_of(self, obj: ApiObject) -> ApiObject | None:
+        """This state's revision of an object."""
+        return self.resolve({"kind": obj.kind, "name": obj.name, "uid": obj.uid})
+
+    def owned(self, owner: ApiObject, kind: str = "Pod") -> list[ApiObject]:
+        """The objects of a kind that `owner` controls."""
+        return [obj for obj in self.all(kind) if obj.controller.get("uid") == owner.uid]
+
+    def selected(self, selector: Object | None) -> list[ApiObject]:
+        """The Pods that a label selector matches."""
+        return [pod for pod in self.all("Pod") if selects(selector, pod.labels)]
+
+    def all_pods(self) -> list[ApiObject]:
+        """The Pods of all namespaces."""
+        return self.all(*(kind for kind in self._objects if kind.rpartition("/")[2] == "Pod"))
+
+    def placement_problems(self, pod: ApiObject, node_name: str, others: list[ApiObject]) -> list[str]:
+        """The constraints that a Pod would violate on a node, if `others` were the Pods of the cluster."""
+        nodes = {node.name: node.raw for node in self.all("Node")}
+        if node_name not in nodes:
+            return ["the node does not exist"]
+        bound = (each for each in others if each.node in nodes and each.uid != pod.uid and not each.is_finished)
+        placed = [(each.raw, nodes[each.node]) for each in bound]
+        return placement_problems(pod.raw, nodes[node_name], placed, list(nodes.values()), {})
