@@ -24,9 +24,10 @@ TESTING = (
     "simulate", "crd", "program", "kopf_operator", "always", "never", "eventually", "until", "leads_to",
     "install_application", "service_answers", "stays_available", "survives", "availability.rollout",
     "availability.drain", "availability.crash", "availability.zone_loss", "checked_cluster", "executable",
-    "ClusterMachine",
+    "ClusterMachine", "WholeClusterMachine",
 )  # fmt: skip
 INTERNAL = ("Kubectl.check", "ClusterMachine.check_invariants")
+WITHOUT_MEMBERS = ("WholeClusterMachine",)  # Its rules are private, and its base class is listed.
 SECTIONS = {
     "A simulated cluster": ("kubesim.cluster.SimCluster", "kubesim.kubelet.NodeConfig", "kubesim.sim.run"),
     "Faults": ("kubesim.sim.Faults",),
@@ -83,7 +84,7 @@ def entry(path: str) -> Iterator[str]:
     else:
         yield f"`{signature(name, value.__init__ if inspect.isclass(value) else value)}`\n"
     yield f"{inspect.getdoc(value)}\n"
-    if inspect.isclass(value):
+    if inspect.isclass(value) and name not in WITHOUT_MEMBERS:
         yield from members(value)
 
 

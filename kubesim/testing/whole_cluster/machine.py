@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -15,28 +15,22 @@ from hypothesis.stateful import initialize, invariant, precondition, rule
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.etcd.errors import EtcdError
-from kubesim.flags.delays import extra_delays
 from kubesim.kubelet import NodeConfig
-from kubesim.testing.checks import check_settled
 from kubesim.testing.checks.explanations import Explanations
 from kubesim.testing.machine import ClusterMachine
-from kubesim.testing.whole_cluster import progress, remedies, safety, traffic
+from kubesim.testing.whole_cluster import remedies, safety, traffic
 from kubesim.testing.whole_cluster.consistency import Counter
-from kubesim.testing.whole_cluster.fault_log import RECONNECT_SECONDS, REPAIRS, FaultLog, LoggedFault
+from kubesim.testing.whole_cluster.fault_log import REPAIRS, FaultLog, LoggedFault
 from kubesim.testing.whole_cluster.generators import commands, faults, workloads
-from kubesim.testing.whole_cluster.generators.clusters import choice, clusters
+from kubesim.testing.whole_cluster.generators.clusters import SLOW_RAFT, choice, clusters
 from kubesim.testing.whole_cluster.generators.faults import Fault
 from kubesim.testing.whole_cluster.generators.pods import MISSING_IMAGE
-from kubesim.testing.whole_cluster.progress.situation import Situation
+from kubesim.testing.whole_cluster.recovery import Recovery, restart
 from kubesim.testing.whole_cluster.state import State
 from kubesim.testing.whole_cluster.store_history import StoreHistory
 
-# An eviction takes 350 s, a forced detach 360 s, and a controller's back-off up to 1000 s.
-RECOVERY_SECONDS_MAX = 1800
-POLL_SECONDS = 17
-REGISTER_SECONDS = 35  # The first request may go to a lost API server, and time out.
+COMPACT_SECONDS = 17
 REJOIN_SECONDS = 30  # Until an etcd member with a new disk counts towards the quorum again.
-ACCEPTS_WRITES = "The API server accepts writes"
 PAUSES = choice(0, 0.001, 0.3, 1, 4, 4, 15, 15, 40)  # Mostly short, so that a step meets the controllers at work.
 DURATIONS = choice(0.1, 5, 20, 70, 400)
 ADDONS = {"volumes": "network-disk", "autoscaling": "metrics-server"}
@@ -72,7 +66,8 @@ def fault_rule(generate: Callable[[SimCluster], st.SearchStrategy[list[Fault]]])
 class WholeClusterMachine(ClusterMachine):
     """Runs random workloads, commands and faults on a random cluster, and checks safety, progress and explanations.
 
-    A subclass can add rules and invariants, and fix arguments of the cluster in `options`.
+    It has the methods of `ClusterMachine`. A subclass can add rules and invariants, and fix arguments of the cluster in
+    `options`. Its `@initialize` rules run after the cluster has started. An override of `finish` must call this one.
     """
 
     scaling = command_rule(commands.scaling)
@@ -91,9 +86,24 @@ class WholeClusterMachine(ClusterMachine):
     faults_of_clocks = fault_rule(faults.of_clocks)
     faults_of_caches = fault_rule(faults.of_caches)
 
+    def __init__(self) -> None:
+        super().__init__()
+        self._kinds: list[str] = []
+        self._features: list[str] = []
+        self._minority: list[Fault] = []
+        # Hypothesis runs `@initialize` rules in any order, but those of a subclass need the cluster.
+        rules = self._initialize_rules_to_run
+        self._later_rules = [each for each in rules if each.function.__name__ != "create_cluster"]
+        self._initialize_rules_to_run = [each for each in rules if each not in self._later_rules]
+
     @initialize(options=clusters(), kinds=workloads.kinds(), features=workloads.features(), data=st.data())
     def create_cluster(self, options: Object, kinds: list[str], features: list[str], data: st.DataObject) -> None:
         """Boots the cluster, and applies the first workloads."""
+        if "addons" in self.options:
+            features = [name for name in features if name not in ADDONS or ADDONS[name] in self.options["addons"]]
+        if self.options.get("etcd_members") == 1:
+            flags = {name: value for name, value in options["extra_config"].items() if name not in SLOW_RAFT}
+            options = {**options, "extra_config": flags}
         self._kinds = kinds
         self._features = features
         self.start(**with_nodes(options), addons=[ADDONS[name] for name in features if name in ADDONS])
@@ -109,9 +119,9 @@ class WholeClusterMachine(ClusterMachine):
         self.cluster.sim.trace.subscribe(self._faults.see)
         self._history = StoreHistory(self.cluster, self._faults)
         self._repairs: list[tuple[float, LoggedFault]] = []  # With the time at which each is due.
-        self._minority = []
         self._explanations: Explanations | None = Explanations(self.cluster)
         self._counter = Counter(self)
+        self._initialize_rules_to_run += self._later_rules
 
     @rule(manifest=st.runner().flatmap(lambda machine: machine._workloads()), pause=PAUSES)
     def apply_workload(self, manifest: Object, pause: float) -> None:
@@ -161,21 +171,22 @@ class WholeClusterMachine(ClusterMachine):
 
     def finish(self) -> None:
         """Requires progress with a broken minority, then with no fault, and then after all workloads are deleted."""
+        recovery = Recovery(self, self._history)
         self._check_explanations()
         self._repair_all()
         if self._minority:
             if self._faults.has_had("corrupt"):
                 self.wait(REJOIN_SECONDS)
             self._inject(self._minority, math.inf)
-            self._insist(lambda: self.apply(workloads.canary("minority")))
-            self._converge()
+            recovery.insist(lambda: self.apply(workloads.canary("minority")))
+            recovery.converge()
             self._check_explanations()
             self._repair_all()
-        self._insist(lambda: self.apply(workloads.canary("repaired")))
-        self._converge(remedies.resumptions)
+        recovery.insist(lambda: self.apply(workloads.canary("repaired")))
+        recovery.converge(remedies.resumptions)
         self.increment_counter()
-        self._insist(lambda: self.kubectl(f"delete {','.join(workloads.NAMES)},pods,pvc --all --wait=false"))
-        self._converge()
+        recovery.insist(lambda: self.kubectl(f"delete {','.join(workloads.NAMES)},pods,pvc --all --wait=false"))
+        recovery.converge()
 
     def _check_explanations(self) -> None:
         if self._explanations is None:
@@ -183,15 +194,6 @@ class WholeClusterMachine(ClusterMachine):
         objects = ["", *(f"{kind.lower()}/{workloads.NAMES[kind]}" for kind in self._kinds)]
         problems = self.cluster.run(self._explanations.problems(objects))
         self.require("Explanations agree with the recording and with etcd", problems)
-
-    def _insist(self, write: Callable[[], bool]) -> None:
-        """Repeats a write while clients may still be failing over."""
-        clock = self.cluster.sim.clock
-        deadline = clock.now() + RECONNECT_SECONDS
-        while not write():
-            if clock.now() > deadline:
-                self.require(ACCEPTS_WRITES, [f"no write has succeeded for {RECONNECT_SECONDS} s"])
-            self.wait(POLL_SECONDS)
 
     def _workloads(self) -> st.SearchStrategy[Object]:
         return st.one_of([workloads.workloads(kind, self._features) for kind in self._kinds])
@@ -207,60 +209,17 @@ class WholeClusterMachine(ClusterMachine):
             amounts = [0] if fault.seconds else []
             self.fault(REPAIRS[fault.verb], *fault.targets, *amounts)
             if fault.verb == "corrupt":
-                self._restart(*fault.targets)
+                restart(self, *fault.targets)
 
     def _repair_all(self) -> None:
         self._repairs.clear()
         for fault in reversed(self._faults.present()):
             self._repair(fault)
 
-    def _converge(self, more_remedies: Callable[[State], Iterable[str]] = lambda _: ()) -> None:
-        clock = self.cluster.sim.clock
-        deadline = clock.now() + RECOVERY_SECONDS_MAX + sum(extra_delays(self.cluster.extra_config))
-        lost = [node for node in self.cluster.runtimes if any(each.affects(node) for each in self._faults.present())]
-        while True:
-            self.wait(POLL_SECONDS)
-            situation = Situation(self.cluster, self._history.state, lost)
-            due = [*remedies.preparations(situation.state), *more_remedies(situation.state)]
-            name, problems = self._unmet_property(situation)
-            if not problems and not due:
-                return
-            if clock.now() > deadline:
-                self.require(name, problems)
-                self.require(ACCEPTS_WRITES, (f"kubectl {each} fails" for each in due))
-            for command in (*due, *remedies.workarounds(situation)):
-                self.kubectl(command)
-            self._register_deleted_nodes(situation)
-
-    def _unmet_property(self, situation: Situation) -> tuple[str, list[str]]:
-        for name, check in progress.PROPERTIES.items():
-            if problems := list(check(situation)):
-                return name, problems
-        if not self._faults.present() and (violations := self.cluster.run(check_settled(self.cluster))):
-            return violations[0].invariant, list(map(str, violations))
-        return "A Service answers", self.cluster.run(traffic.unanswered(situation))
-
-    def _register_deleted_nodes(self, situation: Situation) -> None:
-        """A kubelet registers its node only when it starts."""
-        working = [node for node in self.cluster.runtimes if node not in situation.lost_nodes]
-        deleted = [node for node in working if situation.state.get("Node", node) is None]
-        if not deleted:
-            return
-        for node in deleted:
-            self._restart(f"kubelet/{node}")
-        self.wait(REGISTER_SECONDS)
-        if deleted == working:
-            # As upstream, evictions stay paused if a full disruption ends because a new zone appears.
-            self._restart("controller-manager")
-
-    def _restart(self, target: str) -> None:
-        self.fault("crash", target)
-        self.fault("restart", target)
-
 
 async def compact(cluster: SimCluster, revision: int) -> None:
     """Asks etcd to compact, as a real API server does every five minutes."""
-    async with asyncio.timeout(POLL_SECONDS):
+    async with asyncio.timeout(COMPACT_SECONDS):
         await cluster.etcd.compact(revision)
 
 

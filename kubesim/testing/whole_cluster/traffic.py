@@ -9,9 +9,10 @@ from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, Connection, HttpCall
 from kubesim.cluster import SimCluster
 from kubesim.proxy.kernel import Kernel
-from kubesim.testing.whole_cluster.generators.pods import flaw_of
+from kubesim.testing.whole_cluster.generators.pods import flaw_of, is_generated
 from kubesim.testing.whole_cluster.generators.workloads import NAMES
 from kubesim.testing.whole_cluster.progress.situation import Situation
+from kubesim.testing.whole_cluster.state import ApiObject
 
 CONNECTIONS = 3  # From each node to each Service.
 OUTSIDE = "192.168.49.1"
@@ -23,7 +24,7 @@ def misrouted(cluster: SimCluster) -> Iterator[str]:
     for node, kernel in cluster.pod_network.kernels.items():
         for name in NAMES.values():
             entry = kernel.table.get(f"default/{name}")
-            if entry is not None and entry.service is not None:
+            if entry is not None and entry.service is not None and is_generated(ApiObject(entry.service.object)):
                 endpoints = [each for stored in entry.slices.values() for each in stored.object.get("endpoints") or ()]
                 problems = routing_problems(kernel, entry.service.object["spec"], endpoints)
                 yield from (f"{node} sends connections for Service {name} {problem}" for problem in problems)
@@ -56,10 +57,12 @@ def usable_addresses(endpoints: Iterable[Object]) -> list[str]:
 
 async def unanswered(situation: Situation) -> list[str]:
     """Describes the requests from working nodes that no ready Pod of the Service answers."""
+    if situation.state.all("NetworkPolicy") or "proxy" in situation.cluster.without:
+        return []
     problems = []
     for service in situation.workloads("Service"):
         pods = [pod for pod in situation.state.selected({"matchLabels": {"app": service.name}}) if pod.is_ready]
-        if service.name not in NAMES.values() or any(flaw_of(pod.spec) for pod in pods):
+        if not is_generated(service) or any(flaw_of(pod.spec) or not is_generated(pod) for pod in pods):
             continue
         for node, kernel in situation.cluster.pod_network.kernels.items():
             is_local = service.spec["internalTrafficPolicy"] == "Local"

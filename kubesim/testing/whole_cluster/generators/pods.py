@@ -29,9 +29,9 @@ FLAWS: dict[str, Object] = {
 }
 
 
-def is_generated(pod: ApiObject) -> bool:
-    """Whether a Pod's spec is one of these, so that its behavior is known."""
-    return GENERATED in pod.labels
+def is_generated(obj: ApiObject) -> bool:
+    """Whether a Pod or a Service comes from the generators and not from a subclass, so that its behavior is known."""
+    return GENERATED in obj.labels
 
 
 def flaw_of(pod_spec: Object) -> str:

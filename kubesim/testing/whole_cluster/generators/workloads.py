@@ -162,7 +162,9 @@ def services(draw: st.DrawFn, app: str) -> Object:
         )
     )
     ports = [{"port": 8080, "targetPort": 80}]
-    return manifest("v1", "Service", app, spec={"selector": {"app": app}, "ports": ports, **spec})
+    service = manifest("v1", "Service", app, spec={"selector": {"app": app}, "ports": ports, **spec})
+    service["metadata"]["labels"] = {GENERATED: "true"}
+    return service
 
 
 @st.composite

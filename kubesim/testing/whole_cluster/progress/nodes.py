@@ -26,6 +26,7 @@ def conditions(situation: Situation) -> Iterator[str]:
         if node.spec.get("unschedulable"):
             expected.add("node.kubernetes.io/unschedulable:NoSchedule")
         taints = {f"{each['key']}:{each['effect']}" for each in node.spec.get("taints", ())}
+        expected |= {each for each in taints if "/out-of-service:" in each}  # An administrator sets it.
         if {each for each in taints if each.startswith("node.kubernetes.io/")} != expected:
             yield f"{node} has the taints {sorted(taints)}"
         if not is_lost and situation.cluster.get(LEASES, f"kube-node-lease/{name}") is None:
@@ -45,7 +46,7 @@ def containers(situation: Situation) -> Iterator[str]:
         if reported != running:
             yield f"{name} runs {len(running)} containers, which are not the {len(reported)} that its Pods report"
         sandboxes = [each for uid in runtime.pods() for each in runtime.pod_status(uid).sandboxes if each.ready]
-        addresses = {pod.uid: pod.status.get("podIP") for pod in pods}
+        addresses = {pod.uid: "" if pod.spec.get("hostNetwork") else pod.status.get("podIP") for pod in pods}
         for sandbox in sandboxes:
             if addresses.get(sandbox.pod_uid) != sandbox.ip:
                 yield f"{name} has a sandbox of Pod {sandbox.name} at {sandbox.ip}, which the API does not show"

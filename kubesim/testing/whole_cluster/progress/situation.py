@@ -19,13 +19,14 @@ class Situation:
     lost_nodes: Collection[str]
 
     def is_blocked(self, pod: ApiObject) -> bool:
-        """Whether a Pod may never become ready or be removed, so that its controller may wait forever."""
+        """Whether a Pod may never become ready, finish or be removed, so that its controller may wait forever."""
         if pod.node in self.lost_nodes:
             return True
         if not pod.is_active:
             return False
-        may_fail = not is_generated(pod) or bool(flaw_of(pod.spec))
-        return not pod.node or (may_fail and not pod.is_ready) or bool(flaw_of(pod.spec)) or self.lacks_claim(pod)
+        if not is_generated(pod) and (not pod.is_ready or pod.controller.get("kind") == "Job"):
+            return True
+        return not pod.node or bool(flaw_of(pod.spec)) or self.lacks_claim(pod)
 
     def lacks_claim(self, pod: ApiObject) -> bool:
         """Whether a user has deleted one of a Pod's claims."""

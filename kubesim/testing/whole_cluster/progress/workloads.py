@@ -16,10 +16,12 @@ def unobserved(workload: ApiObject) -> Iterator[str]:
 
 
 def outdated(workload: ApiObject, pods: list[ApiObject]) -> Iterator[str]:
-    """Reports the Pods whose containers differ from the template's."""
+    """Reports the Pods whose containers or annotations differ from the template's."""
     template = workload.get("spec.template.spec.containers")[0]
+    annotations = workload.get("spec.template.metadata.annotations", {})  # `rollout restart` changes only these.
     for pod in pods:
-        if any(pod.spec["containers"][0].get(name) != template.get(name) for name in ("image", "env")):
+        differs = any(pod.spec["containers"][0].get(name) != template.get(name) for name in ("image", "env"))
+        if differs or not annotations.items() <= pod.annotations.items():
             yield f"{pod} does not have the template of {workload}"
 
 
@@ -97,8 +99,10 @@ def daemon_sets(situation: Situation) -> Iterator[str]:
             continue
         if len(pods) != len(desired):
             yield f"{workload} has {len(pods)} Pods for {len(desired)} nodes"
-        yield from wrong_counts(workload, updatedNumberScheduled=len(desired), numberAvailable=len(desired))
-        yield from outdated(workload, pods)
+        yield from wrong_counts(workload, numberAvailable=len(desired))
+        if workload.get("spec.updateStrategy.type") != "OnDelete":
+            yield from wrong_counts(workload, updatedNumberScheduled=len(desired))
+            yield from outdated(workload, pods)
 
 
 def jobs(situation: Situation) -> Iterator[str]:

@@ -59,8 +59,15 @@ def garbage(write: Write) -> Iterator[str]:
             yield f"{obj} was collected, although it has no deleted owner"
     if write.by == "pod-garbage-collector" and is_deletion:
         earlier = write.history.since(write.views[0].seconds - 60)  # It waits 40 s for a missing node.
-        if all(state.get("Node", obj.node) for state in earlier):
+        if all(is_in_service(state.get("Node", obj.node)) for state in earlier):
             yield f"{obj} was collected, although its node exists"
+
+
+def is_in_service(node: ApiObject | None) -> bool:
+    """Whether a node exists, and no administrator has declared it out of service."""
+    if node is None:
+        return False
+    return all(taint["key"] != "node.kubernetes.io/out-of-service" for taint in node.spec.get("taints", ()))
 
 
 def keeps_dependents(owner: ApiObject) -> bool:

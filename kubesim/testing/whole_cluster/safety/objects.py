@@ -76,6 +76,8 @@ def endpoints(write: Write) -> Iterator[str]:
     """The EndpointSlice controller publishes only what it knows about Pods."""
     if write.new.kind != "EndpointSlice" or write.by != "endpointslice-controller" or write.is_removal:
         return
+    if any(service.spec.get("publishNotReadyAddresses") for service in write.owners()):
+        return
     for endpoint in write.new.get("endpoints", ()):
         pods = (view.resolve(endpoint["targetRef"]) for view in write.views)
         addresses = {pod.status.get("podIP") for pod in pods if pod and pod.is_ready}

@@ -91,7 +91,8 @@ def job_outcome(old: ApiObject, job: ApiObject) -> Iterator[str]:
     """A terminal condition is final, and agrees with the Job's counts."""
     if any(old.has(name) and not job.has(name) for name in ("Complete", "Failed")):
         yield f"{job} is no longer finished"
-    if job.has("Complete") and job.status.get("succeeded", 0) < job.spec.get("completions", 1):
+    required = 1 if "successPolicy" in job.spec else job.spec.get("completions", 1)
+    if job.has("Complete") and job.status.get("succeeded", 0) < required:
         yield f"{job} is Complete with too few completions"
     counts_pods = job.get("spec.template.spec.restartPolicy") == "Never"
     has_given_up = job.condition("Failed").get("reason") == "BackoffLimitExceeded"

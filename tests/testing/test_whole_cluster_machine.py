@@ -1,0 +1,147 @@
+"""The simulation test finds bugs in components, and accepts what a subclass adds. The steps here are scripted."""
+
+from contextlib import contextmanager
+from typing import ClassVar
+
+import pytest
+from hypothesis import settings
+from hypothesis.stateful import initialize
+
+from kubesim.controllers.deployment.rollout import Rollout
+from kubesim.controllers.replica_set import ReplicaSetController
+from kubesim.controllers.taint_eviction import TaintEvictionController
+from kubesim.scheduler.framework.status import SUCCESS
+from kubesim.scheduler.plugins.taint_toleration import TaintToleration
+from kubesim.testing import WholeClusterMachine
+from kubesim.testing.whole_cluster import recovery
+from kubesim.testing.whole_cluster.generators.commands import patch
+from kubesim.testing.whole_cluster.generators.pods import GENERATED
+from kubesim.testing.whole_cluster.generators.workloads import CLAIM, manifest
+
+SERVER = {"name": "main", "image": "nginx"}
+
+
+@pytest.fixture(autouse=True)
+def short_recovery(monkeypatch):
+    monkeypatch.setattr(recovery, "RECOVERY_SECONDS_MAX", 100)
+
+
+@contextmanager
+def started(**options):
+    machine = WholeClusterMachine()
+    try:
+        machine.start(nodes=2, **options)
+        yield machine
+    finally:
+        machine.teardown()
+
+
+def workload(kind, name, pod=(), **spec):
+    labels = {"app": name, GENERATED: "true"}
+    template = {"metadata": {"labels": labels}, "spec": {"containers": [SERVER], **dict(pod)}}
+    return manifest("apps/v1", kind, name, spec={"selector": {"matchLabels": labels}, "template": template, **spec})
+
+
+def taint_and_roll_out():
+    toleration = {"key": "brief", "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 15}
+    with started() as machine:
+        assert machine.kubectl("taint node node-1 reserved:NoSchedule")
+        assert machine.apply(workload("Deployment", "web", {"tolerations": [toleration]}, replicas=2))
+        for command in ("taint node node-2 brief:NoExecute", "taint node node-2 brief-"):
+            machine.wait(5)
+            assert machine.kubectl(command)
+        machine.wait(20)
+        assert machine.kubectl(f"patch deployment web {patch(revisionHistoryLimit=0)}")
+        assert machine.kubectl("rollout restart deployment/web")
+
+
+async def do_nothing(*_):
+    pass
+
+
+def test_correct_components_break_no_property():
+    taint_and_roll_out()
+
+
+@pytest.mark.parametrize(
+    ("component", "method", "bug", "broken"),
+    [
+        (TaintToleration, "filter", lambda *_: SUCCESS, "A binding satisfies"),
+        (TaintEvictionController, "_cancel_eviction", lambda *_: None, "A Pod stays for as long as it tolerates"),
+        (ReplicaSetController, "_desired_replicas", lambda *_: 3, "A ReplicaSet creates and deletes only"),
+        (ReplicaSetController, "_manage_replicas", do_nothing, "A ReplicaSet has its replicas"),
+        (Rollout, "cleanup_deployment", do_nothing, "A Deployment finishes its rollout"),
+    ],
+)
+def test_a_bug_breaks_its_property(monkeypatch, component, method, bug, broken):
+    monkeypatch.setattr(component, method, bug)
+    with pytest.raises(AssertionError, match=broken):
+        taint_and_roll_out()
+
+
+def test_objects_that_no_generator_draws_break_no_property():
+    task = {"restartPolicy": "Never", "containers": [{**SERVER, "command": ["true"]}]}
+    job = {"completions": 3, "completionMode": "Indexed", "successPolicy": {"rules": [{"succeededCount": 1}]}}
+    slow = {**SERVER, "readinessProbe": {"httpGet": {"port": 80}, "initialDelaySeconds": 5}}
+    headless = {"selector": {"app": "db"}, "clusterIP": "None", "publishNotReadyAddresses": True}
+    with started() as machine:
+        assert machine.apply(
+            manifest("batch/v1", "Job", "early", spec={**job, "template": {"spec": task}}),
+            manifest("v1", "Service", "db", spec=headless),
+            workload("StatefulSet", "db", {"containers": [slow]}),
+            workload("DaemonSet", "agent", {"hostNetwork": True}, updateStrategy={"type": "OnDelete"}),
+        )
+        assert machine.kubectl("create job endless --image=nginx")
+        assert machine.kubectl("create service externalname cache --external-name=cache.example")
+        assert machine.kubectl("set env daemonset/agent VERSION=2")
+
+
+def test_the_pods_of_a_node_that_is_out_of_service_are_garbage():
+    with started() as machine:
+        assert machine.apply(workload("Deployment", "web", replicas=2))
+        machine.fault("crash", "node-1")
+        assert machine.kubectl("taint node node-1 node.kubernetes.io/out-of-service:NoExecute")
+        machine.wait(90)
+
+
+def test_a_subclass_initializes_a_started_cluster_with_its_options():
+    addons = []
+
+    @settings(stateful_step_count=2)
+    class Custom(WholeClusterMachine):
+        options: ClassVar = {"nodes": 1, "etcd_members": 1, "apiservers": 1, "addons": []}
+
+        @initialize()
+        def inspect(self):
+            addons.append(self.cluster.enabled_addons)
+            assert "volumes" not in self._features
+
+        def finish(self):
+            pass
+
+    Custom.run_seeds(range(6), shrink=False)
+    assert addons == [[]] * 6
+
+
+def test_a_stateful_set_that_waited_for_a_stale_pvc_converges_after_the_remedy():
+    spec = {"volumeClaimTemplates": [CLAIM], "persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"}}
+    container = {**SERVER, "volumeMounts": [{"name": "data", "mountPath": "/data"}]}
+    with started(addons=["network-disk"]) as machine:
+        assert machine.apply(workload("StatefulSet", "db", {"containers": [container]}, **spec))
+        machine.wait(4)
+        assert machine.kubectl("scale statefulset db --replicas=0")
+        assert machine.kubectl("scale statefulset db --replicas=1")
+        machine.wait(60)
+        assert not machine.kubectl("get pod db-0")
+
+
+def test_a_deployment_that_switches_to_recreate_while_it_is_scaled_converges_after_the_remedy():
+    with started() as machine:
+        assert machine.apply(workload("Deployment", "web", replicas=4, minReadySeconds=10))
+        machine.wait(20)
+        assert machine.kubectl("rollout restart deployment/web")
+        machine.wait(1)
+        strategy = {"type": "Recreate", "rollingUpdate": None}
+        assert machine.kubectl(f"patch deployment web {patch(replicas=1, strategy=strategy)}")
+        machine.wait(60)
+        assert len(machine.cluster.pods()) == 5
