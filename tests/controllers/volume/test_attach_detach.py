@@ -71,12 +71,16 @@ def test_the_multi_attach_error_names_only_pods_of_the_same_namespace(others, en
     assert plans.multi_attach_message("disk", pod("web"), others).endswith(ending)
 
 
-async def use_volume(cluster, *, attach_required=True):
+async def create_volume(cluster, name, claim, *, handle):
     modes = {"accessModes": ["ReadWriteOnce"]}
-    await create(cluster, PERSISTENT_VOLUMES, "disk", spec={"capacity": {"storage": "1Gi"}, "csi": CSI, **modes})
-    await create(
-        cluster, PERSISTENT_VOLUME_CLAIMS, "data", spec={"resources": {"requests": {"storage": "1Gi"}}, **modes}
-    )
+    size = {"storage": "1Gi"}
+    csi = {**CSI, "volumeHandle": handle}
+    await create(cluster, PERSISTENT_VOLUMES, name, spec={"capacity": size, "csi": csi, **modes})
+    await create(cluster, PERSISTENT_VOLUME_CLAIMS, claim, spec={"resources": {"requests": size}, **modes})
+
+
+async def use_volume(cluster, *, attach_required=True):
+    await create_volume(cluster, "disk", "data", handle="h")
     await cluster.node("a", beating=False)
     await cluster.pod("unscheduled", volumes=USES_DATA)
     await cluster.pod("first", "a", volumes=USES_DATA)
@@ -129,3 +133,44 @@ async def test_a_driver_can_do_without_attachments(sim, plane):
     async with plane(sim, CONTROLLERS) as cluster:
         await use_volume(cluster, attach_required=False)
         assert await cluster.names(ATTACHMENTS) == []
+
+
+async def volumes_attached(cluster):
+    return [each["name"] for each in (await cluster.get(NODES, "a"))["status"].get("volumesAttached", ())]
+
+
+async def test_two_volumes_that_are_detached_together_both_leave_the_node_status(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await create_volume(cluster, "disk-2", "logs", handle="h2")
+        await cluster.pod("second", "a", volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": "logs"}}])
+        await cluster.at(1)
+        for name in await cluster.names(ATTACHMENTS):
+            await patch_status(cluster, ATTACHMENTS, name, attached=True)
+        both = [UNIQUE, f"{UNIQUE}2"]
+        await patch_status(cluster, NODES, "a", volumesInUse=both)
+        for name in ("first", "second"):
+            await delete(cluster, PODS, name, grace_period_seconds=0)
+        assert await volumes_attached(cluster) == both
+        sim.network.link("apiserver", "*").lag_seconds = 1  # The cache lacks the first patch when the second is sent.
+        sim.network.tidy()
+        await patch_status(cluster, NODES, "a", volumesInUse=None)
+        await cluster.at(10)
+        patches = [each.body for _, each in cluster.requests if (each.verb, each.resource) == ("patch", NODES)]
+        assert [len(each["status"]["volumesAttached"] or ()) for each in patches[:4]] == [1, 2, 1, 0]
+        assert await cluster.names(ATTACHMENTS) == []
+        assert await volumes_attached(cluster) == []
+
+
+async def test_a_volume_that_is_deleted_before_its_detach_leaves_the_node_status(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await patch_status(cluster, ATTACHMENTS, ON_A, attached=True)
+        await patch_status(cluster, NODES, "a", volumesInUse=[UNIQUE])
+        await delete(cluster, PODS, "first", grace_period_seconds=0)
+        assert await volumes_attached(cluster) == [UNIQUE]
+        await patch(cluster, PERSISTENT_VOLUMES, "disk", {"metadata": {"finalizers": None}})
+        await delete(cluster, PERSISTENT_VOLUMES, "disk")
+        await patch_status(cluster, NODES, "a", volumesInUse=None)
+        assert await cluster.names(ATTACHMENTS) == []
+        assert await volumes_attached(cluster) == []
