@@ -143,7 +143,7 @@ class Cluster:
         The members' disks are simulated. This storage is on the real disk, and is shared by all of them.
         """
         if not storage.is_new:
-            machine = StateMachine(self._sim.loop, lambda: 0, lambda _: None)
+            machine = empty_machine(self._sim)
             storage.restore(machine)
             machine.lessor.close()
             self.bootstrap_from(state_of(machine))

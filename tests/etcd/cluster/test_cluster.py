@@ -287,3 +287,31 @@ async def test_only_one_request_waits_for_a_very_slow_link(sim: Simulation) -> N
     await etcd.range(A)
     await etcd.range(A)
     assert sim.clock.now() == 6
+
+
+async def test_the_state_stays_readable_if_a_wiped_member_stops_last(sim: Simulation) -> None:
+    etcd = started(sim)
+    await next_turn()
+    await etcd.put(PutRequest(b"a", b"1"))
+    for name in etcd.cluster.names:
+        await sim.faults.stop(name)
+    sim.faults.wipe("etcd-2")
+    sim.faults.restart("etcd-2")
+    await asyncio.sleep(1)
+    assert etcd.cluster.replicas["etcd-2"].store.revision == 1
+    await sim.faults.stop("etcd-2")
+    assert etcd.store.revision == 2
+    assert [kv.value for kv in etcd.cluster.state().kvs] == [b"1"]
+
+
+async def test_a_restore_replaces_the_state_of_members_that_have_just_crashed(sim: Simulation) -> None:
+    etcd = started(sim)
+    await next_turn()
+    await etcd.put(PutRequest(b"a", b"1"))
+    snapshot = etcd.cluster.take_snapshot()
+    await etcd.put(PutRequest(b"a", b"2"))
+    for name in etcd.cluster.names:
+        sim.faults.crash(f"etcd/{name}")
+    await etcd.cluster.restore(snapshot)
+    assert (await etcd.range(A)).kvs[0].value == b"1"
+    assert etcd.store.range(A).kvs[0].value == b"1"
