@@ -18,7 +18,7 @@ from random import Random
 
 from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
 from kubesim.api.meta import with_fields
-from kubesim.api.resources import LEASES
+from kubesim.api.resources import LEASES, NODES
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object, Stored
 from kubesim.client.client import Client
@@ -44,6 +44,7 @@ class NodeLease:
         self._name = name
         self._random = random
         self._lease: Stored | None = None
+        self._has_existed = False
         self.node: Stored | None = None
 
     async def run(self) -> None:
@@ -98,6 +99,7 @@ class NodeLease:
         while True:
             try:
                 self._lease = await self._ensure_lease()
+                self._has_existed = True
                 return
             except (ApiError, TransportError):
                 await asyncio.sleep(delay_seconds)
@@ -107,6 +109,8 @@ class NodeLease:
         try:
             lease = await self._client.get(LEASES, self._name, NODE_LEASE_NAMESPACE)
         except NotFoundError:
+            if self._has_existed:  # If it was deleted with its Node, this fails until there is a new Node to own it.
+                self.node = await self._client.get(NODES, self._name)
             try:
                 return await self._client.create(LEASES, self._new_lease())
             except AlreadyExistsError:

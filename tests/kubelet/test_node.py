@@ -136,6 +136,20 @@ async def test_the_lease_survives_conflicts_errors_and_deletion(sim: Simulation,
     assert renewed > "2024-01-13T09:02:00"
 
 
+async def test_a_deleted_node_gets_no_lease_until_it_is_created_again(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    await world.run_until(30)
+    node = world.node_object()
+    world.api.remove(NODES, "node-1")
+    world.api.remove(LEASES, "kube-node-lease/node-1")
+    await world.run_until(60)
+    assert ("leases", "kube-node-lease/node-1") not in world.api.objects
+    world.api.put(NODES, {**node, "metadata": {"name": "node-1", "uid": "new"}})
+    await world.run_until(70)
+    lease = world.api.objects["leases", "kube-node-lease/node-1"]
+    assert lease.object["metadata"]["ownerReferences"][0]["uid"] == "new"
+
+
 async def test_registration_is_retried_until_the_apiserver_is_available(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, start=False)
     world.api.failing = lambda _: ServiceUnavailableError("not yet")
