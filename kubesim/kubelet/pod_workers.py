@@ -101,6 +101,7 @@ class PodWorkers:
         if pod.stage is Stage.FINISHED:
             self._forget(pod)
             return
+        self._retry_deferred_resizes()
         self._handle_deletion(pod)
         self.wake(pod)
 
@@ -221,7 +222,8 @@ class PodWorkers:
 
     def _retry_deferred_resizes(self) -> None:
         """Retries deferred resizes after a Pod ended or shrank."""
-        for pod in self._resizer.retry(self.pods.values()):
+        active = (pod for pod in self.pods.values() if pod.stage is Stage.SYNC and not pod.gone)
+        for pod in self._resizer.retry(active):
             self.wake(pod)
 
     def _on_timer(self, pod: PodState) -> None:

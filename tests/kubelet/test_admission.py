@@ -154,3 +154,17 @@ def test_two_pods_cannot_use_the_same_host_port() -> None:
     assert refused[0] == "NodePorts"
     assert admission.admit(pod_of(port(80, protocol="UDP"))) is None
     assert admission.admit(pod_of(port(81))) is None
+
+
+@pytest.mark.parametrize(
+    "needs", [{"resources": {"requests": {"cpu": "700m"}}}, {"ports": [{"containerPort": 80, "hostPort": 80}]}]
+)
+async def test_a_force_deleted_pod_does_not_block_admission(sim: Simulation, new_world: NewWorld, needs: Any) -> None:
+    world = new_world(sim, node=NODE)
+    containers = [{"name": "c", "image": "nginx:1.27", "command": ["sleep", "3600"], **needs}]
+    world.bind("a", containers)
+    await world.run_until(5)
+    await world.delete("a", grace=0)
+    world.bind("b", containers)
+    await world.run_until(10)
+    assert world.status("b")["phase"] == "Running"

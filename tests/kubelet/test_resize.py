@@ -153,3 +153,29 @@ async def test_a_container_still_exits_after_a_higher_limit_prevents_its_oom_kil
         resize(world, name, asking("100m", limit))
     await world.run_until(130)
     assert [world.container(name)["state"]["terminated"]["reason"] for name in limits] == ["Completed", "OOMKilled"]
+
+
+async def test_the_deferred_resize_of_a_terminated_pod_reserves_nothing(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind("job", asking("500m", command=["sleep", "10"]), restartPolicy="Never")
+    world.bind("other", asking("1"))
+    await world.run_until(5)
+    resize(world, "job", asking("1500m", command=["sleep", "10"]))
+    await world.run_until(15)
+    await world.delete("other")
+    await world.run_until(20)
+    world.bind("web", asking("2"))
+    await world.run_until(25)
+    assert world.status("web")["phase"] == "Running"
+
+
+async def test_a_force_deletion_allows_a_deferred_resize_immediately(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind("web", asking("500m"))
+    world.bind("other", asking("1", command=["sleep", "3600"]))
+    await world.run_until(5)
+    resize(world, "web", asking("1500m"))
+    await world.run_until(6)
+    await world.delete("other", grace=0)
+    await world.run_until(7)
+    assert cpu(world, "web") == "1500m"
