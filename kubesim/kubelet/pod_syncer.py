@@ -13,6 +13,7 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
+from kubesim.api.meta import with_fields
 from kubesim.kubelet import sync_rules
 from kubesim.kubelet.admission import REJECTED
 from kubesim.kubelet.allocation import RESIZE_CANCELLED
@@ -87,7 +88,8 @@ class PodSyncer:
             return
         status = generate_api_pod_status(self._facts(pod, ended=ended))
         if status["phase"] in TERMINAL and self.running(pod):
-            status["phase"] = pod.status["phase"]  # A terminal phase frees the Pod's resources, so it has to wait.
+            # A terminal phase frees the Pod's resources, so it has to wait, and so does its reason.
+            status = with_fields(status, {name: pod.status.get(name) for name in ("phase", "reason", "message")})
         self._publish(pod, status)
 
     def _publish(self, pod: PodState, status: dict[str, Any]) -> None:

@@ -36,6 +36,7 @@ class StatusManager:
         self._waiting: dict[PodState, tuple[Cause, ...]] = {}
         self._failed: dict[PodState, tuple[Cause, ...]] = {}  # To be retried by the timer.
         self._sent: dict[PodState, dict[str, Any]] = {}  # The last status known to be in the API.
+        self._unconfirmed: set[PodState] = set()  # Their last patch has no response, but may have taken effect.
         self._task: asyncio.Task[None] | None = None
         self._retry: asyncio.TimerHandle | None = None
 
@@ -77,6 +78,7 @@ class StatusManager:
         self._waiting.pop(pod, None)
         self._failed.pop(pod, None)
         self._sent.pop(pod, None)
+        self._unconfirmed.discard(pod)
 
     def stop(self) -> None:
         """Cancels the retries."""
@@ -121,7 +123,7 @@ class StatusManager:
         status = pod.status
         is_final = pod.stage is Stage.FINISHED  # The Pod may finish while an earlier status is on its way.
         try:
-            if status is not sent:
+            if status is not sent or pod in self._unconfirmed:
                 await self._patch(pod, sent, status)
                 if pod in self._sent:
                     self._sent[pod] = status
@@ -139,11 +141,17 @@ class StatusManager:
         return True
 
     async def _patch(self, pod: PodState, old: dict[str, Any], new: dict[str, Any]) -> None:
+        if pod in self._unconfirmed:  # Upstream reads the Pod before every patch.
+            current = await self._client.get(PODS, pod.stored.name, pod.stored.namespace)
+            old = current.object.get("status") or {}
+        else:
+            self._unconfirmed.add(pod)
         changes = status_patch(old, new)
         if changes:
             api_pod = pod.mirror or pod.stored
             patch = {"metadata": {"uid": api_pod.uid}, "status": changes}
             await self._client.patch(PODS, pod.stored.name, patch, pod.stored.namespace, subresource="status")
+        self._unconfirmed.discard(pod)
 
 
 def is_uid_mismatch(error: Exception) -> bool:

@@ -97,3 +97,16 @@ async def test_other_containers_wait_for_the_startup_probe_of_a_sidecar(sim: Sim
     world.bind(initContainers=[sidecar], annotations={"kubesim.dev/behavior": behaviour})
     await world.run_until(30)
     assert started(world) == [(0.8, "spec.initContainers{s}"), (6.3, "spec.containers{c}")]
+
+
+async def test_the_phase_is_not_terminal_while_a_sidecar_runs(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    sidecar = shell("s", "sleep 3600", restartPolicy="Always")
+    world.bind(initContainers=[sidecar], containers=[shell("c", "sleep 5")], restartPolicy="Never")
+    await world.run_until(10)
+    await world.delete(grace=10)
+    await world.run_until(19)
+    assert "terminated" in world.container()["state"]
+    assert world.status()["phase"] == "Running"
+    await world.run_until(30)
+    assert next(second for second, _, pod in world.history() if pod["status"]["phase"] == "Succeeded") == 20

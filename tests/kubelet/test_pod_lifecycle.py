@@ -227,3 +227,39 @@ async def test_conditions_set_by_other_components_are_preserved(
         *(each["type"] for each in conditions),
         "PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady", "PodScheduled",
     ]  # fmt: skip
+
+
+async def test_the_final_status_precedes_the_removal_after_a_slow_patch(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind()
+    await world.run_until(5)
+    await world.delete()
+    sim.network.link("kubelet/node-1", "apiserver").latency_seconds = 5
+    await world.run_until(30)
+    assert [step[:2] for step in story(world)[-2:]] == [(15, "Succeeded"), (20, "gone")]
+
+
+async def test_a_status_that_changes_back_is_sent_after_a_lost_response(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    probe = {"exec": {"command": ["cat", "/tmp/ok"]}, "periodSeconds": 1, "failureThreshold": 1}
+    script = "touch /tmp/ok; sleep 10; rm /tmp/ok; sleep 5; touch /tmp/ok; sleep 3600"
+    world.bind(containers=[{**SLEEPER[0], "command": ["sh", "-c", script], "readinessProbe": probe}])
+    await world.run_until(10)
+    sim.network.link("apiserver", "kubelet/node-1").partitioned = True
+    await world.run_until(13)
+    sim.network.link("apiserver", "kubelet/node-1").partitioned = False
+    sim.network.tidy()
+    assert not world.container()["ready"]
+    await world.run_until(45)  # The patch times out after 30 s.
+    assert world.container()["ready"]
+    assert world.condition("Ready")["status"] == "True"
+
+
+async def test_the_reason_of_a_failure_waits_for_the_terminal_phase(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(containers=SLEEPER, activeDeadlineSeconds=5)
+    await world.run_until(10)
+    await world.delete(grace=10)
+    await world.run_until(30)
+    reasons = {(pod["status"]["phase"], pod["status"].get("reason")) for _, _, pod in world.history()}
+    assert reasons == {("Pending", None), ("Running", None), ("Failed", "DeadlineExceeded")}
