@@ -39,7 +39,8 @@ async def run_command(kubectl: Kubectl, line: str) -> bool:
     try:
         if mistakes := parse_command(line).mistakes:
             raise KubectlError(mistakes[0])
-        if await succeeds(kubectl.run(line), f"kubectl {line}"):
+        # The remaining warnings depend on the state, as when a rule restarts a paused Deployment.
+        if await succeeds(kubectl.run(line, warn=lambda _: None), f"kubectl {line}"):
             return True
         await Kubectl(Client(NoTransport(), "kubectl"), kubectl.folder).run(line)
     except (KubectlError, ManifestError) as error:
