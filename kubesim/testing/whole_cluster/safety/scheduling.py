@@ -65,6 +65,8 @@ def retries(write: Write) -> Iterator[str]:
     pod = write.new
     if write.request != "create pods/binding" or not is_generated(pod) or pod.claims():
         return
+    if pod.get("spec.affinity.podAffinity"):
+        return  # As upstream, it is not retried when the last Pod of its group is deleted, although it then fits.
     begin = write.after.seconds - RETRY_SECONDS_MAX
     if not write.is_reliable or not write.history.faults.is_reliable(begin):
         return
