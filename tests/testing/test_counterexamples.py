@@ -15,6 +15,7 @@ from kubesim.interop.comparison.observing import observe_counterexample
 from kubesim.interop.comparison.simulating import simulate
 from kubesim.kubelet import NodeConfig
 from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.lessons.scenario.counterexample import describe
 from kubesim.lessons.scenario.outline import Outline
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
@@ -159,3 +160,9 @@ def test_a_shrunk_run_keeps_its_faults_and_its_failed_and_interrupted_commands()
     assert spec.steps[-1].interrupt_after == 100
     assert not spec.replayable
     assert not result.ok
+
+
+def test_the_last_stop_counts_missing_and_terminating_pods():
+    healthy = {"desired": 1, "pods": 1, "ready": 1, "terminating": 0, "podsPerNode": [1]}
+    facts = {"Deployment/web": healthy, "StatefulSet/db": healthy | {"desired": 2, "terminating": 1}}
+    assert describe(facts, "").startswith("StatefulSet db has 1 of 2 Pods ready and 1 terminating.")

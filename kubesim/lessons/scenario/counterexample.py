@@ -87,10 +87,15 @@ def describe(facts: Facts, message: str) -> str:
     """Describes a few workloads: first those that the message names, then those with Pods that are not ready."""
 
     def rank(name: str) -> tuple[bool, bool]:
-        return name.rpartition("/")[2] not in message, facts[name]["ready"] == facts[name]["pods"]
+        return name.rpartition("/")[2] not in message, facts[name]["ready"] == _pod_count(facts[name])
 
     workloads = sorted((name for name in facts if "pods" in facts[name]), key=rank)
     return " ".join(_describe_workload(name, facts[name]) for name in workloads[:DESCRIBED_MAX])
+
+
+def _pod_count(facts: Mapping[str, Any]) -> int:
+    """The active Pods of a workload, and those that are missing."""
+    return int(max(facts["pods"], facts.get("desired", 0)))
 
 
 def _describe_workload(name: str, facts: Mapping[str, Any]) -> str:
@@ -99,9 +104,11 @@ def _describe_workload(name: str, facts: Mapping[str, Any]) -> str:
         return f"{subject} is terminating." if name.startswith("Pod/") else f"{subject} has no active Pods."
     if name.startswith("Pod/"):
         return f"{subject} is {'ready' if facts['ready'] else 'not ready'}."
-    text = f"{subject} has {facts['ready']} of {pluralize(facts['pods'], 'Pod')} ready"
+    text = f"{subject} has {facts['ready']} of {pluralize(_pod_count(facts), 'Pod')} ready"
     if facts.get("updated", facts["pods"]) < facts["pods"]:
         text += f" and {facts['updated']} up to date"
+    if facts["terminating"]:
+        text += f" and {facts['terminating']} terminating"
     if len(facts["podsPerNode"]) > 1:
         *others, last = map(str, facts["podsPerNode"])
         text += f", and the nodes have {', '.join(others)} and {last} of its Pods"
