@@ -6,7 +6,7 @@ import inspect
 import sys
 from collections.abc import Awaitable, Iterable, Mapping
 from contextlib import closing
-from functools import wraps
+from functools import cache, wraps
 from typing import Any, ClassVar, TypeVar
 
 from hypothesis import HealthCheck, settings
@@ -15,7 +15,8 @@ from hypothesis.stateful import RuleBasedStateMachine
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.kubectl.command import unknown
-from kubesim.sim import Faults
+from kubesim.serve.checkpoint.faults import active_faults
+from kubesim.sim import Faults, UnknownTargetError
 from kubesim.testing.conditions import START_CLUSTER
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.machine_commands import run_command, succeeds
@@ -28,6 +29,13 @@ Result = TypeVar("Result")
 # After each action. Invariants then see its effects, and a scenario can repeat the order of all events.
 ACTION_SECONDS = 0.001
 FAULT_VERBS = [name for name in vars(Faults) if not name.startswith("_") and name not in ("find", "targets")]
+
+
+@cache
+def error_type(property_name: str) -> type[BrokenInvariantError]:
+    """A separate type for each property, because Hypothesis distinguishes failures only by their type and line."""
+    attributes = {"__doc__": property_name, "__module__": BrokenInvariantError.__module__}
+    return type(BrokenInvariantError.__name__, (BrokenInvariantError,), attributes)
 
 
 class ClusterMachine(RuleBasedStateMachine):
@@ -135,7 +143,10 @@ class ClusterMachine(RuleBasedStateMachine):
             if inspect.isawaitable(result):
                 await result
 
-        self._act(inject())
+        try:
+            self._act(inject())
+        except UnknownTargetError as error:
+            raise MistakeError(str(error)) from None
 
     def wait(self, seconds: float) -> None:
         """Runs the cluster for `seconds` of virtual time."""
@@ -146,7 +157,7 @@ class ClusterMachine(RuleBasedStateMachine):
         if isinstance(problems, bool | str):
             raise MistakeError("`require` takes a list of problems, which is empty if the property holds")
         if found := list(map(str, problems)):
-            raise BrokenInvariantError("\n".join([name, *found]))
+            raise error_type(name)("\n".join([name, *found]))
 
     def finish(self) -> None:
         """Override it to check what must hold in the end. It is called after the last step, unless the run failed."""
@@ -154,7 +165,7 @@ class ClusterMachine(RuleBasedStateMachine):
     def check_invariants(self, *arguments: Any, **named: Any) -> None:
         """Hypothesis calls this after each step."""
         if self._world is not None:
-            self._world.check(settle=False)
+            self._world.check_now()
         super().check_invariants(*arguments, **named)
 
     def teardown(self) -> None:
@@ -165,7 +176,7 @@ class ClusterMachine(RuleBasedStateMachine):
                 error = None
                 self.finish()
                 if self._world is not None:
-                    self._world.check()
+                    self._world.check(settle=not active_faults(self.cluster))
         except BaseException as raised:
             error = raised
             raise

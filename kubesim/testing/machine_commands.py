@@ -37,12 +37,18 @@ class NoTransport:
 async def run_command(kubectl: Kubectl, line: str) -> bool:
     """Whether a command succeeds in time. Raises MistakeError if it would fail on every cluster."""
     try:
-        if mistakes := parse_command(line).mistakes:
-            raise KubectlError(mistakes[0])
+        command = parse_command(line)
+        if command.mistakes:
+            raise KubectlError(command.mistakes[0])
+        if command.verb.path == ("rollout", "status") and "watch" not in command.flags:
+            line += " --watch"  # Otherwise a step neither waits nor fails.
         # The remaining warnings depend on the state, as when a rule restarts a paused Deployment.
         if await succeeds(kubectl.run(line, warn=lambda _: None), f"kubectl {line}"):
             return True
-        await Kubectl(Client(NoTransport(), "kubectl"), kubectl.folder).run(line)
+        transport = NoTransport()
+        offline = Kubectl(Client(transport, "kubectl"), kubectl.folder)
+        offline.make_connection = transport.request
+        await offline.run(line)
     except (KubectlError, ManifestError) as error:
         raise MistakeError(f"kubectl {line}: {error}") from None
     except RequestSentError:

@@ -13,7 +13,7 @@ from hashlib import shake_256
 from typing import Any, NamedTuple
 from unittest import SkipTest
 
-from hypothesis import HealthCheck, Phase, settings
+from hypothesis import HealthCheck, Phase, reject, settings
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.errors import Unsatisfiable
 from hypothesis.stateful import RuleBasedStateMachine, get_state_machine_test
@@ -54,7 +54,7 @@ def run_seed(machine: type[RuleBasedStateMachine], seed: int, *, shrink: bool) -
             return
         if shrink:
             with suppress(SkipTest, Unsatisfiable):  # With --hypothesis-seed, Hypothesis reads no database.
-                get_state_machine_test(machine, settings=options)()
+                _shrink(machine, options, type(failure))
         raise failure
     except BaseException as error:
         if is_finding(error) and not is_sweep_worker():
@@ -62,6 +62,24 @@ def run_seed(machine: type[RuleBasedStateMachine], seed: int, *, shrink: bool) -
         raise
     finally:
         SEEDED_RUN.reset(token)
+
+
+def _shrink(machine: type[RuleBasedStateMachine], options: settings, kind: type[BaseException]) -> None:
+    """Raises the failure of the smallest run that fails with this `kind` of error."""
+    test: Any = get_state_machine_test(machine, settings=options)
+    inner = test.hypothesis.inner_test
+
+    @wraps(inner)
+    def run(data: Any) -> None:
+        try:
+            inner(data)
+        except Exception as error:
+            if is_finding(error) and type(error) is not kind:
+                reject()
+            raise
+
+    test.hypothesis.inner_test = run
+    test()
 
 
 def _draw_integer(

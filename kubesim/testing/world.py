@@ -67,12 +67,13 @@ class World:
         return self._sim
 
     def check(self, *, settle: bool = True) -> None:
-        """Checks the invariants and the test's conditions; with `settle=False` only what holds at every moment."""
-        if self._invariants is None:
-            return
-        if settle:
-            self.run(self._invariants.check_at_end(settle=self._settles))
-        else:
+        """Checks the invariants and the conditions after a test. `settle=False` skips those of a settled cluster."""
+        if self._invariants is not None:
+            self.run(self._invariants.check_at_end(settle=settle and self._settles))
+
+    def check_now(self) -> None:
+        """Checks the invariants that hold at every moment."""
+        if self._invariants is not None:
             self.run(self._invariants.check(settle=False))
 
     def story(self) -> str:

@@ -203,3 +203,59 @@ def test_the_repeat_command_of_a_sweep_saves_the_counterexample(tmp_path):
     assert "saved as a scenario" in shell(summary.partition("simplest: ")[2].splitlines()[0])
     assert "--replicas=2" in (tmp_path / ".kubesim/test_small/small-create/scenario.yaml").read_text()
     assert "saved as a scenario" in shell("pytest --hypothesis-profile=ci test_small.py")
+
+
+@pytest.mark.parametrize("fault", [("crash", "apiserver"), ("partition", "node-1", "control-plane")])
+def test_a_run_may_end_during_a_fault(fault):
+    def act(machine):
+        machine.fault(*fault)
+        machine.kubectl("run web --image=nginx")
+
+    run_rule(act)
+
+
+def test_a_run_whose_faults_are_repaired_gets_the_checks_of_a_settled_cluster(monkeypatch):
+    async def check_settled(_):
+        return ["a stale cache"]
+
+    def act(machine):
+        machine.fault("pause", "scheduler")
+        machine.fault("resume", "scheduler")
+
+    monkeypatch.setattr("kubesim.testing.clusters.check_settled", check_settled)
+    with pytest.raises(AssertionError, match="a stale cache"):
+        run_rule(act)
+
+
+def test_rollout_status_succeeds_only_if_the_rollout_finishes():
+    def act(machine):
+        assert not machine.kubectl("rollout status deployment/web")
+        machine.kubectl("create deployment web --image=nginx")
+        assert machine.kubectl("rollout status deployment/web")
+        machine.kubectl("set resources deployment/web --requests=cpu=100")
+        assert not machine.kubectl("rollout status deployment/web")
+
+    run_rule(act, settle=False)
+
+
+def test_a_refused_impersonation_is_no_mistake():
+    def act(machine):
+        assert not machine.kubectl("get pods --as=bob")
+
+    run_rule(act, settle=False)
+
+
+def test_an_unknown_target_is_a_mistake():
+    with pytest.raises(MistakeError, match="node1"):
+        run_rule(lambda machine: machine.fault("crash", "node1"))
+
+
+def test_shrinking_keeps_the_property_that_the_seed_broke():
+    @settings(stateful_step_count=1)
+    class Machine(ClusterMachine):
+        @rule(number=st.integers(0, 255))
+        def draw(self, number):
+            self.require("large" if number >= 3 else "small", [f"it is {number}."])
+
+    with pytest.raises(AssertionError, match=r"large\nit is 3\."):
+        Machine.run_seeds([1])
