@@ -206,8 +206,8 @@ DELETE_CONTENT = Rule(
     "namespace.content.delete",
     Effect.ACTS,
     brief="the namespace is being deleted with its content",
-    text="The namespace controller deleted the content of Namespace {name}, because the namespace was being "
-    "deleted. Pods are deleted first, and all other objects after them.",
+    text="The namespace controller decided to delete the content of Namespace {name}, because the namespace was "
+    "being deleted. Pods are deleted first, and all other objects after them.",
 )
 PODS_REMAIN = Rule(
     "namespace.pods-remain",

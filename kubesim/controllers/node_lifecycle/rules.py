@@ -123,14 +123,14 @@ NODE_RECOVERED = Rule(
     "node.no-execute.recovered",
     Effect.ACTS,
     brief="the node is Ready again",
-    text="Node {name} was Ready again, so the node controller withdrew its NoExecute taint.",
+    text="Node {name} was Ready again, so the node controller decided to remove its NoExecute taint.",
 )
 NODE_REGISTERED = Rule(
     "node.no-execute.reset",
     Effect.ACTS,
     brief="monitoring starts, so any old NoExecute taint is removed",
-    text="The node controller started to monitor Node {name}, and withdrew any earlier not-ready or unreachable "
-    "NoExecute taint. It queues the taint again if the node is not ready.",
+    text="The node controller started to monitor Node {name}, and decided to remove any earlier not-ready or "
+    "unreachable NoExecute taint. It queues the taint again if the node is not ready.",
 )
 
 # -- NoSchedule taints --------------------------------------------------------------------------------
