@@ -25,7 +25,7 @@ spec:
   until: 15s
   steps:
     - {at: 0s, kubectl: run web --image=nginx}
-    - {at: 5s, fault: {partition: [controller-manager, apiserver], oneWay: true}}
+    - {at: 5s, fault: {FAULT}}
     - {at: 6s, kubectl: "taint nodes --all test=true:NoExecute"}
 """
 
@@ -62,11 +62,17 @@ async def test_the_check_finds_a_false_claim_and_a_different_recording(monkeypat
         assert "but its recording says" in " ".join(await explanations.problems([""]))
 
 
-async def test_the_stop_of_a_lost_request_is_an_attempt(tmp_path):
-    (tmp_path / "scenario.yaml").write_text(SCENARIO)
+@pytest.mark.parametrize(
+    ("fault", "is_deleted"),
+    [
+        (f"partition: [{MANAGER}, apiserver], oneWay: true", False),
+        (f"slow: [{MANAGER}, apiserver], latency: 0.3", True),
+    ],
+)
+async def test_the_stop_of_a_lost_request_is_an_attempt_but_not_that_of_a_slow_one(tmp_path, fault, is_deleted):
+    (tmp_path / "scenario.yaml").write_text(SCENARIO.replace("FAULT", fault))
     out = BytesIO()
     await run_scenario(load_scenario(tmp_path / "scenario.yaml"), lambda _: None, trace_to=out)
     stops, _ = stops_of(decode_lines(out.getvalue().splitlines()), draws=False)
     said = " ".join(stop.words.say for stop in stops)
-    assert TRIED in said
-    assert DONE not in said
+    assert (DONE in said, TRIED in said) == (is_deleted, not is_deleted)

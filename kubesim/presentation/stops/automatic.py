@@ -42,7 +42,7 @@ from kubesim.sim import DecisionRecord, Effect, Record, Rule
 
 INSTANT_SECONDS = 0.1  # Requests take a few milliseconds if etcd has several members.
 TOGETHER_SECONDS = 1.0  # Similar news within this time share a stop, unless other news come between them.
-LASTING_SECONDS = 5.0  # A shorter wait is part of normal operation.
+LASTING_SECONDS = 5.0  # A shorter wait, also for a write, is part of normal operation.
 NOTABLE_MAX = 10  # In a step.
 BASIC_MAX = 2  # Of each type in a lesson.
 LONG_LESSON = 12  # After this many stops, a lesson shows no more basic news, and repeats little except results.
@@ -308,7 +308,7 @@ class AutomaticStops:
     def _due(self, news: News) -> float:
         if news.rank is Rank.SCRIPT:
             return news.began + (0 if news.type == "ask" else INSTANT_SECONDS)
-        return news.began + (LASTING_SECONDS if news.is_wait else TOGETHER_SECONDS)
+        return news.began + (LASTING_SECONDS if news.is_wait or news.unstored else TOGETHER_SECONDS)
 
     def _release(self, now: float) -> None:
         while self._queue and self._due(self._queue[0]) < now:
