@@ -67,6 +67,7 @@ def _machines(cluster: ObservedCluster, stored: StoredHistory, origin_ns: int) -
     nodes = [key.removeprefix(NODE_LEASES).decode() for key in stored.view.keys(NODE_LEASES)]
     return {
         "hosts": list(cluster.sim.faults.hosts),
+        "complete": stored.begins_ns <= origin_ns,
         "monitored": _seconds(last_monitor_run_ns(cluster.sim.trace) - origin_ns),
         "heartbeats": {
             node: [(_seconds(beat.time_ns - origin_ns), beat.goes_on) for beat in stored.heartbeats(node)]

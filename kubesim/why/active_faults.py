@@ -43,6 +43,7 @@ class ActiveFaults:
         self._stopped: dict[str, Record] = {}  # By host or process.
         self._states: dict[tuple[str, str], Record] = {}  # By verb, and host or process.
         self._links: dict[tuple[str, str, str], Record] = {}  # By verb, source and target.
+        self._wiped: dict[str, Record] = {}  # By host. Its member needs a quorum of the others to rejoin.
         for fault in faults:
             if "target" in fault.fields:
                 self._apply_to_link(fault, fault.fields["verb"])
@@ -50,6 +51,8 @@ class ActiveFaults:
                 self._apply(fault._replace(fields=fault.fields | {"name": ETCD}), fault.fields["verb"], ETCD)
             else:
                 self._apply(fault, fault.fields["verb"], fault.fields["name"])
+            if self._wiped and self.serving_members(self.cuts):
+                self._wiped.clear()
 
     def _apply(self, fault: Record, verb: str, name: str) -> None:
         if verb in POWER_OFF:
@@ -60,8 +63,11 @@ class ActiveFaults:
                 self._stopped[f"{ETCD}/{damage.fields['name']}"] = damage
         elif verb == "resume":
             self._states.pop(("pause", name), None)
+            self._links.pop(("hold", name, ANY), None)
+            self._links.pop(("hold", ANY, name), None)
         elif verb == "wipe":
             self._states.pop(("corrupt", name), None)
+            self._wiped[name] = fault
         elif verb in ("skew", "lag") and abs(amount_of(fault)) < NOTICEABLE_SECONDS:
             self._states.pop((verb, name), None)
         else:
@@ -76,6 +82,8 @@ class ActiveFaults:
         replaced = {"repair": LINK_FAULTS, "release": ("hold",)}.get(verb, (verb,))
         has_effect = {"drop": amount_of(fault) > 0, "slow": amount_of(fault) >= NOTICEABLE_SECONDS}
         for source, target in [ends] if is_one_way else [ends, ends[::-1]]:
+            if verb in ("repair", "release") and target == ANY:
+                self._states.pop(("pause", source), None)  # A pause holds the messages of this link.
             for each in replaced:
                 self._links.pop((each, source, target), None)
             if has_effect.get(verb, verb in LINK_FAULTS):
@@ -107,7 +115,8 @@ class ActiveFaults:
         links = [
             each for each in broken(member, disk) if not (each.fields.get("one_way") and each.fields["name"] == disk)
         ]
-        return [*self.halts(member), *self.halts(disk), *links]
+        wipe = self._wiped.get(host_of(member))
+        return [*self.halts(member), *self.halts(disk), *links, *filter(None, [wipe])]
 
     def serving_members(self, broken: LinkFaults) -> list[str]:
         """The etcd members that can lead a quorum or follow such a leader, without the links that are `broken`."""

@@ -54,6 +54,8 @@ def describe_target(past: History, name: str) -> str:
 
 def describe_link(fault: Record) -> str:
     """`between node-1 and apiserver`, `from node-1 to all other hosts`."""
+    if fault.fields["name"] == fault.fields["target"] == ANY:
+        return "between all hosts"
     source, target = (fault.fields[end].replace(ANY, "all other hosts") for end in ("name", "target"))
     return f"from {source} to {target}" if fault.fields.get("one_way") else f"between {source} and {target}"
 
@@ -78,6 +80,8 @@ def _describe(past: History, fault: Record) -> str:
             return f"The clock of {name} has a skew: it is {seconds} {'ahead' if amount > 0 else 'behind'}."
         case "corrupt":
             return f"The etcd member {name} did not start, because its disk was corrupted {ago}."
+        case "wipe":
+            return f"The disk of {name} was wiped {ago}, so that member needs a quorum to rejoin."
     return f"{describe_target(past, name)} {describe_fault(fault.fields['verb'])} {ago}."
 
 
@@ -93,8 +97,8 @@ def remedy_for(past: History, fault: Record) -> str:
         case "skew":
             return f"Correct the clock: `fault: {{skew: {name}, seconds: 0}}`. A wait that has begun can still last."
         case "lag":
-            return f'End the delay: `cluster.faults.late_events("{name}", 0)`.'
-        case "corrupt":
+            return f"End the delay: `fault: {{lateEvents: {name}, seconds: 0}}`. Earlier events still arrive late."
+        case "corrupt" | "wipe":
             return f"If the other members cannot form a quorum without {name}, restore a snapshot of etcd."
     return f"Start {name} again: `{_start_command(past, name)}`."
 

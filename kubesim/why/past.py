@@ -464,15 +464,33 @@ class RecordingHistory(History):
         self._heartbeats: dict[str, list[Heartbeat]] = {}
         self._newest = 0
         self._renumbered: dict[Cause, int] = {}
+        writes = []
         for moment in moments[: bisect_right(moments, self.now_ns, key=time_of)]:
             if isinstance(moment, Write):
-                self._add(moment)
+                writes.append(moment)
             elif isinstance(moment, Heartbeat):
                 self._heartbeats.setdefault(moment.node, []).append(moment)
             else:
                 self.records.append(moment)
-        if machines := next((row[MACHINES] for row in rows if MACHINES in row), None):
+        machines: Row = next((row[MACHINES] for row in rows if MACHINES in row), {})
+        if machines.get("complete"):
+            # A write has the time of etcd's response, which can arrive after that of a later write.
+            writes.sort(key=attrgetter("change.revision"))
+        for write in writes:
+            self._add(write)
+        if machines:
             self._add_machines(machines)
+        else:
+            self._close_gaps()
+
+    def _close_gaps(self) -> None:
+        """An older recording begins a gap at Ready=False, and never ends it, although the heartbeats continue."""
+        for node, beats in self._heartbeats.items():
+            last = next((each for each in self.life(f"Node {node}") if is_ready_transition(each.change)), None)
+            if last is None or last.time_ns <= beats[-1].time_ns:
+                continue
+            if is_status_report(last.change) and not self.active_faults.halts(f"kubelet/{node}"):
+                beats.append(Heartbeat(last.time_ns, node, goes_on=True))
 
     def _add_machines(self, machines: Row) -> None:
         """The other rows show a node's heartbeats only once a gap has ended, or the node has become unready."""
@@ -498,7 +516,7 @@ class RecordingHistory(History):
             if change.verb == DELETED and change.old is not None and change.old.revision == written.change.revision:
                 origin = Origin(origin.time_ns, "", (MISSED,))
         if MONITOR in origin.causes:
-            self.looked_ns = origin.time_ns
+            self.looked_ns = max(self.looked_ns, origin.time_ns)
         if change.initial:
             self.initial_revision = max(self.initial_revision, change.revision)
         self._newest = max(self._newest, change.revision)

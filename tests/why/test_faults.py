@@ -7,13 +7,17 @@ import pytest
 
 from kubesim.addons import Addons
 from kubesim.api import go_yaml
-from kubesim.api.resources import DEPLOYMENTS
+from kubesim.api.resources import DEPLOYMENTS, PODS
 from kubesim.cluster import SimCluster
+from kubesim.history.recording.writer import decode_lines
 from kubesim.lessons.scenario.faults import inject
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.serve.control.components import switch
 from kubesim.serve.control.why import explain_object
 from kubesim.testing.checks.explanations import Explanations
+from kubesim.testing.recorder import ClusterRecorder
+from kubesim.why import RecordingHistory
+from kubesim.why.outages import node_outage
 
 PLAIN = {}
 REDUNDANT = {"etcd_members": 3, "apiservers": 2}
@@ -42,9 +46,12 @@ MORE_BLOCKING = [
     (PLAIN, "slow: [controller-manager, apiserver], latency: 20", "slow"),
     (PLAIN, "slow: [scheduler, apiserver], latency: 40", "slow"),
     (PLAIN, "slow: [node-1, control-plane], latency: 40", "slow"),
+    (PLAIN, "lateEvents: controller-manager, seconds: 120", "watch events for controller-manager"),
     (PLAIN, "skew: node-1, seconds: 200", "clock of node-1"),
     (PLAIN, "skew: control-plane, seconds: -200", "clock of control-plane"),
     (REDUNDANT, "crash: etcd/etcd-0; pause: etcd-1", "etcd has no quorum"),
+    (REDUNDANT, "crash: etcd-0; crash: etcd-1; corrupt: etcd-1; restart: etcd-1", "disk was corrupted"),
+    (REDUNDANT, "crash: etcd-0; crash: etcd-1; wipe: etcd-1; restart: etcd-1", "etcd has no quorum"),
     (REDUNDANT, "crash: disk/etcd-0; pause: disk/etcd-1", "disk of etcd-0 crashed"),
     (REDUNDANT, "crash: etcd-0; partition: [etcd-1, etcd/etcd-2]", "etcd has no quorum"),
     (REDUNDANT, "crash: etcd-0; slow: [etcd-1, etcd-2], latency: 20", "slow"),
@@ -137,3 +144,43 @@ async def test_harmless_and_repaired_faults_are_not_the_cause_of_another_problem
         answer = await explain_object(cluster, {"object": "deployment/web"})
         assert not re.search("etcd|clock|network|fault:", str(answer["summary"]))
         assert len((await explain_object(cluster, {}))["problems"]) == 1
+
+
+@pytest.mark.parametrize(
+    "faults", ["pause: scheduler; repair: [scheduler, '*']", "hold: [scheduler, '*']; resume: scheduler"]
+)
+async def test_a_pause_and_a_hold_of_all_messages_end_in_the_same_ways(faults):
+    async with SimCluster(nodes=1) as cluster:
+        await inject_all(cluster, faults)
+        assert (await explain_object(cluster, {}))["problems"] == []
+
+
+async def test_a_wiped_member_counts_again_after_it_has_rejoined():
+    async with SimCluster(nodes=1, etcd_members=3) as cluster:
+        for faults in ("crash: etcd-1; wipe: etcd-1; restart: etcd-1", "crash: etcd-0"):
+            await inject_all(cluster, faults)
+            await asyncio.sleep(20)
+        await cluster.kubectl.run("create configmap stored")
+        assert (await explain_object(cluster, {}))["problems"] == []
+
+
+async def test_a_recording_keeps_the_order_of_writes_whose_responses_were_reordered():
+    async with SimCluster(nodes=1) as cluster:
+        explanations = Explanations(cluster)
+        await cluster.kubectl.run("run web --image=nginx")
+        await asyncio.sleep(0.1)
+        pending = cluster.get(PODS, "default/web").revision
+        await asyncio.sleep(5)
+        origins = cluster.sim.trace.origins
+        origins[pending] = origins[pending]._replace(time_ns=cluster.sim.clock.now_ns())
+        assert await explanations.problems(["pod/web"]) == []
+
+
+async def test_a_node_that_is_ready_again_sends_heartbeats_in_a_recording_that_does_not_say_so():
+    async with SimCluster(nodes=1) as cluster:
+        recorder = ClusterRecorder(cluster, "Runtime crash")
+        for fault in ("crash: runtime/node-1", "restart: runtime/node-1"):
+            await inject_all(cluster, fault)
+            await asyncio.sleep(60)
+        rows = [row for row in decode_lines(recorder.lines.getvalue().splitlines()) if "lease_gap" not in row]
+        assert node_outage(RecordingHistory(rows, 120), "node-1") is None
