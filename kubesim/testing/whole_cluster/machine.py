@@ -1,4 +1,4 @@
-"""The state machine of the whole cluster: random commands and faults, and then a recovery in three stages."""
+"""The state machine of the whole cluster: random commands and faults, and then a recovery in stages."""
 
 from __future__ import annotations
 
@@ -30,6 +30,7 @@ from kubesim.testing.whole_cluster.state import State
 from kubesim.testing.whole_cluster.store_history import StoreHistory
 
 COMPACT_SECONDS = 17
+AFTERMATH_SECONDS = 330  # Until an eviction would happen that a repair has failed to cancel.
 REJOIN_SECONDS = 30  # Until an etcd member with a new disk counts towards the quorum again.
 PAUSES = choice(0, 0.001, 0.3, 1, 4, 4, 15, 15, 40)  # Mostly short, so that a step meets the controllers at work.
 DURATIONS = choice(0.1, 5, 20, 70, 400)
@@ -170,7 +171,7 @@ class WholeClusterMachine(ClusterMachine):
         self.require("Traffic goes only to Pods that kube-proxy knew to be ready", traffic.misrouted(self.cluster))
 
     def finish(self) -> None:
-        """Requires progress with a broken minority, then with no fault, and then after all workloads are deleted."""
+        """Requires progress with a broken minority, without faults, after a rollout, and after deleting everything."""
         recovery = Recovery(self, self._history)
         self._check_explanations()
         self._repair_all()
@@ -184,6 +185,11 @@ class WholeClusterMachine(ClusterMachine):
             self._repair_all()
         recovery.insist(lambda: self.apply(workloads.canary("repaired")))
         recovery.converge(remedies.resumptions)
+        self.wait(AFTERMATH_SECONDS)
+        for kind in self._kinds:
+            if kind in workloads.ROLLING_KINDS:
+                self.kubectl(f"rollout restart {kind} {workloads.NAMES[kind]}")
+        recovery.converge()
         self.increment_counter()
         recovery.insist(lambda: self.kubectl(f"delete {','.join(workloads.NAMES)},pods,pvc --all --wait=false"))
         recovery.converge()

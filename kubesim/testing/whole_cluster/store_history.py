@@ -29,6 +29,7 @@ class Write:
     by: str  # Empty if the API server did not get etcd's response.
     request: str  # Such as `patch pods/status`.
     after: State
+    known_seconds: float  # The time up to which the writer's cache was certainly current.
     views: Sequence[State]  # The states that the writer's cache can have shown. The last is that before the write.
     is_reliable: bool  # Whether the control plane was free of faults that lose or delay requests.
     history: StoreHistory
@@ -112,6 +113,7 @@ class StoreHistory:
             return None
 
         decided = origin.decision.time_ns / 1e9 if origin and origin.decision else seconds
+        known_seconds = self.faults.caches_current_at(decided) - BATCH_SECONDS
         write = Write(
             old=old,
             new=new,
@@ -119,7 +121,8 @@ class StoreHistory:
             by=origin.by if origin else "",
             request=origin.request if origin else "",
             after=self.state.changed(new.kind, new.name, stored, seconds),
-            views=self.since(self.faults.caches_current_at(decided) - BATCH_SECONDS),
+            known_seconds=known_seconds,
+            views=self.since(known_seconds),
             is_reliable=self.faults.is_reliable(seconds),
             history=self,
         )

@@ -105,7 +105,7 @@ def of_clocks(cluster: SimCluster) -> Faults:
 
 def of_caches(cluster: SimCluster) -> Faults:
     """Watch events arrive late."""
-    return single(["late_events"], installed(cluster, *CONTROL_LOOPS), choice(0.1, 2))
+    return single(["late_events"], installed(cluster, *CONTROL_LOOPS), choice(0.1, 1, 2, 5))
 
 
 @st.composite

@@ -100,7 +100,7 @@ def canary(version: str) -> Object:
 
 def kinds() -> st.SearchStrategy[list[str]]:
     """The kinds of a run's workloads. Those with the most logic are the most likely."""
-    kind = choice("Deployment", "Deployment", "StatefulSet", "Job", *NAMES)
+    kind = choice("Deployment", "Deployment", "StatefulSet", "DaemonSet", "Job", *NAMES)
     return st.lists(kind, min_size=1, max_size=3).map(lambda drawn: list(dict.fromkeys(drawn)))
 
 

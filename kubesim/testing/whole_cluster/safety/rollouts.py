@@ -60,12 +60,21 @@ def daemon_sets(write: Write) -> Iterator[str]:
         here = [pod for pod in certain_pods(write, owners[0]) if pod.spec["affinity"] == write.new.spec["affinity"]]
         if len(here) > 1 + any(limit["maxSurge"] for limit in limits):
             yield f"{owners[0]} has {len(here)} Pods for one node"
-    if write.deletes("Pod") and all(pod.is_ready for pod in write.versions(write.new)):
+    if write.deletes("Pod") and was_available(write, max(owner.spec.get("minReadySeconds", 0) for owner in owners)):
         ready = {pod.node for pod in possible_pods(write, owners[0]) if pod.is_ready}
         desired = set.intersection(*(daemon_nodes(owner, view) for owner in owners for view in write.views))
         allowed = max(scaled(limit["maxUnavailable"], len(desired), round_up=True) for limit in limits)
         if write.new.node in desired - ready and len(desired - ready) > allowed:
             yield f"{owners[0]} deleted {write.new}, and has no ready Pod on {', '.join(sorted(desired - ready))}"
+
+
+def was_available(write: Write, min_ready_seconds: int) -> bool:
+    """Whether a controller must have seen the Pod of a write as available. That depends on the clocks."""
+    if min_ready_seconds and write.history.faults.has_had("skew"):
+        return False
+    states = write.history.since(write.known_seconds - min_ready_seconds)[:-1]
+    versions = (state.version_of(write.new) for state in states)
+    return all(pod and pod.is_ready for pod in versions)
 
 
 def stateful_sets(write: Write) -> Iterator[str]:
