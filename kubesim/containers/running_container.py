@@ -465,6 +465,8 @@ class RunningContainer:
         container = self.container
         if self._clock.now_ns() > container.started_ns or container.spec is None:
             return False
+        if self.environment is None and serves_files(container) and not container.is_assumed_healthy:
+            return True
         return (container.is_live and self.awaits_server) or configures_nginx(container.main, container.spec)
 
     def has_started_server(self) -> bool:

@@ -42,6 +42,17 @@ async def test_an_http_probe_passes_only_on_a_path_and_port_that_the_program_ser
     assert told == ({f"Readiness probe failed: {expected}"} if words else set())
 
 
+@pytest.mark.parametrize(("path", "port"), [("/healthz", 80), ("/", 81)])
+async def test_a_server_with_a_volume_fails_its_first_probe_too(cluster, path, port):
+    container = probed(path, port)[0] | {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
+    spec = {"containers": [container], "volumes": [{"name": "data", "emptyDir": {}}]}
+    await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec})
+    await cluster.run_for(5)
+    status = cluster.pods()[0].object["status"]["containerStatuses"][0]
+    assert status["started"]
+    assert not status["ready"]
+
+
 async def test_a_500_from_the_behavior_annotation_fails_a_liveness_probe(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     answers = [{"path": "/alive", "code": 200, "untilSeconds": 12}, {"path": "/", "code": 500}]
