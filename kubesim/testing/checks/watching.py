@@ -11,7 +11,7 @@ from typing import Protocol
 import msgspec
 
 from kubesim.api.conditions import condition
-from kubesim.api.meta import controller_of
+from kubesim.api.meta import controller_of, field
 from kubesim.api.quantity import milli
 from kubesim.api.resources import JOBS, NODES, PERSISTENT_VOLUME_CLAIMS, POD_DISRUPTION_BUDGETS, PODS
 from kubesim.api.selectors import label_selector
@@ -284,18 +284,25 @@ class JobsCountOnce:
 
 
 class EvictionsKeepBudgets:
-    """After an eviction, at least as many healthy Pods remain as the PodDisruptionBudget requires."""
+    """After an eviction, at least as many healthy Pods remain as the PodDisruptionBudget requires.
+
+    As upstream, the API server trusts the budget's status. So a Pod counts until the controller has noticed its loss.
+    """
 
     name = "an eviction never violates a PodDisruptionBudget"
 
     def __init__(self) -> None:
         self._pods: dict[str, Stored] = {}
         self._budgets: dict[str, Stored] = {}
+        self._counted: dict[str, set[str]] = {}  # By budget: the UIDs of the healthy Pods when its count last changed.
 
     def see(self, change: Change) -> str | None:
         """Tracks Pods and PDBs, and checks each eviction."""
         if change.resource is POD_DISRUPTION_BUDGETS:
             keep(self._budgets, change)
+            count = field(change.object, "status.currentHealthy")
+            if change.old is None or field(change.old.object, "status.currentHealthy") != count:
+                self._counted[change.new.key] = self._healthy_pods(change.new)
         elif change.resource is PODS:
             evicted = is_evicted(change.object) and not (change.old is not None and is_evicted(change.old.object))
             keep(self._pods, change)
@@ -303,15 +310,16 @@ class EvictionsKeepBudgets:
                 return self._check_eviction(change.new)
         return None
 
+    def _healthy_pods(self, budget: Stored) -> set[str]:
+        return {pod.uid for pod in self._pods.values() if is_healthy(pod.object) and covers(budget, pod)}
+
     def _check_eviction(self, evicted: Stored) -> str | None:
         for budget in self._budgets.values():
-            selector = label_selector(budget.object["spec"].get("selector"))
-            if budget.namespace != evicted.namespace or not selector.matches(labels_of(evicted)):
+            if not covers(budget, evicted):
                 continue
-            healthy = sum(
-                pod.namespace == budget.namespace and is_healthy(pod.object) and selector.matches(labels_of(pod))
-                for pod in self._pods.values()
-            )
+            counted = self._counted.get(budget.key, set())
+            counted.discard(evicted.uid)
+            healthy = len(counted | self._healthy_pods(budget))
             wanted = (budget.object.get("status") or {}).get("desiredHealthy", 0)
             if healthy < wanted:
                 return f"{healthy} healthy Pods are left, but the PDB {budget.name} requires {wanted}"
@@ -384,6 +392,12 @@ def keep(known: dict[str, Stored], change: Change) -> None:
         known.pop(change.new.key, None)
     else:
         known[change.new.key] = change.new
+
+
+def covers(budget: Stored, pod: Stored) -> bool:
+    """Whether a PodDisruptionBudget selects a Pod."""
+    selector = label_selector(budget.object["spec"].get("selector"))
+    return budget.namespace == pod.namespace and selector.matches(labels_of(pod))
 
 
 def labels_of(stored: Stored) -> dict[str, str]:

@@ -37,7 +37,7 @@ def resumptions(state: State) -> Iterator[str]:
 
 
 def workarounds(situation: Situation) -> Iterator[str]:
-    """Works around the known flaws of Kubernetes, if a component says that it has met one."""
+    """Works around the known flaws of Kubernetes that the cluster has met."""
     state = situation.state
     history = ClusterHistory(situation.cluster)
 
@@ -48,6 +48,10 @@ def workarounds(situation: Situation) -> Iterator[str]:
     # The StatefulSet controller does not watch PVCs, so the deletion of a stale PVC triggers no sync.
     if state.get("StatefulSet", "db") and last_rule("StatefulSet default/db", "statefulset") == "statefulset.stale-pvc":
         yield f"annotate statefulset db --overwrite sync={situation.cluster.sim.clock.now():.0f}"
+    # The disruption controller does not notice that a Pod has lost the labels of its budget.
+    for budget in state.all("PodDisruptionBudget"):
+        if any(pod.name.startswith(f"{budget.name}-") and "app" not in pod.labels for pod in state.all("Pod")):
+            yield f"annotate pdb {budget.name} --overwrite released=true"
     # A Recreate Deployment with two active ReplicaSets cannot be scaled, which stops its rollout.
     if (
         state.get("Deployment", "web")

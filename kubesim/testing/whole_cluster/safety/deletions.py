@@ -19,10 +19,12 @@ def evictions(write: Write) -> Iterator[str]:
         selector = budget.spec.get("selector")
         if not selects(selector, write.new.labels) or write.after.version_of(budget) is None:
             continue
-        # As upstream, the API server trusts the budget's status, which can lag behind everything but evictions.
-        ready = {pod.uid for view in write.views for pod in view.selected(selector) if pod.is_ready}
+        # As upstream, the API server trusts the budget's status. That stays outdated after a Pod has lost its labels,
+        # or a workload was scaled without getting a Pod.
+        views = [*(state for state in write.history.since(0) if state.version_of(budget) is budget), *write.views]
+        ready = {pod.uid for view in views for pod in view.selected(selector) if pod.is_ready}
         remaining = ready - write.history.evicted
-        required = min(healthy_min(each, view) for each in write.versions(budget) for view in write.views)
+        required = min(healthy_min(each, view) for each in write.versions(budget) for view in views)
         if len(remaining) < required:
             yield f"{write.new} was evicted, which leaves {len(remaining)} of the {required} that {budget} requires"
 
