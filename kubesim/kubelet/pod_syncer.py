@@ -112,6 +112,9 @@ class PodSyncer:
 
     def _facts(self, pod: PodState, *, ended: bool) -> PodFacts:
         old = pod.status
+        api_phase = (pod.stored.object.get("status") or {}).get("phase")
+        if api_phase in TERMINAL:  # Another component, such as the Pod garbage collector, may have ended the Pod.
+            old = {**old, "phase": api_phase}
         known = {
             status["name"]: status
             for field in ("initContainerStatuses", "containerStatuses", "ephemeralContainerStatuses")

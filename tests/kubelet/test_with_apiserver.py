@@ -115,3 +115,15 @@ async def test_an_http_hook_sends_its_headers(cluster: Any) -> None:
     )
     await cluster.run_for(20)
     assert '"my-hook"' in await cluster.kubectl("logs web")
+
+
+async def test_a_pod_that_the_garbage_collector_has_failed_does_not_succeed(cluster):
+    metadata = {"name": "web", "finalizers": ["example.com/keep"]}
+    spec = {"nodeName": "node-1", "containers": [{"name": "web", "image": "nginx"}]}
+    await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+    await cluster.run_for(10)
+    await cluster.kubectl.run("delete node node-1")
+    await cluster.run_for(100)
+    status = cluster.get(PODS, "default/web").object["status"]
+    assert status["containerStatuses"][0]["state"]["terminated"]["exitCode"] == 0
+    assert status["phase"] == "Failed"

@@ -58,7 +58,10 @@ def lifecycle(write: Write) -> Iterator[str]:
     if pod.kind != "Pod" or write.old is None:
         return
     phase = pod.status["phase"]
-    if write.old.is_finished and phase != write.old.status["phase"]:
+    # As upstream, a kubelet with a stale cache overwrites the phase that the Pod garbage collector has set.
+    is_collected = write.old.condition("DisruptionTarget").get("reason") == "DeletionByPodGC"
+    is_final = not is_collected or (write.is_reliable and is_undisturbed(write))
+    if write.old.is_finished and is_final and phase != write.old.status["phase"]:
         yield f"{pod} was {write.old.status['phase']} and is now {phase}"
     if (main := main_status(write)) is None or write.old.is_finished:
         return
