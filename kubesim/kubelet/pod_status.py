@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
+from kubesim.api.meta import with_fields
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import PodSpec
 from kubesim.kubelet.container_status import (
@@ -132,6 +133,11 @@ def reported_failure(facts: PodFacts, phase: str) -> tuple[str, str] | None:
 def rejected_status(old: Status, generation: int, reason: str, message: str) -> Status:
     """The status of a Pod that admission rejected."""
     return {**old, "observedGeneration": generation, "phase": FAILED, "reason": reason, "message": message}
+
+
+def with_phase_of(status: Status, other: Status) -> Status:
+    """The status with the phase of another, and with that phase's reason and message."""
+    return with_fields(status, {name: other.get(name) for name in ("phase", "reason", "message")})
 
 
 def get_phase(spec: PodSpec, init: Sequence[Status], main: Sequence[Status], *, ended: bool) -> str:

@@ -13,7 +13,6 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
-from kubesim.api.meta import with_fields
 from kubesim.kubelet import sync_rules
 from kubesim.kubelet.admission import REJECTED
 from kubesim.kubelet.allocation import RESIZE_CANCELLED
@@ -34,6 +33,7 @@ from kubesim.kubelet.pod_status import (
     is_restarting,
     last_termination,
     rejected_status,
+    with_phase_of,
 )
 from kubesim.kubelet.probes import ProbeManager
 from kubesim.kubelet.restart_reasons import failure_decision, lost_files
@@ -89,7 +89,7 @@ class PodSyncer:
         status = generate_api_pod_status(self._facts(pod, ended=ended))
         if status["phase"] in TERMINAL and self.running(pod):
             # A terminal phase frees the Pod's resources, so it has to wait, and so does its reason.
-            status = with_fields(status, {name: pod.status.get(name) for name in ("phase", "reason", "message")})
+            status = with_phase_of(status, pod.status)
         self._publish(pod, status)
 
     def _publish(self, pod: PodState, status: dict[str, Any]) -> None:

@@ -20,7 +20,13 @@ from kubesim.api.resources import PODS
 from kubesim.api.types import struct
 from kubesim.client.client import Client
 from kubesim.kubelet.pod_state import PodState, Stage
-from kubesim.kubelet.pod_status import DISRUPTION_TARGET, OWNED_CONDITIONS, TERMINATION_BY_KUBELET
+from kubesim.kubelet.pod_status import (
+    DISRUPTION_TARGET,
+    OWNED_CONDITIONS,
+    TERMINAL,
+    TERMINATION_BY_KUBELET,
+    with_phase_of,
+)
 from kubesim.sim import CAUSES, Cause, Simulation, Tasks
 
 SYNC_PERIOD_SECONDS = 10.0
@@ -144,6 +150,8 @@ class StatusManager:
         if pod in self._unconfirmed:  # Upstream reads the Pod before every patch.
             current = await self._client.get(PODS, pod.stored.name, pod.stored.namespace)
             old = current.object.get("status") or {}
+            if old.get("phase") in TERMINAL and old["phase"] != new["phase"] and not pod.is_static:
+                new = with_phase_of(new, old)  # Another component has ended the Pod. Upstream checks only its cache.
         else:
             self._unconfirmed.add(pod)
         changes = status_patch(old, new)

@@ -7,6 +7,8 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.errors import ServiceUnavailableError
+from kubesim.api.meta import with_fields
 from kubesim.api.resources import PODS
 from kubesim.sim import Simulation
 
@@ -263,3 +265,17 @@ async def test_the_reason_of_a_failure_waits_for_the_terminal_phase(sim: Simulat
     await world.run_until(30)
     reasons = {(pod["status"]["phase"], pod["status"].get("reason")) for _, _, pod in world.history()}
     assert reasons == {("Pending", None), ("Running", None), ("Failed", "DeadlineExceeded")}
+
+
+async def test_a_retried_status_keeps_the_terminal_phase_in_the_api(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(containers=SLEEPER)
+    await world.run_until(5)
+    world.api.failing = lambda request: ServiceUnavailableError("later") if request.verb == "patch" else None
+    await world.delete(grace=30)
+    await world.run_until(6)
+    *_, (_, _, pod) = world.history()
+    world.api.put(PODS, with_fields(pod, {"phase": "Failed"}, "status"))
+    world.api.failing = lambda _: None
+    await world.run_until(20)
+    assert world.status()["phase"] == "Failed"
