@@ -181,6 +181,8 @@ class Cluster:
         for process in self._processes.values():
             await process.stop()
         self.bootstrap_from(state)
+        for name in self.names:
+            self._sim.decisions.resolve(f"etcd/{name}", f"Member {name}", DISARMED())
         self._term = self._persisted_index = 0
         self._sim.trace.emit("etcd_restored", revision=state.revision, before=before, bump=bump)
         for process in self._processes.values():

@@ -16,14 +16,14 @@ from kubesim.api.traffic import ATTEMPT_FAILED
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.apiserver.storage import etcd_prefix
 from kubesim.client.observer import RECORDED
-from kubesim.history.narration.narrator import last_monitor_run_ns
+from kubesim.history.narration.narrator import RESTORED, last_monitor_run_ns
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording.moments import Write
 from kubesim.history.recording.scope import MACHINES
 from kubesim.history.recording.writer import RecordingWriter, recorded_object
 from kubesim.history.stored_past import ALL_LEASES, NODE_LEASES, REGISTRY, StoredHistory
 
-EVENTS = ("request_refused", ATTEMPT_FAILED)
+EVENTS = ("request_refused", ATTEMPT_FAILED, RESTORED)
 RECORDS_MAX = 1000  # The newest ones.
 WATCHED = tuple(etcd_prefix(row).encode() for row in RECORDED)
 

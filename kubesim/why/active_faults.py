@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations, product
 
+from kubesim.history.narration.narrator import RESTORED
 from kubesim.sim import Record
 from kubesim.sim.network import ANY
 
@@ -45,7 +46,9 @@ class ActiveFaults:
         self._links: dict[tuple[str, str, str], Record] = {}  # By verb, source and target.
         self._wiped: dict[str, Record] = {}  # By host. Its member needs a quorum of the others to rejoin.
         for fault in faults:
-            if "target" in fault.fields:
+            if fault.event == RESTORED:
+                self._restore_members()
+            elif "target" in fault.fields:
                 self._apply_to_link(fault, fault.fields["verb"])
             elif self.members == [ETCD] and fault.fields["name"] == SINGLE_MEMBER:
                 self._apply(fault._replace(fields=fault.fields | {"name": ETCD}), fault.fields["verb"], ETCD)
@@ -72,6 +75,13 @@ class ActiveFaults:
             self._states.pop((verb, name), None)
         else:
             self._states[verb, name] = fault
+
+    def _restore_members(self) -> None:
+        """Restoring a snapshot gives every etcd member a new disk, and starts it."""
+        self._wiped.clear()
+        for member in self.members:
+            self._stopped.pop(member, None)
+            self._states.pop(("corrupt", host_of(member)), None)
 
     def _is_part(self, name: str, whole: str) -> bool:
         return name == whole or (name not in self._hosts and host_of(name) == whole)

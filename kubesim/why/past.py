@@ -40,7 +40,7 @@ from kubesim.history.narration.causes import (
 )
 from kubesim.history.narration.events import Fact
 from kubesim.history.narration.meaning import ProbeKill, ProbeKills, facts_of_change, find_probe_kills, subject_of
-from kubesim.history.narration.narrator import last_monitor_run_ns
+from kubesim.history.narration.narrator import RESTORED, last_monitor_run_ns
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording.decisions import recorded_decisions
 from kubesim.history.recording.moments import FAULT, Heartbeat, Row, Write, beginning, recorded
@@ -201,13 +201,17 @@ class History(Interpreter):
         return [record for record in reversed(self.records) if record.event == FAULT]
 
     @cached_property
+    def _faults_and_restores(self) -> list[Record]:
+        return [record for record in self.records if record.event in (FAULT, RESTORED)]
+
+    @cached_property
     def active_faults(self) -> ActiveFaults:
         """The injected faults that have not ended."""
         return self.faults_at(self.now_ns)
 
     def faults_at(self, time_ns: int) -> ActiveFaults:
         """The injected faults that were in effect at a time."""
-        faults = (each for each in reversed(self.faults) if each.time_ns <= time_ns)
+        faults = (each for each in self._faults_and_restores if each.time_ns <= time_ns)
         members = takewhile(lambda name: self.decisions(f"Member {name}"), (f"etcd-{number}" for number in count()))
         return ActiveFaults(faults, self.hosts or [*self.keys("Node"), *members])
 

@@ -184,3 +184,18 @@ async def test_a_node_that_is_ready_again_sends_heartbeats_in_a_recording_that_d
             await asyncio.sleep(60)
         rows = [row for row in decode_lines(recorder.lines.getvalue().splitlines()) if "lease_gap" not in row]
         assert node_outage(RecordingHistory(rows, 120), "node-1") is None
+
+
+@pytest.mark.parametrize("damage", ["wipe", "corrupt", "fill"])
+async def test_restoring_a_snapshot_ends_the_faults_of_the_members(damage):
+    async with SimCluster(nodes=1, etcd_members=3) as cluster:
+        explanations = Explanations(cluster)
+        snapshot = cluster.etcd.cluster.take_snapshot()
+        for verb in ("crash", damage, "restart"):
+            await inject_all(cluster, f"{verb}: etcd-0; {verb}: etcd-1")
+        await asyncio.sleep(5)
+        await cluster.etcd.cluster.restore(snapshot, bump=1000)
+        await asyncio.sleep(30)
+        await cluster.kubectl.run("create configmap stored")
+        assert (await explain_object(cluster, {}))["problems"] == []
+        assert await explanations.problems([""]) == []
