@@ -32,7 +32,7 @@ from kubesim.lessons.scenario import (
     run_scenario,
 )
 from kubesim.lessons.scenario.questions import Question
-from kubesim.lessons.scenario.runner import StepTimeoutError
+from kubesim.lessons.scenario.staged_run import StepTimeoutError
 from kubesim.serve.profiles.home import home_of_environment, mark_step_done
 from kubesim.sim import Mode, SimLoop, SimulationError
 from kubesim.sim import run as run_on_virtual_time

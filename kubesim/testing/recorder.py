@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change, RecordingWriter
 from kubesim.history.recording.moments import FAULT, PROGRAM
-from kubesim.lessons.scenario.runner import recorded_events
+from kubesim.lessons.scenario.staged_run import recorded_events
 from kubesim.presentation.picture.actors import SCHEDULER
 from kubesim.presentation.picture.layout import announce_layout
 from kubesim.sim import Record

@@ -22,7 +22,7 @@ from kubesim.interop.realcluster.renaming import RenamedTransport
 from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.nodes import cluster_of, nodes_of
-from kubesim.lessons.scenario.runner import Stage
+from kubesim.lessons.scenario.staged_run import Stage
 from kubesim.scheduler import SchedulerConfiguration
 from kubesim.scheduler.config.configuration import Profile
 from kubesim.sim import Tasks, run

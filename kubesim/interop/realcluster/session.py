@@ -70,8 +70,8 @@ from kubesim.lessons.scenario import Line, Loaded, RunResult
 from kubesim.lessons.scenario.expectations import allow_slack
 from kubesim.lessons.scenario.load import node_names
 from kubesim.lessons.scenario.outline import Outline
-from kubesim.lessons.scenario.runner import StagedRun
 from kubesim.lessons.scenario.schema import Fault
+from kubesim.lessons.scenario.staged_run import StagedRun
 from kubesim.sim import Simulation, Tasks
 from kubesim.sim.blocking_work import off_loop
 

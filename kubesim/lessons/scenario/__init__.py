@@ -5,8 +5,9 @@ from kubesim.history.narration.narrator import Narrator
 from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
 from kubesim.lessons.scenario.library import find_scenario, library, load_library
 from kubesim.lessons.scenario.load import Loaded, ScenarioError, load_scenario
-from kubesim.lessons.scenario.runner import RunResult, run_scenario
+from kubesim.lessons.scenario.runner import run_scenario
 from kubesim.lessons.scenario.schema import Scenario
+from kubesim.lessons.scenario.staged_run import RunResult
 
 __all__ = [
     "TrafficExpectation",

@@ -13,7 +13,7 @@ from kubesim.history.narration.events import Line
 from kubesim.lessons.scenario.live_stops import LiveStops
 from kubesim.lessons.scenario.load import Loaded
 from kubesim.lessons.scenario.questions import Question
-from kubesim.lessons.scenario.runner import RunResult, StagedRun
+from kubesim.lessons.scenario.staged_run import RunResult, StagedRun
 from kubesim.presentation.stops.commentary import count_lines_before
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
 from kubesim.sim import Tasks

@@ -1,4 +1,4 @@
-"""Expands the shorthand of a scenario file: parameters, loops, and several faults in one step.
+"""Expands the shorthand of a scenario file: parameters, loops, cases, and several faults in one step.
 
 This runs before validation, so the runner, recordings and replays on real clusters see only plain steps. Each generated
 step keeps its source YAML node, which gives errors their line number.
@@ -6,13 +6,14 @@ step keeps its source YAML node, which gives errors their line number.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any
 
 import yaml
 
 from kubesim.kubectl import Manifest
-from kubesim.lessons.scenario.parameters import PLACEHOLDER
+from kubesim.kubectl.command import unknown
+from kubesim.lessons.scenario.parameters import CASE, PLACEHOLDER
 
 STEPS_MAX = 10_000
 BEGINS_A_LOOP = ("at", "after", "when", "timeout", "say")
@@ -21,8 +22,11 @@ LOOP = "a loop is `forEach: {NODE: nodes}` or `forEach: {NAME: [a, b]}`, with a 
 Placed = tuple[Any, yaml.Node]  # A step and its YAML node.
 
 
-def expand_scenario(document: Manifest) -> tuple[Manifest, list[str]]:
-    """Returns the document with only plain steps, and an error message for each invalid shorthand, which is dropped."""
+def expand_scenario(document: Manifest, cases: Collection[str] = (), case: str = "") -> tuple[Manifest, list[str]]:
+    """Returns the document with only plain steps, and an error message for each invalid shorthand, which is dropped.
+
+    Of the steps for the `cases` of an experiment, only those for `case` remain.
+    """
     spec = document.object.get("spec")
     if not isinstance(spec, dict):
         return document, []
@@ -36,7 +40,8 @@ def expand_scenario(document: Manifest) -> tuple[Manifest, list[str]]:
     spec_node = _child(document.node, "spec")
     if isinstance(spec.get("steps"), list) and isinstance(spec_node, yaml.MappingNode):
         listed = _child(spec_node, "steps")
-        placed = list(Expansion(document.source, _node_names(spec), problems).steps(spec["steps"], listed))
+        expansion = Expansion(document.source, _node_names(spec), problems, cases, case)
+        placed = list(expansion.steps(spec["steps"], listed))
         spec["steps"] = [step for step, _ in placed]
         steps_node = yaml.SequenceNode(listed.tag, [each for _, each in placed], listed.start_mark)
         node = _with_child(node, "spec", _with_child(spec_node, "steps", steps_node))
@@ -64,7 +69,9 @@ def substitute_parameters(value: Any, parameters: Mapping[str, Any], as_text: Ca
 class Expansion:
     """Expands the steps of one file, and appends errors to `problems`."""
 
-    def __init__(self, source: str, nodes: list[Any], problems: list[str]) -> None:
+    def __init__(self, source: str, nodes: list[Any], problems: list[str], cases: Collection[str], case: str) -> None:
+        self._cases = list(cases)
+        self._case = case
         self._source = source
         self._nodes = nodes
         self._problems = problems
@@ -74,12 +81,21 @@ class Expansion:
         """The plain steps for a list of steps."""
         for index, step in enumerate(steps):
             node = _child(listed, index)
-            if isinstance(step, dict) and "forEach" in step:
+            if isinstance(step, dict) and CASE in step:
+                yield from self._of_case(step, node)
+            elif isinstance(step, dict) and "forEach" in step:
                 yield from self._loop(step, node)
             elif isinstance(step, dict) and isinstance(step.get("fault"), list) and step["fault"]:
                 yield from _one_fault_each(step, node)
             else:
                 yield step, node
+
+    def _of_case(self, step: dict[str, Any], node: yaml.Node) -> Iterator[Placed]:
+        case = str(step[CASE])
+        if case not in self._cases:
+            self._complain(node, unknown(f"case {case!r}", case, self._cases), CASE)
+        elif case == self._case:
+            yield from self.steps([{key: value for key, value in step.items() if key != CASE}], node)
 
     def _loop(self, loop: dict[str, Any], node: yaml.Node) -> Iterator[Placed]:
         over = loop["forEach"]
@@ -100,8 +116,8 @@ class Expansion:
         for value in values:
             yield from self.steps(substitute_parameters(body, {name: value}), _child(node, "steps"))
 
-    def _complain(self, node: yaml.Node, text: str) -> None:
-        self._problems.append(f"{self._source}, line {node.start_mark.line + 1}: forEach: {text}")
+    def _complain(self, node: yaml.Node, text: str, field: str = "forEach") -> None:
+        self._problems.append(f"{self._source}, line {node.start_mark.line + 1}: {field}: {text}")
 
 
 def _one_fault_each(step: dict[str, Any], node: yaml.Node) -> Iterator[Placed]:

@@ -17,12 +17,22 @@ from kubesim.lessons.scenario.schema import Scenario
 NUMBER = re.compile(r"^\d+-")
 FILE = "scenario.yaml"
 # The command for each kind of step of a course. A step is named KIND/NAME.
-STEP_COMMANDS = {"lesson": "kubesim run", "exercise": "kubesim exercise start", "practice": "kubesim exercise start"}
+STEP_COMMANDS = {
+    "lesson": "kubesim run",
+    "experiment": "kubesim run",
+    "exercise": "kubesim exercise start",
+    "practice": "kubesim exercise start",
+}
 
 
 def library() -> dict[str, Path]:
     """Name → scenario.yaml of every built-in scenario, in numerical order."""
     return files_in(library_folder(), FILE)
+
+
+def experiments() -> dict[str, Path]:
+    """Name → scenario.yaml of every built-in experiment. No lesson has one of these names."""
+    return files_in(library_folder() / "experiments", FILE)
 
 
 def files_in(folder: Path, file: str) -> dict[str, Path]:
@@ -35,8 +45,12 @@ def files_in(folder: Path, file: str) -> dict[str, Path]:
 
 def find_scenario(file_or_name: str) -> Path:
     """Resolves a name, file or directory to a scenario file. Raises ScenarioError with suggestions."""
-    _, name = split_step(file_or_name, "lesson")
-    return find_file(name, library(), FILE, "scenario")
+    kind, name = split_step(file_or_name, "lesson", "experiment")
+    if kind == "experiment":
+        return find_file(name, experiments(), FILE, kind)
+    if kind or (Path(name) / FILE).is_file():  # A user's directory may be older than the experiment with its name.
+        return find_file(name, library(), FILE, "scenario")
+    return find_file(name, library() | experiments(), FILE, "scenario")
 
 
 def split_step(file_or_name: str, *accepted: str) -> tuple[str, str]:

@@ -13,7 +13,7 @@ from contextlib import nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from types import MappingProxyType
-from typing import Any, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 import yaml
 from pydantic import ValidationError
@@ -33,14 +33,17 @@ from kubesim.lessons.scenario.kubelets import configuration
 from kubesim.lessons.scenario.location import library_folder
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.nodes import scheduler_of
-from kubesim.lessons.scenario.overrides import SPEC_FIELDS, OverrideError, parse_override, with_fields_overridden
-from kubesim.lessons.scenario.parameters import Parameter, as_text, expand_manifest, is_declaration
+from kubesim.lessons.scenario.overrides import FLAGS, SPEC_FIELDS, OverrideError, parse_override, with_fields_overridden
+from kubesim.lessons.scenario.parameters import CASE, Parameter, as_text, expand_manifest, is_declaration
 from kubesim.lessons.scenario.paths import problem_with
-from kubesim.lessons.scenario.problems import problems_of
+from kubesim.lessons.scenario.problems import problems_of, words_of
 from kubesim.lessons.scenario.schema import Check, ClusterSpec, Expectation, Metadata, Scenario, Spec, Step
 from kubesim.lessons.scenario.stops import Stop, problem_with_figure, problem_with_stop
 from kubesim.lessons.scenario.variation import Variation, variation_of, with_time_for_steps, with_true_texts
 from kubesim.scheduler import ConfigurationError
+
+if TYPE_CHECKING:
+    from kubesim.lessons.scenario.experiment.schema import Experiment
 
 AnyModel = TypeVar("AnyModel", bound=Model)
 COMPONENTS = ("apiserver", "controller-manager", "scheduler", "control-plane")
@@ -49,6 +52,14 @@ PROBLEM = re.compile(r", line (\d+): (?:(?:spec\.)?steps\.\d+)?(.*)", re.DOTALL)
 
 class ScenarioError(Exception):
     """The scenario is invalid. The message gives the file, line and field, and what was expected."""
+
+
+class RejectedError(ScenarioError):
+    """Kubernetes rejects a command or a flag of the scenario. `reason` is its own error."""
+
+    def __init__(self, message: str, reason: str = "") -> None:
+        super().__init__(message)
+        self.reason = reason
 
 
 class Loaded(NamedTuple):
@@ -61,6 +72,13 @@ class Loaded(NamedTuple):
     parameters: Mapping[str, Parameter] = MappingProxyType({})  # The declared ones.
     values: Mapping[str, Any] = MappingProxyType({})  # Of these parameters, in this run.
     variation: Variation = Variation()
+    overrides: tuple[str, ...] = ()  # The values of `--set`.
+    experiment: Experiment | None = None
+
+    @property
+    def case(self) -> str:
+        """The case of an experiment that this run is; "" if it has none."""
+        return str(self.values[CASE]) if self.experiment and self.experiment.cases else ""
 
     @property
     def folder(self) -> Path:
@@ -88,31 +106,79 @@ def load_scenario(
     written = read_document(path, "scenario")
     declared = _declared_parameters(written)
     try:
-        changes = [parse_override(each, list(_parameters_in(written)), declared) for each in overrides]
+        changes = [parse_override(each, list(_parameters_in(written) | declared), declared) for each in overrides]
         data = with_fields_overridden(written.object, changes)
     except OverrideError as error:
         raise ScenarioError(str(error)) from None
     defaults = {name: each.value_of(each.default) for name, each in declared.items()}
     chosen = {each.parameter: each.value for each in changes if each.parameter}
     values = defaults | {name: declared[name].value_of(value) for name, value in chosen.items()}
-    document, problems = expand_scenario(written._replace(object=substitute_parameters(data, values, as_text)))
-    for part in (Stop, Step):  # A run serializes these. Built first, their schemas are reused in that of the file.
-        part.model_rebuild()
-    try:
-        scenario = Scenario.model_validate(document.object)
-    except ValidationError as error:
-        problems += problems_of(error, document, Scenario)
-        scenario = _sound_parts(document.object)
-    is_library = is_inside(path, library_folder())
+    substituted = written._replace(object=substitute_parameters(data, values, as_text))
+    document, problems = expand_scenario(substituted, _cases_in(written), values.get(CASE, ""))
+    scenario, invalid_flags = _scenario_in(document, problems)
+    if invalid_flags and chosen and len(problems) == 1:
+        raise RejectedError(problems[0], invalid_flags)
+    # The texts of an experiment are written for all of its settings.
+    is_library = is_inside(path, library_folder()) and not _is_experiment(document)
     if is_library and values != defaults and all(each.path != ("until",) for each in changes):
         scenario = with_time_for_steps(scenario)
-    loaded = Loaded(scenario, path, document, consent, declared, values)
+    loaded = Loaded(scenario, path, document, consent, declared, values, overrides=tuple(overrides))
+    if _is_experiment(document):
+        loaded = loaded._replace(experiment=_experiment_in(loaded, problems))
     _refuse([*problems, *_problems_in(loaded, runs_code=runs_code)])
     if not changes:
         return loaded
     unchanged = substitute_parameters(written.object.get("spec"), defaults, as_text)
     variation = variation_of(changes, declared, unchanged, is_library=is_library)
     return loaded._replace(scenario=with_true_texts(scenario, variation), variation=variation)
+
+
+def _scenario_in(document: Manifest, problems: list[str]) -> tuple[Scenario, str]:
+    """Returns the valid parts of a scenario, and the error about its flags. Appends all errors to `problems`."""
+    for part in (Stop, Step):  # A run serializes these. Built first, their schemas are reused in that of the file.
+        part.model_rebuild()
+    data = document.object
+    if _is_experiment(document):
+        data = data | {"spec": {name: value for name, value in data["spec"].items() if name != "experiment"}}
+    try:
+        return Scenario.model_validate(data), ""
+    except ValidationError as error:
+        problems += problems_of(error, document, Scenario)
+        about_flags = (words_of(each) for each in error.errors() if each["loc"] == ("spec", *FLAGS))
+        return _sound_parts(data), next(about_flags, "")
+
+
+def _is_experiment(document: Manifest) -> bool:
+    spec = document.object.get("spec")
+    return isinstance(spec, dict) and "experiment" in spec
+
+
+def _cases_in(document: Manifest) -> list[str]:
+    experiment = document.object["spec"]["experiment"] if _is_experiment(document) else None
+    cases = experiment.get("cases") if isinstance(experiment, dict) else None
+    return [str(name) for name in cases] if isinstance(cases, dict) else []
+
+
+def _experiment_in(loaded: Loaded, problems: list[str]) -> Experiment | None:
+    """Validates `spec.experiment`, and appends its errors to `problems`."""
+    from kubesim.lessons.scenario.experiment import charts, schema, validation  # Most scenarios have none.
+
+    document = loaded.document
+    spec = loaded.scenario.spec
+    try:
+        experiment = schema.Experiment.model_validate(document.object["spec"]["experiment"])
+    except ValidationError as error:
+        problems += problems_of(error, document, schema.Experiment, below="spec.experiment")
+        return None
+    for path, problem in validation.problems_in(experiment, spec, loaded.parameters):
+        problems.append(f"{loaded.locate('spec', *path)}: {'.'.join(map(str, path))}: {problem}")
+    for path, check in validation.checks_in(experiment):
+        try:
+            check_check(loaded, Schema.load(), check, "spec", *path)
+        except ScenarioError as error:
+            problems.append(str(error))
+    shown = experiment.charts or charts.default_charts([each.name for each in spec.traffic])
+    return experiment.model_copy(update={"charts": shown})
 
 
 def _parameters_in(document: Manifest) -> dict[str, Any]:
@@ -124,6 +190,11 @@ def _parameters_in(document: Manifest) -> dict[str, Any]:
 def _declared_parameters(document: Manifest) -> dict[str, Parameter]:
     declared = {}
     problems = []
+    model = Parameter
+    if _is_experiment(document):
+        from kubesim.lessons.scenario.experiment.settings import Setting
+
+        model = Setting
     for name, entry in _parameters_in(document).items():
         if not is_declaration(entry):
             continue
@@ -132,9 +203,14 @@ def _declared_parameters(document: Manifest) -> dict[str, Parameter]:
             rule = "a parameter's name has only letters, digits and _, and differs from the fields of spec"
             problems.append(f"{document.locate(field)}: {field}: {rule}")
         try:
-            declared[name] = Parameter.model_validate(entry)
+            declared[name] = model.model_validate(entry)
         except ValidationError as error:
-            problems += problems_of(error, document, Parameter, below=field)
+            problems += problems_of(error, document, model, below=field)
+    if _is_experiment(document) and CASE in _parameters_in(document):
+        field = f"spec.parameters.{CASE}"
+        problems.append(f"{document.locate(field)}: {field}: an experiment reserves this name for its cases")
+    if cases := _cases_in(document):
+        declared[CASE] = Parameter.model_validate({"title": "The case to show", "default": cases[0], "values": cases})
     _refuse(problems)
     return declared
 
@@ -255,6 +331,7 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Call
         if step.when is not None:
             yield partial(check_check, loaded, schema, step.when, "spec", "steps", index, "when")
     yield partial(_check_same_output, loaded)
+    yield partial(_check_cases_of_traffic, loaded)
     for index, expectation in enumerate(loaded.scenario.spec.expect):
         yield partial(check_check, loaded, schema, expectation.check, "spec", "expect", index, expectation.kinds[0])
         yield partial(_check_deadline, loaded, index, expectation)
@@ -268,6 +345,14 @@ def _check_same_output(loaded: Loaded) -> None:
     if wrong := [index for index in spec.replay.same_output if index not in with_commands]:
         where = loaded.locate("spec", "replay", "sameOutput")
         raise ScenarioError(f"{where}: replay.sameOutput: there is no step {wrong[0]} with a kubectl command")
+
+
+def _check_cases_of_traffic(loaded: Loaded) -> None:
+    cases = _cases_in(loaded.document)
+    for index, traffic in enumerate(loaded.scenario.spec.traffic):
+        if traffic.case and traffic.case not in cases:
+            problem = unknown(f"case {traffic.case!r}", traffic.case, cases)
+            raise ScenarioError(f"{loaded.locate('spec', 'traffic', index, 'case')}: traffic.{index}.case: {problem}")
 
 
 def _check_figure(loaded: Loaded, index: int, name: str) -> None:

@@ -15,7 +15,7 @@ from kubesim.lessons.scenario.parameters import Parameter
 from kubesim.lessons.scenario.schema import Spec
 
 FLAGS = ("cluster", "extraConfig")  # The keys of this mapping contain dots.
-SPEC_FIELDS = frozenset({"parameters", *Spec.model_fields})
+SPEC_FIELDS = frozenset({"parameters", "experiment", *Spec.model_fields})
 
 
 class OverrideError(Exception):

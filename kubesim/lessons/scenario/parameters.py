@@ -13,6 +13,7 @@ from kubesim.api import json_codec
 from kubesim.api.durations import parse_duration
 from kubesim.lessons.scenario.model import Model
 
+CASE = "case"  # The parameter that selects a case of an experiment.
 PLACEHOLDER = re.compile(r"\$\{(\w+)\}")
 # `replicas: 3  # kubesim: ${replicas}` replaces a value, and `# kubesim: paused: ${paused}` adds a field.
 KEY_OR_DASH = r"""[ -]*(?P<quote>["']?)\w[\w./-]*(?P=quote): | *- """

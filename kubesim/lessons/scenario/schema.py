@@ -225,6 +225,7 @@ class Step(Model):
     timeout: Seconds | None = Field(
         None, description="With `when`: run the step anyway after this long. Without it, an unmet `when` fails the run."
     )
+    case: str = Field("", description="Only in this case of an [experiment](../experiments.md).")
     say: str = Field("", description="Introduces a step that has no `stops`.")
     ask: Questions = Field(default=[], description="Questions for a step that has no `stops`.")
     kubectl: Lines = Field(default=[], description="kubectl commands, without the word kubectl.")
@@ -413,6 +414,7 @@ class Traffic(Model):
         "or a running node if `to` is a Service name, which resolves only inside the cluster.",
     )
     to: str = Field(min_length=1, description="A name or a URL: `web`, `http://web.shop:8080/cart`, `node-1:30080`.")
+    case: str = Field("", description="Only in this case of an [experiment](../experiments.md).")
     at: Seconds = Field(0, description="When the load starts.")
     until: Seconds | None = Field(None, description="When it stops; default: at the end of the run.")
     rate: float | list[RatePoint] = Field(

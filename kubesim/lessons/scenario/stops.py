@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from string import Formatter
 from typing import Any, Self
 
@@ -73,11 +73,18 @@ def kinds_named_by(stops: Sequence[Stop]) -> dict[str, Resource | None]:
     """Returns the kinds that stops select, show or mark, in lower case. Only a built-in kind has a resource."""
     if not stops:
         return {}
-    from kubesim.presentation.figures.targets import is_target, resource_named
+    from kubesim.presentation.figures.targets import is_target
 
     selected = [stop.see.partition(" ")[2].strip() for stop in stops]
     shown = [each for stop in stops for each in (stop.mark, *(stop.show or ())) if is_target(each)]
-    found = {word: resource_named(word) for each in (*selected, *shown) if (word := each.partition("/")[0])}
+    return kinds_of_targets([*selected, *shown])
+
+
+def kinds_of_targets(targets: Iterable[str]) -> dict[str, Resource | None]:
+    """Returns the kinds of targets such as `pod/web`, in lower case."""
+    from kubesim.presentation.figures.targets import resource_named
+
+    found = {word: resource_named(word) for each in targets if (word := each.partition("/")[0])}
     return {(resource.kind if resource else word).lower(): resource for word, resource in found.items()}
 
 

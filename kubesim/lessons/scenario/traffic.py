@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Callable
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 import msgspec
@@ -37,6 +37,13 @@ SAMPLES_MAX = 3000
 LATE_SAMPLE_SECONDS = 10.0
 OK_CODES = range(200, 400)
 Tell = Callable[[str, str, str], None]  # Actor, text, style.
+
+
+class RequestResult(NamedTuple):
+    """One request of a load."""
+
+    sent_seconds: float
+    latency_seconds: float | None  # None if it failed.
 
 
 class Report(msgspec.Struct):
@@ -156,6 +163,7 @@ class Load:
         self.traffic = traffic
         self.report = Report(traffic.name)
         self.actor = f"traffic/{traffic.name}"
+        self.on_result: Callable[[RequestResult], None] | None = None
         self._cluster = cluster
         end = max(0.0, until - traffic.timeout)  # The last responses must arrive before the run ends.
         self.until = end if traffic.until is None else min(traffic.until, end)
@@ -217,6 +225,8 @@ class Load:
             self._note_answer(reply)
         if reply is not None and reply.reason == QUEUE_FULL:
             failure = OVERLOADED
+        if self.on_result is not None:
+            self.on_result(RequestResult(round(started, 4), None if failure else self._now() - started))
         if failure or reply is None:
             self._note_failure(failure)
             return

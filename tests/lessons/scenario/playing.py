@@ -14,7 +14,8 @@ from kubesim.cli.timeline import Timeline
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.scenario import Line, RunResult, find_scenario, load_scenario
 from kubesim.lessons.scenario.commentary import OrderedCommentary
-from kubesim.lessons.scenario.runner import HEARTBEAT_RUN_SECONDS_MAX, ScenarioRun
+from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.lessons.scenario.staged_run import HEARTBEAT_RUN_SECONDS_MAX
 from kubesim.sim import run as run_on_virtual_time
 from kubesim.testing.checks import Violation, Watching, check_settled
 from tests.shared_recordings import shared_recording

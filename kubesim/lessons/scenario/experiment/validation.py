@@ -1,0 +1,69 @@
+"""Checks that an experiment refers only to cases, traffic, times, moments and fields that exist."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Iterator, Mapping
+
+from kubesim.history.where import CheckError
+from kubesim.kubectl.command import unknown
+from kubesim.lessons.scenario.experiment.measurements import window_of
+from kubesim.lessons.scenario.experiment.readings import Window
+from kubesim.lessons.scenario.experiment.schema import Experiment, FieldPath, Moments, ObjectCount, parts_of
+from kubesim.lessons.scenario.experiment.settings import COMBINATIONS_MAX, settings_in
+from kubesim.lessons.scenario.parameters import Parameter
+from kubesim.lessons.scenario.schema import Check, Spec
+from kubesim.presentation.stops.selection import Selector
+
+ROOT = ("experiment",)
+Problem = tuple[FieldPath, str]  # The path is below `spec`.
+
+
+def problems_in(experiment: Experiment, spec: Spec, parameters: Mapping[str, Parameter]) -> Iterator[Problem]:
+    """Yields everything that is wrong, apart from the checks."""
+    number = math.prod(len(each.values) for each in settings_in(parameters).values())
+    if number == 1:
+        yield ROOT, "an experiment needs a parameter with title, default and values"
+    if number > COMBINATIONS_MAX:
+        yield ("parameters",), f"{number} combinations exceed the limit of {COMBINATIONS_MAX}; remove some values"
+    if experiment.from_ >= spec.until:
+        yield (*ROOT, "from"), "this is not before the end of the run (until)"
+    yield from _problems_in_measurements(experiment, spec)
+    for index, mark in enumerate(experiment.marks):
+        yield from _unknown((*ROOT, "marks", index, "case"), "case", mark.case or None, experiment.cases)
+    for index, chart in enumerate(experiment.charts):
+        for name in (chart.requests, chart.latency):
+            yield from _unknown((*ROOT, "charts", index), "traffic", name, [each.name for each in spec.traffic])
+    for path, moments in parts_of(experiment, Moments, ROOT):
+        try:
+            Selector(moments.see, moments.where).check_type()
+        except CheckError as error:
+            yield path, str(error)
+
+
+def checks_in(experiment: Experiment) -> Iterator[tuple[FieldPath, Check]]:
+    """Yields its checks, and for each count a check that names all of its fields."""
+    yield from parts_of(experiment, Check, ROOT)
+    for path, count in parts_of(experiment, ObjectCount, ROOT):
+        per = experiment.charts[int(path[2])].per if path[1] == "charts" else ""
+        fields = {field: {"exists": True} for field in (count.distinct, per) if field}
+        yield path, count.check.model_copy(update={"where": fields | count.where})
+
+
+def _problems_in_measurements(experiment: Experiment, spec: Spec) -> Iterator[Problem]:
+    for index, measurement in enumerate(experiment.measurements):
+        path = (*ROOT, "measurements", index)
+        if experiment.cases and not measurement.case:
+            yield path, f"a measurement needs a case: {' or '.join(experiment.cases)}"
+        yield from _unknown((*path, "case"), "case", measurement.case or None, experiment.cases)
+        traffic = [each.name for each in spec.traffic if each.case in ("", measurement.case)]
+        for name in (measurement.failed_requests, measurement.latency):
+            yield from _unknown(path, "traffic", name, traffic)
+        window = window_of(measurement, Window(experiment.from_, spec.until))
+        if window.begin >= window.end:
+            yield path, f"it starts at {window.begin:g} s, but ends at {window.end:g} s"
+
+
+def _unknown(path: FieldPath, what: str, name: str | None, known: Collection[str]) -> Iterator[Problem]:
+    if name is not None and name not in known:
+        yield path, unknown(f"{what} {name!r}", name, list(known))

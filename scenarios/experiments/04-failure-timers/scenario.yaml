@@ -1,0 +1,58 @@
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata:
+  name: failure-timers
+spec:
+  title: Can you recover faster from a node failure?
+  tags: [Node, node-monitor-grace-period, tolerationSeconds, eviction]
+  about: >-
+    The control plane cannot tell a dead node from a short network outage, so the same two timers apply to both.
+  parameters:
+    grace:
+      title: Grace period
+      field: --node-monitor-grace-period
+      values: [20s, 50s, 120s]
+      default: 50s
+      kubernetesDefault: 50s
+    toleration:
+      title: Toleration
+      field: tolerationSeconds
+      unit: s
+      values: [0, 30, 90, 300]
+      default: 300
+      kubernetesDefault: 300
+  cluster:
+    extraConfig:
+      controller-manager.node-monitor-grace-period: ${grace}
+    images:
+      example.com/web:1: {readyAfter: 10s, http: [{body: ok}]}
+  until: 8m30s
+  steps:
+    - {at: 0s, kubectl: apply -f web.yaml}
+    - {at: 1m, case: power, fault: {crash: node-2}}
+    - {at: 1m, case: network, fault: {partition: [node-2, control-plane]}}
+    - {at: 2m15s, case: network, fault: {repair: [node-2, control-plane]}}
+  traffic:
+    - {name: users, from: node-1, to: web, at: 30s, rate: 3}
+  experiment:
+    from: 30s
+    cases:
+      power: node-2 loses power
+      network: node-2 is unreachable for 75 s
+    measurements:
+      - {title: Failed requests, case: power, failedRequests: users, atMost: 30}
+      - title: Time until 6 Pods work again
+        case: power
+        from: 1m
+        timeUntil: {get: deployment/web, where: {status.readyReplicas: 6}}
+        atMost: 150s
+      - {title: Healthy Pods evicted, case: network, times: deleted pod, atMost: 0}
+    marks:
+      - {label: power failure, case: power, at: 1m}
+      - {label: network outage, case: network, at: 1m, until: 2m15s}
+      - {label: Ready=Unknown, first: {see: condition_changed node, where: {status: Unknown}}}
+      - {label: eviction, first: deleted pod}
+    hint: Requests fail until the mark Ready=Unknown. Which timer moves that mark, and which one moves only the eviction?
+    conclusion: >-
+      The grace period decides how long requests fail, because it ends the traffic to the node. The toleration only
+      decides when Pods are replaced. Together they must outlast a short outage.
