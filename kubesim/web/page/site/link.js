@@ -2,12 +2,15 @@
 
 const query = new URLSearchParams(location.search), behind = new URLSearchParams(location.hash.slice(1));
 const shared = behind.get("shared") ?? "";
-const kind = shared ? undefined : ["lesson", "exercise", "practice"].find((each) => query.has(each));
+const kind = shared ? undefined : ["lesson", "experiment", "exercise", "practice"].find((each) => query.has(each));
 
 export const link = {
   kind, shared, sharedStops: shared && (behind.get("stops") ?? ""), name: query.get(kind) ?? "", step: kind ? `${kind}/${query.get(kind)}` : "",
   course: query.get("course"), embed: query.get("embed"), seconds: Number(query.get("t")) || 0, stop: Number(query.get("stop")) || 0, theme: query.get("theme"),
   cluster: query.get("cluster"), manual: query.get("manual"), page: ["sandbox", "exercises", "start", "end"].find((each) => query.has(each)),
+  // Of an experiment: each `set.NAME=VALUE` as {NAME: VALUE}, which is not validated, and the case to watch or try, or null.
+  settings: Object.fromEntries([...query].filter(([name]) => name.startsWith("set.")).map(([name, value]) => [name.slice(4), value])),
+  sharedResults: shared && (behind.get("results") ?? ""), watch: query.get("watch"), try: query.get("try"),
 };
 
 // The student's progress if `kubesim course open` serves this page; null on a static site.

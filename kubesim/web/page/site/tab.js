@@ -202,6 +202,7 @@ async function showLibrary() {
 async function begin() {
   if (link.manual !== null) return (await import("./manual.js")).showManual();
   addEventListener("hashchange", () => location.reload()); // Another shared link.
+  if (link.kind === "experiment" || link.sharedResults) return (await import("./experiment_page.js")).showExperimentPage();
   if (link.step) return showStep();
   if (link.shared) return showShared();
   if (link.course && ["start", "end"].includes(link.page) && await (await import("./course_pages.js")).showCoursePage()) {
