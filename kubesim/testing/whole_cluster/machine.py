@@ -32,12 +32,27 @@ from kubesim.testing.whole_cluster.store_history import StoreHistory
 COMPACT_SECONDS = 17
 AFTERMATH_SECONDS = 330  # Until an eviction would happen that a repair has failed to cancel.
 REJOIN_SECONDS = 30  # Until an etcd member with a new disk counts towards the quorum again.
+REACTION_SECONDS = 2  # Until every cache has a write, without a fault.
 PAUSES = choice(0, 0.001, 0.3, 1, 4, 4, 15, 15, 40)  # Mostly short, so that a step meets the controllers at work.
 DURATIONS = choice(0.1, 5, 20, 70, 400)
 ADDONS = {"volumes": "network-disk", "autoscaling": "metrics-server"}
 
 
-def command_rule(generate: Callable[[State], st.SearchStrategy[str]]) -> Callable[..., None]:
+Rule = Callable[..., None]
+CommandGenerator = Callable[[State], commands.Commands]
+
+
+def command_of(generate: CommandGenerator) -> commands.Commands:
+    """A command for the objects that exist when a step begins."""
+    return st.runner().flatmap(lambda machine: generate(machine._history.state))
+
+
+def needs(*generators: CommandGenerator) -> Callable[[Rule], Rule]:
+    """The precondition that each of the generators has a command."""
+    return precondition(lambda machine: not any(each(machine._history.state).is_empty for each in generators))
+
+
+def command_rule(generate: CommandGenerator) -> Rule:
     """A rule that runs one of the generated commands."""
 
     def run(self: WholeClusterMachine, command: str, pause: float) -> None:
@@ -45,12 +60,10 @@ def command_rule(generate: Callable[[State], st.SearchStrategy[str]]) -> Callabl
         self.wait(pause)
 
     run.__name__ = generate.__name__
-    strategy = st.runner().flatmap(lambda machine: generate(machine._history.state))
-    is_possible = precondition(lambda machine: not generate(machine._history.state).is_empty)
-    return is_possible(rule(command=strategy, pause=PAUSES)(run))
+    return needs(generate)(rule(command=command_of(generate), pause=PAUSES)(run))
 
 
-def fault_rule(generate: Callable[[SimCluster], st.SearchStrategy[list[Fault]]]) -> Callable[..., None]:
+def fault_rule(generate: Callable[[SimCluster], st.SearchStrategy[list[Fault]]]) -> Rule:
     """A rule that injects generated faults for some seconds, during which other steps follow."""
 
     def run(self: WholeClusterMachine, faults: list[Fault], seconds: float, pause: float) -> None:
@@ -122,6 +135,7 @@ class WholeClusterMachine(ClusterMachine):
         self._repairs: list[tuple[float, LoggedFault]] = []  # With the time at which each is due.
         self._explanations: Explanations | None = Explanations(self.cluster)
         self._counter = Counter(self)
+        self._tables = traffic.TableRevisions(self.cluster)
         self._initialize_rules_to_run += self._later_rules
 
     @rule(manifest=st.runner().flatmap(lambda machine: machine._workloads()), pause=PAUSES)
@@ -129,6 +143,27 @@ class WholeClusterMachine(ClusterMachine):
         """Changes a workload, or creates it again."""
         self.apply(manifest)
         self.wait(pause)
+
+    @needs(commands.node_changes, commands.new_pods)
+    @rule(change=command_of(commands.node_changes), command=command_of(commands.new_pods))
+    def schedule_after_node_change(self, change: str, command: str) -> None:
+        """Gives the scheduler new Pods just after a node has changed."""
+        for each in (change, command):
+            self.kubectl(each)
+            self.wait(REACTION_SECONDS)
+
+    @needs(commands.new_pods)
+    @rule(
+        held=st.runner().flatmap(lambda machine: faults.of_requests(machine.cluster)),
+        command=command_of(commands.new_pods),
+    )
+    def fail_requests(self, held: list[Fault], command: str) -> None:
+        """Restarts the API servers while a component's reaction to a command is on its way."""
+        self._inject(held, REACTION_SECONDS)
+        self.kubectl(command)
+        self.wait(REACTION_SECONDS / 2)
+        self._inject([Fault("crash", (server,)) for server in faults.apiservers(self.cluster)], REACTION_SECONDS)
+        self.wait(REACTION_SECONDS)
 
     @rule()
     def increment_counter(self) -> None:
@@ -169,6 +204,7 @@ class WholeClusterMachine(ClusterMachine):
                 self.require(name, (f"{write.after.seconds:.3f} s: {each}" for each in violations(write)))
         self.require("All etcd members have the same history", self._history.divergent_members())
         self.require("Traffic goes only to Pods that kube-proxy knew to be ready", traffic.misrouted(self.cluster))
+        self.require("A node's rules never return to an older state", self._tables.regressions())
 
     def finish(self) -> None:
         """Requires progress with a broken minority, without faults, after a rollout, and after deleting everything."""

@@ -53,7 +53,7 @@ class Recovery:
             if clock.now() > deadline:
                 self._machine.require(name, problems)
                 self._machine.require(ACCEPTS_WRITES, (f"kubectl {each} fails" for each in due))
-            for command in (*due, *remedies.workarounds(situation)):
+            for command in (*due, *remedies.workarounds(situation, self._history.released)):
                 self._machine.kubectl(command)
             self._register_deleted_nodes(situation)
 

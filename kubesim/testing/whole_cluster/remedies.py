@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from kubesim.testing.whole_cluster.generators.commands import patch
 from kubesim.testing.whole_cluster.generators.pods import TAINT, is_generated
@@ -36,7 +36,7 @@ def resumptions(state: State) -> Iterator[str]:
     yield from (f"patch job {each.name} {patch(suspend=False)}" for each in state.all("Job") if each.spec["suspend"])
 
 
-def workarounds(situation: Situation) -> Iterator[str]:
+def workarounds(situation: Situation, released: Collection[str]) -> Iterator[str]:
     """Works around the known flaws of Kubernetes that the cluster has met."""
     state = situation.state
     history = ClusterHistory(situation.cluster)
@@ -50,7 +50,7 @@ def workarounds(situation: Situation) -> Iterator[str]:
         yield f"annotate statefulset db --overwrite sync={situation.cluster.sim.clock.now():.0f}"
     # The disruption controller does not notice that a Pod has lost the labels of its budget.
     for budget in state.all("PodDisruptionBudget"):
-        if any(pod.name.startswith(f"{budget.name}-") and "app" not in pod.labels for pod in state.all("Pod")):
+        if budget.name in released:
             yield f"annotate pdb {budget.name} --overwrite released=true"
     # A Recreate Deployment with two active ReplicaSets cannot be scaled, which stops its rollout.
     if (

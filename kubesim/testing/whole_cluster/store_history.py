@@ -63,6 +63,7 @@ class StoreHistory:
         self.revision = 0
         self.deleted_by: dict[str, str] = {}  # By UID.
         self.evicted: set[str] = set()  # UIDs.
+        self.released: set[str] = set()  # The values of the labels `app` that Pods have lost.
         self._states = [State({}, 0)]
         self._read_seconds = 0.0
         self._latest: dict[bytes, ApiObject] = {}
@@ -127,6 +128,8 @@ class StoreHistory:
             history=self,
         )
         self._states.append(write.after)
+        if old is not None and "app" in old.labels and "app" not in new.labels:
+            self.released.add(old.labels["app"])
         if write.deletes(new.kind):
             self.deleted_by[new.uid] = write.by
             if write.request.endswith("/eviction"):

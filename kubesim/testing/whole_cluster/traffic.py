@@ -19,6 +19,24 @@ OUTSIDE = "192.168.49.1"
 TIMEOUT_SECONDS = 2
 
 
+class TableRevisions:
+    """Remembers the revision of each EndpointSlice in each node's rules."""
+
+    def __init__(self, cluster: SimCluster) -> None:
+        self._cluster = cluster
+        self._previous: dict[tuple[str, str], int] = {}
+
+    def regressions(self) -> Iterator[str]:
+        """Describes the EndpointSlices of which a node has an older revision than at an earlier call."""
+        for node, kernel in self._cluster.pod_network.kernels.items():
+            entries = (kernel.table.get(f"default/{name}") for name in NAMES.values())
+            for stored in (each for entry in entries if entry for each in entry.slices.values()):
+                previous = self._previous.get((node, stored.key), 0)
+                if stored.revision < previous:
+                    yield f"{node} has revision {stored.revision} of EndpointSlice {stored.name} after {previous}"
+                self._previous[node, stored.key] = stored.revision
+
+
 def misrouted(cluster: SimCluster) -> Iterator[str]:
     """Describes connections that a node sends elsewhere than the EndpointSlices which its kube-proxy knew allow."""
     for node, kernel in cluster.pod_network.kernels.items():

@@ -36,6 +36,11 @@ def scaling(state: State) -> Commands:
     )
 
 
+def new_pods(state: State) -> Commands:
+    """Makes a controller create Pods like those that it has."""
+    return on_any(state, SCALABLE_KINDS, "scale @ --replicas=5") | on_any(state, ("Pod",), "delete @ --wait=false")
+
+
 def rollouts(state: State) -> Commands:
     """Starts, pauses or undoes a rollout."""
     updates = ("set env @ VERSION=2", "set image @ main=nginx:1.27", "rollout restart @", "rollout undo @")

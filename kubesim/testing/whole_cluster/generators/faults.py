@@ -103,6 +103,12 @@ def of_clocks(cluster: SimCluster) -> Faults:
     return single(["skew"], list(cluster.faults.hosts), choice(5, 90, -90))
 
 
+def of_requests(cluster: SimCluster) -> Faults:
+    """The requests of a component stay on their way, while its watches still deliver events."""
+    sources = choice(*installed(cluster, *CONTROL_LOOPS), next(iter(cluster.runtimes)))
+    return sources.map(lambda source: [Fault("hold", (source, server), True) for server in apiservers(cluster)])
+
+
 def of_caches(cluster: SimCluster) -> Faults:
     """Watch events arrive late."""
     return single(["late_events"], installed(cluster, *CONTROL_LOOPS), choice(0.1, 1, 2, 5))

@@ -20,10 +20,17 @@ TAINT = "maintenance"
 SETUP = {"name": "setup", "image": EXITING_IMAGE, "command": ["sleep", "3"]}
 SIDECAR = {"name": "sidecar", "image": "registry.k8s.io/pause:3.10", "restartPolicy": "Always"}
 FAILING_PROBE = {"httpGet": {"port": 80, "path": MISSING_PATH}}
+TURNS_UNREADY = {
+    "command": ["sh", "-c", "touch /tmp/ready; sleep 25; rm /tmp/ready; sleep infinity"],
+    "readinessProbe": {"exec": {"command": ["cat", "/tmp/ready"]}},
+    "livenessProbe": None,
+    "startupProbe": None,
+}
 FLAWS: dict[str, Object] = {
     "missing image": {"image": MISSING_IMAGE},
     "exits": {"image": EXITING_IMAGE},
     "readinessProbe": {"readinessProbe": FAILING_PROBE},
+    "turns unready": TURNS_UNREADY,
     "livenessProbe": {"livenessProbe": FAILING_PROBE},
     "startupProbe": {"startupProbe": FAILING_PROBE},
 }
@@ -41,6 +48,8 @@ def flaw_of(pod_spec: Object) -> str:
         return "missing image"
     if main["image"] == EXITING_IMAGE and "command" not in main:
         return "exits"
+    if main.get("command") == TURNS_UNREADY["command"]:
+        return "turns unready"
     probes = ("startupProbe", "readinessProbe", "livenessProbe")
     return next((name for name in probes if main.get(name, {}).get("httpGet", {}).get("path") == MISSING_PATH), "")
 
@@ -70,6 +79,10 @@ def pod_specs(draw: st.DrawFn, kind: str, app: str, features: Collection[str]) -
         spec["priorityClassName"] = "high"
     if "affinity" in features:
         spec |= draw(constraints(kind, app))
+    if "podAffinity" in spec.get("affinity", {}):
+        # Kubernetes' docs advise against an affinity to Pods of lower priority. A Pod can preempt the last Pod of its
+        # own group, and then each replacement on another node, forever.
+        spec.pop("priorityClassName", None)
     return spec
 
 

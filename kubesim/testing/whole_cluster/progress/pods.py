@@ -64,8 +64,8 @@ def execution(situation: Situation) -> Iterator[str]:
             is_expected = not pod.controller and main["restartCount"] > 0  # An orphan has no backoffLimit.
         elif flaw == "missing image":
             is_expected = main["state"].get("waiting", {}).get("reason") in ("ErrImagePull", "ImagePullBackOff")
-        elif flaw == "readinessProbe":
-            is_expected = "running" in main["state"]
+        elif flaw in ("readinessProbe", "turns unready"):
+            is_expected = "running" in main["state"] and not pod.is_ready
         elif flaw:
             is_expected = main["restartCount"] > 1
         else:

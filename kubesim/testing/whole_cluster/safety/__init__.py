@@ -27,6 +27,7 @@ PROPERTIES: dict[str, Callable[[Write], Iterator[str]]] = {
     "A DaemonSet's rollout keeps its limits": rollouts.daemon_sets,
     "A StatefulSet's Pods keep their identity and order": rollouts.stateful_sets,
     "An eviction keeps the PodDisruptionBudget": deletions.evictions,
+    "A PodDisruptionBudget counts only ready Pods": deletions.budgets,
     "A Pod stays for as long as it tolerates its node's taints": deletions.taint_evictions,
     "Only garbage is collected": deletions.garbage,
     "A volume is protected while it is in use": deletions.volumes,

@@ -29,6 +29,17 @@ def evictions(write: Write) -> Iterator[str]:
             yield f"{write.new} was evicted, which leaves {len(remaining)} of the {required} that {budget} requires"
 
 
+def budgets(write: Write) -> Iterator[str]:
+    """The disruption controller counts only Pods that it knew to be ready and not terminating."""
+    budget = write.new
+    if budget.kind != "PodDisruptionBudget" or write.by != "disruption-controller":
+        return
+    ready = max(sum(pod.is_ready for pod in view.selected(budget.spec.get("selector"))) for view in write.views)
+    has_failed = budget.condition("DisruptionAllowed").get("reason") == "SyncFailed"  # It then keeps its counts.
+    if budget.status["currentHealthy"] > ready and not has_failed:
+        yield f"{budget} counts {budget.status['currentHealthy']} healthy Pods, but only {ready} were ready"
+
+
 def taint_evictions(write: Write) -> Iterator[str]:
     """A Pod is evicted only from a node that has had a NoExecute taint for the Pod's tolerationSeconds."""
     pod = write.new

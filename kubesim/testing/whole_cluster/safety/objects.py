@@ -16,6 +16,8 @@ def metadata(write: Write) -> Iterator[str]:
     old = write.old
     new = write.new
     if old is None:
+        if new.uid in write.history.deleted_by:
+            yield f"{new} has returned after its deletion"
         return
     if old.raw == new.raw and not write.is_removal:
         yield f"{new} got a new revision without a change"
