@@ -138,6 +138,8 @@ MOVED = {
     "testing.webhook_manifests": "testing.hosting.webhook_manifests",
     "testing.webhook_server": "testing.hosting.webhook_server",
     "testing.webhook_service": "testing.hosting.webhook_service",
+    "testing.worker_main": "system.worker_main",
+    "testing.worker_pool": "system.worker_pool",
     "testing.worker_runs": "testing.fault_search.worker_runs",
     "types": "api.types",
     "waiting": "cluster.waiting",

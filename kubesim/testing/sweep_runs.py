@@ -11,8 +11,8 @@ from typing import Any
 
 import msgspec
 
+from kubesim.system.worker_pool import WorkerDiedError, WorkerPool, pickled
 from kubesim.testing.sweep_sources import check_same_files, digests_of
-from kubesim.testing.worker_pool import WorkerDiedError, WorkerPool, pickled
 
 RUNS_OF_A_CHUNK = 10  # pytest starts once for them.
 CAUSE_LINES = 2

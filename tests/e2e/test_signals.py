@@ -39,7 +39,7 @@ FILES = {
     "lab/scheduler.py": f"import os\nos.system({GRANDCHILD!r})\n",
 }
 DAEMON = "kubesim.serve.daemon.serve"
-WORKER = "kubesim.testing.worker_main"
+WORKER = "kubesim.system.worker_main"
 
 
 class Command(NamedTuple):

@@ -15,13 +15,13 @@ import pytest
 
 from kubesim.api.errors import ApiError
 from kubesim.system.processes import is_running
+from kubesim.system.worker_pool import WorkerPool
 from kubesim.testing import crd, eventually, faults, kopf_operator, simulate
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.fault_search.play import OperatorTest
 from kubesim.testing.fault_search.search import Search
 from kubesim.testing.fault_search.search_workers import requested_workers
 from kubesim.testing.fault_search.side_effects import fingerprint
-from kubesim.testing.worker_pool import WorkerPool
 from tests.testing.operators import DEFINITION, SiteController, site
 
 pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
@@ -259,7 +259,7 @@ def test_a_busy_worker_ends_when_its_parent_is_killed():
     """The worker inherits the parent's standard error, so that pipe ends only when both have exited."""
     script = (
         "import time\n"
-        "from kubesim.testing.worker_pool import WorkerPool, pickled\n"
+        "from kubesim.system.worker_pool import WorkerPool, pickled\n"
         "pool = WorkerPool(pickled(exec))\n"
         "pool.start_worker().submit(None, 'print(1, flush=True)\\nwhile True: pass')\n"
         "time.sleep(600)\n"

@@ -17,13 +17,13 @@ from itertools import islice
 from typing import Generic, TypeVar
 
 from kubesim.system.processes import usable_cpus
+from kubesim.system.worker_pool import Pickled, Reply, Worker, WorkerDiedError, WorkerPool, pickled
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.fault_search.findings import Arguments
 from kubesim.testing.fault_search.play import OperatorTest
 from kubesim.testing.fault_search.worker_runs import WORKERS, Passed, Task, UnsuitableTestError, WorkerRuns, state_of
 from kubesim.testing.hosting.webhook_manifests import PORT
 from kubesim.testing.sweep_runs import SWEEP
-from kubesim.testing.worker_pool import Pickled, Reply, Worker, WorkerDiedError, WorkerPool, pickled
 
 WORKERS_MAX = 8  # By default.
 SECONDS_PER_WORKER = 1.5  # The least work for each process, because a worker needs about a second to start.

@@ -23,7 +23,7 @@ from types import FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
 from weakref import WeakSet
 
-from kubesim.testing.worker_main import RECIPE
+from kubesim.system.worker_main import RECIPE
 
 VALUES_MAX = 100_000
 PLAIN = (str, bytes, int, float, type(None))

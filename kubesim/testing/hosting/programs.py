@@ -35,13 +35,13 @@ from kubesim.history.recording.moments import PROGRAM
 from kubesim.sim import Simulation
 from kubesim.sim.threads import Call
 from kubesim.system.processes import split_command
+from kubesim.system.worker_main import RECIPE
 from kubesim.testing.conditions import present
 from kubesim.testing.errors import ExitError, MistakeError
 from kubesim.testing.hosting.client_defaults import ClientDefaults
 from kubesim.testing.hosting.container import Container
 from kubesim.testing.hosting.interpreters import HiddenTestRunners, other_interpreter_notice
 from kubesim.testing.program_output import ProgramOutput
-from kubesim.testing.worker_main import RECIPE
 
 if TYPE_CHECKING:
     import kopf

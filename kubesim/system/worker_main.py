@@ -1,4 +1,4 @@
-"""The main program of a worker process of `kubesim.testing.worker_pool`.
+"""The main program of a worker process of `kubesim.system.worker_pool`.
 
 It reads messages from standard input: the locations of modules, the function to call, and then one task after another.
 It answers each task on standard output. It exits as soon as the parent closes the input or dies.

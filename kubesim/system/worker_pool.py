@@ -1,4 +1,4 @@
-"""Long-lived worker processes that call one function with one task after another, for `simulate` and `sweep`.
+"""Long-lived worker processes that call one function with one task after another.
 
 A worker is a new Python process on every system. It is never forked, and unlike a worker of `multiprocessing` it does
 not import the main script again. It does not receive the terminal's Ctrl-C: it exits when its pool is closed, or when
@@ -20,9 +20,9 @@ from types import FunctionType
 from typing import Any, NamedTuple, Self
 
 from kubesim.system.processes import detached, kill_group
-from kubesim.testing.worker_main import RECIPE, Location, read_all, send
+from kubesim.system.worker_main import RECIPE, Location, read_all, send
 
-BOOTSTRAP = "import sys; sys.path[:] = sys.argv[1:]; from kubesim.testing.worker_main import main; main()"
+BOOTSTRAP = "import sys; sys.path[:] = sys.argv[1:]; from kubesim.system.worker_main import main; main()"
 EXIT_SECONDS = 2.0
 WAKE_UP_SECONDS = 0.2  # On Windows, Ctrl-C does not interrupt a wait for a queue.
 
