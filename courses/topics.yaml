@@ -167,6 +167,7 @@
     practice/heartbeats: 2
     practice/on-a-node: 2
     lesson/node-failure: 1
+    experiment/failure-timers: 2
     lesson/drain: 1
     lesson/kubelet-down: 2
     lesson/container-runtime-crash: 2

@@ -51,6 +51,7 @@ chapters:
     steps:
       - lesson/node-failure
       - practice/heartbeats
+      - experiment/failure-timers
   - title: Services and kube-proxy
     subtitle: The path of a packet
     minutes: 15

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import webbrowser
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
 from threading import Event, Thread
@@ -39,7 +39,7 @@ def course_server(profile: Profile) -> Iterator[CourseServer]:
     try:
         pool.submit(signal.signal, signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the pool's process, too.
         cluster = CourseCluster(profile, partial(start_cluster, profile), resume_cluster, Path.cwd())
-        with CourseServer(PageFiles(pool), cluster) as server:
+        with closing(PageFiles(pool)) as files, CourseServer(files, cluster) as server:
             yield server
     finally:
         pool.shutdown(cancel_futures=True)

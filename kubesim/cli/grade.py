@@ -228,7 +228,7 @@ def grade_exercises(
 def exercises_named(names: Sequence[str]) -> list[Exercise | Task]:
     """The exercises, practices and courses with these names or paths, each exercise once."""
     from kubesim.cli.exercise import exercise_named
-    from kubesim.lessons.exercise.course import courses, files, read_course
+    from kubesim.lessons.exercise.course import courses, files, is_scenario, read_course
 
     library = files()
     found = []
@@ -237,7 +237,7 @@ def exercises_named(names: Sequence[str]) -> list[Exercise | Task]:
             found.append(exercise_named(name))
             continue
         steps = read_course(name).steps if name in courses() else [name, f"practice/{name}"]
-        paths = [str(library[step]) for step in steps if step in library and not step.startswith("lesson/")]
+        paths = [str(library[step]) for step in steps if step in library and not is_scenario(step)]
         found += map(exercise_named, paths or [name])
     return list({path_of(each): each for each in found}.values())
 

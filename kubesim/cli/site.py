@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from contextlib import nullcontext
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -40,7 +41,7 @@ VISIT = Path(__file__).with_name("site_compiling.py")
 )
 @click.option("--cdn", is_flag=True, help="Load Pyodide from its public CDN instead of including it.")
 def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
-    """Build the browser version: a static site with all lessons, exercises and courses, and the manual.
+    """Build the browser version: a static site with all lessons, experiments, exercises and courses, and the manual.
 
     The clusters run in the visitor's browser, so any web server can host it and no data is sent anywhere. The first
     build needs Node.js, npm, pip and network access, and takes a few minutes. See `kubesim manual browser` for links,
@@ -93,14 +94,15 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
 
     The files are encoded in the URL fragment, so no server receives them. Anyone with the link can read them, including
     an exercise's solution. Hidden files and answers.md are not included. A directory with Python code is rejected.
-    A lesson with stops is run once, and the link also contains its recorded stops.
+    A lesson with stops is run once, and the link also contains its recorded stops. An experiment is run with
+    every combination of its settings, and the link contains the results.
 
     \b
     Example:
       kubesim share my-exercise/ --site https://example.com/kubesim/
     """
     from kubesim.lessons.exercise import load_exercise
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.lessons.scenario import ScenarioError, load_scenario
     from kubesim.serve.browser.journal import OpeningError
     from kubesim.serve.browser.links import MAIN_FILES, pack_directory, unpack
     from kubesim.serve.browser.site.pages import has_stops, shared_stops
@@ -115,6 +117,8 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
             main = unpack(text := pack_directory(folder), Path(place))
             if main.name == "exercise.yaml":
                 load_exercise(main)
+            elif load_scenario(main).experiment:
+                text += f"&results={shared_results(main)}"
             elif has_stops(main):
                 text += f"&stops={shared_stops(main)}"
         except (OpeningError, ScenarioError) as error:
@@ -125,6 +129,22 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
             f"Warning: chat and email programs may truncate a link of {len(text):,} characters; put it on a web page.",
             err=True,
         )
+
+
+def shared_results(path: Path) -> str:
+    """Runs every combination of an experiment, and encodes the data of its page for a link."""
+    from kubesim.lessons.scenario import load_scenario
+    from kubesim.serve.browser.site.experiments import all_outcomes, page_data, warning_about
+    from kubesim.serve.browser.site.pages import pack_for_link
+
+    try:
+        outcomes = all_outcomes(path, show_progress if sys.stderr.isatty() else partial(click.echo, err=True))
+    finally:
+        show_progress("")
+    loaded = load_scenario(path)
+    if warning := warning_about(loaded, outcomes):
+        click.echo(f"Warning: {warning}.", err=True)
+    return pack_for_link(page_data(loaded, outcomes))
 
 
 def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:

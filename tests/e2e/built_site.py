@@ -28,7 +28,8 @@ def artifacts() -> BuildArtifacts:
 def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The server's root. The site is in its directory `class`, as on GitHub Pages.
 
-    Unless the test is marked `full`, the site has only two lessons: that of the home page, and node-failure.
+    Unless the test is marked `full`, the site has only two lessons: that of the home page, and node-failure. It
+    then has no outcomes of experiments either.
     """
     name, lessons = ("site", []) if request.node.get_closest_marker("full") else ("small-site", ["node-failure"])
     require("node", "npm")
@@ -36,7 +37,7 @@ def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
     root = (own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / name
     with locked(VISIT):
         if not (root / "class" / "index.html").exists():
-            build_site(root / "class", VISIT, lessons=lessons)
+            build_site(root / "class", VISIT, lessons=lessons, with_experiments=not lessons)
     return root
 
 

@@ -1,8 +1,9 @@
 """The structure of the library: topics and levels (courses/topics.yaml), and courses (courses/NN-name/course.yaml).
 
 A step is named KIND/NAME. A student watches a lesson and solves an exercise; a practice is an exercise whose text shows
-the commands. Each step starts on a new cluster, so a student can join at any step. This module is stateless: the
-command line stores a student's progress in files, and the browser version in local storage.
+the commands. In an experiment, the student changes settings until all goals are met. Each step starts on a new cluster,
+so a student can join at any step. This module is stateless: the command line stores a student's progress in files, and
+the browser version in local storage.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from kubesim.kubectl.command import unknown
 from kubesim.lessons.exercise.library import exercises, practices
 from kubesim.lessons.glossary import read_glossary
 from kubesim.lessons.scenario import ScenarioError
-from kubesim.lessons.scenario.library import files_in, library
+from kubesim.lessons.scenario.library import experiments, files_in, library
 from kubesim.lessons.scenario.location import library_folder
 
 LEVELS = {1: "easy", 2: "medium", 3: "hard"}
@@ -129,8 +130,13 @@ def topics() -> list[Topic]:
 
 def files() -> dict[str, Path]:
     """Step → its file, for the whole library."""
-    kinds = {"practice": practices(), "lesson": library(), "exercise": exercises()}
+    kinds = {"practice": practices(), "lesson": library(), "experiment": experiments(), "exercise": exercises()}
     return {f"{kind}/{name}": path for kind, known in kinds.items() for name, path in known.items()}
+
+
+def is_scenario(step: str) -> bool:
+    """Whether a step is a lesson or an experiment. These need no served cluster, and are not graded."""
+    return step.startswith(("lesson/", "experiment/"))
 
 
 def file_of(step: str) -> Path:

@@ -15,7 +15,7 @@ import msgspec
 from kubesim.api.errors import BadRequestError, ConflictError
 from kubesim.api.stored import Object
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import CourseProgress, file_of, overview, step_in
+from kubesim.lessons.exercise.course import CourseProgress, file_of, is_scenario, overview, step_in
 from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.nodes import nodes_of
@@ -111,7 +111,7 @@ def go_to_step(profile: Profile, body: Object) -> Object:
 def settings_for(step: str, before: Settings) -> Settings:
     """The settings for a step's cluster. The student's directory, kubeconfig and classroom are kept."""
     path = file_of(step)
-    if step.startswith("lesson/"):
+    if is_scenario(step):
         scenario = load_scenario(path).scenario
         nodes = tuple(node.name for node in nodes_of(scenario))
         speed = max(1, round(scenario.spec.until / LESSON_SECONDS))

@@ -10,6 +10,7 @@
         lesson-NAME.json        its title, and the time and figure of each stop
         details-NAME.json       the rest of its recording, loaded when the reader selects Details or an object
         manifests-NAME.json     the YAML of its objects, loaded when one is opened
+        experiment-NAME.json    an experiment, with the outcomes of all its combinations
         home*.json              the data of the home page
         others/                 Pyodide, xterm.js, CodeMirror, and the decoder of xz
 
@@ -33,9 +34,11 @@ from pathlib import Path
 
 import msgspec
 
-from kubesim.lessons.scenario.library import library
+from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.lessons.scenario.library import experiments, library
 from kubesim.serve.browser.build import own_files
 from kubesim.serve.browser.site.bundle import bundle, empty_zip, write
+from kubesim.serve.browser.site.experiments import all_outcomes, page_data
 from kubesim.serve.browser.site.manual import build_manual
 from kubesim.serve.browser.site.notices import license_notices
 from kubesim.serve.browser.site.pages import (
@@ -85,12 +88,19 @@ class BuildArtifacts(msgspec.Struct, frozen=True):
 
 
 def build_site(
-    folder: Path, visit: Path, progress: Progress = lambda _: None, cdn: str = "", lessons: Sequence[str] = ()
+    folder: Path,
+    visit: Path,
+    progress: Progress = lambda _: None,
+    cdn: str = "",
+    lessons: Sequence[str] = (),
+    *,
+    with_experiments: bool = True,
 ) -> int:
     """Writes a site, replacing an earlier one, and returns its size in bytes.
 
     `visit` is the program that selects the modules to compile; see `bundle`. `cdn` is the URL of an external Pyodide.
     `lessons` limits the recordings to these lessons and that of the home page; by default, all are recorded.
+    Without `with_experiments`, the site lacks the data of their pages, which take minutes to compute.
     """
     index = folder / "index.html"
     try:
@@ -98,7 +108,8 @@ def build_site(
             raise SiteError(f"{index} is not a kubesim site and was not overwritten; choose another directory")
         folder.mkdir(parents=True, exist_ok=True)
         manual_size = build_manual(folder, progress)
-        site = site_files(build_artifacts(visit, progress, lessons), cdn)
+        slow = build_artifacts(visit, progress, lessons)
+        site = site_files(slow, experiment_files(progress) if with_experiments else {}, cdn)
         write(folder, site)
         for old in folder.iterdir():
             if FOLDER.fullmatch(old.name) and f"{old.name}/site.json" not in site:
@@ -128,9 +139,22 @@ def build_artifacts(visit: Path, progress: Progress = lambda _: None, lessons: S
             found.player_data[name], found.recordings[name] = recorded
             progress(f"recording the lessons: {len(found.player_data)} of {len(paths)}")
         found.packed.update({name: (each.result(), len(large[name])) for name, each in packing.items()})
-    kept.write_bytes(msgspec.msgpack.encode(found))
-    for old in sorted(kept.parent.glob("made-*"), key=os.path.getmtime)[:-BUILDS_KEPT]:
-        old.unlink(missing_ok=True)
+    with suppress(OSError):  # The next build is only slower.
+        kept.write_bytes(msgspec.msgpack.encode(found))
+        for old in sorted(kept.parent.glob("made-*"), key=os.path.getmtime)[:-BUILDS_KEPT]:
+            old.unlink(missing_ok=True)
+    return found
+
+
+def experiment_files(progress: Progress) -> Files:
+    """The complete data of each built-in experiment."""
+    found = {}
+    for name, path in experiments().items():
+        try:
+            data = page_data(load_scenario(path), all_outcomes(path, progress))
+        except ScenarioError as error:
+            raise SiteError(f"{name}: {error}") from None
+        found[f"experiment-{name}.json"] = msgspec.json.encode(data)
     return found
 
 
@@ -144,11 +168,12 @@ def compressed(content: bytes) -> bytes:
     )
 
 
-def site_files(slow: BuildArtifacts, cdn: str) -> Files:
+def site_files(slow: BuildArtifacts, experiment_data: Files, cdn: str) -> Files:
     """Every file by its path."""
     packages = {name: npm_package(name) for name in NPM}
     page = page_files() | {f"others/{name}": packages[package][path] for name, (package, path) in OTHERS.items()}
     offline = page.pop("site/offline.js")
+    page |= experiment_data  # It is small enough to be stored for offline use.
     page |= {
         "live/server.js": b'export * from "../site/server.js";\n',
         "dashboard.html": live_page("Cluster").encode(),

@@ -91,8 +91,12 @@ def has_stops(path: Path) -> bool:
 def shared_stops(path: Path) -> str:
     """Runs a lesson, and encodes its stops for a link, which page/lesson/shared_lesson.js reads."""
     data = json.loads(record_lesson(path)[0])
-    packed = pack_data({field: data[field] for field in STOP_FIELDS})
-    return packed.replace("+", "-").replace("/", "_").rstrip("=")
+    return pack_for_link({field: data[field] for field in STOP_FIELDS})
+
+
+def pack_for_link(data: Object) -> str:
+    """Compresses data, and encodes it for the fragment of a URL."""
+    return pack_data(data).replace("+", "-").replace("/", "_").rstrip("=")
 
 
 def first_page_data(name: str, data: Object) -> Object:

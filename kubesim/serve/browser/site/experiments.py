@@ -1,0 +1,156 @@
+"""Computes the outcomes of an experiment in worker processes, through the cache, and creates the data of its page."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+import msgspec
+
+from kubesim.api.consent import Consent
+from kubesim.api.stored import Object
+from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.lessons.scenario.experiment.description import describe_experiment
+from kubesim.lessons.scenario.experiment.outcomes import Outcome, run_experiment
+from kubesim.lessons.scenario.experiment.settings import combinations, settings_in
+from kubesim.lessons.scenario.parameters import as_text
+from kubesim.serve.browser.journal import OpeningError
+from kubesim.serve.browser.links import refuse
+from kubesim.serve.browser.site.outcome_cache import load_outcome, store_outcome, version_of
+from kubesim.serve.pinned_packages import Progress
+from kubesim.sim.errors import SimulationError
+from kubesim.system.processes import usable_cpus
+from kubesim.system.worker_pool import Reply, Worker, WorkerDiedError, WorkerPool, pickled
+from kubesim.web.markdown import render
+
+WORKERS_MAX = 8
+PROSE_FIELDS = ("about", "hint", "conclusion")
+
+
+class Combination(NamedTuple):
+    """The task of a worker. `settings` are values of `--set`, and a `seed` replaces that of the file."""
+
+    path: Path
+    version: str  # Of the experiment's files and the simulator.
+    key: str
+    settings: tuple[str, ...]
+    seed: int | None = None
+
+    @property
+    def cache_key(self) -> str:
+        """The name of its file in the cache."""
+        return self.key if self.seed is None else f"{self.key}.seed{self.seed}"
+
+    def error(self, reason: object) -> ScenarioError:
+        """Says that it cannot run, and why."""
+        options = " ".join(f"--set {each}" for each in self.settings)
+        return ScenarioError(f"the experiment cannot run with {options}: {reason}")
+
+
+def all_outcomes(
+    path: Path, progress: Progress = lambda _: None, *, keys: Iterable[str] | None = None, seed: int | None = None
+) -> dict[str, Outcome]:
+    """The outcome of every combination of the experiment in this file, or of those with these `keys`.
+
+    Those that are not in the cache are computed in parallel. Raises ScenarioError if one cannot run.
+    """
+    loaded = load_scenario(path)
+    every = combinations_of(loaded, seed)
+    wanted = [every[key] for key in (every if keys is None else keys)]
+    outcomes = cached_outcomes(wanted)
+    missing = [each for each in wanted if each.key not in outcomes]
+
+    def report() -> None:
+        progress(f"running {loaded.scenario.metadata.name}: {len(outcomes)} of {len(wanted)} combinations")
+
+    if missing:
+        report()
+    with outcome_pool() as pool:
+        for reply in _replies(pool, missing):
+            outcomes[reply.task.key] = outcome_in(reply)
+            report()
+    return {each.key: outcomes[each.key] for each in wanted}
+
+
+def combinations_of(loaded: Loaded, seed: int | None = None) -> dict[str, Combination]:
+    """All combinations by their keys."""
+    version = version_of(loaded.path)
+    settings = combinations(loaded.parameters)
+    return {key: Combination(loaded.path, version, key, each, seed) for key, each in settings.items()}
+
+
+def cached_outcomes(wanted: Iterable[Combination]) -> dict[str, Outcome]:
+    """The outcomes that the cache has, by their keys."""
+    return {each.key: outcome for each in wanted if (outcome := load_outcome(each.version, each.cache_key))}
+
+
+def outcome_pool() -> WorkerPool:
+    """A pool for combinations, which has no workers yet."""
+    return WorkerPool(pickled(compute_outcome))
+
+
+def _replies(pool: WorkerPool, tasks: Sequence[Combination]) -> Iterator[Reply]:
+    waiting = deque(tasks)
+
+    def submit_next(worker: Worker) -> None:
+        task = waiting.popleft()
+        worker.submit(task, task)
+
+    for _ in range(min(len(tasks), usable_cpus(), WORKERS_MAX)):
+        submit_next(pool.start_worker())
+    while reply := pool.receive():
+        yield reply
+        if waiting:
+            submit_next(reply.worker)
+
+
+def compute_outcome(combination: Combination) -> Outcome:
+    """Runs a combination in a worker, and stores its outcome.
+
+    As in a link, the experiment may use only the files in its directory, which are those that the cache knows about.
+    """
+    path = combination.path
+    try:
+        loaded = load_scenario(path, consent=Consent(path.parent, refuse))
+        outcome = run_experiment(loaded, combination.settings, seed=combination.seed)
+    except (OpeningError, SimulationError) as error:
+        raise ScenarioError(str(error)) from None
+    if version_of(path) == combination.version:  # A file may have changed since the request.
+        store_outcome(combination.version, combination.cache_key, outcome)
+    return outcome
+
+
+def outcome_in(reply: Reply) -> Outcome:
+    """The result of a worker. Raises ScenarioError if it has failed."""
+    combination: Combination = reply.task
+    match reply.error:
+        case None:
+            outcome: Outcome = reply.result
+            return outcome
+        case ScenarioError():
+            raise combination.error(reply.error)
+        case WorkerDiedError():
+            raise combination.error("its process was killed, perhaps for lack of memory")
+        case _:
+            raise combination.error(f"internal error: {reply.error!r}")
+
+
+def page_data(loaded: Loaded, outcomes: Mapping[str, Outcome]) -> Object:
+    """What the page of an experiment reads."""
+    described = describe_experiment(loaded)
+    prose = {field: render(described[field]) for field in PROSE_FIELDS}
+    return {"experiment": described | prose, "outcomes": msgspec.to_builtins(outcomes)}
+
+
+def warning_about(loaded: Loaded, outcomes: Mapping[str, Outcome]) -> str:
+    """Why the reader of this experiment has nothing to find; "" if there is something."""
+    settings = settings_in(loaded.parameters).items()
+    initial = tuple(f"{name}={as_text(each.choose(each.default))}" for name, each in settings)
+    solutions = [each for key, each in combinations(loaded.parameters).items() if outcomes[key].is_solution]
+    if not solutions:
+        return "no combination meets all goals; relax a goal or offer other values (`kubesim sweep` lists the results)"
+    if initial in solutions:
+        return "the initial settings already meet all goals; change a default or tighten a goal"
+    return ""
