@@ -100,4 +100,6 @@ def invoke_command(words: Sequence[str], environment: Mapping[str, str]) -> Atte
     return Attempt(out=out.read(), err=err.read(), code=code)
 
 
-open_tab = partial(tab.open_tab, attempt)  # The entry point of the browser version; web/page/site/loading.js calls it.
+# The entry points of the browser version, which web/page/site/loading.js imports.
+open_tab = partial(tab.open_tab, attempt)
+record_link = tab.record_link

@@ -229,6 +229,14 @@ def require_odd(_: click.Context, __: click.Parameter, members: int | None) -> i
     shell_complete=scenario_names,
     help="Create the cluster that a scenario describes, and run its steps.",
 )
+@click.option(
+    "--set",
+    "scenario_overrides",
+    metavar="K=V",
+    multiple=True,
+    callback=lambda _ctx, _param, values: values or None,
+    help="With --scenario: change a parameter or a field, as for `run`.",
+)
 @classroom_options
 @click.option("--mqtt-commands/--no-mqtt-commands", default=None, help="Accept commands over MQTT (default: no).")
 @click.option(
@@ -289,6 +297,8 @@ def start(
       kubesim start --cpus 4 --memory 8g --addons metrics-server,ingress
       kubesim start --extra-config=controller-manager.node-monitor-grace-period=20s
     """
+    if changes["scenario_overrides"] and not changes["scenario"]:
+        raise click.UsageError("--set requires --scenario")
     profile = Profile(home, profile_name)
     if profile.is_ending():
         daemon.wait_until_gone(profile)
@@ -306,7 +316,7 @@ def start(
     if changes["scenario"]:
         changes |= scenario_settings(profile, changes)
     elif scenario := profile.settings().scenario:
-        checked_scenario(scenario)  # Its files may have changed since the last start.
+        checked_scenario(scenario, profile.settings().scenario_overrides)  # Its files may have changed.
     if changes["audit_log"]:
         changes["audit_log"] = str(writable(Path(changes["audit_log"]).absolute()))
     settings = chosen_settings(profile, changes, minikube_node_of(profile))
@@ -341,20 +351,21 @@ def scenario_settings(profile: Profile, changes: dict[str, Any]) -> dict[str, An
     for option in (*described, "apiservers"):
         if changes[option] is not None:
             raise ServiceError(f"--scenario describes the whole cluster; remove --{option.replace('_', '-')}")
-    loaded = checked_scenario(changes["scenario"])
+    overrides = changes["scenario_overrides"] or ()
+    loaded = checked_scenario(changes["scenario"], overrides)
     scenario = loaded.scenario
     names = tuple(node.name for node in nodes_of(scenario))
     addons = (*scenario.spec.cluster.addons, *(changes["addons"] or ()))
-    return {"scenario": str(loaded.path.absolute()), "names": names, "addons": addons}
+    return {"scenario": str(loaded.path.absolute()), "scenario_overrides": overrides, "names": names, "addons": addons}
 
 
-def checked_scenario(name: str) -> Loaded:
+def checked_scenario(name: str, overrides: tuple[str, ...]) -> Loaded:
     """Loads the scenario with the user's consent. The background process has no terminal, so it cannot ask."""
     from kubesim.cli.trust import load_with_consent
     from kubesim.lessons.scenario import ScenarioError
 
     try:
-        return load_with_consent(name)
+        return load_with_consent(name, overrides)
     except ScenarioError as error:
         raise ServiceError(str(error)) from None
 
@@ -493,7 +504,7 @@ def already_running(profile: Profile, pid: int, kubeconfig_file: Path | None) ->
 
 def warn_of_ignored_options(profile: Profile, changes: dict[str, Any]) -> None:
     """Prints the options that have no effect on a running cluster."""
-    names = {"history_bytes": "history"}
+    names = {"history_bytes": "history", "scenario_overrides": "set"}
     settings = profile.settings()
     present = msgspec.structs.asdict(settings) | {"nodes": len(settings.nodes), "speed": None}  # `speed` may change it.
     other = [name for name, value in changes.items() if value not in (None, present.get(name))]

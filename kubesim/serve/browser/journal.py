@@ -29,6 +29,7 @@ class Start(msgspec.Struct, frozen=True):
     shared: str = ""  # A teacher's directory, as encoded by `links.pack_directory`.
     seconds: float = 0  # For a lesson: the time in its recording at which the user took over.
     ends_lesson: bool = msgspec.field(default=False, name="endsLesson")  # Whether its steps end at that time.
+    settings: tuple[str, ...] = ()  # Of an experiment, with its case: "grace=20s", "case=power".
 
 
 class Input(msgspec.Struct, frozen=True, array_like=True):

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from functools import partial
 from inspect import isawaitable
 from pathlib import Path
-from tempfile import mkdtemp
+from tempfile import TemporaryDirectory, mkdtemp
 from typing import Any
 
 import msgspec
@@ -20,11 +20,12 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, CONNECTED, Connection, Reply
 from kubesim.history.recording import Change
+from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.journal import Journal, OpeningError, Segment, Snapshot, Start, StoredState
 from kubesim.serve.browser.lesson_text import lesson_text
 from kubesim.serve.browser.problems import problems_in
-from kubesim.serve.browser.tab_cluster import TabCluster
+from kubesim.serve.browser.tab_cluster import TabCluster, file_for
 from kubesim.serve.browser.terminal import CommandLine, Post, describe_error
 from kubesim.serve.checkpoint.state import encode
 from kubesim.serve.control.dashboard_actions import encode_yaml
@@ -245,10 +246,29 @@ def open_tab(command_line: CommandLine, start: str, kept: Any) -> Tab | str:
 
     Returns it to the worker, or an error message.
     """
-    gc.freeze()  # As in `sim.run`: a cluster keeps its history, so there is little garbage.
-    gc.set_threshold(ALLOCATIONS_BETWEEN_COLLECTIONS, 50, 100)
-    gc.enable()
+    _enable_garbage_collection()
     try:
         return Tab(command_line, msgspec.json.decode(start, type=Start), Path(mkdtemp()), kept.to_bytes())
     except OpeningError as error:
         return str(error)
+
+
+def record_link(start: str, progress: Callable[[float], object]) -> tuple[str, str]:
+    """Records an experiment's run for a link (a `Start` as JSON). Returns the player's data, and an error or ""."""
+    from kubesim.serve.browser.experiment_runs import record_run  # A cluster starts without it.
+
+    _enable_garbage_collection()
+    wanted = msgspec.json.decode(start, type=Start)
+    with TemporaryDirectory() as folder:
+        try:
+            file = file_for(wanted, Path(folder))
+            assert file is not None, "the page has found the link's experiment"
+            return record_run(file, wanted.settings, progress).decode(), ""
+        except (OpeningError, ScenarioError) as error:
+            return "", str(error).replace(f"{folder}/shared/", "")
+
+
+def _enable_garbage_collection() -> None:
+    gc.freeze()  # As in `sim.run`: a cluster keeps its history, so there is little garbage.
+    gc.set_threshold(ALLOCATIONS_BETWEEN_COLLECTIONS, 50, 100)
+    gc.enable()

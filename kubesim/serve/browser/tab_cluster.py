@@ -163,7 +163,8 @@ class TabCluster:
     # -- boot -----------------------------------------------------------------------------------------
 
     async def _live(self, start: Start, file: Path | None) -> None:
-        self._settings = settings_for(file or file_for(start, self._profile.home), self._profile.home, self.first)
+        home = self._profile.home
+        self._settings = settings_for(file or file_for(start, home), start.settings, home, self.first)
         self._profile.save(self._settings)
         self.described = described = Description(self._settings, self._profile)
         self.cluster = cluster = self._make_cluster()
@@ -256,17 +257,29 @@ def file_for(start: Start, folder: Path) -> Path | None:
     return file_of(start.step) if start.step else None
 
 
-def settings_for(file: Path | None, folder: Path, first: Snapshot | None) -> Settings:
+def settings_for(file: Path | None, chosen: tuple[str, ...], folder: Path, first: Snapshot | None) -> Settings:
     """The settings for a link's cluster. After a restart, it keeps the nodes and addons that it had."""
     settings = PLAIN
-    if file is not None:
-        settings = lesson_settings(file) if file.name == "scenario.yaml" else settings_of(read_exercise(file), folder)
+    if file is not None and file.name == "scenario.yaml":
+        settings = scenario_settings(file, chosen)
+    elif file is not None:
+        settings = settings_of(read_exercise(file), folder)
     if first is None:
         return settings
     return msgspec.structs.replace(first.settings, scenario=settings.scenario, exercise=settings.exercise)
 
 
-def lesson_settings(file: Path) -> Settings:
-    """The initial nodes and addons of a lesson."""
-    scenario = load_scenario(file).scenario
-    return Settings(nodes=tuple(node_names(scenario)), addons=tuple(scenario.spec.cluster.addons), scenario=str(file))
+def scenario_settings(file: Path, chosen: tuple[str, ...]) -> Settings:
+    """The initial nodes and addons of a lesson, or of an experiment with the `chosen` settings."""
+    if chosen:
+        from kubesim.serve.browser.experiment_runs import load_run  # A lesson starts without it.
+
+        scenario = load_run(file, chosen).scenario
+    else:
+        scenario = load_scenario(file).scenario
+    return Settings(
+        nodes=tuple(node_names(scenario)),
+        addons=tuple(scenario.spec.cluster.addons),
+        scenario=str(file),
+        scenario_overrides=chosen,
+    )

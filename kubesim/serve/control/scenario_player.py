@@ -15,8 +15,10 @@ from typing import Any
 from kubesim.api.errors import ConflictError
 from kubesim.api.resources import DEPLOYMENTS
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.history.decision_text import format_seconds
 from kubesim.lessons.boot_addons import ADDONS_SECONDS
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError
+from kubesim.lessons.scenario.parameters import as_text
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.presentation.picture.layout import announce_figure
@@ -24,8 +26,12 @@ from kubesim.sim import SimulationError, Tasks
 from kubesim.web.markdown import render, render_line, render_question
 
 LINES_MAX = 200
+ENDINGS = {
+    "lesson": "The lesson is over. The cluster keeps running, so you can experiment with it.",
+    "experiment": "The experiment's steps and its traffic have ended. The cluster keeps running.",
+}
 ROUNDING_SECONDS = 0.001  # A stop's time is rounded, so its own step may begin a moment later.
-INVITATION = """The lesson's steps and its traffic have ended, so only you change this cluster. {first}:
+INVITATION = """The {kind}'s steps and its traffic have ended, so only you change this cluster. {first}:
 
 ```sh
 {repair}kubectl get pods -o wide
@@ -42,6 +48,19 @@ Then let kubesim explain what happened:
 ```sh
 kubesim why {subject}
 ```"""
+EXPERIMENT = """{settings}
+
+The experiment runs in this cluster for {duration} in all. You can look at it and change it at any time:
+
+```sh
+kubectl get pods -o wide
+```
+
+Speed up the simulation, or hold it with `kubesim pause`:
+
+```sh
+kubesim speed 10
+```"""
 OF_THE_AUTHOR = ("say", "step", "output", "met", "failed")  # The dashboard's narration shows the other styles.
 
 
@@ -57,13 +76,14 @@ class Player:
         self._playing = ""
         self._sheet: dict[str, Any] = {}
         self._invitation: dict[str, Any] = {}  # Replaces the sheet once the student has the cluster.
+        self._kind = "lesson"
         self._step_lock = asyncio.Lock()
 
     def sheet(self) -> dict[str, Any]:
         """The last scenario for the dashboard: its title, description, lines, pending question and final message."""
         self._was_shown = bool(self._sheet)
         if self._invitation and "invitation" not in self._invitation["prose"]:  # The last step has had its effect.
-            self._invitation["prose"]["invitation"] = render(invitation(self._cluster))
+            self._invitation["prose"]["invitation"] = render(invitation(self._cluster, self._kind))
         return self._invitation or self._sheet
 
     async def play(self, loaded: Loaded, *, shows_stops: bool = True) -> dict[str, Any]:
@@ -74,6 +94,8 @@ class Player:
         self._playing = name
         self._invitation = {}
         self._sheet = self._new_sheet(loaded)
+        if loaded.experiment is not None:
+            self._sheet["prose"]["invitation"] = render(experiment_invitation(loaded))
         try:
             self._log("scenario_begins", scenario=name)
             run = ScenarioRun(loaded, self._log_line, cluster=self._cluster)
@@ -88,7 +110,7 @@ class Player:
             self._log("scenario_ends", scenario=name, ok=result.ok)
         finally:
             self._playing = ""
-            self._sheet["end"] = "The lesson is over. The cluster keeps running, so you can experiment with it."
+            self._sheet["end"] = ENDINGS[kind_of(loaded)]
         expectations = [{"expectation": entry.text, "verdict": entry.verdict.value} for entry in result.judged]
         return {"scenario": name, "held": result.ok, "seconds": round(result.seconds, 3), "expectations": expectations}
 
@@ -98,11 +120,17 @@ class Player:
         try:
             await self.play(loaded, shows_stops=shows_stops)
         except (ScenarioError, NotReachedError, SimulationError) as error:
-            self._sheet["end"] = f"The lesson stopped: {error}"
+            self._sheet["end"] = f"The {kind_of(loaded)} stopped: {error}"
             self._log("scenario_failed", scenario=loaded.scenario.metadata.name, error=str(error))
 
     async def play_for(self, loaded: Loaded, seconds: float) -> None:
-        """Runs the first `seconds` of a lesson, and then hands the cluster over. A step that has begun is finished."""
+        """Runs the first `seconds` of a lesson, and then hands the cluster over. A step that has begun is finished.
+
+        An experiment continues, because its settings only have an effect under its faults and its traffic.
+        """
+        if loaded.experiment is not None:
+            await self.play_first(loaded)
+            return
         async with Tasks("lesson") as tasks:
             tasks.spawn(self.play_first(loaded, shows_stops=False), "steps")
             await asyncio.sleep(seconds)
@@ -114,6 +142,7 @@ class Player:
     def hand_over(self, loaded: Loaded) -> None:
         """Replaces the lesson's lines with suggestions for the student."""
         self._invitation = self._new_sheet(loaded)
+        self._kind = kind_of(loaded)
 
     def _new_sheet(self, loaded: Loaded) -> dict[str, Any]:
         spec = loaded.scenario.spec
@@ -147,7 +176,26 @@ def seconds_to_reach(loaded: Loaded, seconds: float) -> float:
     return min(max(seconds, 0), spec.until) + (ADDONS_SECONDS if spec.cluster.addons else 0)
 
 
-def invitation(cluster: SimCluster) -> str:
+def kind_of(loaded: Loaded) -> str:
+    """What the texts call a scenario."""
+    return "lesson" if loaded.experiment is None else "experiment"
+
+
+def experiment_invitation(loaded: Loaded) -> str:
+    """Markdown with the settings of a running experiment, and commands to try."""
+    from kubesim.lessons.scenario.experiment.settings import settings_in  # Most scenarios have none.
+
+    items = []
+    for name, setting in settings_in(loaded.parameters).items():
+        value = loaded.values[name]
+        choice = next((each for each in setting.values if setting.value_of(each) == value), value)
+        items.append(f"- {setting.title}: **{setting.label(as_text(choice))}**")
+    if loaded.experiment is not None and loaded.case:
+        items.append(f"- Case: **{loaded.experiment.cases[loaded.case]}**")
+    return EXPERIMENT.format(settings="\n".join(items), duration=format_seconds(loaded.scenario.spec.until))
+
+
+def invitation(cluster: SimCluster, kind: str) -> str:
     """Markdown with commands to try in a lesson's cluster."""
     change = "kubectl create deployment hello --image=nginx --replicas=2"
     subject = "deployment/hello"
@@ -159,4 +207,4 @@ def invitation(cluster: SimCluster) -> str:
     if all(process.host.is_on and not process.is_running for process in cluster.apiserver_processes):
         first = "Start its API server, and look at its Pods"
         repair = "kubesim component start apiserver\nsleep 1\n"
-    return INVITATION.format(first=first, repair=repair, change=change, subject=subject)
+    return INVITATION.format(kind=kind, first=first, repair=repair, change=change, subject=subject)

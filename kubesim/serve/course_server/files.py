@@ -13,6 +13,7 @@ from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.library import experiments, library
 from kubesim.serve.browser.site.experiments import combinations_of, page_data
 from kubesim.serve.browser.site.pages import HOME_LESSON, home_figure, lesson_files, page_files, record_lesson
+from kubesim.serve.course_server.experiment_recordings import ExperimentRecordings
 from kubesim.serve.course_server.manual import manual_files
 from kubesim.serve.course_server.outcomes import OutcomeWorkers, neighbours_of
 from kubesim.serve.pinned_packages import Files
@@ -27,6 +28,7 @@ class PageFiles:
 
     def __init__(self, pool: Executor) -> None:
         self._pool = pool
+        self._runs = ExperimentRecordings(pool)
         self._lock = Lock()
         self._lessons: dict[str, Future[Files]] = {}
         self._lesson(HOME_LESSON)  # This also starts the pool's processes, before the server has any threads.
@@ -41,6 +43,8 @@ class PageFiles:
         """The content of a file; None if there is no such file. Raises ScenarioError if its run fails."""
         if name == "home-figure.json":
             return self._lesson(HOME_LESSON).result()[name]
+        if name.startswith("runs/"):
+            return self._runs.get(name)
         if name.startswith("manual/"):
             return self._manual.get(name)
         if (found := LESSON_FILE.fullmatch(name)) and found[1] in library():

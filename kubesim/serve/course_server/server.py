@@ -132,8 +132,8 @@ class Handler(BaseHTTPRequestHandler):
         elif path == "/cluster":
             step = loaded_step(profile)
             query = step_query(step, progress.course) if step else "sandbox"
-            if (seconds := profile.settings().scenario_seconds) is not None:
-                query += f"&cluster=1&t={seconds}"
+            if start := self.server.cluster.start_query():
+                query += f"&{urlencode(start)}"
             self._send(HTTPStatus.SEE_OTHER, headers={"Location": f"/?{query}"})
         elif (content := self.server.files.get(path.removeprefix("/files/"))) is not None:
             self._send(HTTPStatus.OK, content, path.rpartition(".")[2])

@@ -48,7 +48,7 @@ class Description:
             return {}
         folder = self.scenario.folder
         paths = [path for path in sorted(folder.rglob("*.y*ml")) if path != self.scenario.path]
-        return {path.relative_to(folder).as_posix(): path.read_text("utf-8") for path in paths}
+        return {path.relative_to(folder).as_posix(): self.scenario.expand(path.read_text("utf-8")) for path in paths}
 
     def cluster(self, seed: int, **chosen: Any) -> SimCluster:
         """Creates the cluster without booting it. `chosen` is passed on to SimCluster."""
@@ -129,8 +129,9 @@ def loaded_scenario(settings: Settings) -> Loaded | None:
     from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
     from kubesim.lessons.scenario.overrides import flag_overrides
 
+    overrides = [*settings.scenario_overrides, *flag_overrides(settings.extra_config)]
     try:
-        return load_scenario(find_scenario(settings.scenario), flag_overrides(settings.extra_config))
+        return load_scenario(find_scenario(settings.scenario), overrides)
     except ScenarioError as error:
         raise ServiceError(str(error)) from None
 

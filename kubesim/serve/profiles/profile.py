@@ -78,6 +78,7 @@ class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
     lifelike_images: bool = False  # Whether other image names are also checked, and nodes have the user's images.
     control_plane_pods: bool = False  # Whether kube-system has the control plane's Pods; true in new profiles.
     scenario: str = ""  # The name or path of the scenario that the cluster was created for; "" for none.
+    scenario_overrides: tuple[str, ...] = ()  # The values of `--set` for the scenario.
     scenario_seconds: float | None = None  # The time of the scenario at which a new cluster is first served.
     exercise: str = ""  # The file of the exercise that the cluster was created for; "" for none.
     exercise_files: str = ""  # The student's working directory.

@@ -15,10 +15,9 @@ const INSPECTOR_PARAMETERS = ["details", "at", "open", "hide", "show", "step"];
 const SAME_TIME_SECONDS = 0.0005;
 
 const root = document.documentElement;
-// For a shared link, the browser version passes the stops through the frame. Such a lesson has no details.
-const data = await ($("data").textContent
-  ? unpacked($("data"))
-  : sharedLesson(frameElement?.getAttribute("data-stops") ?? ""));
+/** @type {{recording: string, labels: string[]} | undefined} The run of an experiment, with its settings in words. */
+const run = /** @type {any} */ (frameElement)?.run;
+const data = await loadData();
 /** @type {Stop[]} */
 const stops = data.stops;
 const lesson = new Lesson(stops, { select, onChange: remember });
@@ -30,6 +29,12 @@ let inspector;
 const parameters = () => new URLSearchParams(location.hash.slice(1));
 const isLessonShown = () => !$("lesson").hidden;
 const isOneStop = () => root.classList.contains("one-stop");
+
+// The browser version passes a run through the frame, or the stops of a shared link. Those have no details.
+function loadData() {
+  if ($("data").textContent) return unpacked($("data"));
+  return run ? JSON.parse(run.recording) : sharedLesson(frameElement?.getAttribute("data-stops") ?? "");
+}
 
 async function loadDetails() {
   details ??= await (await fetch(data.detailsAddress)).json();
@@ -152,5 +157,6 @@ $("lesson-button").onclick = () => {
   $("stop-next").focus();
 };
 $("lesson-title").textContent = data.title || data.name;
+$("lesson-settings").replaceChildren(...(run?.labels ?? []).map((text) => make("li", {}, text)));
 $("lesson-failures").replaceChildren(...data.failures.map((/** @type {string} */ text) => make("li", {}, text)));
 await recall();

@@ -9,7 +9,7 @@ const CONFLICT = 409;
 
 /**
  * Shows the link's cluster. It is started unless it is already running, or in any case with `isNew`.
- * @param {{seconds: number, figure?: string, subject?: string}} start @param {boolean} isNew
+ * @param {{seconds: number, figure?: string, subject?: string, settings?: string[]}} start @param {boolean} isNew
  * @param {boolean} replace The student has agreed to lose the cluster that is running.
  * @returns {Promise<void>}
  */
@@ -17,7 +17,7 @@ export async function showLocalCluster(start, isNew, replace = false) {
   if (link.shared)
     throw new Error("the cluster of a shared link needs the browser version, which `kubesim site --serve` builds");
   tell("Starting the cluster …", Number.NaN);
-  const body = JSON.stringify({ step: link.step, seconds: start.seconds, isNew, replace });
+  const body = JSON.stringify({ step: link.step, seconds: start.seconds, settings: start.settings, isNew, replace });
   const response = await fetch("cluster", { method: "POST", body });
   if (response.status === CONFLICT)
     return askToReplace(await response.text(), () => showLocalCluster(start, true, true));

@@ -1,5 +1,5 @@
-// What a link opens with: a page of text, a lesson's recording, the library, or a cluster. A lesson, the library and the
-// start of a course preload Python in the background.
+// What a link opens with: a page of text, a recording, an experiment, the library, or a cluster. A recording, the library
+// and the start of a course preload Python in the background.
 
 import { $, make, unpackedText } from "../shared/dom.js";
 import { KEY, LOCAL, SITE, addressOf, chooseCluster, fetched, fileOf, link, listed } from "./link.js";
@@ -8,9 +8,10 @@ import { markDone, savePosition } from "./progress.js";
 
 const isEmbedded = link.embed !== null;
 const isOneStop = link.embed === "stop";
-const linkKey = KEY; // The keys of the clusters of a lesson begin with it.
+const isExperiment = link.kind === "experiment" || Boolean(link.sharedResults);
+let linkKey = KEY; // The keys of the clusters of a lesson, or of one run of an experiment, begin with it.
 // An embed is a guest on another page: it loads nothing large unasked, and keeps nothing.
-const keptClusters = isEmbedded ? [] : listed("kept").filter((key) => `${key}/`.startsWith(`${linkKey}/`));
+const keptClusters = () => (isEmbedded ? [] : listed("kept").filter((key) => `${key}/`.startsWith(`${linkKey}/`)));
 let worker, isLive;
 
 // Starts the cluster's worker with a request: "load" starts Python, and "download" only stores it for the next page.
@@ -45,11 +46,11 @@ function connect(cluster) {
   return cluster;
 }
 
-// `start` has the `seconds`, the `figure` and its `subject` of a lesson's stop.
+// `start` has the `seconds`, the `figure` and its `subject` of a lesson's stop, and an experiment's `settings`.
 async function goLive(start, isNew = false) {
   for (const id of ["take", "earlier", "onward"]) $(id).hidden = true;
   $("bar").classList.remove("has-recording");
-  if ((link.kind === "lesson" || link.sharedStops) && !isEmbedded) {
+  if ((link.kind === "lesson" || link.sharedStops || (isExperiment && link.watch !== null)) && !isEmbedded) {
     Object.assign($("to-lesson"), { hidden: false, href: addressAt(new URL(location).searchParams.get("stop") ?? "1") });
   }
   tell("Loading the cluster …", NaN);
@@ -71,15 +72,20 @@ function addressAt(stop, cluster) {
   return address;
 }
 
-// The URL of the lesson outside any course.
-const addressOfLesson = () => new URL(addressOf(link.step.replace("/", "=")) + location.hash, location);
+// The URL of the recording outside any course.
+function addressOfRecording() {
+  const address = addressAt();
+  for (const name of ["course", "embed"]) address.searchParams.delete(name);
+  return address;
+}
 
-// An earlier release stored one cluster for the whole lesson, which has the number 0.
+// An earlier release stored one cluster for the whole lesson, which has the number 0. So has the cluster that
+// the page of an experiment links to.
 const clusterKey = (stop, number) => (Number(number) ? `${linkKey}/${stop}/${number}` : linkKey);
 
 // Each press starts another cluster, so that it has the stop's state and the earlier ones are kept.
 // In Details, the reader may have moved from the stop to another time.
-function tryStop(stops, shown = {}) {
+function tryStop(stops, settings, shown = {}) {
   const stop = Number(shown.stop) || Math.min(link.stop || 1, stops.length);
   const { figure, subject, seconds } = { ...stops[stop - 1], ...(shown.seconds && { seconds: Number(shown.seconds) }) };
   const number = 1 + Math.max(0, ...listed("kept").filter((key) => key.startsWith(`${linkKey}/`)).map((key) => Number(key.split("/")[3])));
@@ -87,11 +93,11 @@ function tryStop(stops, shown = {}) {
   const address = addressAt(stop, number);
   if (seconds !== stops[stop - 1].seconds) address.searchParams.set("t", seconds);
   if (!isEmbedded) history.replaceState(null, "", address);
-  return goLive({ figure, subject, seconds }, true);
+  return goLive({ figure, subject, seconds, settings }, true);
 }
 
 function offerEarlierClusters() {
-  const options = keptClusters.toReversed().map((key) => {
+  const options = keptClusters().toReversed().map((key) => {
     const [, , stop, number = 0] = key.split("/");
     return make("option", { value: addressAt(stop, number) }, stop ? `Cluster ${number}, from stop ${stop}` : "Earlier cluster");
   });
@@ -99,17 +105,18 @@ function offerEarlierClusters() {
   Object.assign($("earlier"), { hidden: !options.length, onchange: () => location.assign($("earlier").value) });
 }
 
-// Returns a promise of the lesson's window, once it shows a stop.
-function showRecording({ title, stops }) {
+// Returns a promise of the lesson's window, once it shows a stop. An experiment's `run` includes its `recording`.
+function showRecording({ title, stops }, run) {
   entitle(title);
   offer(["cluster"], "cluster");
   const place = link.seconds && !link.stop ? `t=${link.seconds}` : `stop=${link.stop || 1}`;
   const embed = isEmbedded ? `&embed=${isOneStop ? "stop" : ""}` : "";
-  const player = frame(fileOf(`${link.shared ? "shared" : `film-${link.name}`}.html#${place}${embed}`), "Recording of the lesson");
-  player.dataset.address = LOCAL ? "" : addressOfLesson();
+  const player = frame(fileOf(`${link.shared || run ? "shared" : `film-${link.name}`}.html#${place}${embed}`), `Recording of the ${run ? "run" : "lesson"}`);
+  player.run = run;
+  player.dataset.address = LOCAL ? "" : addressOfRecording();
   player.dataset.stops = link.sharedStops;
   $("take").hidden = Boolean(LOCAL && link.shared); // The files of a link run only in the browser's sandbox.
-  $("take").onclick = () => tryStop(stops, player.contentDocument.documentElement?.dataset);
+  $("take").onclick = () => tryStop(stops, run?.settings, player.contentDocument.documentElement?.dataset);
   offerEarlierClusters();
   $("bar").classList.add("has-recording");
   $("bar").hidden = isOneStop;
@@ -132,7 +139,7 @@ function followStops(player) {
   new MutationObserver(() => {
     if (!$("bar").classList.contains("has-recording")) return; // The cluster is loading.
     history.replaceState(null, "", addressAt(dataset.stop));
-    if (link.shared) return;
+    if (link.shared || isExperiment) return;
     savePosition(dataset.stop);
     if ("isLast" in dataset) markDone(link.step);
   }).observe(player.contentDocument.documentElement, { attributeFilter: ["data-stop"] });
@@ -162,14 +169,21 @@ async function loadLesson() {
 async function showCluster(title, start) {
   entitle(title);
   if (!isEmbedded) return goLive(start);
+  askBeforeLoading("Start the cluster").then(() => goLive(start));
+}
+
+// Resolves when the reader of an embed has agreed to load Python.
+async function askBeforeLoading(label) {
+  const { title, textContent } = $("take");
   offer(["text"]);
   read("A whole Kubernetes cluster runs here, in your browser. The first start downloads about 9 MB.");
-  Object.assign($("take"), { hidden: false, title: "", textContent: "Start the cluster", onclick: () => goLive(start) });
+  await new Promise((onclick) => Object.assign($("take"), { hidden: false, title: "", textContent: label, onclick }));
+  Object.assign($("take"), { hidden: true, title, textContent });
 }
 
 async function showStep() {
   const lesson = await loadLesson();
-  const wantsCluster = link.cluster !== null || (!link.stop && link.course === null && keptClusters.includes(link.step));
+  const wantsCluster = link.cluster !== null || (!link.stop && link.course === null && keptClusters().includes(link.step));
   const shown = lesson && !wantsCluster && showRecording(lesson);
   if (shown && isEmbedded) return;
   const library = await import("./library.js");
@@ -194,6 +208,32 @@ async function showShared() {
   return showCluster(lesson.title, { seconds, figure, subject });
 }
 
+// "Watch this run" and "Try it yourself" of an experiment.
+async function showRun() {
+  const { experimentAddress, linkedRun, recordRun } = await import("./experiment_run.js");
+  Object.assign($("to-experiment"), { hidden: false, href: experimentAddress() });
+  Object.assign($("to-lesson"), { textContent: "Recording", title: "Back to the stops of this run; this cluster is kept" });
+  const run = await linkedRun(), { title, settings } = run;
+  entitle(title);
+  if (link.course && !isEmbedded) (await import("./library.js")).showPosition();
+  linkKey = `${KEY} ${encodeURIComponent(settings)}`;
+  chooseCluster(clusterKey(link.stop, link.cluster));
+  const timeOr = (seconds) => (new URL(location).searchParams.has("t") ? link.seconds : seconds);
+  if (link.watch === null || link.cluster === "0") return showCluster(title, { seconds: timeOr(run.from), settings });
+  if (isEmbedded) await askBeforeLoading("Watch this run");
+  const recording = await recordRun(run);
+  const stops = JSON.parse(recording).stops.map(({ seconds, figure, subject }) => ({ seconds, figure, subject }));
+  const stop = stops[link.stop - 1];
+  if (link.cluster !== null && stop) return showCluster(title, { ...stop, seconds: timeOr(stop.seconds), settings });
+  const player = await showRecording({ title, stops }, { ...run, recording });
+  player.dispatchEvent(new CustomEvent("onward", { detail: { label: "Change settings", action: () => location.assign(experimentAddress()) } }));
+}
+
+async function showExperiment() {
+  if (link.watch === null && link.try === null) return (await import("./experiment_page.js")).showExperimentPage();
+  return showRun().catch((error) => tell(`This run cannot be opened: ${error.message}`));
+}
+
 async function showLibrary() {
   await (await import("./library.js")).showLibrary();
   preload("download");
@@ -202,7 +242,7 @@ async function showLibrary() {
 async function begin() {
   if (link.manual !== null) return (await import("./manual.js")).showManual();
   addEventListener("hashchange", () => location.reload()); // Another shared link.
-  if (link.kind === "experiment" || link.sharedResults) return (await import("./experiment_page.js")).showExperimentPage();
+  if (isExperiment) return showExperiment();
   if (link.step) return showStep();
   if (link.shared) return showShared();
   if (link.course && ["start", "end"].includes(link.page) && await (await import("./course_pages.js")).showCoursePage()) {

@@ -38,6 +38,19 @@ async function open(wanted) {
   keepIn(KEEP_AFTER_INPUT_SECONDS);
 }
 
+// Records a run of an experiment. The latest recording is stored, for a reload and for the return from its cluster.
+async function record(wanted) {
+  const start = JSON.stringify(wanted), latest = await pythons.get("recording").catch(() => undefined);
+  if (latest?.start === start && latest.build === import.meta.url) return latest.recording;
+  await load();
+  const report = (share) => say({ progress: share < 1 ? { text: "Recording this run …", share } : { text: "Drawing its stops …" } });
+  report(0);
+  const [recording, error] = (await loadOnce()).recordLink(start, report);
+  if (error) throw new Error(error);
+  await pythons.put("recording", { start, build: import.meta.url, recording }).catch(() => {}); // Without room it is recorded again.
+  return recording;
+}
+
 function turn() {
   clearTimeout(timers.turn);
   const now = performance.now();
@@ -77,8 +90,8 @@ function lastWords(error) {
 }
 
 onmessage = ({ data: request }) => {
-  const { number, path, body } = request, own = { load, download, open, keep }[path];
-  if (own) return own(body).then(() => say({ number }), (error) => say({ number, error: lastWords(error) }));
+  const { number, path, body } = request, own = { load, download, open, keep, record }[path];
+  if (own) return own(body).then((answer) => say({ number, answer }), (error) => say({ number, error: lastWords(error) }));
   waiting.push(request);
   if (INPUT.test(path)) keepIn(KEEP_AFTER_INPUT_SECONDS);
   return tab && turn();

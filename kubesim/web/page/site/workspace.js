@@ -33,7 +33,7 @@ export async function furnish(opening) {
   hearers.remembered = () => keepOffline().catch(() => {}); // The next visit tries again.
   const figure = await opening;
   window.kubesim = { ask, hearers }; // For server.js in the frame.
-  offer(["cluster", "text", "editor", "terminal"], link.embed || (link.kind === "lesson" ? "cluster" : "text"));
+  offer(["cluster", "text", "editor", "terminal"], link.embed || (link.kind === "lesson" || link.watch !== null ? "cluster" : "text"));
   const dashboard = frame(fileOf(`dashboard.html#${new URLSearchParams(figure)}`), "Dashboard of the cluster");
   const shareQuestion = () => dashboard.contentDocument.documentElement?.classList.toggle("is-asking", Boolean($("sheet").querySelector(".is-blocking")));
   new MutationObserver(shareQuestion).observe($("sheet"), { childList: true, subtree: true });
