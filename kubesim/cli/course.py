@@ -1,4 +1,4 @@
-"""`kubesim course`: guides a student through a sequence of lessons and exercises."""
+"""`kubesim course`: guides a student through a sequence of lessons, experiments and exercises."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from kubesim.cli.completion_items import course_names
 from kubesim.cli.library_list import step_line
 from kubesim.cli.service_options import classroom_options, data_dir_option, output_option, print_json, print_table
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles.home import mark_step_done
+from kubesim.serve.profiles.home import home_of_environment, mark_step_done
 from kubesim.serve.profiles.profile import Profile
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ class ShowsByDefault(click.Group):
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def course() -> None:
-    """Follow a course: a sequence of lessons and exercises. Your progress is saved.
+    """Follow a course: a sequence of lessons, experiments and exercises. Your progress is saved.
 
     \b
     Example:
@@ -115,13 +115,14 @@ def start(
       kubesim course start cka 3
     """
     from kubesim.cli.bus_options import classroom_settings
+    from kubesim.lessons.exercise.course import is_scenario
     from kubesim.serve.courses.course import load_progress
 
     learned = move_to_step(load_progress(home), name, step)
-    if mqtt and learned.at.startswith("lesson/"):
+    if mqtt and is_scenario(learned.at):
         raise click.UsageError(f"{learned.at} has no cluster that could join a classroom; specify an exercise as STEP")
     profile = Profile(home, profile_name)
-    if in_dashboard and learned.at.startswith("lesson/"):
+    if in_dashboard and is_scenario(learned.at):
         serve_lesson(profile, learned, replace=replace)
     elif not (replace or mqtt) and is_stopped_at(profile, learned):
         restore_step(profile, learned)
@@ -170,7 +171,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
       kubesim course next
       kubesim course next --skip
     """
-    from kubesim.lessons.exercise.course import read_course
+    from kubesim.lessons.exercise.course import is_scenario, read_course
     from kubesim.serve.courses.course import load_progress, loaded_step, mark_skipped
 
     profile = Profile(home, profile_name)
@@ -186,6 +187,10 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
     elif not skip and is_stopped_at(profile, learned):
         restore_step(profile, learned)
         return 0
+    elif not skip and learned.at.startswith("experiment/") and learned.at not in learned.done:
+        click.echo(f"Not yet: no run of {learned.at} has met all goals.")
+        explain_experiment(profile, learned.at)
+        return 1
     elif not skip and learned.at not in learned.done:  # It was interrupted, or its cluster was deleted.
         learned = move_to_step(learned, "", learned.at)
         restart = f"`kubesim course start {learned.course} {learned.at} -p {profile.name} --replace`"
@@ -195,7 +200,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
     if step := learned.next_step():
         if not skip and (loaded != learned.at or not profile.settings().exercise):
             protect_work(profile, step, "--skip")
-        elif skip and loaded == learned.at and step.startswith("lesson/"):
+        elif skip and loaded == learned.at and is_scenario(step):
             mark_skipped(profile)
         start_step(profile, learned.going("", step), replace=True)
         return 0
@@ -206,11 +211,12 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
 
 
 def protect_work(profile: Profile, step: str, override: str) -> None:
-    """Asks before a step replaces unfinished work that was not skipped. A lesson replaces nothing."""
+    """Asks before a step replaces unfinished work that was not skipped. A scenario replaces nothing."""
     from kubesim.cli.exercise_cluster import ask_before_replacing
+    from kubesim.lessons.exercise.course import is_scenario
     from kubesim.serve.courses.course import is_skipped
 
-    if not step.startswith("lesson/") and profile.exists() and not is_skipped(profile):
+    if not is_scenario(step) and profile.exists() and not is_skipped(profile):
         exercise.refuse_other_clusters(profile)
         ask_before_replacing(profile, override)
 
@@ -244,7 +250,7 @@ def move_to_step(learned: CourseProgress, name: str, step: str = "") -> CoursePr
 
 
 def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **classroom: str) -> None:
-    """Runs a lesson, or starts the cluster of an exercise."""
+    """Runs a lesson or an experiment, or starts the cluster of an exercise."""
     from kubesim.cli.exercise_texts import print_prose
     from kubesim.cli.run import run
     from kubesim.lessons.exercise.course import file_of, read_course
@@ -264,6 +270,11 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
         mark_step_done(profile.home, learned.at)
         exercise.print_for_profile(profile, "\n`kubesim course next` continues.")
         return
+    if kind == "experiment":
+        save_position(profile.home, learned)
+        click.get_current_context().invoke(run, scenario=learned.at)
+        explain_experiment(profile, learned.at)
+        return
     exercise.open_exercise(profile, exercise.exercise_named(str(file_of(learned.at))), replace=replace, **classroom)
     save_position(profile.home, learned)
     exercise.print_for_profile(
@@ -272,8 +283,18 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
     exercise.print_for_profile(profile, "`kubesim dashboard` shows these instructions next to the cluster.")
 
 
+def explain_experiment(profile: Profile, step: str) -> None:
+    """Says how to complete an experiment, and how to continue."""
+    name = step.partition("/")[2]
+    click.echo(f"\nChange the settings with `kubesim run {name} --set NAME=VALUE` until all goals are met.")
+    if profile.home != home_of_environment():
+        click.echo(f"Set KUBESIM_HOME to {profile.home}, so that `kubesim run` stores your progress there.")
+    exercise.print_for_profile(profile, "`kubesim course open` shows the experiment in a browser, with charts.")
+    exercise.print_for_profile(profile, "Then `kubesim course next` continues; `kubesim course next --skip` skips it.")
+
+
 def serve_lesson(profile: Profile, learned: CourseProgress, *, replace: bool) -> None:
-    """Starts a cluster that runs the current lesson live, for kubectl and `kubesim dashboard`."""
+    """Starts a cluster that runs the current lesson or experiment live, for kubectl and `kubesim dashboard`."""
     from kubesim.cli.exercise_cluster import begin_lesson
     from kubesim.serve.courses.course import save_position
 

@@ -66,7 +66,7 @@ def list_(topic: str, search: str, home: Path, output: str) -> None:
       kubesim exercise list --topic storage
       kubesim exercise list --search CrashLoopBackOff
     """
-    print_library("exercise", topic, search, home, output)
+    print_library(("exercise",), topic, search, home, output)
 
 
 @exercise.command()

@@ -1,4 +1,4 @@
-"""Lists lessons and exercises by topic and level, and marks the completed ones."""
+"""Lists lessons, experiments and exercises by topic and level, and marks the completed ones."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def list_options(command: Command) -> Command:
 
 
 def print_library(
-    kind: str,
+    kinds: tuple[str, ...],
     topic: str,
     search: str,
     home: Path,
@@ -30,7 +30,7 @@ def print_library(
     more: Callable[[str], Mapping[str, Any]] = lambda _: {},
     told: str = "",
 ) -> None:
-    """Lists the steps of one kind. In JSON they keep their numeric order, and have the fields from `more`.
+    """Lists the steps of these kinds. In JSON they keep their numeric order, and have the fields from `more`.
 
     `told` names the field that is shown instead of the title.
     """
@@ -42,14 +42,17 @@ def print_library(
         problem = unknown(f'topic "{topic}"', topic, list(topics))
         raise click.UsageError(problem if problem.endswith("?") else f"{problem}; the topics are: {', '.join(topics)}")
     chosen = [topic] if topic else list(topics)
-    items = {item["id"]: item for name in chosen for item in topics[name]["items"] if item["kind"] == kind}
+    items = {item["id"]: item for name in chosen for item in topics[name]["items"] if item["kind"] in kinds}
     items = {step: item for step, item in items.items() if matches_search(item, search)}
     if output == "json":
         print_json([{**items[step], **more(items[step]["name"])} for step in files() if step in items])
         return
     if search and not items:
-        click.echo(f'No {kind} matches "{search}". Try a Kubernetes term, such as RBAC, PDB or CrashLoopBackOff.')
+        click.echo(f'No {kinds[0]} matches "{search}". Try a Kubernetes term, such as RBAC, PDB or CrashLoopBackOff.')
         return
+    for item in items.values():
+        if item["kind"] != kinds[0]:
+            item["title"] = f"{item['kind'].capitalize()}: {item['title']}"
     if search:  # Otherwise tags are hidden, because those of an exercise can reveal its cause.
         items = {
             step: {**item, "title": f"{item['title']} [{', '.join(item['tags'])}]"} for step, item in items.items()

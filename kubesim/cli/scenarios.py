@@ -11,7 +11,8 @@ from kubesim.cli.library_list import list_options, print_library
 from kubesim.cli.service_options import profile_options
 from kubesim.cli.trust import consent_for
 from kubesim.cli.visible import visible
-from kubesim.lessons.scenario import ScenarioError, find_scenario, load_library, load_scenario
+from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
+from kubesim.lessons.scenario.library import experiments, library
 from kubesim.lessons.scenario.parameters import as_text
 from kubesim.system.processes import quote_path
 
@@ -31,7 +32,7 @@ def scenarios() -> None:
 @list_options
 @click.option("--real", is_flag=True, help="Show whether each can run on a real cluster, and if not, why.")
 def list_(topic: str, search: str, home: Path, output: str, *, real: bool) -> None:
-    """List the lessons by topic, with their level and a tick for those that you have seen.
+    """List the lessons and experiments by topic, with their level and a tick for those that you have completed.
 
     \b
     Example:
@@ -41,10 +42,14 @@ def list_(topic: str, search: str, home: Path, output: str, *, real: bool) -> No
       kubesim scenarios list --output json
     """
     if real:
-        print_library("lesson", topic, search, home, output, on_a_real_cluster, told="onRealCluster")
+        print_library(("lesson",), topic, search, home, output, on_a_real_cluster, told="onRealCluster")
         return
-    specs = {name: scenario.spec for name, scenario in load_library()} if output == "json" else {}
-    print_library("lesson", topic, search, home, output, lambda name: {"replayable": specs[name].replayable})
+    print_library(("lesson", "experiment"), topic, search, home, output, as_declared)
+
+
+def as_declared(name: str) -> dict[str, object]:
+    """Whether the file of a built-in scenario says that it is replayable."""
+    return {"replayable": load_scenario((library() | experiments())[name]).scenario.spec.replayable}
 
 
 def on_a_real_cluster(name: str) -> dict[str, object]:

@@ -14,10 +14,12 @@ import pytest
 from kubesim.cli.exercise_cluster import resume_cluster
 from kubesim.cli.timeline import Quiz
 from kubesim.lessons.exercise import exercises, load_exercise
-from kubesim.lessons.exercise.course import CourseProgress, courses, file_of, read_course
+from kubesim.lessons.exercise.course import CourseProgress, courses, file_of, is_scenario, read_course
 from kubesim.lessons.exercise.schema import SHELL_BLOCK, Mistake
 from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario.experiment.settings import combinations
 from kubesim.lessons.scenario.questions import Question
+from kubesim.serve.browser.site.experiments import all_outcomes
 from kubesim.serve.control.client import ask
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.courses.course import loaded_step, save_position
@@ -66,6 +68,11 @@ def test_every_course_step_fails_at_first_and_passes_with_its_solution(
         if step.startswith("lesson/"):
             assert "expectations met" in told.out, step
             assert "✘" not in told.out, step
+        elif step.startswith("experiment/"):
+            assert call("course", "next").code == 1, step
+            key = next(key for key, outcome in all_outcomes(file_of(step)).items() if outcome.is_solution)
+            settings = combinations(load_scenario(file_of(step)).parameters)[key]
+            call("run", step, "--no-ask", *(f"--set={each}" for each in settings))
         else:
             assert call("course", "next").code == 1, step
             call("speed", "5", "-p", "exercise")
@@ -79,7 +86,7 @@ def test_every_course_step_fails_at_first_and_passes_with_its_solution(
 
 
 def questions_in(step: str) -> int:
-    if not step.startswith("lesson/"):
+    if not is_scenario(step):
         return file_of(step).read_text().count("question:") - 1
     steps = load_scenario(file_of(step)).scenario.spec.steps
     return sum(len(each.ask) if each.stops is None else sum(bool(stop.ask) for stop in each.stops) for each in steps)

@@ -29,7 +29,7 @@ from kubesim.kubectl.command import parse_words
 from kubesim.kubectl.shell import StudentShell
 from kubesim.kubectl.terminal import Terminal
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import files
+from kubesim.lessons.exercise.course import files, is_scenario
 from kubesim.lessons.exercise.goal_shell import run_within, ssh
 from kubesim.lessons.exercise.trial import attempt_at
 from kubesim.lessons.scenario import load_scenario
@@ -148,11 +148,15 @@ async def stage(step: str) -> AsyncIterator[tuple[SimCluster, list[str], dict[st
     """The cluster of a step of the library, its scripts, and its files."""
     path = files()[step]
     home = {str(each.relative_to(path.parent)): each.read_text() for each in path.parent.rglob("*.yaml")}
-    if step.startswith("lesson/"):
-        scenario = load_scenario(path).scenario
+    if is_scenario(step):
+        loaded = load_scenario(path)
+        scenario = loaded.scenario
+        text = "" if loaded.experiment else path.with_name("lesson.md").read_text()
+        if loaded.experiment:
+            home = {name: loaded.expand(each) for name, each in home.items() if name != path.name}
         lines = [f"kubectl {line}" for each in scenario.spec.steps for line in each.kubectl]
         async with cluster_of(scenario, 1, path.parent, writes_policy=True) as cluster:
-            yield cluster, lines + shown_in(path.with_name("lesson.md").read_text()), home
+            yield cluster, lines + shown_in(text), home
         return
     exercise = load_exercise(path)
     spec = exercise.spec

@@ -11,7 +11,7 @@ from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile
 
 PROFILE = "exercise"  # The default profile of `kubesim exercise` and `kubesim course`.
 COMMAND = re.compile(
-    r"\bkubesim\s+(?:(?P<own>exercise\s+(?:check|hint|solution|reset|question)|course\s+next)"
+    r"\bkubesim\s+(?:(?P<own>exercise\s+(?:check|hint|solution|reset|question)|course\s+(?:next|open))"
     r"|(?:node|component)\s+(?:stop|start)|compose\s+up|etcd\s+get|addons\s+(?:list|enable|disable)"
     r"|dashboard|why|ssh|pause|resume|step|speed|trace-packet)\b"
 )

@@ -23,6 +23,8 @@ from kubesim.serve.courses.course import load_progress
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.manual import Page
 from kubesim.serve.profiles.profile import Profile, Settings
+from tests.serve.tiny_experiment import SCENARIO
+from tests.serve.tiny_experiment import tiny as tiny
 
 
 class Response(NamedTuple):
@@ -54,8 +56,8 @@ class Client:
 
 @pytest.fixture(scope="module")
 def files() -> Iterator[PageFiles]:
-    with ThreadPoolExecutor(1) as pool:
-        yield PageFiles(pool)
+    with ThreadPoolExecutor(1) as pool, closing(PageFiles(pool)) as files:
+        yield files
 
 
 @pytest.fixture
@@ -154,3 +156,18 @@ def test_a_stopped_sandbox_is_resumed_and_never_replaced_without_asking(tmp_path
     with pytest.raises(ServiceError, match=r'"sandbox" is in progress.*--replace'):
         confirm_replacement(profile, replace=False)
     assert calls == ["resume"]
+
+
+def test_an_outcome_is_computed_on_request_and_an_error_is_text(
+    client: Client, tiny: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("kubesim.serve.course_server.files.experiments", lambda: {"tiny": tiny})
+    tiny.write_text(SCENARIO.replace("at: 0s", "at: ${replicas}s").replace("until: 5s", "until: 2500ms"))
+    assert json.loads(client.send("/files/experiment-tiny.json").text)["outcomes"] == {}
+    outcome = json.loads(client.send("/files/outcome-tiny.1.json").text)
+    assert outcome["results"] == [{"value": 2, "text": "2", "isMet": False}]
+    assert json.loads(client.send("/files/experiment-tiny.json").text)["outcomes"]["1"] == outcome
+    failed = client.send("/files/outcome-tiny.2.json")
+    assert (failed.status, failed.text.partition(":")[0]) == (400, "the experiment cannot run with --set replicas=3")
+    for name in ("experiment-missing", "outcome-missing.0", "outcome-tiny.3", "outcome-tiny.0-0"):
+        assert client.send(f"/files/{name}.json").status == 404

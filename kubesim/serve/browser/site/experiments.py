@@ -119,7 +119,7 @@ def compute_outcome(combination: Combination) -> Outcome:
         raise ScenarioError(str(error)) from None
     if version_of(path) == combination.version:  # A file may have changed since the request.
         store_outcome(combination.version, combination.cache_key, outcome)
-    return outcome
+    return msgspec.json.decode(msgspec.json.encode(outcome), type=Outcome)  # As from the cache, in which 3 is 3.0.
 
 
 def outcome_in(reply: Reply) -> Outcome:

@@ -1,4 +1,4 @@
-// The library: courses with their chapters, and all lessons and exercises by topic. Completed steps are ticked.
+// The library: courses with their chapters, and all lessons, experiments and exercises by topic. Completed steps are ticked.
 
 import { make, mark } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
@@ -21,7 +21,7 @@ export async function showPath(place, ask, firstTitle = "") {
   const go = (name, step) => {
     if (canGo && !hasPages && !loaded && !confirm("Replace this cluster? Your changes to it are lost.")) return undefined;
     if (canGo) return goTo(ask, { course: name, step: step.id }).then(() => say(`Preparing “${step.title}” …`), (error) => say(error.message));
-    const command = { lesson: `run ${step.name}`, exercise: `exercise start ${step.name}` }[step.kind] ?? `course start ${name || courses[0].name}`;
+    const command = { lesson: `run ${step.name}`, experiment: `run ${step.name}`, exercise: `exercise start ${step.name}` }[step.kind] ?? `course start ${name || courses[0].name}`;
     note.scrollIntoView({ block: "center" });
     return say("This is your own cluster, so it is not replaced. Run this in a terminal: ", make("code", {}, `kubesim ${command}`));
   };
@@ -30,6 +30,7 @@ export async function showPath(place, ask, firstTitle = "") {
   const byTopic = (isShown) => topics.map(({ title, items }) => ({ title, steps: items.filter(isShown) })).filter(({ steps }) => steps.length);
   const views = [
     ...courses, { name: "", title: "By topic", chapters: byTopic(() => true) },
+    { name: "", title: "Experiments", chapters: byTopic((step) => step.kind === "experiment") },
     { name: "", title: "Exercises", chapters: byTopic((step) => step.kind === "exercise") }, glossaryView(glossary),
   ];
   const open = (view) => {
@@ -49,6 +50,15 @@ export async function showPath(place, ask, firstTitle = "") {
   const tabs = views.map((view) => make("button", { type: "button", class: "act-on", onclick: () => open(view) }, view.title, view.name ? ` · ${view.done} of ${view.steps}` : ""));
   place.replaceChildren(make("p", { class: "acts" }, ...tabs, search), note, list);
   open(firstView);
+}
+
+// A dashboard without the pages runs an experiment only with its initial settings, so it says where they can be changed.
+export async function experimentNote(ask) {
+  const { loaded = "", hasPages } = await ask("do/course", {}).catch(() => ({}));
+  const [kind, name] = loaded.split("/");
+  if (kind !== "experiment" || hasPages) return [];
+  const code = (text) => make("code", {}, text);
+  return [make("p", {}, "To see the goals and try other settings, run ", code("kubesim course open"), " or ", code(`kubesim run ${name}`), " in a terminal.")];
 }
 
 // The button to the step after this cluster's: the next of its course, or else of its topic. Empty if there is none.

@@ -2,7 +2,7 @@
 // The task pane. For an exercise: its instructions, hints and goals. For a live lesson: what its author says, and the
 // question at which it waits. Only the text scrolls; the title, the goals and the buttons stay in view.
 
-import { nextButton } from "./course.js";
+import { experimentNote, nextButton } from "./course.js";
 import { make, mark } from "../shared/dom.js";
 import { Practice } from "./practice.js";
 import { proseElements } from "../shared/prose.js";
@@ -23,7 +23,9 @@ export async function showExercise(place, ask) {
   for (const [path, draw] of Object.entries({ "do/exercise": drawExercise, "do/lesson": drawLesson })) {
     const first = await request(path);
     if (!first?.title) continue;
+    const note = draw === drawLesson ? await experimentNote(ask) : [];
     const pane = new TaskPane(place, await nextButton(ask, () => pane.mayLeave()));
+    pane.room.prepend(...note);
     /** @type {Refresh} */
     const refresh = async (action) => {
       if (action) await request(action);

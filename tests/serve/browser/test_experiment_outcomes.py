@@ -1,0 +1,119 @@
+"""The outcomes of an experiment for a site and for a link, and their cache."""
+
+from __future__ import annotations
+
+import gzip
+import json
+import os
+import shutil
+from base64 import urlsafe_b64decode
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from kubesim.cli.main import kubesim
+from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.lessons.scenario.experiment.outcomes import Outcome
+from kubesim.serve.browser.site import files, outcome_cache
+from kubesim.serve.browser.site.experiments import (
+    all_outcomes,
+    cached_outcomes,
+    combinations_of,
+    compute_outcome,
+    warning_about,
+)
+from kubesim.serve.browser.site.outcome_cache import load_outcome, store_outcome, version_of
+from tests.serve.tiny_experiment import SCENARIO
+from tests.serve.tiny_experiment import tiny as tiny
+
+REJECTED = Outcome(rejection="invalid")
+
+
+def test_a_link_has_all_outcomes_and_a_site_gets_the_same_bytes_from_the_cache(
+    tiny: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("kubesim.serve.browser.site.experiments.WORKERS_MAX", 1)
+    shared = CliRunner().invoke(kubesim, ["share", str(tiny)])
+    assert shared.stderr.splitlines() == [f"running tiny: {done} of 3 combinations" for done in range(4)]
+    content = gzip.decompress(urlsafe_b64decode(shared.stdout.strip().partition("&results=")[2] + "=="))
+    data = json.loads(content)
+    assert {key: each["results"][0]["value"] for key, each in data["outcomes"].items()} == {"0": 1, "1": 2, "2": 3}
+    assert "strong" in str(data["experiment"]["conclusion"])
+    monkeypatch.setattr(files, "experiments", lambda: {"tiny": tiny})
+    assert files.experiment_files(pytest.fail) == {"experiment-tiny.json": content}
+
+
+@pytest.mark.full("programs")
+def test_share_names_the_combination_that_cannot_run(tiny: Path) -> None:
+    tiny.write_text(SCENARIO.replace("at: 0s", "at: ${replicas}s").replace("until: 5s", "until: 2500ms"))
+    shared = CliRunner().invoke(kubesim, ["share", str(tiny)])
+    assert (shared.exit_code, shared.stdout) == (2, "")
+    assert "cannot run with --set replicas=3: tiny/scenario.yaml, line 11" in shared.stderr
+
+
+@pytest.mark.full("programs")
+def test_only_missing_outcomes_are_computed_and_each_seed_has_its_own(tiny: Path) -> None:
+    store_outcome(version_of(tiny), "1", REJECTED)
+    assert [each.rejection for each in all_outcomes(tiny).values()] == ["", "invalid", ""]
+    assert [each.rejection for each in all_outcomes(tiny, keys=["1"], seed=2).values()] == [""]
+
+
+@pytest.mark.parametrize(("solved", "words"), [("", "no combination"), ("02", "the initial settings"), ("2", "")])
+def test_an_experiment_with_nothing_to_find_gets_a_warning(tiny: Path, solved: str, words: str) -> None:
+    warning = warning_about(load_scenario(tiny), {key: Outcome() if key in solved else REJECTED for key in "012"})
+    assert warning.startswith(words) if words else not warning
+
+
+def test_the_version_depends_on_the_files_and_the_simulator_but_not_on_their_place(
+    tiny: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(outcome_cache, "PACKAGE", tmp_path / "code")
+    monkeypatch.setattr(outcome_cache, "simulator_hash", outcome_cache.simulator_hash.__wrapped__)
+    assert version_of(shutil.copytree(tiny.parent, tmp_path / "copy") / tiny.name) == version_of(tiny)
+    relevant = ["tiny/scenario.yaml", "tiny/web/pod.yaml", "code/kubelet/probes.py", "code/api/types/batch.v1.txt"]
+    for name in [*relevant, "code/web/page/a.js", "code/sim/__pycache__/a.pyc"]:
+        before = version_of(tiny)
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text("changed")
+        assert (version_of(tiny) != before) == (name in relevant), name
+
+
+def test_an_outcome_is_not_stored_if_a_file_has_changed_since_its_request(tiny: Path) -> None:
+    combination = combinations_of(load_scenario(tiny))["0"]
+    tiny.write_text(SCENARIO.replace("atLeast: 3", "atLeast: 1"))
+    assert compute_outcome(combination).is_solution
+    assert cached_outcomes([combination]) == {}
+
+
+def test_a_file_that_the_version_does_not_cover_is_refused(tiny: Path, tmp_path: Path) -> None:
+    (tmp_path / "team.yaml").write_text("apiVersion: v1\nkind: Namespace\nmetadata: {name: team}\n")
+    tiny.write_text(SCENARIO.replace("  steps:\n", "  steps:\n    - {at: 0s, kubectl: apply -f ../team.yaml}\n"))
+    with pytest.raises(ScenarioError, match="outside its directory"):
+        compute_outcome(combinations_of(load_scenario(tiny))["0"])
+
+
+@pytest.mark.usefixtures("tiny")
+def test_a_damaged_or_unwritable_cache_has_no_outcome(tmp_path: Path) -> None:
+    store_outcome("version", "key", REJECTED)
+    assert load_outcome("version", "key") == REJECTED
+    file = next(tmp_path.rglob("key"))
+    intact = file.read_bytes()
+    for damaged in (b"", b"{}", intact[:-1], intact[:20] + bytes([intact[20] ^ 1]) + intact[21:]):
+        file.write_bytes(damaged)
+        assert load_outcome("version", "key") is None
+    shutil.rmtree(tmp_path / "cache")
+    (tmp_path / "cache").write_text("not a directory")
+    store_outcome("version", "key", REJECTED)
+    assert load_outcome("version", "key") is None
+
+
+@pytest.mark.usefixtures("tiny")
+def test_the_cache_drops_the_least_recently_used_version(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(outcome_cache, "VERSIONS_KEPT", 2)
+    for seconds, version in enumerate("ab"):
+        store_outcome(version, "0", REJECTED)
+        os.utime(next(tmp_path.rglob(version)), (seconds, seconds))
+    load_outcome("a", "0")
+    store_outcome("c", "0", REJECTED)
+    assert [version for version in "abc" if load_outcome(version, "0")] == ["a", "c"]
