@@ -54,6 +54,7 @@ class ProbeWorker(msgspec.Struct, eq=False):
     is_postponed: bool = False  # Whether the probe is waiting for the container's simulated process to catch up.
     deferred: Deferred[Result] | None = None  # Set if the last run had to wait for a program or for another Pod.
     task: asyncio.Task[None] | None = None  # Waits for that run.
+    is_overdue: bool = False  # Whether a period has ended during that run. Go's ticker keeps one such tick.
     is_up: bool = False  # Whether the container listened at the last probe.
     has_passed: bool = False  # Whether any run has succeeded.
     is_explained: bool = False  # Whether a decision about this probe must be replaced when it passes.
@@ -197,7 +198,9 @@ class ProbeManager:
 
     def _do_probe(self, worker: ProbeWorker) -> None:
         self._set_timer(worker, self._sim.clock.now_ns() + worker.period_ns)
-        if not worker.is_postponed and worker.task is None:
+        if worker.task is not None:
+            worker.is_overdue = True
+        elif not worker.is_postponed:
             self._probe(worker)
 
     def _retry(self, worker: ProbeWorker) -> None:
@@ -238,6 +241,9 @@ class ProbeManager:
             failed, seconds = True, float("inf")
         worker.task = None
         self._count_result(worker, failed=failed, timed_out=seconds > timeout_seconds)
+        if worker.is_overdue:
+            worker.is_overdue = False
+            self._retry(worker)
 
     def _count_result(self, worker: ProbeWorker, *, failed: bool, timed_out: bool) -> None:
         with because(f"timer kubelet/{worker.kind}-probe {worker.pod.stored.key}"):
