@@ -44,6 +44,7 @@ class Answer(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=
     port: int | None = None  # None: on every port of the container.
     every: int = 1  # Applies to every nth request, for intermittent errors.
     from_request: int = 1  # Applies from this request on.
+    delay_seconds: float = 0.0  # How long the server takes to send it, also to a probe.
 
 
 class Dependency(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):

@@ -33,7 +33,10 @@ FIELDS: Translations = {
     "fails": ("failures", _unchanged),
     "forks": ("processesPerSecond", _unchanged),
     "healthyFor": ("liveForSeconds", parse_duration),
-    "http": ("http", _each({**AFTER, "until": ("untilSeconds", parse_duration)})),
+    "http": (
+        "http",
+        _each({**AFTER, "until": ("untilSeconds", parse_duration), "delay": ("delaySeconds", parse_duration)}),
+    ),
     "leak": ("leakBytesPerSecond", value),
     "log": (
         "log",

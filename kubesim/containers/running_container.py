@@ -53,6 +53,7 @@ from kubesim.containers.web_servers import (
     Tls,
     answer_of,
     combined,
+    delayed,
     file_server,
     options_of,
     page_in_arguments,
@@ -513,7 +514,8 @@ class RunningContainer:
             found = answer_of(container.behaviour.http, request.path, port, seconds, container.requests + 1)
             if found is not None:
                 body = found.body.replace("{hostname}", hostname)
-                return HttpAnswer(found.code, {"Content-Type": found.content_type}, body.encode())
+                response = HttpAnswer(found.code, {"Content-Type": found.content_type}, body.encode())
+                return delayed(response, found.delay_seconds) if found.delay_seconds > 0 else response
             return page.answer(request, hostname)
 
         return answer

@@ -18,7 +18,7 @@ from urllib.parse import unquote
 from kubesim.containers.behaviour import Answer
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.known_images import KnownImage
-from kubesim.containers.program import HttpHandling
+from kubesim.containers.program import HttpHandling, Sleep
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import date_of
 
@@ -235,6 +235,12 @@ def _is_listed(answer: Answer, request: HttpRequest) -> bool:
 def _placeholder_notice(known: KnownImage) -> str:
     paths = ", ".join(dict.fromkeys(answer.path for answer in known.http))
     return f"kubesim: {known.name}: this request is not simulated, only GET {paths}. The response is a placeholder."
+
+
+def delayed(response: HttpAnswer, seconds: float) -> HttpHandling:
+    """A handler that takes this long to respond."""
+    yield Sleep(seconds)
+    return response
 
 
 def answer_of(

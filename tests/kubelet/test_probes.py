@@ -217,3 +217,18 @@ def test_a_named_port_is_reported_by_its_number() -> None:
     ports = (msgspec.convert({"name": "db", "containerPort": 5432}, ContainerPort),)
     words = failure_message(probe, "readiness", ports, SANDBOX, is_up=False, timed_out=False)
     assert words == "dial tcp 10.0.0.9:5432: connect: connection refused"
+
+
+@pytest.mark.parametrize(
+    ("delay", "timeout", "failures"),
+    [("2s", 3, []), ("2s", 1, [11, 21, 31]), ("1h", 3, [13, 23, 33]), ("1h", 12, [22, 34, 46])],
+)
+async def test_a_delayed_response_fails_a_probe_at_its_timeout(
+    sim: Simulation, new_world: NewWorld, delay: str, timeout: int, failures: list[int]
+) -> None:
+    """If the period has ended by then, the next probe starts at once."""
+    world = new_world(sim)
+    slow = behaviour(f'{{"http": [{{"delay": "{delay}"}}]}}')
+    world.bind(containers=containers(livenessProbe={"timeoutSeconds": timeout}), annotations=slow)
+    await world.run_until(50)
+    assert [event[0] for event in world.events("web") if event[2] == "Unhealthy"][:3] == failures

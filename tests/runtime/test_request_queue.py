@@ -113,3 +113,8 @@ async def test_the_typical_cost_of_an_image_is_usage_without_a_capacity(cluster)
     report = await start_load(cluster, 100, 3)
     assert max(report.latencies) == 0
     assert cpu_milli(cluster) == 1 + 3  # 300 requests of 0.3 ms in a window of 30 s.
+
+
+async def test_the_delay_of_a_response_adds_to_its_latency_and_uses_no_capacity(cluster):
+    await deploy(cluster, http=[{"delay": "500ms"}])
+    assert (await start_load(cluster, 5, 2)).latencies == pytest.approx([0.7] * 10)

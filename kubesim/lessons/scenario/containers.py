@@ -34,6 +34,7 @@ class HttpAnswer(Model):
     until: Seconds | None = Field(None, description="Applies until this time; default: indefinitely.")
     port: int | None = Field(None, description="The port; default: all ports.")
     every: int = Field(1, ge=1, description="Applies only to every Nth request, for intermittent errors.")
+    delay: Seconds = Field(0, description="The response takes this long, also for a probe. `1h` simulates a hang.")
 
 
 class OutputLine(Model):
