@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from kubesim.cluster import SimCluster
-from kubesim.lessons.scenario.schema import Fault
+from kubesim.etcd.balancer import Balancer
+from kubesim.lessons.scenario.schema import ETCD_LEADER, Fault
 from kubesim.sim import because
 
 
@@ -14,7 +15,10 @@ async def inject(cluster: SimCluster, fault: Fault) -> None:
     faults = cluster.faults
     verb = fault.verbs[0]
     value: Any = getattr(fault, verb)
-    if verb in ("crash", "restart", "pause", "resume", "corrupt", "wipe", "fill", "free"):
+    if fault.crash == ETCD_LEADER and isinstance(cluster.etcd, Balancer):
+        if leader := cluster.etcd.cluster.leader:
+            faults.crash(leader)
+    elif verb in ("crash", "restart", "pause", "resume", "corrupt", "wipe", "fill", "free"):
         getattr(faults, verb)(value)
     elif verb in ("skew", "late_events"):
         getattr(faults, verb)(value, fault.seconds)

@@ -37,10 +37,11 @@ from kubesim.lessons.scenario.overrides import FLAGS, SPEC_FIELDS, OverrideError
 from kubesim.lessons.scenario.parameters import CASE, Parameter, as_text, expand_manifest, is_declaration
 from kubesim.lessons.scenario.paths import problem_with
 from kubesim.lessons.scenario.problems import problems_of, words_of
-from kubesim.lessons.scenario.schema import Check, ClusterSpec, Expectation, Metadata, Scenario, Spec, Step
+from kubesim.lessons.scenario.schema import ETCD_LEADER, Check, ClusterSpec, Expectation, Metadata, Scenario, Spec, Step
 from kubesim.lessons.scenario.stops import Stop, problem_with_figure, problem_with_stop
 from kubesim.lessons.scenario.variation import Variation, variation_of, with_time_for_steps, with_true_texts
 from kubesim.scheduler import ConfigurationError
+from kubesim.sim.network import ANY
 
 if TYPE_CHECKING:
     from kubesim.lessons.scenario.experiment.schema import Experiment
@@ -326,6 +327,8 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Call
             yield partial(check_command, loaded, line, "steps", index, "kubectl", *own)
         if step.fault is not None:
             for name in step.fault.names:
+                if name == ANY and len(step.fault.names) == 2:
+                    continue
                 yield partial(_check_target, loaded, index, to_camel(step.fault.verbs[0]), name)
         yield partial(_check_etcd, loaded, index, step)
         if step.when is not None:
@@ -457,6 +460,8 @@ def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
 
 def _check_target(loaded: Loaded, index: int, verb: str, name: str) -> None:
     known = targets(loaded.scenario)
+    if verb == "crash" and loaded.scenario.spec.cluster.etcd_members > 1:
+        known = [*known, ETCD_LEADER]
     if name not in known:
         where = loaded.locate("spec", "steps", index, "fault", verb)
         raise ScenarioError(

@@ -165,10 +165,17 @@ class Check(Model):
     count: int | Count | None = Field(None, description="How many objects match; default: at least one.")
 
 
-class Fault(Model):
-    """One fault. A network link is named by its two ends: hosts (`node-2`, `control-plane`) or components."""
+ETCD_LEADER = "etcd-leader"
 
-    crash: str | None = Field(None, description="Kill a host or component immediately, without a signal.")
+
+class Fault(Model):
+    """One fault. A network link has two ends: hosts (`node-2`, `control-plane`), components, or `"*"` for all."""
+
+    crash: str | None = Field(
+        None,
+        description="Kill a host or component immediately, without a signal. "
+        f"With `etcdMembers`, `{ETCD_LEADER}` is the host of the current leader, if there is one.",
+    )
     stop: str | None = Field(None, description="Shut down a host or component gracefully.")
     restart: str | None = Field(
         None, description="Start it again. In a step, a running one is stopped first: a reboot."

@@ -173,3 +173,11 @@ def test_a_manifest_without_objects_is_found_before_the_run(tmp_path: Path) -> N
 def test_an_etcd_restore_needs_several_members_and_a_saved_snapshot(tmp_path: Path, members: str, words: str) -> None:
     wrong = f"nodes: 2\n    etcdMembers: {members}\n  steps:\n    - at: 0s\n      etcd: restore"
     assert words in refused(tmp_path, "nodes: 2\n  steps:", wrong)
+
+
+@pytest.mark.parametrize(
+    ("members", "fault"), [(1, "crash: etcd-leader"), (3, "restart: etcd-leader"), (3, "crash: '*'")]
+)
+def test_the_leader_and_the_wildcard_are_not_targets_of_every_fault(tmp_path: Path, members: int, fault: str) -> None:
+    wrong = f"nodes: 2\n    etcdMembers: {members}\n  steps:\n    - at: 0s\n      fault: {{{fault}}}"
+    assert "unknown node or component" in refused(tmp_path, "nodes: 2\n  steps:", wrong)

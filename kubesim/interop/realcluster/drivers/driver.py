@@ -117,7 +117,7 @@ def operations(fault: Fault) -> list[Operation] | None:
         if what not in ("", KUBELET, RUNTIME) or name in (CONTROL_PLANE, "apiserver"):
             return None
         return [Operation(what or NODE, verb, name)]
-    if verb in ("partition", "repair") and not fault.one_way:
+    if verb in ("partition", "repair") and not fault.one_way and "*" not in value:
         ends = {end.removeprefix("kubelet/") for end in value}
         others = ends - {CONTROL_PLANE, "apiserver"}
         if len(others) == 1 and len(ends) == 2 and "/" not in min(others):

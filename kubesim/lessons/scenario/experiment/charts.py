@@ -152,6 +152,7 @@ def _bars(requests: Sequence[RequestResult], window: Window) -> Iterator[tuple[f
 def _count_rows(chart: Chart, readings: Readings, window: Window) -> Rows:
     layers = [readings.count(each.count, chart.per).within(window) for each in chart.series or () if each.count]
     names = {name for steps in layers for _, rows in steps for name in rows} if chart.per else {WHOLE}
+    names.update(chart.rows)
     return {name: [[(seconds, rows.get(name, 0)) for seconds, rows in steps] for steps in layers] for name in names}
 
 

@@ -150,6 +150,7 @@ class Chart(Model):
     latency: str | None = Field(default=None, description="The 95th percentile of the latency of this `traffic`.")
     series: list[Series] | None = Field(default=None, min_length=1, max_length=6, description="Counts or states.")
     per: str = Field(default="", description="For counts: a row for each value of this field, as `spec.nodeName`.")
+    rows: list[str] = Field(default=[], description="With `per`: values that have a row even if nothing is counted.")
     max: float | None = Field(default=None, gt=0, description="The top of the axis. Default: that of all known runs.")
 
     @model_validator(mode="after")
@@ -162,6 +163,8 @@ class Chart(Model):
         counts = {each.count is not None for each in self.series or ()}
         if len(counts) > 1:
             raise ValueError("a chart cannot mix count and since")
+        if self.rows and not self.per:
+            raise ValueError("rows requires per")
         if self.per and counts != {True}:
             raise ValueError("per requires series with count")
         return self
