@@ -1,0 +1,80 @@
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata:
+  name: placement
+spec:
+  title: Can you use fewer nodes and still survive a node failure?
+  tags: [scheduler, bin packing, MostAllocated, podAffinity, podAntiAffinity]
+  about: >-
+    Two applications, web and mail, share six nodes, and every node in use costs money. Affinity keeps the Pods of one
+    application on the same node, and anti-affinity keeps them apart. Then node-1 loses power.
+  parameters:
+    scheduler:
+      title: Scheduler
+      field: scoringStrategy, PodTopologySpread
+      values: {spreading: "", bin-packing: most-allocated.yaml}
+      default: spreading
+      kubernetesDefault: spreading
+    rule:
+      title: Placement rule
+      field: podAffinity, podAntiAffinity
+      values:
+        none: {}
+        affinity:
+          podAffinity: &same-application
+            requiredDuringSchedulingIgnoredDuringExecution:
+              - {topologyKey: kubernetes.io/hostname, labelSelector: {}, matchLabelKeys: [app]}
+        anti-affinity:
+          podAntiAffinity: *same-application
+      default: none
+      kubernetesDefault: none
+    replicas:
+      title: Pods of each application
+      field: replicas
+      values: [2, 3, 4]
+      default: 2
+  cluster:
+    nodes: 6
+    schedulerConfig: ${scheduler}
+    images:
+      example.com/web:1: {http: [{body: ok}]}
+  until: 1m40s
+  steps:
+    # The scheduler chooses among equal nodes at random. With the first Pod on node-1, no node has more web Pods.
+    - at: 0s
+      kubectl:
+        - cordon -l kubernetes.io/hostname!=node-1
+        - apply -f web.yaml
+    - at: 2s
+      kubectl:
+        - uncordon -l kubernetes.io/hostname!=node-1
+        - scale deployment/web --replicas=${replicas}
+    - {at: 4s, kubectl: apply -f mail.yaml}
+    - {at: 25s, fault: {crash: node-1}}
+  traffic:
+    - {name: users, from: node-6, to: web, at: 10s, rate: 4}
+  experiment:
+    from: 10s
+    measurements:
+      - {title: Nodes in use, peak: {get: pods, distinct: spec.nodeName}, atMost: 3}
+      - {title: Pods of web that survive, lowest: {get: pods, selector: app=web, ready: true}, atLeast: 2}
+    marks:
+      - {label: node-1 loses power, at: 25s}
+      - {label: failure detected, first: {see: condition_changed node, where: {status: Unknown}}}
+    charts:
+      - title: Pods on each node, as the API shows them
+        per: spec.nodeName
+        rows: [node-1, node-2, node-3, node-4, node-5, node-6]
+        max: 8
+        series:
+          - {label: web, color: green, count: {get: pods, selector: app=web, ready: true}}
+          - {label: mail, color: purple, count: {get: pods, selector: app=mail, ready: true}}
+          - {label: not ready, color: red, count: {get: pods, ready: false}}
+      - {title: Requests per second to web, requests: users, max: 4}
+    hint: >-
+      Bin packing prefers the fullest node. A web Pod can safely share its node with a mail Pod, but not with another
+      web Pod.
+    conclusion: >-
+      Bin packing and affinity save nodes, but one node failure then stops a whole application. Anti-affinity limits
+      the loss to one replica, and bin packing still lets different applications share nodes. Each further replica then
+      costs one node.

@@ -1,0 +1,77 @@
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata:
+  name: liveness-probe
+spec:
+  title: Can you restart a hung container without killing a slow one?
+  tags: [livenessProbe, timeoutSeconds, periodSeconds, failureThreshold, kubelet]
+  about: >-
+    A liveness probe is a request that checks a container. After several failed probes in a row, the kubelet kills the
+    container, which then needs 30 s to start again. A hung container needs that restart, but an overloaded one recovers
+    by itself.
+  parameters:
+    timeout:
+      title: Timeout of a probe
+      field: timeoutSeconds
+      unit: s
+      values: [1, 3, 10]
+      default: 1
+      kubernetesDefault: 1
+    period:
+      title: Time between probes
+      field: periodSeconds
+      unit: s
+      values: [2, 5, 10]
+      default: 10
+      kubernetesDefault: 10
+    threshold:
+      title: Failed probes in a row
+      field: failureThreshold
+      values: [3, 6]
+      default: 3
+      kubernetesDefault: 3
+  cluster:
+    nodes:
+      - {name: node-1, images: ["example.com/web:${case}"]}
+    # These times count from the start of a container, so the run ends before a restarted one reaches them.
+    images:
+      example.com/web:hung:
+        readyAfter: 30s
+        http:
+          - {after: 2m, delay: 1h}
+          - {body: ok, delay: 100ms}
+      example.com/web:overloaded:
+        readyAfter: 30s
+        http:
+          - {after: 2m, until: 2m30s, body: ok, delay: 2s}
+          - {after: 2m30s, until: 2m38s, code: 503}
+          - {body: ok, delay: 100ms}
+  until: 3m55s
+  steps:
+    - {at: 0s, kubectl: apply -f web.yaml}
+  traffic:
+    - {name: users, from: node-1, to: web, at: 1m50s, rate: 2, timeout: 3s}
+  experiment:
+    from: 1m50s
+    cases:
+      hung: The container hangs
+      overloaded: It is slow for 30 s, then returns errors for 8 s
+    measurements:
+      - {title: Time until it is killed, case: hung, from: 2m, timeUntilFirst: kubelet.probe.kill, atMost: 25s}
+      - {title: Needless restarts, case: overloaded, times: kubelet.probe.kill, atMost: 0}
+    marks:
+      - {label: hangs, case: hung, at: 2m}
+      - {label: slow, case: overloaded, at: 2m, until: 2m30s}
+      - {label: errors, case: overloaded, at: 2m30s, until: 2m38s}
+      - {label: failed probe, each: kubelet.probe.liveness-failed}
+      - {label: killed, first: kubelet.probe.kill}
+    charts:
+      - {requests: users, max: 2}
+      - {title: Response time in seconds, latency: users, max: 3}
+    hint: >-
+      Compare the timeout with the response time of the slow container. Then count how many probes fit into its 8 s of
+      errors.
+    conclusion: >-
+      A timeout above the response time protects a slow container, but does not help against errors. For those, the
+      period and the failure threshold together must outlast the problem. Raising any of the three leaves a hung
+      container running for longer.
