@@ -1,0 +1,109 @@
+// @ts-check
+// The cases side by side, each with its measurements and charts, or the reason why the settings have no run.
+
+/** @import { Outcome } from "./experiment_types.js" */
+/** @import { Trials } from "./trials.js" */
+/** @typedef {(action: string, caseName: string) => string | undefined} RunAddress Undefined if it is not offered. */
+
+import { make } from "../shared/dom.js";
+import { axisTop, rowNames } from "./chart_layout.js";
+import { ChartMarks } from "./chart_marks.js";
+import { ChartView } from "./chart_view.js";
+import { measurementCards } from "./measurement_cards.js";
+
+const ACTIONS = [
+  { action: "watch", label: "Watch this run", title: "See this run step by step" },
+  { action: "try", label: "Try it yourself", title: "Open a live cluster with these settings" },
+];
+
+export class CasesView {
+  #message = make("div", { class: "run-message", role: "status" });
+  /** @type {Outcome | undefined | null} The run in the charts; null before they are first drawn. */
+  #drawn = null;
+
+  /** @param {Trials} trials @param {RunAddress} addressOf */
+  constructor(trials, addressOf) {
+    this.trials = trials;
+    this.addressOf = addressOf;
+    this.columns = trials.experiment.cases.map((each) => this.#column(each));
+    this.element = make("div", { class: "cases" }, this.#message, ...this.columns.map(({ element }) => element));
+    new ResizeObserver(() => this.#drawMarks()).observe(this.columns[0].marks.axis);
+  }
+
+  update() {
+    const { outcome, latest, previous } = this.trials;
+    this.#message.replaceChildren(...messageOf(this.trials));
+    this.element.classList.toggle("has-previous", Boolean(previous));
+    for (const { name, cards, figure, footer, links } of this.columns) {
+      cards.replaceChildren(...measurementCards(this.trials, name));
+      for (const part of [figure, footer]) part.inert = !outcome?.results;
+      for (const [index, { action }] of ACTIONS.entries()) {
+        const href = this.addressOf(action, name);
+        Object.assign(links[index], { href: href ?? "", hidden: !href });
+      }
+    }
+    if (latest === this.#drawn) return;
+    this.#drawn = latest;
+    this.#drawCharts();
+    this.#drawMarks();
+  }
+
+  /** @param {{name: string, title: string}} shownCase */
+  #column({ name, title }) {
+    const { experiment } = this.trials;
+    const cards = make("ul", { class: "measurements" });
+    const marks = new ChartMarks(experiment);
+    const charts = experiment.charts.map((chart) => new ChartView(chart, experiment));
+    const plots = charts.flatMap(({ elements }) => elements);
+    const figure = make("div", { class: "case-charts" }, marks.element, ...plots, marks.axis);
+    const links = ACTIONS.map((each) => make("a", { class: "plain-button", title: each.title }, each.label));
+    const compared = new Set(experiment.charts.map(({ layers }) => layers[0].label));
+    const legend = `previous run: ${[...compared].join(", ")}`;
+    const footer = make("div", { class: "case-actions" }, make("p", { title: legend }, legend), ...links);
+    const heading = title ? make("h2", {}, title) : make("div");
+    const element = make("section", { "aria-label": title || "Results" }, heading, cards, figure, footer);
+    return { name, cards, marks, charts, figure, links, footer, element };
+  }
+
+  /** The cases of every known run. They decide the axes, which therefore stay the same. */
+  #knownCases() {
+    return [...this.trials.outcomes.values()].flatMap(({ cases = [] }) => cases);
+  }
+
+  #drawCharts() {
+    const { experiment, latest, previous } = this.trials;
+    let letters = 0;
+    for (const [chartIndex, chart] of experiment.charts.entries()) {
+      const runs = this.#knownCases().map(({ charts }) => charts[chartIndex]);
+      const top = axisTop(chart, runs);
+      for (const [caseIndex, { charts }] of this.columns.entries()) {
+        const [rows, before] = [latest, previous].map((run) => run?.cases?.[caseIndex].charts[chartIndex] ?? {});
+        const names = rowNames(runs, rows);
+        charts[chartIndex].show(rows, before, { top, names });
+        letters = Math.max(letters, ...[...names, `${top}+`, `${top / 2}`].map(({ length }) => length));
+      }
+    }
+    this.element.style.setProperty("--letters", String(letters));
+  }
+
+  #drawMarks() {
+    const runs = this.#knownCases().map(({ marks }) => marks);
+    const cases = this.trials.latest?.cases;
+    const lanes = this.columns.map(({ marks }, index) => marks.show(cases?.[index].marks ?? [], runs));
+    this.element.style.setProperty("--lanes", String(Math.max(...lanes)));
+  }
+}
+
+/** @param {Trials} trials */
+function messageOf(trials) {
+  const { outcome, error, key } = trials;
+  const failure = (/** @type {string} */ title, /** @type {string} */ text) => [
+    make("b", { class: "is-failed" }, title),
+    make("samp", {}, text),
+  ];
+  if (outcome?.rejection) return failure("Kubernetes rejects these settings", outcome.rejection);
+  if (outcome) return [];
+  if (!error) return [make("b", {}, "Running the simulation …"), make("progress", { "aria-label": "Simulation" })];
+  const retry = make("button", { type: "button", class: "plain-button", onclick: () => trials.select(key) }, "Retry");
+  return [...failure("This run could not be computed", error), retry];
+}

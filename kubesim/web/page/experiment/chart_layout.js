@@ -1,0 +1,66 @@
+// @ts-check
+// The axes and rows of a chart, and the places of the marks' labels. Pure.
+
+/** @import { Chart, Mark, Period, Rows } from "./experiment_types.js" */
+
+import { peakOf, percentOf, stack } from "./chart_steps.js";
+import { markText } from "./chart_text.js";
+
+export const LABELLED_ROWS_MAX = 12;
+const ROUND_TOPS = [1, 1.2, 1.6, 2, 3, 4, 5, 6, 8, 10];
+const TICK_SECONDS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600];
+const NATURAL_ORDER = new Intl.Collator("en", { numeric: true });
+
+/** The highest point of a chart, without the error of adding rounded rates. @param {Chart} chart @param {Rows} rows */
+export function highestIn({ layers }, rows) {
+  const peaks = Object.values(rows).flatMap((row) => stack(layers, row).map(peakOf));
+  return Number(Math.max(0, ...peaks).toPrecision(3));
+}
+
+/** The top of the vertical axis. @param {Chart} chart @param {Rows[]} runs */
+export function axisTop(chart, runs) {
+  if (chart.layers[0].shape === "state") return 1;
+  if (chart.max) return chart.max;
+  const highest = Math.max(0, ...runs.map((rows) => highestIn(chart, rows))) || 1;
+  const magnitude = 10 ** Math.floor(Math.log10(highest));
+  return ROUND_TOPS.map((each) => Number((each * magnitude).toPrecision(2))).find((top) => top >= highest) ?? highest;
+}
+
+/** The rows of all runs, so that each keeps its place, unless those are too many. @param {Rows[]} runs @param {Rows} current */
+export function rowNames(runs, current) {
+  const all = [...new Set(runs.flatMap(Object.keys))];
+  return (all.length > LABELLED_ROWS_MAX ? Object.keys(current) : all).sort(NATURAL_ORDER.compare);
+}
+
+/** Round times for the horizontal axis. @param {Period} period @param {number} countMax */
+export function timeTicks({ from, until }, countMax) {
+  const least = (until - from) / Math.max(2, countMax);
+  const step = TICK_SECONDS.find((each) => each >= least) ?? 3600 * Math.ceil(least / 3600);
+  const first = Math.ceil(from / step);
+  return Array.from({ length: Math.floor(until / step) - first + 1 }, (_, index) => (first + index) * step);
+}
+
+/**
+ * Gives each label a lane, counted upwards, above the labels that it would overlap. Positions are percentages.
+ * @param {Mark[]} marks @param {Period} period @param {(text: string) => number} widthOf
+ */
+export function placeMarks(marks, period, widthOf) {
+  const places = marks.map((mark, index) => {
+    const text = markText(mark);
+    const width = Math.min(100, widthOf(text));
+    const begin = percentOf(period, mark.times[0]);
+    const end = percentOf(period, mark.until ?? Math.max(...mark.times));
+    const isFlipped = begin + width > 100;
+    const left = isFlipped ? Math.max(0, begin - width) : begin;
+    const namesakes = marks.slice(0, index).filter(({ label }) => label === mark.label);
+    const key = `${namesakes.length} ${mark.label}`;
+    return { mark, key, text, begin, end, left, right: Math.max(end, left + width), isFlipped, lane: 0 };
+  });
+  // In this order, a label passes over the lines of its neighbours.
+  const ordered = [...places.filter((each) => each.isFlipped), ...places.filter((each) => !each.isFlipped).reverse()];
+  for (const [index, place] of ordered.entries()) {
+    const below = ordered.slice(0, index).filter((other) => other.left < place.right && place.left < other.right);
+    place.lane = Math.max(0, ...below.map(({ lane }) => lane + 1));
+  }
+  return places;
+}

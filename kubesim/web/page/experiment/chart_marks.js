@@ -1,0 +1,58 @@
+// @ts-check
+// What the charts of a case share: the time axis, and the marks with their labels and shaded intervals.
+
+/** @import { Mark, Period } from "./experiment_types.js" */
+
+import { make } from "../shared/dom.js";
+import { clock } from "../shared/words.js";
+import { placeMarks, timeTicks } from "./chart_layout.js";
+import { percentOf } from "./chart_steps.js";
+
+const TICK_LETTERS = 6;
+const LINES_MAX = 8; // More lines would hide the charts, so a more frequent mark has short ticks.
+
+export class ChartMarks {
+  element = make("ul", { class: "chart-marks", "aria-label": "Marked times" });
+  axis = make("div", { class: "time-axis", "aria-hidden": "true" });
+  /** @type {Map<string, HTMLElement>} */
+  #items = new Map();
+  #ruler = /** @type {CanvasRenderingContext2D} */ (document.createElement("canvas").getContext("2d"));
+
+  /** @param {Period} period */
+  constructor(period) {
+    this.period = period;
+  }
+
+  /** Returns the number of lanes that is enough for all runs. @param {Mark[]} marks @param {Mark[][]} runs */
+  show(marks, runs) {
+    const { fontSize, fontFamily } = getComputedStyle(this.axis);
+    const pixels = this.axis.clientWidth || 1;
+    this.#ruler.font = `${fontSize} ${fontFamily}`;
+    const widthOf = (/** @type {string} */ text) =>
+      (100 * (this.#ruler.measureText(text).width + parseFloat(fontSize))) / pixels;
+    const ticks = timeTicks(this.period, 100 / widthOf(clock(this.period.until).padEnd(TICK_LETTERS, "0")));
+    this.axis.replaceChildren(...ticks.map((time) => make("span", { style: this.#at(time) }, clock(time))));
+    const items = new Map(placeMarks(marks, this.period, widthOf).map((place) => [place.key, this.#item(place)]));
+    for (const [key, item] of this.#items) if (!items.has(key)) item.remove();
+    this.#items = items;
+    return Math.max(0, ...runs.flatMap((each) => placeMarks(each, this.period, widthOf)).map(({ lane }) => lane + 1));
+  }
+
+  /** @param {number} time */
+  #at(time) {
+    return `left: ${percentOf(this.period, time)}%`;
+  }
+
+  /** A mark keeps its elements, so that CSS moves them. @param {ReturnType<typeof placeMarks>[number]} place */
+  #item({ mark, key, text, begin, end, left, lane }) {
+    const item = this.#items.get(key) ?? this.element.appendChild(make("li", {}, make("span"), make("div"), make("i")));
+    const [label, repeats] = item.children;
+    label.textContent = text;
+    label.setAttribute("title", `${mark.label}: ${mark.times.map(clock).join(", ")}`);
+    repeats.replaceChildren(...mark.times.slice(1).map((time) => make("i", { style: this.#at(time) })));
+    item.classList.toggle("is-interval", mark.until !== undefined);
+    item.classList.toggle("is-frequent", mark.times.length > LINES_MAX);
+    item.style.cssText = `--begin: ${begin}%; --end: ${end}%; --left: ${left}%; --lane: ${lane}`;
+    return item;
+  }
+}

@@ -1,0 +1,42 @@
+// @ts-check
+// The measurements of the selected run, each with its goal and its value in the previous run.
+
+/** @import { Experiment, Result } from "./experiment_types.js" */
+/** @import { Trials } from "./trials.js" */
+
+import { make, mark } from "../shared/dom.js";
+
+/** The measurements in the order of their cases, with the index of their results. @param {Experiment} experiment */
+export function measurementsOf({ cases, measurements }) {
+  const indexed = measurements.map((each, index) => ({ ...each, index }));
+  return cases.flatMap(({ name }) => indexed.filter((each) => each.case === name));
+}
+
+/** @param {Result} [result] */
+export function verdictMark(result) {
+  if (!result) return mark("open");
+  const [state, label] = result.isMet ? ["met", "Met:"] : ["failed", "Not met:"];
+  return make("span", { role: "img", "aria-label": label }, mark(state));
+}
+
+/** @param {Trials} trials @param {string} [caseName] Default: all cases. */
+export function measurementCards({ experiment, outcome, previous }, caseName) {
+  const shown = measurementsOf(experiment).filter((each) => each.case === (caseName ?? each.case));
+  return shown.map(({ title, goal, index }) => {
+    const result = outcome?.results?.[index];
+    const change = make("span", {}, comparison(result, previous?.results?.[index]));
+    return make(
+      "li",
+      { "data-met": result && String(result.isMet) },
+      make("p", {}, title),
+      make("p", { class: "measured" }, make("b", {}, result?.text ?? "–"), " ", change),
+      make("p", { class: "measured-goal" }, verdictMark(result), `Goal: ${goal}`),
+    );
+  });
+}
+
+/** @param {Result} [result] @param {Result} [before] */
+function comparison(result, before) {
+  if (!result || !before) return "";
+  return result.text === before.text ? "unchanged" : `was ${before.text}`;
+}

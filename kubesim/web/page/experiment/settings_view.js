@@ -1,0 +1,40 @@
+// @ts-check
+// The settings, as groups of radio buttons. On a phone, a summary of the results follows them and stays in view.
+
+/** @import { Setting } from "./experiment_types.js" */
+/** @import { Trials } from "./trials.js" */
+
+import { make } from "../shared/dom.js";
+import { indexesOf } from "./combinations.js";
+import { measurementCards } from "./measurement_cards.js";
+
+export class SettingsView {
+  summary = make("ul", { class: "measurements is-summary" });
+
+  /** @param {Trials} trials */
+  constructor(trials) {
+    this.trials = trials;
+    this.groups = trials.experiment.settings.map((setting, index) =>
+      radioGroup(setting, (choice) => trials.select(indexesOf(trials.key).with(index, choice).join("-"))),
+    );
+    this.element = make("div", { class: "settings" }, ...this.groups);
+  }
+
+  update() {
+    for (const [index, choice] of indexesOf(this.trials.key).entries()) {
+      this.groups[index].querySelectorAll("input")[choice].checked = true;
+    }
+    this.summary.replaceChildren(...measurementCards(this.trials));
+  }
+}
+
+/** @param {Setting} setting @param {(choice: number) => void} choose */
+function radioGroup({ name, title, field, choices, kubernetesDefault }, choose) {
+  const buttons = choices.map(({ value, label }, index) => {
+    const input = make("input", { type: "radio", name, value, autocomplete: "off", onchange: () => choose(index) });
+    if (value !== kubernetesDefault) return make("label", {}, input, label);
+    return make("label", { title: "The default in Kubernetes" }, input, label, " ", make("small", {}, "default"));
+  });
+  const legend = make("legend", {}, make("b", {}, title), " ", make("code", {}, field));
+  return make("fieldset", {}, legend, make("div", {}, ...buttons));
+}

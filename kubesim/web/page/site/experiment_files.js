@@ -1,0 +1,27 @@
+// @ts-check
+// Loads an experiment's styles, its data, and the outcomes that `kubesim course open` computes on demand.
+
+import { Trials } from "../experiment/trials.js";
+import { make } from "../shared/dom.js";
+import { fetched, fileOf } from "./link.js";
+
+export function loadStyles() {
+  return new Promise((onload, reject) => {
+    const onerror = () => reject(new Error("experiment.css cannot be loaded"));
+    document.head.append(make("link", { rel: "stylesheet", href: fileOf("site/experiment.css"), onload, onerror }));
+  });
+}
+
+/** @param {string} name */
+export async function loadTrials(name) {
+  return new Trials(await fetched(`experiment-${name}.json`), (key) => fetchOutcome(name, key));
+}
+
+/** @param {string} name @param {string} key */
+async function fetchOutcome(name, key) {
+  const response = await fetch(fileOf(`outcome-${name}.${key}.json`)).catch(() => {
+    throw new Error("The server does not answer. Check that kubesim course open is still running.");
+  });
+  if (response.ok) return response.json();
+  throw new Error((await response.text()) || `HTTP ${response.status}`);
+}
