@@ -59,6 +59,8 @@ $(VENV)/.dev: $(VENV)/.run requirements/dev.txt
 demo: $(VENV)/.run  ## Run the node-failure lesson
 	@echo "Running the lesson node-failure"
 	@$(BIN)/kubesim run node-failure --no-ask
+	@printf '\nCan the cluster recover faster? Change a setting, and see what it costs:\n  %s\n' \
+		"$(BIN)/kubesim run failure-timers --set toleration=30"
 
 site: $(VENV)/.run  ## Build the browser version and the manual in site/ (needs Node.js)
 	$(BIN)/kubesim site site

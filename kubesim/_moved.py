@@ -130,7 +130,6 @@ MOVED = {
     "testing.simulated": "testing.fault_search.simulated",
     "testing.socket_pair_server": "testing.hosting.socket_pair_server",
     "testing.sweep_plan": "testing.sweep_runs",
-    "testing.sweep_plot": "testing.sweep_results",
     "testing.sweep_settings": "testing.sweep_runs",
     "testing.sweep_workers": "testing.sweep_runs",
     "testing.usual_life": "testing.fault_search.life_cycle",

@@ -146,12 +146,13 @@ def run(
     A NAME.tab.json file, saved with "Download" in the browser version, is replayed, and its exercise is checked.
 
     The exit code is 0 if all expectations pass, 1 if one fails, and 2 if the scenario is invalid. If you change a
-    parameter of a built-in lesson, differences from the lesson are not failures.
+    parameter of a built-in lesson, differences from the lesson are not failures. An experiment ends with its
+    measurements, and a missed goal is no failure either.
 
     \b
     Example:
       kubesim run node-failure
-      kubesim run node-failure --set toleration=30
+      kubesim run failure-timers --set toleration=30
       kubesim run node-failure --seed 7 --trace run.jsonl.gz
       kubesim run node-failure --report node-failure.html
       kubesim run my-scenario/ --set cluster.nodes=5 --speed 10
@@ -175,7 +176,11 @@ def run(
         files.write(outlets.recording)
         if outlets.bus is not None and (lost := outlets.bus.close()):
             click.echo(f"Warning: {lost}", err=True)
-    if result is not None:
+    if result is not None and loaded.experiment is not None:
+        from kubesim.cli.experiment_results import conclude_experiment
+
+        conclude_experiment(scenario, loaded, result, telling.timeline)
+    elif result is not None:
         telling.sum_up(result, has_report=report_file is not None)
     if strict and telling.omits_stops and not error:
         error = "Error: with --strict, every stop must resolve; see the warnings above\n"

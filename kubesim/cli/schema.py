@@ -49,8 +49,7 @@ def schema_text(kind: str) -> str:
     from kubesim.lessons.exercise.course import Course
     from kubesim.lessons.exercise.schema import ExerciseFile
     from kubesim.lessons.scenario.containers import ContainerBehavior
-    from kubesim.lessons.scenario.parameters import Parameter
-    from kubesim.lessons.scenario.schema import Scenario
+    from kubesim.lessons.scenario.experiment.settings import Setting
 
     if kind == "course":
         found = msgspec.json.schema(Course)
@@ -61,12 +60,24 @@ def schema_text(kind: str) -> str:
         one = {"$ref": "#/$defs/ContainerBehavior"}
         found = {"anyOf": [*forms, one, {"type": "object", "additionalProperties": one}], "$defs": parts}
     else:
-        found = _with_short_forms(_as_written(Scenario if kind == "scenario" else ExerciseFile))
+        found = _with_short_forms(_scenario_as_written() if kind == "scenario" else _as_written(ExerciseFile))
     if kind == "scenario":  # The short form allows any value.
         parameters = found["$defs"]["Spec"]["properties"]["parameters"]["anyOf"][0]
-        parameters["additionalProperties"] = {"anyOf": [_as_written(Parameter), {}]}
+        parameters["additionalProperties"] = {"anyOf": [_as_written(Setting), {}]}
     text = json.dumps({"$schema": DRAFT, **found}, indent=1)
     return MANUAL_LINK.sub(r"\1 (`kubesim manual \2\3`)", text) + "\n"
+
+
+def _scenario_as_written() -> Schema:
+    """Includes `spec.experiment`, which the loader validates separately."""
+    from kubesim.lessons.scenario.experiment.schema import Experiment
+    from kubesim.lessons.scenario.schema import Scenario
+
+    whole = _as_written(Scenario)
+    experiment = _as_written(Experiment)
+    whole["$defs"] |= experiment.pop("$defs") | {"Experiment": experiment}
+    whole["$defs"]["Spec"]["properties"]["experiment"] = {"$ref": "#/$defs/Experiment"}
+    return whole
 
 
 def _as_written(model: Any) -> Schema:

@@ -6,7 +6,8 @@ import os
 import re
 import shlex
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -19,9 +20,11 @@ from kubesim.cli.visible import visible
 from kubesim.extras import install_advice
 
 if TYPE_CHECKING:
-    from kubesim.testing.sweep_runs import Outcome, Planned
+    from kubesim.lessons.scenario import Loaded
+    from kubesim.testing.sweep_runs import Chunk, Outcome, Planned
 
 CAUSES_MAX = 10
+SEEDS = 100
 
 
 def parse_vary(_: click.Context, __: click.Parameter, values: Sequence[str]) -> dict[str, tuple[str, ...]]:
@@ -37,8 +40,8 @@ def parse_vary(_: click.Context, __: click.Parameter, values: Sequence[str]) -> 
 
 @click.command(short_help="Run a scenario or a test with many seeds.")
 @click.argument("target", metavar="SCENARIO_OR_TEST")
-@click.option("--seeds", type=click.IntRange(1), default=100, show_default=True, help="The number of seeds.")
-@click.option("--first", type=click.IntRange(0), default=1, show_default=True, help="The first seed.")
+@click.option("--seeds", type=click.IntRange(1), help=f"The number of seeds. Default: {SEEDS}; for an experiment, 1.")
+@click.option("--first", type=click.IntRange(0), help="The first seed. Default: 1, or the experiment's.")
 @click.option(
     "--vary", metavar="NAME=V,V", multiple=True, callback=parse_vary, help="Run each seed with each of these values."
 )
@@ -56,12 +59,12 @@ def parse_vary(_: click.Context, __: click.Parameter, values: Sequence[str]) -> 
 @click.option(
     "--plot", metavar="FILE.svg", type=click.Path(dir_okay=False, path_type=Path), help="Write a plot to this file."
 )
-@click.option("--figure", help="The metric to plot. Default: the first.")
+@click.option("--figure", help="The metric to plot. Default: the first; for an experiment, all.")
 @click.option("--untrusted", is_flag=True, help="Reject a scenario that uses Python or files outside its directory.")
 def sweep(
     target: str,
-    seeds: int,
-    first: int,
+    seeds: int | None,
+    first: int | None,
     vary: dict[str, tuple[str, ...]],
     jobs: int,
     dask: str | None,
@@ -78,30 +81,34 @@ def sweep(
     For a scenario, --vary overrides fields like `kubesim run --set`. The exit code is 1 if any run fails, or if
     all are skipped.
 
+    For an experiment, it tabulates the measurements. Without --vary, it runs every combination of the settings.
+
     \b
     Example:
       kubesim sweep node-failure --seeds 1000
       kubesim sweep node-failure --vary cluster.nodes=3,5,9 --plot times.svg
+      kubesim sweep failure-timers --vary toleration=30,45,60 --seeds 4
       kubesim sweep tests/test_website.py::test_website --seeds 200 --resume
     """
     from kubesim.testing.sweep_results import as_line
-    from kubesim.testing.sweep_runs import plan
+    from kubesim.testing.sweep_runs import RUNS_OF_A_CHUNK, chunks_of
 
     if plot is not None:
         check_report_path(plot)
     path = results or Path(".kubesim", re.sub(r"[^\w.-]+", "-", target) + ".sweep.jsonl")
-    planned = {each.key: each for each in plan(range(first, first + seeds), vary)}
-    check_consent(target, [each for each in planned.values() if each.seed == first], untrusted=untrusted)
+    runs, is_experiment = plan_runs(target, seeds, first, vary, untrusted=untrusted)
+    planned = {each.key: each for each in runs}
     done = {outcome.key: outcome for outcome in earlier_results(path, target, resume=resume, anew=anew)}
     missing = [each for key, each in planned.items() if key not in done]
+    chunks = chunks_of(iter(missing), 1 if is_experiment else RUNS_OF_A_CHUNK)
     with path.open("ab") as file, click.progressbar(length=len(missing), label="runs", file=sys.stderr) as progress:
-        for outcome in run_all(target, missing, jobs, dask):
+        for outcome in run_all(target, chunks, jobs, dask):
             file.write(as_line(outcome))
             file.flush()
             done[outcome.key] = outcome
             progress.update(1)
-    outcomes = [done[key] for key in sorted(planned)]
-    summarise(target, outcomes, path)
+    outcomes = [done[key] for key in planned]
+    summarise(target, outcomes, path, is_experiment=is_experiment)
     if plot is not None:
         draw(plot, outcomes, figure)
     if all(outcome.skipped for outcome in outcomes):
@@ -110,23 +117,57 @@ def sweep(
     return FAILED if any(outcome.failure for outcome in outcomes) else 0
 
 
-def check_consent(target: str, variants: Sequence[Planned], *, untrusted: bool) -> None:
-    """Loads each variant of a scenario here, because a worker process cannot ask the user."""
-    from kubesim.cli.trust import consent_for
-    from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
-    from kubesim.testing.sweep import is_test, overrides_of
+def plan_runs(
+    target: str, seeds: int | None, first: int | None, vary: Mapping[str, Sequence[str]], *, untrusted: bool
+) -> tuple[list[Planned], bool]:
+    """Returns the runs, and whether the target is an experiment."""
+    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.testing.sweep import is_test
+    from kubesim.testing.sweep_runs import plan
 
-    if is_test(target):
-        if untrusted:
-            raise click.UsageError(f"{target} is a test and runs Python on this machine; --untrusted forbids that")
-        return
-    try:
-        path = find_scenario(target)
-        consent = consent_for(path, refuses=untrusted)
-        for variant in variants:
+    if is_test(target) and untrusted:
+        raise click.UsageError(f"{target} is a test and runs Python on this machine; --untrusted forbids that")
+    experiment = None
+    if not is_test(target):
+        try:
+            experiment, vary = load_variants(target, vary, untrusted=untrusted)
+        except ScenarioError as error:
+            raise click.UsageError(str(error)) from None
+    if first is None:
+        first = experiment.scenario.spec.seed if experiment else 1
+    if seeds is None:
+        seeds = 1 if experiment else SEEDS
+    return list(plan(range(first, first + seeds), vary)), experiment is not None
+
+
+def load_variants(
+    target: str, vary: Mapping[str, Sequence[str]], *, untrusted: bool
+) -> tuple[Loaded | None, Mapping[str, Sequence[str]]]:
+    """Loads each variant of a scenario here, because a worker process cannot ask the user for consent.
+
+    Returns the scenario if it is an experiment, and the values to vary.
+    """
+    from kubesim.cli.trust import consent_for
+    from kubesim.lessons.scenario import find_scenario, load_scenario
+    from kubesim.lessons.scenario.experiment.settings import settings_in
+    from kubesim.lessons.scenario.load import RejectedError, is_experiment
+    from kubesim.lessons.scenario.parameters import CASE
+    from kubesim.testing.sweep import overrides_of
+    from kubesim.testing.sweep_runs import plan
+
+    path = find_scenario(target)
+    consent = consent_for(path, refuses=untrusted)
+    loaded = load_scenario(path, consent=consent) if is_experiment(path) else None
+    cases = {}
+    if loaded and loaded.experiment:
+        if CASE in vary:
+            raise click.UsageError(f"--vary {CASE} has no effect: each run of an experiment measures all cases")
+        vary = vary or {name: each.choices for name, each in settings_in(loaded.parameters).items()}
+        cases = {CASE: list(loaded.experiment.cases)} if loaded.case else {}
+    for variant in plan([0], {**vary, **cases}):
+        with suppress(RejectedError):
             load_scenario(path, overrides_of(variant), consent=consent)
-    except ScenarioError as error:
-        raise click.UsageError(str(error)) from None
+    return loaded, vary
 
 
 def earlier_results(path: Path, target: str, *, resume: bool, anew: bool) -> list[Outcome]:
@@ -161,14 +202,13 @@ def changed_file(target: str, results: Path) -> str:
     return next((file for file in source_files(target) if Path(file).stat().st_mtime > written), "")
 
 
-def run_all(target: str, runs: Sequence[Planned], jobs: int, dask: str | None) -> Iterator[Outcome]:
+def run_all(target: str, chunks: Iterator[Chunk], jobs: int, dask: str | None) -> Iterator[Outcome]:
     """Yields the outcome of each run as it finishes. A target that cannot run is a usage error."""
     from kubesim.lessons.scenario import ScenarioError
     from kubesim.testing.sweep import play
-    from kubesim.testing.sweep_runs import chunks_of, in_processes, on_dask
+    from kubesim.testing.sweep_runs import in_processes, on_dask
     from kubesim.testing.sweep_sources import source_files
 
-    chunks = chunks_of(iter(runs))
     work = partial(play, target)
     results = in_processes(work, chunks, jobs) if dask is None else on_dask(work, chunks, dask, source_files(target))
     try:
@@ -182,23 +222,28 @@ def run_all(target: str, runs: Sequence[Planned], jobs: int, dask: str | None) -
         raise click.UsageError(str(error)) from None
 
 
-def summarise(target: str, outcomes: Sequence[Outcome], results: Path) -> None:
+def summarise(target: str, outcomes: Sequence[Outcome], results: Path, *, is_experiment: bool) -> None:
     """Prints the failures by cause, and the metrics."""
+    from kubesim.cli.sweep_table import experiment_table
     from kubesim.testing.sweep import is_test
     from kubesim.testing.sweep_results import causes_of, summaries_of
 
     causes = causes_of(outcomes)
     failed = sum(cause.times for cause in causes)
     skips = [outcome for outcome in outcomes if outcome.skipped]
-    skipped = f", {len(skips)} skipped or xfailed" if skips else ""
+    verb, noun = ("rejected", "rejection") if is_experiment else ("skipped or xfailed", "skip or xfail")
+    skipped = f", {len(skips)} {verb}" if skips else ""
     click.echo(f"{target}: {len(outcomes)} runs, {failed} failed{skipped}; the results are in {results}")
     if skips:
-        click.echo(f"\nfirst skip or xfail: {visible(skips[0].skipped)}\n  {reproduce_command(target, skips[0])}")
+        click.echo(f"\nfirst {noun}: {visible(skips[0].skipped)}\n  {reproduce_command(target, skips[0])}")
     for cause in causes[:CAUSES_MAX]:
         command = reproduce_command(target, cause.simplest)
         click.echo(f"\n{cause.times} x {visible(cause.simplest.failure)}\n  simplest: {command}")
     if len(causes) > CAUSES_MAX:
         click.echo(f"\nand {len(causes) - CAUSES_MAX} more causes")
+    if is_experiment:
+        click.echo(visible("\n".join(["", *experiment_table(outcomes)])))
+        return
     summaries = summaries_of(outcomes)
     if summaries:
         unit = "" if is_test(target) else "  seconds until it passed"
@@ -219,11 +264,13 @@ def reproduce_command(target: str, outcome: Outcome) -> str:
 
 
 def draw(path: Path, outcomes: Sequence[Outcome], figure: str | None) -> None:
-    """Writes the plot of a metric."""
-    from kubesim.testing.sweep_results import plot
+    """Writes the plot of a metric, or of all measurements of an experiment."""
+    from kubesim.testing.sweep_plot import plot
 
-    name = figure or next((name for outcome in outcomes for name in outcome.figures), "")
+    known = list(dict.fromkeys(name for outcome in outcomes for name in outcome.figures)) or [""]
+    default = known if any(outcome.goals for outcome in outcomes) else known[:1]
+    names = [figure] if figure else default
     try:
-        path.write_text(plot(outcomes, name), encoding="utf-8")
+        path.write_text(plot(outcomes, *names), encoding="utf-8")
     except (ValueError, OSError) as error:
         raise click.ClickException(str(error)) from None

@@ -11,9 +11,12 @@ from collections.abc import Sequence
 from contextlib import redirect_stderr, redirect_stdout
 
 from kubesim.cluster import NotReachedError
-from kubesim.lessons.scenario import Verdict, find_scenario, load_scenario, run_scenario
+from kubesim.lessons.scenario import Loaded, Verdict, find_scenario, load_scenario, run_scenario
+from kubesim.lessons.scenario.experiment.measurements import goal_text
+from kubesim.lessons.scenario.experiment.outcomes import experiment_of, run_experiment
+from kubesim.lessons.scenario.load import RejectedError
 from kubesim.sim import SimulationError, run
-from kubesim.testing.sweep_runs import Outcome, Planned
+from kubesim.testing.sweep_runs import Goal, Outcome, Planned
 
 
 def is_test(target: str) -> bool:
@@ -28,8 +31,13 @@ def play(target: str, runs: Sequence[Planned]) -> list[Outcome]:
 
 def play_scenario(target: str, planned: Planned) -> Outcome:
     """Runs a scenario. Its figures are the times at which its expectations were met."""
-    loaded = load_scenario(find_scenario(target), overrides_of(planned))
     try:
+        loaded = load_scenario(find_scenario(target), overrides_of(planned))
+    except RejectedError as error:
+        return Outcome(seed=planned.seed, settings=planned.settings, skipped=error.reason)
+    try:
+        if loaded.experiment is not None:
+            return play_experiment(loaded, planned)
         result = run(lambda: run_scenario(loaded, lambda _: None, seed=planned.seed))
     except (SimulationError, NotReachedError) as error:
         return Outcome(seed=planned.seed, settings=planned.settings, failure=str(error))
@@ -41,6 +49,17 @@ def play_scenario(target: str, planned: Planned) -> Outcome:
     }
     failure = "" if loaded.variation.may_differ else "\n".join(failed)
     return Outcome(seed=planned.seed, settings=planned.settings, failure=failure, figures=met)
+
+
+def play_experiment(loaded: Loaded, planned: Planned) -> Outcome:
+    """Runs all cases of an experiment. Its figures are its measurements. Rejected settings count as skipped."""
+    outcome = run_experiment(loaded, seed=planned.seed)
+    if outcome.rejection:
+        return Outcome(seed=planned.seed, settings=planned.settings, skipped=outcome.rejection)
+    results = list(zip(experiment_of(loaded).measurements, outcome.results, strict=True))
+    figures = {each.title: result.value for each, result in results if result.value is not None}
+    goals = {each.title: Goal(goal_text(each), each.limit, result.text, result.is_met) for each, result in results}
+    return Outcome(seed=planned.seed, settings=planned.settings, figures=figures, goals=goals)
 
 
 def overrides_of(planned: Planned) -> list[str]:

@@ -1,9 +1,8 @@
-"""The results of a sweep: a file with one JSON line per run, and their summary and plot."""
+"""The results of a sweep: a file with one JSON line per run, and their summary."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from html import escape
 from pathlib import Path
 from statistics import median
 from typing import NamedTuple
@@ -78,59 +77,9 @@ def summaries_of(outcomes: Sequence[Outcome]) -> list[Summary]:
     return [Summary(name, min(found), median(found), max(found)) for name, found in values.items()]
 
 
-# The plot of a figure has one dot per run and one column per combination of settings.
-
-COLUMN = 120
-HEIGHT = 300
-LEFT = 70
-TOP = 40
-BOTTOM = 40
-LINES = 5
-
-
-def plot(outcomes: Sequence[Outcome], figure: str) -> str:
-    """Plots a figure as SVG, skipping the runs that lack it. Raises ValueError if no run has it."""
-    columns: dict[str, list[Outcome]] = {}
-    for outcome in sorted(outcomes, key=lambda each: each.seed):
-        if figure in outcome.figures:
-            columns.setdefault(name_of(outcome), []).append(outcome)
-    if not columns:
-        known = sorted({name for outcome in outcomes for name in outcome.figures})
-        raise ValueError(f'no run has a figure "{figure}"; available figures: {", ".join(known) or "none"}')
-    values = [outcome.figures[figure] for column in columns.values() for outcome in column]
-    least = min(values)
-    most = max(values)
-    scale = HEIGHT / ((most - least) or 1)
-
-    def y(value: float) -> float:
-        return round(TOP + HEIGHT - (value - least) * scale, 1)
-
-    width = LEFT + COLUMN * len(columns)
-    height = TOP + HEIGHT + BOTTOM
-    parts = [
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" font-family="sans-serif"',
-        ' font-size="12">',
-        '<rect width="100%" height="100%" fill="white"/>',
-        f'<text x="8" y="20" font-weight="bold">{escape(figure)}</text>',
-    ]
-    for step in range(LINES if most > least else 1):
-        value = least + (most - least) * step / (LINES - 1)
-        parts.append(
-            f'<path d="M{LEFT} {y(value)}H{width}" stroke="#ddd"/><text x="8" y="{y(value) + 4}">{value:.5g}</text>'
-        )
-    for number, (name, column) in enumerate(columns.items()):
-        left = LEFT + COLUMN * number
-        parts.append(f'<text x="{left + 10}" y="{height - 14}">{escape(name)}</text>')
-        for index, outcome in enumerate(column):
-            x = round(left + 10 + (COLUMN - 20) * (index + 0.5) / len(column), 1)
-            colour = "#c33" if outcome.failure else "#369"
-            dot = f'<circle cx="{x}" cy="{y(outcome.figures[figure])}" r="2.5" fill="{colour}" fill-opacity="0.6">'
-            parts.append(f"{dot}<title>seed {outcome.seed}: {outcome.figures[figure]:g}</title></circle>")
-        middle = y(median(outcome.figures[figure] for outcome in column))
-        parts.append(f'<path d="M{left + 6} {middle}H{left + COLUMN - 6}" stroke="#222" stroke-width="2"/>')
-    return "\n".join([*parts, "</svg>\n"])
-
-
-def name_of(outcome: Outcome) -> str:
-    """The label of a column."""
-    return ", ".join(f"{key}={value}" for key, value in sorted(outcome.settings.items())) or "all seeds"
+def by_settings(outcomes: Iterable[Outcome]) -> list[list[Outcome]]:
+    """Groups the runs that differ only in their seed, in order of appearance."""
+    groups: dict[object, list[Outcome]] = {}
+    for outcome in outcomes:
+        groups.setdefault(outcome.key[1], []).append(outcome)
+    return list(groups.values())

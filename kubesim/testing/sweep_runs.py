@@ -33,6 +33,15 @@ class Planned(msgspec.Struct, frozen=True):
         return self.seed, tuple(sorted(self.settings.items()))
 
 
+class Goal(msgspec.Struct, frozen=True, rename="camel"):
+    """The goal of an experiment's measurement in one run."""
+
+    wanted: str
+    limit: float
+    seen: str
+    is_met: bool
+
+
 class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """The result of one run, and one line of the results file. `failure` is empty unless it failed."""
 
@@ -41,6 +50,12 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     failure: str = ""
     figures: Mapping[str, float] = {}
     skipped: str = ""  # The message of a skip or an expected failure. Such a run has neither passed nor failed.
+    goals: Mapping[str, Goal] = {}  # By figure. Missing one is no failure.
+
+    @property
+    def meets_goals(self) -> bool:
+        """Whether it has solved an experiment."""
+        return bool(self.goals) and all(each.is_met for each in self.goals.values())
 
     @property
     def key(self) -> tuple[int, tuple[tuple[str, str], ...]]:
@@ -60,9 +75,9 @@ def plan(seeds: Sequence[int], varied: Mapping[str, Sequence[str]]) -> Iterator[
             yield Planned(seed, dict(zip(varied, values, strict=True)))
 
 
-def chunks_of(runs: Iterator[Planned]) -> Iterator[tuple[Planned, ...]]:
+def chunks_of(runs: Iterator[Planned], size: int = RUNS_OF_A_CHUNK) -> Iterator[tuple[Planned, ...]]:
     """Splits the runs into batches for the workers."""
-    while chunk := tuple(islice(runs, RUNS_OF_A_CHUNK)):
+    while chunk := tuple(islice(runs, size)):
         yield chunk
 
 

@@ -13,7 +13,8 @@ from click.testing import CliRunner
 
 from kubesim.cli.sweep import sweep
 from kubesim.testing.sweep import play
-from kubesim.testing.sweep_results import causes_of, plot, read_results, summaries_of
+from kubesim.testing.sweep_plot import plot
+from kubesim.testing.sweep_results import causes_of, read_results, summaries_of
 from kubesim.testing.sweep_runs import DIED, Outcome, Planned, chunks_of, dask_task, in_processes, plan
 from kubesim.testing.sweep_sources import check_same_files, digests_of, source_files
 

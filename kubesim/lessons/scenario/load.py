@@ -74,6 +74,7 @@ class Loaded(NamedTuple):
     values: Mapping[str, Any] = MappingProxyType({})  # Of these parameters, in this run.
     variation: Variation = Variation()
     overrides: tuple[str, ...] = ()  # The values of `--set`.
+    choices: Mapping[str, str] = MappingProxyType({})  # The parameters' values in this run, as `--set` takes them.
     experiment: Experiment | None = None
 
     @property
@@ -117,14 +118,15 @@ def load_scenario(
     substituted = written._replace(object=substitute_parameters(data, values, as_text))
     document, problems = expand_scenario(substituted, _cases_in(written), values.get(CASE, ""))
     scenario, invalid_flags = _scenario_in(document, problems)
-    if invalid_flags and chosen and len(problems) == 1:
+    if invalid_flags and chosen and _has_experiment(document) and len(problems) == 1:
         raise RejectedError(problems[0], invalid_flags)
     # The texts of an experiment are written for all of its settings.
-    is_library = is_inside(path, library_folder()) and not _is_experiment(document)
+    is_library = is_inside(path, library_folder()) and not _has_experiment(document)
     if is_library and values != defaults and all(each.path != ("until",) for each in changes):
         scenario = with_time_for_steps(scenario)
-    loaded = Loaded(scenario, path, document, consent, declared, values, overrides=tuple(overrides))
-    if _is_experiment(document):
+    choices = {name: as_text(chosen.get(name, each.initial)) for name, each in declared.items()}
+    loaded = Loaded(scenario, path, document, consent, declared, values, overrides=tuple(overrides), choices=choices)
+    if _has_experiment(document):
         loaded = loaded._replace(experiment=_experiment_in(loaded, problems))
     _refuse([*problems, *_problems_in(loaded, runs_code=runs_code)])
     if not changes:
@@ -139,7 +141,7 @@ def _scenario_in(document: Manifest, problems: list[str]) -> tuple[Scenario, str
     for part in (Stop, Step):  # A run serializes these. Built first, their schemas are reused in that of the file.
         part.model_rebuild()
     data = document.object
-    if _is_experiment(document):
+    if _has_experiment(document):
         data = data | {"spec": {name: value for name, value in data["spec"].items() if name != "experiment"}}
     try:
         return Scenario.model_validate(data), ""
@@ -149,13 +151,18 @@ def _scenario_in(document: Manifest, problems: list[str]) -> tuple[Scenario, str
         return _sound_parts(data), next(about_flags, "")
 
 
-def _is_experiment(document: Manifest) -> bool:
+def is_experiment(path: Path) -> bool:
+    """Whether a scenario file has `spec.experiment`. Raises ScenarioError if it is not YAML."""
+    return _has_experiment(read_document(path, "scenario"))
+
+
+def _has_experiment(document: Manifest) -> bool:
     spec = document.object.get("spec")
     return isinstance(spec, dict) and "experiment" in spec
 
 
 def _cases_in(document: Manifest) -> list[str]:
-    experiment = document.object["spec"]["experiment"] if _is_experiment(document) else None
+    experiment = document.object["spec"]["experiment"] if _has_experiment(document) else None
     cases = experiment.get("cases") if isinstance(experiment, dict) else None
     return [str(name) for name in cases] if isinstance(cases, dict) else []
 
@@ -191,8 +198,8 @@ def _parameters_in(document: Manifest) -> dict[str, Any]:
 def _declared_parameters(document: Manifest) -> dict[str, Parameter]:
     declared = {}
     problems = []
-    model = Parameter
-    if _is_experiment(document):
+    model: type[Parameter] = Parameter
+    if _has_experiment(document):
         from kubesim.lessons.scenario.experiment.settings import Setting
 
         model = Setting
@@ -207,7 +214,7 @@ def _declared_parameters(document: Manifest) -> dict[str, Parameter]:
             declared[name] = model.model_validate(entry)
         except ValidationError as error:
             problems += problems_of(error, document, model, below=field)
-    if _is_experiment(document) and CASE in _parameters_in(document):
+    if _has_experiment(document) and CASE in _parameters_in(document):
         field = f"spec.parameters.{CASE}"
         problems.append(f"{document.locate(field)}: {field}: an experiment reserves this name for its cases")
     if cases := _cases_in(document):

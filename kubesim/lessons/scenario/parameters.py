@@ -48,6 +48,11 @@ class Parameter(Model):
         return self
 
     @property
+    def initial(self) -> str:
+        """Its default, as `--set` takes it."""
+        return as_text(self.choose(self.default))
+
+    @property
     def allowed(self) -> str:
         """Describes the allowed values."""
         if self.values:

@@ -12,6 +12,8 @@ from typing import Any, Literal, get_args, get_origin
 from pydantic import BaseModel
 from pydantic_core import PydanticUndefined
 
+from kubesim.lessons.scenario.experiment.schema import Experiment
+from kubesim.lessons.scenario.experiment.settings import Setting
 from kubesim.lessons.scenario.model import DEPRECATED
 from kubesim.lessons.scenario.parameters import Parameter
 from kubesim.lessons.scenario.schema import Scenario
@@ -137,7 +139,9 @@ PLAIN = re.compile(r"[\w.]+")
 
 def reference() -> str:
     """The whole page."""
-    return "\n".join([INTRODUCTION, *(section(model) for model in (*reachable(Scenario), *reachable(Parameter)))])
+    seen: set[type[BaseModel]] = set()
+    models = (model for root in (Scenario, Parameter, Experiment, Setting) for model in reachable(root, seen))
+    return "\n".join([INTRODUCTION, *map(section, models)])
 
 
 def reachable(model: type[BaseModel], seen: set[type[BaseModel]] | None = None) -> Iterator[type[BaseModel]]:
@@ -184,7 +188,7 @@ def type_words(model: type[BaseModel], name: str) -> str:
     text = re.sub(r"Annotated\[(\w+), Field\(.*?\)\]", r"\1", text)
     text = re.sub(r"tuple\[str, str\]", "list of two texts", text)
     text = text.replace("dict[str, dict[str, Any]]", "map to maps")
-    text = re.sub(r"dict\[str, (\w+)\]", r"map to \1", text)
+    text = re.sub(r"dict\[\w+, (\w+)\]", r"map to \1", text)
     text = re.sub(r"list\[(\w+)\]", r"list of \1", text)
     linked = {found.__name__ for found in models_in(annotation)}
     words = [NAMES.get(word) or WORDS.get(word) or linked_word(word, linked) for word in PLAIN.findall(text)]

@@ -446,7 +446,9 @@ class StagedRun:
         self._tell(line)
 
     def _start_recording(self) -> None:
-        viewers = [each for each in (self.viewer, self._meter and self._meter.moments) if each is not None]
+        viewers = [self.viewer] if self.viewer is not None else []
+        if self._meter is not None:
+            viewers.append(self._meter.moments)
 
         def show(row: Object) -> None:
             for viewer in viewers:

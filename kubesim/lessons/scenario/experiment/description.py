@@ -42,7 +42,7 @@ def _describe_setting(name: str, setting: Setting) -> Object:
         "name": name,
         "title": setting.title,
         "field": setting.field,
-        "initial": as_text(setting.choose(setting.default)),
+        "initial": setting.initial,
         "kubernetesDefault": None if default is None else as_text(setting.choose(default)),
         "choices": [{"value": each, "label": setting.label(each)} for each in setting.choices],
     }

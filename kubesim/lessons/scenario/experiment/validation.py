@@ -28,6 +28,8 @@ def problems_in(experiment: Experiment, spec: Spec, parameters: Mapping[str, Par
         yield ("parameters",), f"{number} combinations exceed the limit of {COMBINATIONS_MAX}; remove some values"
     if experiment.from_ >= spec.until:
         yield (*ROOT, "from"), "this is not before the end of the run (until)"
+    if spec.expect or any(each.answered or each.failed or each.answers for each in spec.traffic):
+        yield ROOT, "an experiment has goals instead of expectations; remove those of expect and traffic"
     yield from _problems_in_measurements(experiment, spec)
     for index, mark in enumerate(experiment.marks):
         yield from _unknown((*ROOT, "marks", index, "case"), "case", mark.case or None, experiment.cases)

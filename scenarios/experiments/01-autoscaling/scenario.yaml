@@ -1,0 +1,76 @@
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata:
+  name: autoscaling
+spec:
+  title: Can the autoscaler keep up?
+  tags: [HorizontalPodAutoscaler, HPA, averageUtilization, stabilizationWindowSeconds, capacity]
+  about: >-
+    A HorizontalPodAutoscaler adds and removes Pods to keep their CPU use at a target. A Pod answers 4 requests a
+    second. Two waves of users arrive, the second one suddenly.
+  parameters:
+    target:
+      title: CPU target
+      field: averageUtilization
+      unit: "%"
+      values: [30, 50, 80]
+      default: 80
+      kubernetesDefault: 80
+    window:
+      title: Wait before scaling down
+      field: stabilizationWindowSeconds
+      unit: s
+      values: [0, 180, 300]
+      default: 300
+      kubernetesDefault: 300
+    startup:
+      title: Start-up time of a Pod
+      field: a property of the application
+      values: [5s, 45s]
+      default: 45s
+  cluster:
+    addons: [metrics-server]
+    images:
+      example.com/web:1: {readyAfter: "${startup}", requestCpu: 50ms, http: [{body: ok}]}
+  until: 16m
+  steps:
+    - {at: 0s, kubectl: apply -f web.yaml}
+  traffic:
+    - name: users
+      from: node-1
+      to: web
+      at: 1m
+      timeout: 2s
+      rate:
+        - {after: 1m, rate: 2}
+        - {after: 3m, rate: 16}
+        - {after: 4m20s, rate: 16}
+        - {after: 4m40s, rate: 2}
+        - {after: 7m, rate: 2}
+        - {after: 7m10s, rate: 16}
+        - {after: 8m40s, rate: 16}
+        - {after: 9m, rate: 2}
+  experiment:
+    from: 1m
+    measurements:
+      - {title: Failed requests, failedRequests: users, atMost: 50}
+      - {title: Cost in Pod-minutes, integral: {get: pods}, atMost: 100}
+    marks:
+      - {label: load rises, at: 2m}
+      - {label: first scale-up, first: created pod}
+      - {label: first scale-down, first: deleted pod}
+      - {label: second wave, at: 8m}
+    charts:
+      - {requests: users, capacity: {count: {get: pods, ready: true}, each: 4}, max: 48}
+      - {latency: users, max: 1.5}
+      - title: Pods
+        max: 12
+        series:
+          - {label: ready, count: {get: pods, ready: true}}
+          - {label: starting, color: lightGreen, count: {get: pods, ready: false}}
+    hint: >-
+      Requests fail where they come close to the line of the capacity. Lift that line early enough in the first wave,
+      and keep it up until the second, but no longer than you must.
+    conclusion: >-
+      The autoscaler reacts only after the load has risen, and a slow start adds to that delay. A lower target keeps
+      spare capacity for it, and the wait keeps the Pods for the second wave. You pay for both with idle Pods.

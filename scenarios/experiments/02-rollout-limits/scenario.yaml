@@ -1,0 +1,70 @@
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata:
+  name: rollout-limits
+spec:
+  title: Can you roll out quickly without losing requests?
+  tags: [Deployment, rolling update, maxSurge, maxUnavailable, readiness probe, capacity]
+  about: >-
+    Four busy Pods get a new image, which needs 10 s to start. Three Pods cannot answer all requests.
+  parameters:
+    surge:
+      title: Extra Pods
+      field: maxSurge
+      values: [0, 1, 2, 4]
+      default: 1
+      kubernetesDefault: 1  # 25 % of four replicas.
+    unavailable:
+      title: Unavailable Pods
+      field: maxUnavailable
+      values: [0, 1, 2]
+      default: 1
+      kubernetesDefault: 1
+    probe:
+      title: Readiness probe
+      field: readinessProbe
+      values:
+        none: null
+        http: {httpGet: {port: 80}, periodSeconds: 2}
+      default: none
+      kubernetesDefault: none
+  cluster:
+    images:
+      example.com/web:1: &web {readyAfter: 10s, requestCpu: 20ms, http: [{body: ok}]}
+      example.com/web:2: *web
+  until: 1m30s
+  steps:
+    - {at: 0s, kubectl: apply -f web.yaml}
+    - {at: 30s, kubectl: "set image deployment/web web=example.com/web:2"}
+  traffic:
+    - {name: users, from: node-1, to: web, at: 20s, rate: 32, timeout: 2s}
+  experiment:
+    from: 20s
+    measurements:
+      - {title: Failed requests, failedRequests: users, atMost: 10}
+      - title: Duration of the rollout
+        from: 30s
+        timeUntilFirst: deployment.complete
+        atMost: 30s
+      - {title: Most Pods at once, peak: {get: pods}, atMost: 6}
+    marks:
+      - {label: kubectl set image, at: 30s}
+      - {label: rollout complete, first: deployment.complete}
+    charts:
+      - {requests: users, max: 40}
+      - title: Pods, as the API shows them
+        max: 8
+        series:
+          - label: new and ready
+            color: purple
+            count: {get: pods, ready: true, where: {"spec.containers[web].image": "example.com/web:2"}}
+          - label: old and ready
+            color: green
+            count: {get: pods, ready: true, where: {"spec.containers[web].image": "example.com/web:1"}}
+          - {label: starting, color: lightPurple, count: {get: pods, ready: false}}
+    hint: >-
+      Compare when the new Pods count as ready with when requests succeed again. Once the two agree, keep four Pods
+      ready at all times.
+    conclusion: >-
+      Without a readiness probe, a Pod counts as ready before it can answer, so neither limit protects you. With one,
+      maxSurge trades extra Pods for speed, and maxUnavailable trades capacity for speed.
