@@ -38,6 +38,7 @@
   title: Probes
   levels:
     lesson/eager-liveness-probe: 1
+    experiment/liveness-probe: 2
     exercise/impatient-probe: 1
     exercise/running-and-never-ready: 1
 - name: releases
@@ -50,6 +51,7 @@
     lesson/recreate-or-roll: 2
     lesson/canary: 2
     lesson/blue-green: 2
+    experiment/rollout-limits: 2
     exercise/rollout-that-hangs: 1
     exercise/from-blue-to-green: 1
     exercise/change-that-changes-nothing: 2
@@ -108,6 +110,8 @@
     lesson/autoscaler-load-wave: 2
     lesson/growing-cluster: 2
     lesson/bin-packing-or-spreading: 3
+    experiment/autoscaling: 2
+    experiment/placement: 2
     exercise/pending-for-lack-of-memory: 1
     exercise/killed-at-work: 1
     exercise/over-the-quota: 1
@@ -202,6 +206,7 @@
     lesson/etcd-partition: 3
     lesson/etcd-restore: 3
     lesson/etcd-full: 3
+    experiment/election-timeout: 2
     exercise/snapshot-before-the-storm: 2
     exercise/scheduler-that-does-not-start: 3
     exercise/back-to-last-night: 3

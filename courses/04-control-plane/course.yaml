@@ -1,7 +1,7 @@
 title: Inside the control plane
 about: >-
   See how the controllers, the API server, the scheduler, the nodes and etcd work, one component at a time. In each
-  chapter you step through a lesson, then change a live cluster.
+  chapter you step through a lesson, then change a live cluster or the settings of an experiment.
 assumes:
   - You know that a **container** runs an application, and that Kubernetes runs containers in **Pods**.
   - You can type a command in a terminal. Each practice shows the commands that it needs.
@@ -14,6 +14,7 @@ outcomes:
   - A node without **heartbeats** is tainted, and its Pods are evicted when their toleration expires.
   - "**kube-proxy** turns a Service's endpoints into forwarding rules on every node."
   - "**etcd** commits a write only when a quorum of its members has stored it."
+  - A **HorizontalPodAutoscaler** changes the desired number of replicas, but only after the load has changed.
 chapters:
   - title: Desired and actual state
     subtitle: The control loop
@@ -35,19 +36,21 @@ chapters:
       - practice/watch-events
   - title: Rolling update
     subtitle: maxSurge and maxUnavailable
-    minutes: 15
+    minutes: 25
     steps:
       - lesson/rolling-update
       - practice/one-reconcile
+      - experiment/rollout-limits
   - title: Filter and score
     subtitle: How the scheduler picks a node
-    minutes: 20
+    minutes: 30
     steps:
       - lesson/choosing-a-node
       - practice/filter-and-score
+      - experiment/placement
   - title: Heartbeats and node failure
     subtitle: Leases, taints and eviction
-    minutes: 15
+    minutes: 25
     steps:
       - lesson/node-failure
       - practice/heartbeats
@@ -60,7 +63,14 @@ chapters:
       - practice/service-rules
   - title: etcd, Raft and quorum
     subtitle: Elections and the replicated log
-    minutes: 15
+    minutes: 25
     steps:
       - lesson/etcd-leader-dies
       - practice/quorum
+      - experiment/election-timeout
+  - title: Scaling
+    subtitle: Replicas and autoscaling
+    minutes: 20
+    steps:
+      - lesson/scale-up-and-down
+      - experiment/autoscaling

@@ -3,14 +3,28 @@
 from __future__ import annotations
 
 import json
+import socket
+from importlib import import_module
 from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.exercise.course import LEVELS, CourseProgress, courses, files, overview, read_course, topics
+from kubesim.cli.grade import exercises_named, path_of
+from kubesim.lessons.exercise.course import (
+    LEVELS,
+    CourseProgress,
+    courses,
+    file_of,
+    files,
+    overview,
+    read_course,
+    title_in,
+    topics,
+)
 from kubesim.serve.courses.course import load_progress
 from kubesim.serve.courses.hints import with_profile_flag
 from tests.cli.conftest import Call
+from tests.serve.tiny_experiment import tiny as tiny
 from tools import first_class
 
 
@@ -29,7 +43,7 @@ def test_courses_and_topics_name_only_existing_steps() -> None:
         assert len(steps) == len(set(steps) & set(placed))
     minutes = {course["name"]: course["minutes"] for course in overview(CourseProgress())["courses"]}
     assert (list(minutes), minutes["first-class"]) == (["first-class", "ckad", "cka", "control-plane"], 180)
-    assert minutes["control-plane"] == 120
+    assert minutes["control-plane"] == 180
 
 
 def test_the_page_of_the_first_class_is_up_to_date() -> None:
@@ -55,6 +69,54 @@ def test_progress_stored_by_5b634c66_names_the_same_steps_and_skips_none(call: C
     assert load_progress(home).after("practice/service").next_step() == "lesson/crash-loop"
 
 
+def test_progress_and_chapter_numbers_of_0_3_0_keep_their_meaning(call: Call, home: Path) -> None:
+    """In that release, each of these chapters had a lesson and a practice, and there were no experiments."""
+    chapters = {
+        "lesson/desired-and-actual-state": "practice/change-the-spec",
+        "lesson/life-of-a-request": "practice/request-stages",
+        "lesson/informer-cache": "practice/watch-events",
+        "lesson/rolling-update": "practice/one-reconcile",
+        "lesson/choosing-a-node": "practice/filter-and-score",
+        "lesson/node-failure": "practice/heartbeats",
+        "lesson/path-of-a-packet": "practice/service-rules",
+        "lesson/etcd-leader-dies": "practice/quorum",
+    }
+    (home / "course.txt").write_text("practice/quorum\ncontrol-plane\n")
+    (home / "done.txt").write_text("".join(f"{lesson}\n{practice}\n" for lesson, practice in chapters.items()))
+    learned = load_progress(home)
+    assert [learned.going("control-plane", str(number)).at for number in range(1, 9)] == list(chapters)
+    assert json.loads(call("course", "control-plane", "-o", "json").out)["done"] == 16
+    assert learned.next_step() == "experiment/election-timeout"
+    assert learned.going("control-plane").at == "experiment/rollout-limits"
+    assert list(map(path_of, exercises_named(["control-plane"]))) == list(map(file_of, chapters.values()))
+
+
+def test_an_experiment_is_done_only_when_a_run_meets_its_goals(
+    call: Call, tiny: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    module = import_module("kubesim.lessons.scenario.library")
+    files_in = module.files_in
+    monkeypatch.setattr(
+        module,
+        "files_in",
+        lambda *place: files_in(*place) | ({"autoscaling": tiny} if place[0].name == "experiments" else {}),
+    )
+    started = call("course", "start", "control-plane", "autoscaling")
+    assert (started.code, "9. Scaling (step 2 of 2)" in started.out) == (0, True)
+    refused = call("course", "next")
+    assert (refused.code, "`kubesim run autoscaling --set NAME=VALUE`" in refused.out) == (1, True)
+    assert "Steps left: 22;" in call("course", "next", "--skip").out
+    call("run", "autoscaling", "--set", "replicas=3")
+    assert "Steps left: 21;" in call("course", "next").out
+
+
+def test_an_experiment_has_no_cluster_for_a_classroom(call: Call) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as broker:
+        address = f"mqtt://127.0.0.1:{broker.getsockname()[1]}"
+        refused = call("course", "start", "control-plane", "placement", "--mqtt", address)
+    assert "experiment/placement has no cluster that could join a classroom" in refused.err
+
+
 def test_the_first_class_teaches_a_tool_before_it_is_needed() -> None:
     steps = read_course("first-class").steps
     first_exercise = next(step for step in steps if step.startswith("exercise/"))
@@ -65,8 +127,9 @@ def test_the_first_class_teaches_a_tool_before_it_is_needed() -> None:
 def test_completed_steps_have_a_check_mark(call: Call) -> None:
     call("run", "eager-liveness-probe", "--quiet")
     assert call("scenarios", "list", "--topic", "probes").out == (
-        "Probes (probes)\n ✔ eager-liveness-probe  easy    A liveness probe kills a slow-starting container\n\n"
-        "1 of 1 done. `kubesim course` lists the guided courses.\n"
+        "Probes (probes)\n ✔ eager-liveness-probe  easy    A liveness probe kills a slow-starting container\n"
+        f"   liveness-probe        medium  Experiment: {title_in(file_of('experiment/liveness-probe'))}\n\n"
+        "1 of 2 done. `kubesim course` lists the guided courses.\n"
     )
     assert [each["done"] for each in json.loads(call("course", "-o", "json").out)] == [0, 1, 0, 0]
     assert " ✔ lesson/eager-liveness-probe " in call("course", "ckad").out

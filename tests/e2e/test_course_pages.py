@@ -39,14 +39,14 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     browser.open(address)
     student.click("Start the course")
     student.click("Start chapter 1")
-    student.sees("Chapter 1 of 8")
+    student.sees("Chapter 1 of 9")
     student.sees("Desired state 1 of", FRAME)
     student.click("Next step")
     student.until(READY)
     student.until(f"{FRAME}.querySelector('.next') && ({FRAME}.defaultView.confirm = () => true, true)")
     browser.run(f"{FRAME}.querySelector('.next').click()")
-    student.sees("Chapter 2 of 8")
-    assert "2/16" in unstarted.kubesim("course")
+    student.sees("Chapter 2 of 9")
+    assert "2/22" in unstarted.kubesim("course")
 
     browser.open(f"{root}?lesson=node-failure&course=control-plane&stop=7")
     student.click("Try it yourself")
@@ -79,6 +79,9 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     student.click("Replace it")
     student.until(f"{FRAME}.querySelector('.next') && ({FRAME}.defaultView.confirm = () => true, true)")
     browser.run(f"{FRAME}.querySelector('.next').click()")
+    student.until("location.search.startsWith('?experiment=election-timeout&course=control-plane')")
+    browser.open(f"{root}?experiment=autoscaling&course=control-plane")
+    student.click("Continue")
     student.sees("What you have learned")
 
 

@@ -110,6 +110,7 @@ const PICTURES = {
   "lesson/node-failure": [smallPod(20, "A"), smallPod(64, "B", "stopped"), smallPod(112, "C"), timer("timer", 170, 22, 32, 50, { radius: 22 })],
   "lesson/path-of-a-packet": [smallPod(20, "X", "ready", 0), rightArrow(44, 166, { stroke: "text" }), token("packet", 100, 22, "packet", "packet"), smallPod(190, "A")],
   "lesson/etcd-leader-dies": [1, 1, 1, 2, 2].map(logEntry),
+  "lesson/scale-up-and-down": [smallPod(20, "A"), rightArrow(46, 78), smallPod(104, "A"), smallPod(146, "B", "starting"), smallPod(188, "C", "starting")],
 };
 
 /** @param {string} step */
