@@ -188,8 +188,8 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
         restore_step(profile, learned)
         return 0
     elif not skip and learned.at.startswith("experiment/") and learned.at not in learned.done:
-        click.echo(f"Not yet: no run of {learned.at} has met all goals.")
-        explain_experiment(profile, learned.at)
+        click.echo(f"Not yet: no run has met all goals. `kubesim run {learned.at}` lists the settings.")
+        explain_experiment(profile)
         return 1
     elif not skip and learned.at not in learned.done:  # It was interrupted, or its cluster was deleted.
         learned = move_to_step(learned, "", learned.at)
@@ -273,7 +273,7 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
     if kind == "experiment":
         save_position(profile.home, learned)
         click.get_current_context().invoke(run, scenario=learned.at)
-        explain_experiment(profile, learned.at)
+        explain_experiment(profile)
         return
     exercise.open_exercise(profile, exercise.exercise_named(str(file_of(learned.at))), replace=replace, **classroom)
     save_position(profile.home, learned)
@@ -283,14 +283,15 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
     exercise.print_for_profile(profile, "`kubesim dashboard` shows these instructions next to the cluster.")
 
 
-def explain_experiment(profile: Profile, step: str) -> None:
-    """Says how to complete an experiment, and how to continue."""
-    name = step.partition("/")[2]
-    click.echo(f"\nChange the settings with `kubesim run {name} --set NAME=VALUE` until all goals are met.")
+def explain_experiment(profile: Profile) -> None:
+    """Says how to continue from an experiment."""
+    click.echo()
     if profile.home != home_of_environment():
         click.echo(f"Set KUBESIM_HOME to {profile.home}, so that `kubesim run` stores your progress there.")
     exercise.print_for_profile(profile, "`kubesim course open` shows the experiment in a browser, with charts.")
-    exercise.print_for_profile(profile, "Then `kubesim course next` continues; `kubesim course next --skip` skips it.")
+    exercise.print_for_profile(
+        profile, "When all goals are met, `kubesim course next` continues; `--skip` does so now."
+    )
 
 
 def serve_lesson(profile: Profile, learned: CourseProgress, *, replace: bool) -> None:

@@ -21,6 +21,7 @@ from kubesim.lessons.exercise.course import (
     title_in,
     topics,
 )
+from kubesim.lessons.scenario.library import experiments
 from kubesim.serve.courses.course import load_progress
 from kubesim.serve.courses.hints import with_profile_flag
 from tests.cli.conftest import Call
@@ -94,6 +95,7 @@ def test_progress_and_chapter_numbers_of_0_3_0_keep_their_meaning(call: Call, ho
 def test_an_experiment_is_done_only_when_a_run_meets_its_goals(
     call: Call, tiny: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    tiny.write_text(tiny.read_text().replace("name: tiny", "name: autoscaling"))
     module = import_module("kubesim.lessons.scenario.library")
     files_in = module.files_in
     monkeypatch.setattr(
@@ -104,7 +106,7 @@ def test_an_experiment_is_done_only_when_a_run_meets_its_goals(
     started = call("course", "start", "control-plane", "autoscaling")
     assert (started.code, "9. Scaling (step 2 of 2)" in started.out) == (0, True)
     refused = call("course", "next")
-    assert (refused.code, "`kubesim run autoscaling --set NAME=VALUE`" in refused.out) == (1, True)
+    assert (refused.code, "`kubesim run experiment/autoscaling`" in refused.out) == (1, True)
     assert "Steps left: 22;" in call("course", "next", "--skip").out
     call("run", "autoscaling", "--set", "replicas=3")
     assert "Steps left: 21;" in call("course", "next").out
@@ -175,4 +177,5 @@ def test_a_search_finds_steps_by_tag_in_any_letter_case(call: Call) -> None:
     assert "node-failure" not in listed
     assert "rolling-update" in call("scenarios", "list", "--search", "rolling updates").out
     assert "running-and-never-ready" in call("exercise", "list", "--search", "readinessProbe").out
+    assert f"0 of {len(experiments())} done" in call("scenarios", "list", "--search", "experiments").out
     assert 'No lesson matches "zzz"' in call("scenarios", "list", "--search", "zzz").out

@@ -165,13 +165,14 @@ def title_in(path: Path) -> str:
 
 
 def matches_search(item: Mapping[str, Any], search: str) -> bool:
-    """Whether every word of `search` occurs in the item's name, title or tags, in any letter case.
+    """Whether every word of `search` is the item's kind or occurs in its name, title or tags, in any letter case.
 
     A plural finds the singular, and `readinessProbe` finds the tag "readiness probe".
     """
     tags = [tag.replace(" ", "") for tag in item["tags"]]
     text = " ".join([item["name"], item["title"], *tags]).casefold()
-    return all(PLURAL.sub("", word) in text for word in search.casefold().split())
+    words = [PLURAL.sub("", word) for word in search.casefold().split()]
+    return all(word in text or word == item["kind"] for word in words)
 
 
 def overview(learned: CourseProgress) -> dict[str, Any]:

@@ -17,6 +17,9 @@ export async function loadTrials(name) {
   return new Trials(await fetched(`experiment-${name}.json`), (key) => fetchOutcome(name, key));
 }
 
+/** `kubesim course open` prepares the neighbours of the last requested outcome. @param {string} name @param {string} key */
+export const prepareNeighbours = (name, key) => fetchOutcome(name, key).catch(() => {});
+
 /** @param {string} name @param {string} key */
 async function fetchOutcome(name, key) {
   const response = await fetch(fileOf(`outcome-${name}.${key}.json`)).catch(() => {

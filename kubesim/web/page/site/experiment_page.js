@@ -12,7 +12,7 @@ import { isSolution } from "../experiment/trials.js";
 import { TriedView } from "../experiment/tried_view.js";
 import { $, make, theme } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
-import { loadStyles, loadTrials } from "./experiment_files.js";
+import { loadStyles, loadTrials, prepareNeighbours } from "./experiment_files.js";
 import { KEY, LOCAL, link, SITE } from "./link.js";
 import { tell } from "./panels.js";
 import { markDone, savePosition } from "./progress.js";
@@ -29,6 +29,7 @@ export async function showExperimentPage() {
   trials.onChange = () => {
     for (const view of views) view.update();
     record(trials);
+    if (LOCAL && !link.shared && trials.outcome && !trials.search) prepareNeighbours(link.name, trials.key);
   };
   tell(problems.join("\n"));
   trials.select(key);

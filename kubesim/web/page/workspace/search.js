@@ -4,7 +4,7 @@
 import { make } from "../shared/dom.js";
 
 /** @typedef {Record<string, Record<string, string>>} Glossary The definitions by section and term. */
-/** @typedef {{name: string, title: string, tags: string[]}} Step */
+/** @typedef {{kind: string, name: string, title: string, tags: string[]}} Step */
 
 const PLURAL = /(?<=\w{3})(ies|s)$/;
 
@@ -20,7 +20,7 @@ export function glossaryView(glossary) {
 }
 
 /**
- * As `--search` on the command line: every word must occur in a step's name, title or tags.
+ * As `--search` on the command line: every word must be a step's kind, or occur in its name, title or tags.
  * @param {string} search
  * @param {{title: string, items: Step[]}[]} topics
  * @param {Glossary} glossary
@@ -28,13 +28,14 @@ export function glossaryView(glossary) {
 export function searchView(search, topics, glossary) {
   const typed = search.toLowerCase().trim().split(/\s+/);
   const words = typed.map((word) => word.replace(PLURAL, ""));
-  const hasAllWords = (/** @type {string} */ text) => words.every((word) => text.toLowerCase().includes(word));
+  const hasAllWords = (/** @type {string} */ text, kind = "") =>
+    words.every((word) => word === kind || text.toLowerCase().includes(word));
   const hasAnyWord = (/** @type {string} */ text) => words.some((word) => text.toLowerCase().includes(word));
 
   const matchingTopics = topics.map(({ title, items }) => ({
     title,
     steps: items
-      .filter((step) => hasAllWords([step.name, step.title, ...step.tags.map(withoutSpaces)].join(" ")))
+      .filter((step) => hasAllWords([step.name, step.title, ...step.tags.map(withoutSpaces)].join(" "), step.kind))
       .map((step) => ({ ...step, matchedTags: step.tags.filter((tag) => hasAnyWord(withoutSpaces(tag))) })),
   }));
   const terms = Object.values(glossary)
