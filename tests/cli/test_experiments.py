@@ -1,0 +1,75 @@
+"""`kubesim run` and `kubesim sweep` for experiments."""
+
+import re
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario.experiment.outcomes import run_experiment
+from kubesim.lessons.scenario.experiment.settings import combinations
+from kubesim.lessons.scenario.library import experiments
+from kubesim.serve.profiles.home import home_of_environment, steps_done
+from kubesim.testing.sweep_results import read_results
+from tests.lessons.experiment.small import PEAK, STEPS, write_experiment
+
+MANUAL = Path(__file__).parents[2] / "docs/experiments.md"
+
+
+@pytest.fixture(autouse=True)
+def in_temporary_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
+
+
+def test_a_run_ends_with_all_cases_and_only_a_solution_shows_the_conclusion(call, tmp_path):
+    write_experiment(tmp_path, cases={"a": "First", "b": "Second"}, measurements=[PEAK | {"case": "b"}])
+    missed = call("run", "scenario.yaml")
+    solved = call("run", "scenario.yaml", "--set", "replicas=2", "--quiet")
+    assert (missed.code, solved.code) == (0, 0)
+    assert "Second (--set case=b narrates this case)\n  ✘ Most Pods  3  goal: at most 2" in missed.out
+    assert missed.out.endswith("kubesim run scenario.yaml --set replicas=0\n")
+    assert "Fewer Pods" not in missed.out
+    assert solved.out.endswith("All goals are met.\nFewer Pods cost less.\n")
+
+
+def test_a_sweep_tabulates_and_plots_every_combination_and_goes_on_after_a_rejection(call, tmp_path):
+    limits = '{"spec":{"strategy":{"rollingUpdate":{"maxSurge":0,"maxUnavailable":${replicas}}}}}'
+    write_experiment(tmp_path, {"steps": [*STEPS, {"kubectl": f"patch deployment web -p '{limits}'"}]})
+    done = call("sweep", "scenario.yaml", "--jobs", "1", "--plot", "plot.svg")
+    assert done.code == 0
+    assert "may not be 0 when `maxSurge` is 0" in done.out
+    assert re.search(r"\n0 +rejected\n2 +✔ 2 +yes\n3 +✘ 3\n", done.out)
+    plot = ElementTree.parse("plot.svg").getroot()
+    assert "Most Pods (goal: at most 2)" in plot.itertext()
+    assert [each.get("fill") for each in plot.findall(".//{*}circle")] == ["#369", "#c33"]
+
+
+@pytest.mark.full("library")
+def test_the_example_of_the_manual_has_one_solution(call):
+    Path("scenario.yaml").write_text(re.search(r"```yaml\n(.*?)```", MANUAL.read_text("utf-8"), re.DOTALL)[1])
+    assert "with every seed: 1 of 9." in call("sweep", "scenario.yaml", "--jobs", "1", "--seeds", "4").out
+
+
+@pytest.mark.full("library")
+def test_only_a_solution_completes_the_step(call):
+    call("run", "rollout-limits", "--quiet")
+    assert not steps_done(home_of_environment())
+    call("run", "experiment/rollout-limits", "--quiet", "--set=surge=2", "--set=unavailable=0", "--set=probe=http")
+    assert list(steps_done(home_of_environment())) == ["experiment/rollout-limits"]
+
+
+@pytest.mark.full("library")
+@pytest.mark.parametrize("name", experiments())
+def test_a_recorded_run_and_a_sweep_give_the_numbers_of_the_page(call, name):
+    loaded = load_scenario(experiments()[name])
+    settings = list(combinations(loaded.parameters).values())[2]
+    titles = [each.title for each in loaded.experiment.measurements]
+    page = {title: each.text for title, each in zip(titles, run_experiment(loaded, settings).results, strict=True)}
+    ran = call("run", name, "--trace=run.jsonl", *(f"--set={each}" for each in settings))
+    assert ran.err == ""
+    assert dict(re.findall(r"[✔✘] (.+?)  +(.+?)  goal", ran.out)) == page
+    call("sweep", name, "--results=sweep.jsonl", *(f"--vary={each}" for each in settings))
+    (swept,) = read_results(Path("sweep.jsonl"))
+    assert {title: goal.seen for title, goal in swept.goals.items()} == page
