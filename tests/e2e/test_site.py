@@ -22,6 +22,7 @@ from tests.e2e.built_site import site as site
 from tests.e2e.built_site import student as student
 from tests.e2e.conftest import Served
 from tests.e2e.visitor import EDITOR, FRAME, MOMENT, READY, SCREEN, Firefox, Student, patiently, serving
+from tests.serve.browser.page import EXPERIMENT
 from tests.tiers import full_cases
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
@@ -200,6 +201,32 @@ def test_a_shared_lesson_shows_its_stops_embeds_one_and_starts_a_cluster(
     student.browser.open(unescape(code.split('"')[1]))
     student.sees("Deletion The user deletes Pods A and B.", FRAME)
     assert student.browser.text() == ""
+
+
+@pytest.mark.full("browser")
+def test_a_run_of_a_shared_experiment_is_watched_and_each_combination_keeps_its_cluster(
+    address: str, student: Student, unstarted: Served
+) -> None:
+    fragment = unstarted.kubesim("share", str(EXPERIMENT), "--site", address).partition("#")[2].split()[0]
+    student.browser.open(f"{address}?set.replicas=9&watch=down#{fragment}")
+    student.sees('the experiment has no replicas "9"')
+    student.browser.open(f"{address}?set.replicas=2&watch=down&stop=99#{fragment}")
+    student.sees("Replicas: 2 Scaling down", FRAME)
+    student.sees("Most Pods: 2, which meets the goal", FRAME)
+    student.click("Details", FRAME)
+    student.until(f"!{FRAME}.querySelector('#rooms').hidden")
+    student.click("Try it yourself")
+    student.until(READY)
+    assert json.loads(student.browser.run("kubesim.ask('journal')"))["start"]["settings"] == ["replicas=2", "case=down"]
+    student.open(f"{address}?set.replicas=2&try=down#{fragment}")
+    student.type("kubectl create configmap mine", "mine created")
+    student.browser.run("kubesim.ask('keep')")
+    student.open(f"{address}?set.replicas=1&try=down#{fragment}")
+    student.type("kubectl get configmap mine", "NotFound")
+    student.open(f"{address}?set.replicas=2&try=down#{fragment}")
+    student.until(f"{SCREEN}.includes('mine created')")
+    student.click("Experiment")
+    student.sees("Watch this run")
 
 
 @pytest.mark.full("browser")

@@ -23,12 +23,13 @@ from kubesim.lessons.scenario.nodes import cluster_of
 from kubesim.lessons.scenario.packets import PacketStep, send
 from kubesim.lessons.scenario.registries import RegistryAction, act
 from kubesim.lessons.scenario.staged_run import RunResult, Stage, StagedRun, StepTimeoutError, Viewer
-from kubesim.lessons.scenario.traffic import Load
+from kubesim.lessons.scenario.traffic import QUIET_SECONDS, Load
 
 __all__ = ["RunResult", "ScenarioRun", "Stage", "StagedRun", "StepTimeoutError", "Viewer", "run_scenario"]
 
 # As etcd's docs recommend: more revisions than can have been written since the snapshot.
 REVISIONS_BUMPED = 1_000_000_000
+EXPERIMENT_QUIET_SECONDS = 10.0  # Often only some of its requests fail, so a short gap does not end an outage.
 
 
 async def run_scenario(
@@ -82,7 +83,9 @@ class ScenarioRun(StagedRun):
             raise ScenarioError(f"{self.loaded.locate('spec', 'cluster', 'addons')}: {error}") from None
         if self.loaded.experiment is not None:
             from kubesim.lessons.scenario.experiment.meter import Meter  # Most scenarios have none.
+            from kubesim.lessons.scenario.experiment.outline import outline_of
 
+            self.recording_meta["experiment"] = outline_of(self.loaded.experiment, self.scenario.spec, self.loaded.case)
             self._meter = Meter(self.loaded.experiment, self.cluster.observer, lambda: self.now)
         return await super().play()
 
@@ -102,7 +105,8 @@ class ScenarioRun(StagedRun):
     def _loads(self) -> list[Load]:
         spec = self.scenario.spec
         traffic = [each for each in spec.traffic if each.case in ("", self.loaded.case)]
-        return [Load(self.cluster, each, spec.until, lambda: self.now, self.narrator.say) for each in traffic]
+        quiet = QUIET_SECONDS if self.loaded.experiment is None else EXPERIMENT_QUIET_SECONDS
+        return [Load(self.cluster, each, spec.until, lambda: self.now, self.narrator.say, quiet) for each in traffic]
 
     def _act_on_registry(self, action: RegistryAction) -> str:
         return act(self.cluster.registries, action)

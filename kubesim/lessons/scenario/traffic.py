@@ -158,7 +158,13 @@ class Load:
     """One load on one cluster. `now` gives seconds from the start of the run."""
 
     def __init__(
-        self, cluster: SimCluster, traffic: Traffic, until: float, now: Callable[[], float], tell: Tell
+        self,
+        cluster: SimCluster,
+        traffic: Traffic,
+        until: float,
+        now: Callable[[], float],
+        tell: Tell,
+        quiet_seconds: float = QUIET_SECONDS,
     ) -> None:
         self.traffic = traffic
         self.report = Report(traffic.name)
@@ -169,6 +175,7 @@ class Load:
         self.until = end if traffic.until is None else min(traffic.until, end)
         self._now = now
         self._tell = tell
+        self._quiet_seconds = quiet_seconds
         self._samples = 0
         self._next_sample = 0.0
         self._failing_since: float | None = None
@@ -296,10 +303,10 @@ class Load:
             self.report.meant[index] += fits and self._selectors[index].matches(labels)
 
     def _note_recovery(self) -> None:
-        """Reports the end of an outage once no request has failed for QUIET_SECONDS."""
+        """Reports the end of an outage once no request has failed for `quiet_seconds`."""
         since = self._failing_since
         last = self.report.last_failure
-        if since is not None and last is not None and self._now() - last >= QUIET_SECONDS:
+        if since is not None and last is not None and self._now() - last >= self._quiet_seconds:
             failed = self.report.failed - self._failed_before
             told = (
                 f"{failed} request{' has' if failed == 1 else 's have'} failed in {last - since:.1f} s; requests "

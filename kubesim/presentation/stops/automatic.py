@@ -152,7 +152,7 @@ class AutomaticStops:
         if outcome is not None and outcome.type != record.rule.id and now - outcome.began <= TOGETHER_SECONDS:
             outcome.sources.clear()  # A crashing container can be ready for a moment.
             del self._outcomes[record.slot]
-        news = news_of_decision(record, replaced)
+        news = self._news_of_decision(record, replaced)
         if news is None:
             if record.rule.id == "deployment.scale-up-new":  # Its Pods do not belong to an earlier step.
                 self._rollout_steps.pop(record.values.get("replica_set", "?"), None)
@@ -176,6 +176,9 @@ class AutomaticStops:
             pods = f"Pod {record.subject.partition(' ')[2]}-"
             for ready in (each for each in self._queue if each.type == What.POD_READY):  # The outcome says the same.
                 ready.sources = [each for each in ready.sources if not getattr(each, "object", "").startswith(pods)]
+
+    def _news_of_decision(self, record: DecisionRecord, replaced: Rule | None) -> News | None:
+        return news_of_decision(record, replaced)
 
     def _include_in_refusal(self, now: float) -> None:
         """Runs the stop of a refusal on to its response, or to the error that kubectl prints."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -24,6 +25,7 @@ from kubesim.presentation.figures.targets import find_target, is_target
 from kubesim.presentation.picture.actors import component_of
 from kubesim.presentation.picture.entries import short
 from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
+from kubesim.presentation.stops.experiment import ExperimentOutline, ExperimentStops
 from kubesim.presentation.stops.frames import FrameRecorder
 from kubesim.presentation.stops.news import is_command_output, is_refusal
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, Omission, StopSpec, WrittenStops
@@ -78,6 +80,7 @@ class Storyboard:
         self._figures = {name: FIGURES[name](self._cluster) for name in FIGURES if draws or name in figures}
         self._figure = DEFAULT_FIGURE
         self._shown: tuple[str, ...] = ()
+        self._outline = ExperimentOutline()
         self._automatic = AutomaticStops()
         self._chooser: AutomaticStops | WrittenStops = self._automatic  # Of the current step.
         self._step = -1
@@ -109,6 +112,9 @@ class Storyboard:
         """Processes the next row of the recording."""
         if "meta" in row:
             self._cluster.flags = flags_at(recorded_flags([row]), 0)
+            with suppress(KeyError, msgspec.ValidationError):  # It is no experiment, or one of another release.
+                self._outline = msgspec.convert(row["meta"]["experiment"], ExperimentOutline)
+                self._chooser = self._automatic = ExperimentStops(self._outline)
         if "end" in row and isinstance(stop := row.get("stop"), dict):
             title, say, note = (str(stop.get(name, "")) for name in ("title", "say", "note"))
             self._last_stop = StopSpec(title, say, note)
@@ -200,6 +206,8 @@ class Storyboard:
 
     def _run_to(self, cue: Cue) -> Stop | Omission:
         """Advances the figures to a cue. Returns its stop, or the reason why it is omitted."""
+        if cue.place is None:
+            cue = msgspec.structs.replace(cue, spec=self._outline.with_figure(cue.spec, self._step))
         spec = cue.spec
         name = spec.figure if spec.figure in FIGURES else DEFAULT_FIGURE
         figure = self._figures.get(name)

@@ -28,7 +28,10 @@ spec:
       example.com/web:1: {readyAfter: 10s, http: [{body: ok}]}
   until: 8m30s
   steps:
-    - {at: 0s, kubectl: apply -f web.yaml}
+    - {at: 0s, kubectl: apply -f web.yaml, stops: []}
+    - at: 30s
+      figure: node-failure
+      say: Six Pods answer the users' requests. Each heartbeat of a node restarts its **grace period**.
     - {at: 1m, case: power, fault: {crash: node-2}}
     - {at: 1m, case: network, fault: {partition: [node-2, control-plane]}}
     - {at: 2m15s, case: network, fault: {repair: [node-2, control-plane]}}

@@ -11,6 +11,8 @@ from kubesim.cli.in_tab import attempt
 from kubesim.serve.browser.journal import Start
 from kubesim.serve.browser.tab import Tab
 
+EXPERIMENT = Path(__file__).parent / "small-experiment"
+
 
 class Page:
     def __init__(self, folder: Path, start: Start, kept: bytes = b"") -> None:

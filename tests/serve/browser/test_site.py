@@ -30,6 +30,7 @@ before = set(sys.modules)
 from kubesim.cli.site_compiling import try_tabs
 from kubesim.cli import in_tab, main
 import kubesim.kubectl as verbs, kubesim.interop.compose, kubesim.serve.control.saved_scenario
+import kubesim.serve.browser.experiment_runs, kubesim.web.lesson_data
 try_tabs()
 for command in set(in_tab.HERE) - main.ALIASES.keys():
     importlib.import_module(main.COMMANDS[command.split()[0]].partition(":")[0])

@@ -113,6 +113,25 @@ def test_invalid_requests_are_rejected(client: Client) -> None:
     assert load_progress(client.profile.home) == CourseProgress()
 
 
+def test_an_experiments_cluster_has_its_settings_and_leads_back_to_its_page(client: Client) -> None:
+    client.send(
+        "/cluster", {"step": "experiment/failure-timers", "seconds": 30, "settings": ["grace=20s", "case=network"]}
+    )
+    (settings,) = client.started
+    assert (settings.scenario_overrides, settings.scenario_seconds) == (("grace=20s", "case=network"), 30)
+    client.profile.save(settings)
+    assert client.send("/cluster").headers["Location"] == "/?experiment=failure-timers&set.grace=20s&try=network&t=30.0"
+
+
+def test_only_the_offered_settings_of_an_experiment_are_started_or_recorded(client: Client) -> None:
+    started = client.send("/cluster", {"step": "experiment/failure-timers", "settings": ["cluster.nodes=4"]})
+    recorded = client.send("/files/runs/failure-timers/cluster.nodes=4.json")
+    for response in (started, recorded):
+        assert (response.status, 'no setting "cluster.nodes=4"' in response.text) == (400, True)
+    assert client.send("/files/runs/drain/replicas=2.json").status == 404
+    assert client.started == []
+
+
 def test_the_home_figure_shows_a_deleted_pod_and_its_replacement(client: Client) -> None:
     stops = json.loads(client.send("/files/home-figure.json").text)
     actual = [frame["state"]["reconcile"]["actual"] for frames in stops for frame in frames]

@@ -1,0 +1,63 @@
+"""The automatic stops of an experiment. Its reader knows the basics, and wants to see what its charts mark."""
+
+from __future__ import annotations
+
+import msgspec
+
+from kubesim.history.narration.events import What
+from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
+from kubesim.presentation.stops.news import News, Rank, group_of
+from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, StopSpec
+from kubesim.sim import DecisionRecord, Rule
+
+# They repeat another stop, or change back and forth under load.
+MINOR_TYPES = (What.POD_BOUND, "endpoints.some-ready", "runtime.load.recovered")
+
+
+class ExperimentOutline(msgspec.Struct, frozen=True):
+    """What the stops need of an experiment. The first line of its recording has it."""
+
+    begin: float = 0  # Until then, the steps only set up the cluster.
+    labels: list[tuple[float, str]] = []  # Of the marks that have a fixed time.
+    selected: list[str] = []  # The types of the moments that it marks or measures.
+    figures: list[str] = []  # The `figure` of each step, or "".
+    shown: tuple[str, ...] = ()  # The `show` of its stops.
+
+    def with_figure(self, spec: StopSpec, step: int) -> StopSpec:
+        """Gives an automatic stop the figure of its step, or of the latest step that has one."""
+        figure = next(filter(None, reversed(self.figures[: step + 1])), "")
+        return msgspec.structs.replace(spec, figure=figure, show=self.shown)
+
+
+class ExperimentStops(AutomaticStops):
+    """Leaves out the set-up and minor news, adds the selected decisions, and titles a `say` after its mark."""
+
+    def __init__(self, outline: ExperimentOutline) -> None:
+        super().__init__()
+        self._outline = outline
+
+    def _news_of_decision(self, record: DecisionRecord, replaced: Rule | None) -> News | None:
+        news = super()._news_of_decision(record, replaced)
+        if news is None and record.rule.id in self._outline.selected and record.rule != replaced:
+            return News(Rank.NOTABLE, record.rule.id, record.by, [record], group_of(record.subject))
+        return news
+
+    def _offer(self, news: News, now: float) -> News | None:
+        is_minor = news.type in MINOR_TYPES and news.type not in self._outline.selected
+        if is_minor or now < self._outline.begin - SAME_INSTANT_SECONDS:
+            return None
+        return super()._offer(news, now)
+
+    def _is_wanted(self, news: News) -> bool:
+        is_first_selected = news.type in self._outline.selected and not self._in_step[news.type]
+        return is_first_selected or super()._is_wanted(news)
+
+    def _cue_of(self, news: News) -> Cue:
+        cue = super()._cue_of(news)
+        outline = self._outline
+        title = cue.spec.title
+        if news.type == "say":
+            labels = [*outline.labels, (outline.begin, "the start")]
+            label = next((text for seconds, text in labels if abs(seconds - news.began) <= INSTANT_SECONDS), title)
+            title = label[0].upper() + label[1:] if label.partition(" ")[0].isalpha() else label
+        return msgspec.structs.replace(cue, spec=msgspec.structs.replace(cue.spec, title=title))
