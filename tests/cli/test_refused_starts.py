@@ -33,6 +33,7 @@ def test_classroom_exits_with_2_if_the_broker_is_unreachable(call: Call) -> None
     [
         (("--nodes", "5"), "--scenario describes the whole cluster; remove --nodes"),
         (("--behavior", "hollow"), "--scenario describes the whole cluster; remove --behavior"),
+        (("--set", "replicas=0"), "--set replicas=0: expected a whole number from 1 to 60"),
     ],
 )
 def test_start_refuses_options_that_conflict_with_a_scenario(
@@ -40,6 +41,11 @@ def test_start_refuses_options_that_conflict_with_a_scenario(
 ) -> None:
     code, _, err = call("start", "--data-dir", str(tmp_path), "--scenario", "node-failure", *arguments)
     assert (code, sentence in err) == (2, True)
+
+
+def test_start_refuses_settings_without_a_scenario(call: Call, tmp_path: Path) -> None:
+    code, _, err = call("start", "--data-dir", str(tmp_path), "--set", "replicas=2")
+    assert (code, "--set requires --scenario" in err) == (2, True)
 
 
 def test_start_refuses_an_unknown_scenario(call: Call, tmp_path: Path) -> None:

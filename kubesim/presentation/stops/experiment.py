@@ -5,13 +5,17 @@ from __future__ import annotations
 import msgspec
 
 from kubesim.history.narration.events import What
-from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
+from kubesim.presentation.stops.automatic import CREATION, INSTANT_SECONDS, AutomaticStops
 from kubesim.presentation.stops.news import News, Rank, group_of
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, StopSpec
 from kubesim.sim import DecisionRecord, Rule
 
 # They repeat another stop, or change back and forth under load.
-MINOR_TYPES = (What.POD_BOUND, "endpoints.some-ready", "runtime.load.recovered")
+MINOR_TYPES = (What.POD_BOUND, "endpoints.some-ready", "runtime.load.recovered", "text output traffic/")
+AUTOSCALING = "hpa.scale"
+AUTOSCALING_STOPS_MAX = 2  # In a step.
+SCALING_EFFECTS = (CREATION, "pod-ranking", "deployment.complete")  # The autoscaler's own stop has announced them.
+OUTAGE_TYPES = ("text warning traffic/", "text change traffic/")  # Its beginning and its end.
 
 
 class ExperimentOutline(msgspec.Struct, frozen=True):
@@ -35,6 +39,7 @@ class ExperimentStops(AutomaticStops):
     def __init__(self, outline: ExperimentOutline) -> None:
         super().__init__()
         self._outline = outline
+        self._minor_types: tuple[str, ...] = MINOR_TYPES
 
     def _news_of_decision(self, record: DecisionRecord, replaced: Rule | None) -> News | None:
         news = super()._news_of_decision(record, replaced)
@@ -43,14 +48,17 @@ class ExperimentStops(AutomaticStops):
         return news
 
     def _offer(self, news: News, now: float) -> News | None:
-        is_minor = news.type in MINOR_TYPES and news.type not in self._outline.selected
+        if news.type.startswith(AUTOSCALING):
+            news.limit = AUTOSCALING_STOPS_MAX
+            self._minor_types = (*MINOR_TYPES, *SCALING_EFFECTS)
+        is_minor = news.type.startswith(self._minor_types) and news.type not in self._outline.selected
         if is_minor or now < self._outline.begin - SAME_INSTANT_SECONDS:
             return None
         return super()._offer(news, now)
 
     def _is_wanted(self, news: News) -> bool:
         is_first_selected = news.type in self._outline.selected and not self._in_step[news.type]
-        return is_first_selected or super()._is_wanted(news)
+        return is_first_selected or news.type.startswith(OUTAGE_TYPES) or super()._is_wanted(news)
 
     def _cue_of(self, news: News) -> Cue:
         cue = super()._cue_of(news)

@@ -45,11 +45,14 @@ spec:
       kubectl:
         - cordon -l kubernetes.io/hostname!=node-1
         - apply -f web.yaml
+      stops: []
     - at: 2s
       kubectl:
         - uncordon -l kubernetes.io/hostname!=node-1
         - scale deployment/web --replicas=${replicas}
-    - {at: 4s, kubectl: apply -f mail.yaml}
+      stops: []
+    - {at: 4s, kubectl: apply -f mail.yaml, stops: []}
+    - {at: 10s, say: The scheduler has placed the Pods of web and mail. Note which of them share node-1.}
     - {at: 25s, fault: {crash: node-1}}
   traffic:
     - {name: users, from: node-6, to: web, at: 10s, rate: 4}

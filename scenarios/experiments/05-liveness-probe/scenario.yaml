@@ -48,7 +48,13 @@ spec:
           - {body: ok, delay: 100ms}
   until: 3m55s
   steps:
-    - {at: 0s, kubectl: apply -f web.yaml}
+    - {at: 0s, kubectl: apply -f web.yaml, stops: []}
+    - at: 1m50s
+      say: >-
+        The kubelet sends a **liveness probe** every ${period} s, and waits up to ${timeout} s for the response. After
+        ${threshold} failures in a row, it kills the container.
+    - {at: 2m, case: hung, say: "The container hangs: its process still runs, but sends no more responses."}
+    - {at: 2m, case: overloaded, say: The container becomes overloaded. Each response now takes 2 s.}
   traffic:
     - {name: users, from: node-1, to: web, at: 1m50s, rate: 2, timeout: 3s}
   experiment:

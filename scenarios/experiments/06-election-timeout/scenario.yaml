@@ -29,6 +29,9 @@ spec:
       etcd.election-timeout: ${timeout}
   until: 55s
   steps:
+    - at: 0s
+      figure: raft
+      say: One of the ${members} members is the leader. Its heartbeats restart the followers' **election timers**.
     - {at: 5s, case: power, fault: {crash: etcd-leader}}
     - {at: 30s, case: power, fault: {crash: etcd-leader}}
     - {at: 10s, case: network, fault: {hold: ["*", "*"]}, say: The network delays all messages.}
