@@ -15,7 +15,9 @@ MINOR_TYPES = (What.POD_BOUND, "endpoints.some-ready", "runtime.load.recovered",
 AUTOSCALING = "hpa.scale"
 AUTOSCALING_STOPS_MAX = 2  # In a step.
 SCALING_EFFECTS = (CREATION, "pod-ranking", "deployment.complete")  # The autoscaler's own stop has announced them.
-OUTAGE_TYPES = ("text warning traffic/", "text change traffic/")  # Its beginning and its end.
+OUTAGE = "text warning traffic/"
+RECOVERY = "text change traffic/"
+OUTAGES_MAX = 2  # Of one client in a step. Each has a stop at its beginning and at its end.
 
 
 class ExperimentOutline(msgspec.Struct, frozen=True):
@@ -57,8 +59,10 @@ class ExperimentStops(AutomaticStops):
         return super()._offer(news, now)
 
     def _is_wanted(self, news: News) -> bool:
+        if news.type.startswith((OUTAGE, RECOVERY)):
+            return self._in_step[news.type.replace(OUTAGE, RECOVERY)] < OUTAGES_MAX
         is_first_selected = news.type in self._outline.selected and not self._in_step[news.type]
-        return is_first_selected or news.type.startswith(OUTAGE_TYPES) or super()._is_wanted(news)
+        return is_first_selected or super()._is_wanted(news)
 
     def _cue_of(self, news: News) -> Cue:
         cue = super()._cue_of(news)

@@ -87,6 +87,7 @@ TITLES = {
     "pvc-protection": "PVC protection", "raft": "Leader election", "raft.damaged": "Damaged log",
     "raft.deposed": "Leader steps down", "raft.elected": "New leader", "raft.lost": "Leader steps down",
     "raft.pre-vote": "Election timeout", "raft.vote": "Vote refused", "raft.vote.granted": "Vote",
+    "raft.stopped": "Member down",
     "replicaset": "ReplicaSet", "replicaset.request": "Request failed", "replicaset.scale-up": "Pod creation",
     "request_refused": "Request denied", "resourcequota": "Quota used up", "runtime.load": "Container overloaded",
     "runtime.load.recovered": "Container recovered", "scheduler": "Pod stays Pending",
@@ -184,6 +185,7 @@ USER_VERBS = {
     What.NODE_TAINTED: "adds the taint {key}:{effect} to {who}", What.POD_BOUND: "binds {who} to {nodes}",
 }  # fmt: skip
 FAULT_TITLES = {
+    "hold": "Messages delayed", "release": "Messages delivered",
     "crash": "Crash", "stop": "Shutdown", "restart": "Restart", "partition": "Network partition",
     "repair": "Network repaired", "pause": "Pause", "resume": "Resume",
 }  # fmt: skip

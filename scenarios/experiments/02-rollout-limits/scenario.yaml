@@ -34,7 +34,8 @@ spec:
       example.com/web:2: *web
   until: 1m30s
   steps:
-    - {at: 0s, kubectl: apply -f web.yaml}
+    - {at: 0s, kubectl: apply -f web.yaml, stops: []}
+    - {at: 20s, figure: rolling-update, say: Four Pods with the old image answer the users' requests.}
     - {at: 30s, kubectl: "set image deployment/web web=example.com/web:2"}
   traffic:
     - {name: users, from: node-1, to: web, at: 20s, rate: 32, timeout: 2s}
