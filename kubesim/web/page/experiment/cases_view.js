@@ -11,6 +11,7 @@ import { ChartMarks } from "./chart_marks.js";
 import { ChartView } from "./chart_view.js";
 import { measurementCards } from "./measurement_cards.js";
 
+const LETTERS_MIN = 3;
 const ACTIONS = [
   { action: "watch", label: "Watch this run", title: "See this run step by step" },
   { action: "try", label: "Try it yourself", title: "Open a live cluster with these settings" },
@@ -54,12 +55,13 @@ export class CasesView {
     const cards = make("ul", { class: "measurements" });
     const marks = new ChartMarks(experiment);
     const charts = experiment.charts.map((chart) => new ChartView(chart, experiment));
-    const plots = charts.flatMap(({ elements }) => elements);
-    const figure = make("div", { class: "case-charts" }, marks.element, ...plots, marks.axis);
+    const [firstHeading, ...plots] = charts.flatMap(({ elements }) => elements);
+    const marked = make("div", { class: "marked-charts" }, marks.element, ...plots, marks.axis);
+    const figure = make("div", { class: "case-charts" }, firstHeading, marked);
     const links = ACTIONS.map((each) => make("a", { class: "plain-button", title: each.title }, each.label));
     const compared = new Set(experiment.charts.map(({ layers }) => layers[0].label));
     const legend = `previous run: ${[...compared].join(", ")}`;
-    const footer = make("div", { class: "case-actions" }, make("p", { title: legend }, legend), ...links);
+    const footer = make("div", { class: "case-actions" }, make("p", {}, legend), make("div", {}, ...links));
     const heading = title ? make("h2", {}, title) : make("div");
     const element = make("section", { "aria-label": title || "Results" }, heading, cards, figure, footer);
     return { name, cards, marks, charts, figure, links, footer, element };
@@ -72,15 +74,15 @@ export class CasesView {
 
   #drawCharts() {
     const { experiment, latest, previous } = this.trials;
-    let letters = 0;
+    let letters = LETTERS_MIN;
     for (const [chartIndex, chart] of experiment.charts.entries()) {
       const runs = this.#knownCases().map(({ charts }) => charts[chartIndex]);
       const top = axisTop(chart, runs);
+      const names = rowNames(runs, latest?.cases?.map(({ charts }) => charts[chartIndex]) ?? []);
+      letters = Math.max(letters, ...[...names, `${top}`, `${top / 2}`].map(({ length }) => length));
       for (const [caseIndex, { charts }] of this.columns.entries()) {
         const [rows, before] = [latest, previous].map((run) => run?.cases?.[caseIndex].charts[chartIndex] ?? {});
-        const names = rowNames(runs, rows);
         charts[chartIndex].show(rows, before, { top, names });
-        letters = Math.max(letters, ...[...names, `${top}+`, `${top / 2}`].map(({ length }) => length));
       }
     }
     this.element.style.setProperty("--letters", String(letters));

@@ -26,10 +26,10 @@ export function axisTop(chart, runs) {
   return ROUND_TOPS.map((each) => Number((each * magnitude).toPrecision(2))).find((top) => top >= highest) ?? highest;
 }
 
-/** The rows of all runs, so that each keeps its place, unless those are too many. @param {Rows[]} runs @param {Rows} current */
+/** The rows of all runs, so that each keeps its place, unless those are too many. @param {Rows[]} runs @param {Rows[]} current */
 export function rowNames(runs, current) {
-  const all = [...new Set(runs.flatMap(Object.keys))];
-  return (all.length > LABELLED_ROWS_MAX ? Object.keys(current) : all).sort(NATURAL_ORDER.compare);
+  const [all, own] = [runs, current].map((each) => [...new Set(each.flatMap(Object.keys))]);
+  return (all.length > LABELLED_ROWS_MAX ? own : all).sort(NATURAL_ORDER.compare);
 }
 
 /** Round times for the horizontal axis. @param {Period} period @param {number} countMax */

@@ -7,6 +7,7 @@ import { make } from "../shared/dom.js";
 import { clock } from "../shared/words.js";
 import { placeMarks, timeTicks } from "./chart_layout.js";
 import { percentOf } from "./chart_steps.js";
+import { markDescription } from "./chart_text.js";
 
 const TICK_LETTERS = 6;
 const LINES_MAX = 8; // More lines would hide the charts, so a more frequent mark has short ticks.
@@ -48,7 +49,8 @@ export class ChartMarks {
     const item = this.#items.get(key) ?? this.element.appendChild(make("li", {}, make("span"), make("div"), make("i")));
     const [label, repeats] = item.children;
     label.textContent = text;
-    label.setAttribute("title", `${mark.label}: ${mark.times.map(clock).join(", ")}`);
+    label.setAttribute("title", markDescription(mark));
+    item.ariaLabel = markDescription(mark);
     repeats.replaceChildren(...mark.times.slice(1).map((time) => make("i", { style: this.#at(time) })));
     item.classList.toggle("is-interval", mark.until !== undefined);
     item.classList.toggle("is-frequent", mark.times.length > LINES_MAX);

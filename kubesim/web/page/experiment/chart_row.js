@@ -4,19 +4,27 @@
 /** @import { Experiment, Layer, Steps } from "./experiment_types.js" */
 
 import { isStill, make } from "../shared/dom.js";
-import { barsOf, blend, pathOf, percentOf, polygonOf, segmentsOf, stack } from "./chart_steps.js";
+import { barsOf, blend, pathOf, percentOf, phasesOf, polygonOf, stack } from "./chart_steps.js";
 
 const MOVE_MILLISECONDS = 400; // As --move in experiment.css.
+const SQUARES_MAX = 8;
 
 /** @param {Element} path */
 const stretched = (path) => make("svg", { viewBox: "0 0 100 100", preserveAspectRatio: "none" }, path);
+
+/** The name of a state, or a count with a square for each object. @param {Layer} layer @param {number} value */
+function caption({ shape, label, color }, value) {
+  if (shape === "state") return make("span", {}, label);
+  const squares = Array.from({ length: value > SQUARES_MAX ? 0 : value }, () => make("i", { class: "layer-fill" }));
+  return make("span", { "data-color": color }, ...squares, `${value} ${label}`);
+}
 
 export class ChartRow {
   /** @type {Steps[] | undefined} The edges that are drawn now, with values from 0 to 1. */
   #drawn;
   #frame = 0;
   #previous = make("path", { class: "previous-line" });
-  #states = make("div", { class: "state-names" });
+  #captions = make("div", { class: "row-captions" });
 
   /** @param {Layer[]} layers @param {Experiment} period */
   constructor(layers, period) {
@@ -30,24 +38,25 @@ export class ChartRow {
     });
     // Every layer is filled down to the axis, so the lower ones are in front.
     const backToFront = this.parts.map(({ element }) => element).reverse();
-    this.element = make("div", { class: "chart-layers" }, ...backToFront, stretched(this.#previous), this.#states);
+    this.element = make("div", { class: "chart-layers" }, ...backToFront, stretched(this.#previous), this.#captions);
   }
 
-  /** @param {Steps[] | undefined} row @param {Steps[] | undefined} previous @param {number} top */
-  show(row, previous, top) {
+  /** @param {Steps[]} row @param {Steps[]} previous @param {{top: number, hasCaptions: boolean}} options */
+  show(row, previous, { top, hasCaptions }) {
     const scaled = (/** @type {Steps} */ steps) => steps.map(([time, value]) => [time, value / top]);
-    this.#previous.setAttribute("d", pathOf(scaled(previous?.[0] ?? []), this.period));
-    this.#states.replaceChildren(...this.layers.flatMap((layer, index) => this.#stateNames(layer, row?.[index])));
+    this.#previous.setAttribute("d", pathOf(scaled(previous[0] ?? []), this.period));
+    this.#captions.replaceChildren(...(hasCaptions ? this.#captionsOf(row) : []));
     this.#moveTo(stack(this.layers, row).map(scaled));
   }
 
-  /** @param {Layer} layer @param {Steps} steps */
-  #stateNames({ shape, label }, steps = []) {
-    if (shape !== "state") return [];
-    const segments = segmentsOf(steps, this.period).filter(({ value }) => value);
-    return segments.map(({ begin, end }) => {
+  /** @param {Steps[]} row */
+  #captionsOf(row) {
+    const phases = phasesOf(row, this.period).filter(({ values }) => values.some(Boolean));
+    return phases.map(({ begin, end, values }) => {
+      const parts = this.layers.flatMap((layer, index) => (values[index] ? caption(layer, values[index]) : []));
+      const title = parts.map(({ textContent }) => textContent).join(", ");
       const style = `left: ${percentOf(this.period, begin)}%; right: ${100 - percentOf(this.period, end)}%`;
-      return make("p", { style, title: label }, make("span", {}, label));
+      return make("p", { style, title }, make("span", {}, ...parts));
     });
   }
 

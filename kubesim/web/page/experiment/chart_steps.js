@@ -20,10 +20,21 @@ export function segmentsOf(steps, { until }) {
   return steps.map(([begin, value], index) => ({ begin, end: steps[index + 1]?.[0] ?? until, value }));
 }
 
+/** The times at which any of the functions changes. @param {Steps[]} functions */
+const timesOf = (functions) => [...new Set(functions.flat().map(([time]) => time))].sort((a, b) => a - b);
+
+/** The periods in which no layer of a row changes, with the value of each. @param {Steps[]} row @param {Period} period */
+export function phasesOf(row, { until }) {
+  return timesOf(row).map((begin, index, times) => ({
+    begin,
+    end: times[index + 1] ?? until,
+    values: row.map((steps) => valueAt(steps, begin)),
+  }));
+}
+
 /** @param {Steps} first @param {Steps} second @param {(first: number, second: number) => number} operation */
 function combine(first, second, operation) {
-  const times = [...new Set([...first, ...second].map(([time]) => time))].sort((a, b) => a - b);
-  const steps = times.map((time) => [time, operation(valueAt(first, time), valueAt(second, time))]);
+  const steps = timesOf([first, second]).map((time) => [time, operation(valueAt(first, time), valueAt(second, time))]);
   return steps.filter(([, value], index) => value !== steps[index - 1]?.[1]);
 }
 

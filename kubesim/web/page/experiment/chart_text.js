@@ -14,8 +14,14 @@ export const numberText = (value) => String(value >= 100 ? Math.round(value) : N
 
 /** @param {Mark} mark */
 export function markText({ label, times, until }) {
-  if (until !== undefined) return `${clock(times[0])}–${clock(until)} ${label}`;
+  if (until !== undefined) return label;
   return times.length > 1 ? `${label}, ${times.length} times` : `${clock(times[0])} ${label}`;
+}
+
+/** All times of a mark, for which its label has no room. @param {Mark} mark */
+export function markDescription({ label, times, until }) {
+  if (until !== undefined) return `${label} from ${clock(times[0])} to ${clock(until)}`;
+  return `${label} at ${shortened(times.map(clock), LISTED_MAX).join(", ")}`;
 }
 
 /** @param {Chart} chart @param {Rows} rows @param {Period} period */

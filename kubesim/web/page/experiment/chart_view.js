@@ -25,6 +25,7 @@ export class ChartView {
       make("li", { "data-color": color, "data-shape": shape }, make("i", { class: "layer-fill" }), label),
     );
     const title = make("p", {}, make("b", {}, chart.title), this.#remark);
+    this.#plot.dataset.shape = chart.layers[0].shape;
     this.elements = [make("div", { class: "chart-heading" }, title, make("ul", {}, ...legend)), this.#plot];
   }
 
@@ -38,11 +39,11 @@ export class ChartView {
     const elements = shown.map((name, index) => {
       const row = this.#rows.get(name) ?? new ChartRow(this.chart.layers, this.experiment);
       this.#rows.set(name, row);
-      row.show(rows[name], previous[name], top);
+      row.show(rows[name] ?? [], previous[name] ?? [], { top, hasCaptions: hasNames && labelEvery === 1 });
       const labels = hasNames ? [nameLabel(name)] : axisLabels(top, topText, shape === "area");
       return make("div", { class: "chart-row" }, ...(index % labelEvery ? [] : labels), row.element);
     });
-    this.#remark.textContent = hasNames && shape !== "state" ? ` · 0 to ${topText} in each row` : "";
+    this.#remark.textContent = labelEvery > 1 && shape !== "state" ? ` · 0 to ${topText} in each row` : "";
     if (names.length > ROWS_MAX) this.#remark.append(` · the first ${ROWS_MAX} of ${names.length} rows`);
     this.#plot.replaceChildren(...elements);
     this.#plot.ariaLabel = chartText(this.chart, rows, this.experiment);

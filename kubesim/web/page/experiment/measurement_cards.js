@@ -6,6 +6,8 @@
 
 import { make, mark } from "../shared/dom.js";
 
+const LARGE_LETTERS_MAX = 6;
+
 /** The measurements in the order of their cases, with the index of their results. @param {Experiment} experiment */
 export function measurementsOf({ cases, measurements }) {
   const indexed = measurements.map((each, index) => ({ ...each, index }));
@@ -24,13 +26,15 @@ export function measurementCards({ experiment, outcome, previous }, caseName) {
   const shown = measurementsOf(experiment).filter((each) => each.case === (caseName ?? each.case));
   return shown.map(({ title, goal, index }) => {
     const result = outcome?.results?.[index];
+    const text = result?.text ?? "–";
+    const value = make("b", { class: text.length > LARGE_LETTERS_MAX && "is-long" }, text);
     const change = make("span", {}, comparison(result, previous?.results?.[index]));
     return make(
       "li",
-      { "data-met": result && String(result.isMet) },
+      { "data-met": result && String(result.isMet), style: `--title-letters: ${title.length}` },
       make("p", {}, title),
-      make("p", { class: "measured" }, make("b", {}, result?.text ?? "–"), " ", change),
-      make("p", { class: "measured-goal" }, verdictMark(result), `Goal: ${goal}`),
+      make("p", { class: "measured" }, value, " ", change),
+      make("p", { class: "measured-goal" }, verdictMark(result), "Goal: ", make("span", {}, goal)),
     );
   });
 }

@@ -8,6 +8,8 @@ import { make } from "../shared/dom.js";
 import { indexesOf } from "./combinations.js";
 import { measurementCards } from "./measurement_cards.js";
 
+const LARGE_LETTERS_MAX = 24;
+
 export class SettingsView {
   summary = make("ul", { class: "measurements is-summary" });
 
@@ -36,5 +38,6 @@ function radioGroup({ name, title, field, choices, kubernetesDefault }, choose) 
     return make("label", { title: "The default in Kubernetes" }, input, label, " ", make("small", {}, "default"));
   });
   const legend = make("legend", {}, make("b", {}, title), " ", make("code", {}, field));
-  return make("fieldset", {}, legend, make("div", {}, ...buttons));
+  const isLong = choices.map(({ label }) => label).join("").length > LARGE_LETTERS_MAX;
+  return make("fieldset", {}, legend, make("div", { class: isLong && "is-long" }, ...buttons));
 }

@@ -8,7 +8,7 @@ import { unpackedText } from "../shared/dom.js";
 import { Trials } from "./trials.js";
 
 const TAGS = new Set("p em strong code pre br ul ol li blockquote table thead tbody tr th td".split(" "));
-const CORRUPTED = "The link is truncated or corrupted. Ask for it again, and copy all of it.";
+const CORRUPTED = "the link is truncated or corrupted. Ask for it again, and copy all of it.";
 
 /** @param {string} packed */
 export async function sharedTrials(packed) {

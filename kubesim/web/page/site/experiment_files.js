@@ -14,7 +14,10 @@ export function loadStyles() {
 
 /** @param {string} name */
 export async function loadTrials(name) {
-  return new Trials(await fetched(`experiment-${name}.json`), (key) => fetchOutcome(name, key));
+  const data = await fetched(`experiment-${encodeURIComponent(name)}.json`).catch(() => {
+    throw new Error(`the experiment "${name}" is not on this site, or there is no network. See the library.`);
+  });
+  return new Trials(data, (key) => fetchOutcome(name, key));
 }
 
 /** `kubesim course open` prepares the neighbours of the last requested outcome. @param {string} name @param {string} key */

@@ -11,6 +11,7 @@ import { mainButton, showPage } from "./page.js";
 import { doneSteps, lastPosition } from "./progress.js";
 
 const FEATURED = "control-plane";
+const EXPERIMENT = "failure-timers";
 const SENTENCE = "See how Kubernetes works, in a cluster that you can pause, break and rewind.";
 const LINKS = {
   "A first class": "course=first-class&start",
@@ -44,9 +45,24 @@ export async function showHome() {
       { class: "cards", "aria-label": featured.title },
       ...featured.chapters.map((chapter, index) => card(featured, chapter, index)),
     ),
+    experimentSection(),
     LOCAL ? "" : make("footer", {}, make("a", { href: fileOf("others/licences.txt"), rel: "license" }, "Licenses")),
   );
   figure.append(...movingFigure(await recording));
+}
+
+/** The experiment is loaded when the reader scrolls to it. Until then, or if that fails, there is a link. */
+function experimentSection() {
+  const open = make("a", { href: addressOf(`experiment=${EXPERIMENT}`) }, "Open the experiment");
+  const place = make("div", { class: "experiment" }, open);
+  const observer = new IntersectionObserver(async (entries) => {
+    if (!entries.some(({ isIntersecting }) => isIntersecting)) return;
+    observer.disconnect();
+    const { showHomeExperiment } = await import("./home_experiment.js");
+    await showHomeExperiment(place, EXPERIMENT);
+  });
+  observer.observe(place);
+  return make("section", {}, make("h2", {}, "Change a setting, and see what it costs"), place);
 }
 
 /** @param {Course} course */
