@@ -30,13 +30,10 @@ function chart(...shapes) {
 
 /** Trials whose computations the test finishes. @param {Record<string, Outcome>} outcomes */
 function onDemand(outcomes = {}) {
-  /** @type {PromiseWithResolvers<Outcome>[]} */
+  /** @type {{resolve: (outcome: Outcome) => void, reject: (error: Error) => void}[]} */
   const requests = [];
-  const trials = new Trials({ experiment: /** @type {any} */ ({ settings }), outcomes }, () => {
-    const request = Promise.withResolvers();
-    requests.push(request);
-    return request.promise;
-  });
+  const compute = () => new Promise((resolve, reject) => requests.push({ resolve, reject }));
+  const trials = new Trials({ experiment: /** @type {any} */ ({ settings }), outcomes }, compute);
   return { trials, requests };
 }
 
