@@ -13,6 +13,7 @@ Paper: 5.1 (terms), 5.2, 5.4.1; thesis: 4.2.3 (lease), 9.6 (pre-vote). Upstream:
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from kubesim.etcd.raft import rules
@@ -167,18 +168,19 @@ def handle_term_mismatch(state: State, message: Message) -> bool:
         message.type is MessageType.PRE_VOTE_RESP and not message.reject
     )
     if not keeps_term:  # A pre-vote carries a term that has not started yet.
-        state.decisions.append(_new_term_decision(state, message))
+        state.decisions.extend(_new_term_decisions(state, message))
         state.become_follower(message.term, message.from_ if message.type in FROM_LEADER else NONE)
     return True
 
 
-def _new_term_decision(state: State, message: Message) -> Decision:
+def _new_term_decisions(state: State, message: Message) -> Iterator[Decision]:
     sender = state.config.name_of(message.from_)
     if state.role is Role.LEADER:
-        return rules.DEPOSED(sender=sender, term=message.term, old_term=state.term)
+        yield rules.DEPOSED(sender=sender, term=message.term, old_term=state.term)
     if message.type in FROM_LEADER:
-        return rules.FOLLOWS(leader=sender, term=message.term)
-    return rules.NEW_TERM(sender=sender, term=message.term)
+        yield rules.FOLLOWS(leader=sender, term=message.term)
+    elif state.role is not Role.LEADER:
+        yield rules.NEW_TERM(sender=sender, term=message.term)
 
 
 def _respond_to_stale(state: State, message: Message) -> None:
