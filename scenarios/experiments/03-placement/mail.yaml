@@ -3,7 +3,7 @@ kind: Deployment
 metadata:
   name: mail
 spec:
-  replicas: 2  # kubesim: ${replicas}
+  replicas: 1  # kubesim: ${replicas}
   selector:
     matchLabels: {app: mail}
   template:
@@ -16,4 +16,4 @@ spec:
           image: example.com/mail:1
           ports: [{containerPort: 80}]
           resources:
-            requests: {cpu: 200m, memory: 400Mi}
+            requests: {cpu: 300m, memory: 600Mi}

@@ -3,11 +3,11 @@ kind: Scenario
 metadata:
   name: placement
 spec:
-  title: Can you use fewer nodes and still survive a node failure?
+  title: Can you survive a node failure without using more nodes?
   tags: [scheduler, bin packing, MostAllocated, podAffinity, podAntiAffinity]
   about: >-
-    Two applications, web and mail, share six nodes, and every node in use costs money. Affinity keeps the Pods of one
-    application on the same node, and anti-affinity keeps them apart. Then node-1 loses power.
+    Two applications, web and mail, share a cluster in which every node in use costs money. Bin packing prefers the
+    fullest node. Affinity keeps the Pods of an application together, and anti-affinity keeps them apart.
   parameters:
     scheduler:
       title: Scheduler
@@ -31,14 +31,15 @@ spec:
     replicas:
       title: Pods of each application
       field: replicas
-      values: [2, 3, 4]
-      default: 2
+      values: [1, 2, 3]
+      default: 1
+      kubernetesDefault: 1
   cluster:
-    nodes: 6
+    nodes: 4
     schedulerConfig: ${scheduler}
     images:
       example.com/web:1: {http: [{body: ok}]}
-  until: 1m40s
+  until: 2m
   steps:
     # The scheduler chooses among equal nodes at random. With the first Pod on node-1, no node has more web Pods.
     - at: 0s
@@ -53,30 +54,29 @@ spec:
       stops: []
     - {at: 4s, kubectl: apply -f mail.yaml, stops: []}
     - {at: 10s, say: The scheduler has placed the Pods of web and mail. Note which of them share node-1.}
-    - {at: 25s, fault: {crash: node-1}}
+    - {at: 30s, fault: {crash: node-1}}
   traffic:
-    - {name: users, from: node-6, to: web, at: 10s, rate: 4}
+    - {name: users, from: node-4, to: web, at: 10s, rate: 4}
   experiment:
     from: 10s
     measurements:
-      - {title: Nodes in use, peak: {get: pods, distinct: spec.nodeName}, atMost: 3}
-      - {title: Pods of web that survive, lowest: {get: pods, selector: app=web, ready: true}, atLeast: 2}
+      - {title: Nodes in use, peak: {get: pods, distinct: spec.nodeName}, atMost: 2}
+      - {title: Pods of web that survive, lowest: {get: pods, selector: app=web, ready: true}, atLeast: 1}
     marks:
-      - {label: node-1 loses power, at: 25s}
+      - {label: node-1 loses power, at: 30s}
       - {label: failure detected, first: {see: condition_changed node, where: {status: Unknown}}}
     charts:
       - title: Pods on each node, as the API shows them
         per: spec.nodeName
-        rows: [node-1, node-2, node-3, node-4, node-5, node-6]
-        max: 8
+        rows: [node-1, node-2, node-3, node-4]
+        max: 6
         series:
           - {label: web, color: green, count: {get: pods, selector: app=web, ready: true}}
           - {label: mail, color: purple, count: {get: pods, selector: app=mail, ready: true}}
           - {label: not ready, color: red, count: {get: pods, ready: false}}
       - {title: Requests per second to web, requests: users, max: 4}
     hint: >-
-      Bin packing prefers the fullest node. A web Pod can safely share its node with a mail Pod, but not with another
-      web Pod.
+      web needs a Pod on another node than node-1. Does mail need separate nodes, or can it use the same two?
     conclusion: >-
       Bin packing and affinity save nodes, but one node failure then stops a whole application. Anti-affinity limits
       the loss to one replica, and bin packing still lets different applications share nodes. Each further replica then

@@ -16,7 +16,7 @@ spec:
           image: example.com/web:1
           ports: [{containerPort: 80}]
           resources:
-            requests: {cpu: 200m, memory: 400Mi}
+            requests: {cpu: 300m, memory: 600Mi}
 ---
 apiVersion: v1
 kind: Service

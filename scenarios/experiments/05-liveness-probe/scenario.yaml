@@ -6,9 +6,8 @@ spec:
   title: Can you restart a hung container without killing a slow one?
   tags: [livenessProbe, timeoutSeconds, periodSeconds, failureThreshold, kubelet]
   about: >-
-    A liveness probe is a request that checks a container. After several failed probes in a row, the kubelet kills the
-    container, which then needs 30 s to start again. A hung container needs that restart, but an overloaded one recovers
-    by itself.
+    The kubelet checks a container with a liveness probe, and kills it after several failures in a row. A restart takes
+    30 s. It fixes a hung container, but a slow one recovers by itself.
   parameters:
     timeout:
       title: Timeout of a probe
@@ -69,11 +68,11 @@ spec:
       - {label: hangs, case: hung, at: 2m}
       - {label: slow, case: overloaded, at: 2m, until: 2m30s}
       - {label: errors, case: overloaded, at: 2m30s, until: 2m38s}
-      - {label: failed probe, each: kubelet.probe.liveness-failed}
-      - {label: killed, first: kubelet.probe.kill}
+      - {label: probe fails, each: kubelet.probe.liveness-failed}
+      - {label: "fails again: killed", first: kubelet.probe.kill}
     charts:
       - {requests: users, max: 2}
-      - {title: Response time in seconds, latency: users, max: 3}
+      - {title: Response time in seconds, latency: users, max: 4}
     hint: >-
       Compare the timeout with the response time of the slow container. Then count how many probes fit into its 8 s of
       errors.

@@ -79,6 +79,13 @@ def test_a_chart_has_a_row_for_each_value_of_a_field_or_for_each_object_with_a_s
     assert list(pods.values()) == [[[(4, 1), (10, 0)], [(4, 0), (10, 1)]]]
 
 
+def test_a_listed_row_exists_without_any_object(tmp_path):
+    chart = {"title": "Pods", "per": "metadata.labels.app", "rows": ["db"], "series": [{"label": "All", "count": PODS}]}
+    (rows,) = outcome_of(tmp_path, charts=[chart]).cases[0].charts
+    assert list(rows) == ["db", "web"]
+    assert rows["db"] == [[(4, 0)]]
+
+
 def test_a_step_that_waits_in_vain_still_gives_measurements(tmp_path):
     steps = [*STEPS, {"when": replicas(9), "kubectl": "get pods"}]
     assert outcome_of(tmp_path, spec={"steps": steps}).results[0].value == 3

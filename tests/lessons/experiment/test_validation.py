@@ -28,6 +28,7 @@ def measuring(**fields):
         ({"cases": {"a": "A", "b": "B"}}, "needs a case: a or b"),
         ({"marks": [{"label": "X", "at": 5, "until": 4}]}, "until requires an earlier at"),
         ({"charts": [{"requests": "users", "per": "spec.nodeName"}]}, "per requires series"),
+        ({"charts": [{"requests": "users", "rows": ["a"]}]}, "rows requires per"),
         ({"spec": {"steps": [*STEPS, {"case": "a", "say": "X"}]}}, "case 'a'"),
         ({"spec": {"traffic": [SPEC["traffic"][0] | {"case": "a"}]}}, "case 'a'"),
         ({"spec": {"expect": [{"always": PODS}]}}, "goals instead of expectations"),
