@@ -21,7 +21,7 @@ def complaints(schema: str, text: str) -> list[str]:
 
 @pytest.mark.parametrize("kind", ["scenario", "exercise", "course"])
 def test_every_file_of_the_library_matches_its_schema(call: Call, kind: str) -> None:
-    schema, paths = call("schema", kind).out, sorted(ROOT.glob(f"{kind}s/*/{kind}.yaml"))
+    schema, paths = call("schema", kind).out, sorted(ROOT.glob(f"{kind}s/**/{kind}.yaml"))
     assert paths
     assert {path.parent.name: found for path in paths if (found := complaints(schema, path.read_text()))} == {}
 
