@@ -176,12 +176,8 @@ def run(
         files.write(outlets.recording)
         if outlets.bus is not None and (lost := outlets.bus.close()):
             click.echo(f"Warning: {lost}", err=True)
-    if result is not None and loaded.experiment is not None:
-        from kubesim.cli.experiment_results import conclude_experiment
-
-        conclude_experiment(scenario, loaded, result, telling.timeline)
-    elif result is not None:
-        telling.sum_up(result, has_report=report_file is not None)
+    if result is not None:
+        telling.sum_up(result, scenario, has_report=report_file is not None)
     if strict and telling.omits_stops and not error:
         error = "Error: with --strict, every stop must resolve; see the warnings above\n"
     return finish(scenario, loaded, result, error, command_line(scenario, seed, overrides, strict=strict))
@@ -293,8 +289,13 @@ class RunPrinter:
             for omission in self.commentary.storyboard.omissions:
                 warn_about(self._loaded, omission)
 
-    def sum_up(self, result: RunResult, *, has_report: bool) -> None:
-        """Prints the results and suggests further options."""
+    def sum_up(self, result: RunResult, argument: str, *, has_report: bool) -> None:
+        """Prints the results and suggests further options. `argument` is how the user has named the scenario."""
+        if self._loaded.experiment is not None:
+            from kubesim.cli.experiment_results import conclude_experiment
+
+            conclude_experiment(argument, self._loaded, result, self.timeline)
+            return
         notes = []
         if self._quiz is not None and self._quiz.judged:
             notes.append(f"Correct answers: {sum(self._quiz.judged)} of {len(self._quiz.judged)}.")
