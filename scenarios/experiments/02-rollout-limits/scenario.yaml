@@ -30,7 +30,7 @@ spec:
       kubernetesDefault: none
   cluster:
     images:
-      example.com/web:1: &web {readyAfter: 10s, requestCpu: 20ms, http: [{body: ok}]}
+      example.com/web:1: &web {readyAfter: 10s, requestCpu: 16ms, http: [{body: ok}]}
       example.com/web:2: *web
   until: 1m30s
   steps:
@@ -38,7 +38,7 @@ spec:
     - {at: 20s, figure: rolling-update, say: Four Pods with the old image answer the users' requests.}
     - {at: 30s, kubectl: "set image deployment/web web=example.com/web:2"}
   traffic:
-    - {name: users, from: node-1, to: web, at: 20s, rate: 32, timeout: 2s}
+    - {name: users, from: node-1, to: web, at: 20s, rate: 40, timeout: 2s}
   experiment:
     from: 20s
     measurements:
