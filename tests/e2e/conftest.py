@@ -78,6 +78,7 @@ PROGRAMS = {
     "test_view_scheduler": ("chromium",),
     "test_view_nodes": ("chromium",),
     "test_course_pages": ("chromium",),
+    "test_experiment_page": ("chromium",),
     "test_course": ("kubectl", "bash"),
     "test_signals": ("kubectl", "bash"),
     "test_site": ("node", "npm", "chromium", "firefox-esr"),

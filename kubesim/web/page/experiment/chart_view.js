@@ -8,12 +8,13 @@ import { highestIn, LABELLED_ROWS_MAX } from "./chart_layout.js";
 import { ChartRow } from "./chart_row.js";
 import { chartText, numberText } from "./chart_text.js";
 
-const ROWS_MAX = 60;
+const ROWS_MAX = 36;
 const COUNTABLE_MAX = 12; // Up to this top, a line separates the counted objects.
 
 export class ChartView {
   /** @type {Map<string, ChartRow>} */
   #rows = new Map();
+  #layout = "";
   #remark = make("span");
   #plot = make("div", { class: "chart-plot", role: "img" });
 
@@ -36,17 +37,24 @@ export class ChartView {
     const shown = names.slice(0, ROWS_MAX);
     const topText = numberText(top) + (highestIn(this.chart, rows) > top ? "+" : "");
     const labelEvery = Math.ceil(shown.length / LABELLED_ROWS_MAX);
-    const elements = shown.map((name, index) => {
+    const drawn = shown.map((name) => {
       const row = this.#rows.get(name) ?? new ChartRow(this.chart.layers, this.experiment);
       this.#rows.set(name, row);
       row.show(rows[name] ?? [], previous[name] ?? [], { top, hasCaptions: hasNames && labelEvery === 1 });
+      return row.element;
+    });
+    this.#plot.ariaLabel = chartText(this.chart, rows, this.experiment);
+
+    const layout = JSON.stringify([topText, names]);
+    if (layout === this.#layout) return;
+    this.#layout = layout;
+    const elements = shown.map((name, index) => {
       const labels = hasNames ? [nameLabel(name)] : axisLabels(top, topText, shape === "area");
-      return make("div", { class: "chart-row" }, ...(index % labelEvery ? [] : labels), row.element);
+      return make("div", { class: "chart-row" }, ...(index % labelEvery ? [] : labels), drawn[index]);
     });
     this.#remark.textContent = labelEvery > 1 && shape !== "state" ? ` · 0 to ${topText} in each row` : "";
     if (names.length > ROWS_MAX) this.#remark.append(` · the first ${ROWS_MAX} of ${names.length} rows`);
     this.#plot.replaceChildren(...elements);
-    this.#plot.ariaLabel = chartText(this.chart, rows, this.experiment);
     this.#plot.classList.toggle("has-names", hasNames);
     this.#plot.classList.toggle("is-crowded", labelEvery > 1);
     this.#plot.classList.toggle("is-countable", shape === "area" && top <= COUNTABLE_MAX && labelEvery === 1);

@@ -58,7 +58,7 @@ function createPage(trials) {
   $("panels").hidden = true;
   $("page").replaceChildren(make("article", { id: "experiment", class: "experiment" }, ...parts));
   $("page").hidden = false;
-  return { views: [settings, status, tried, cases], footer };
+  return { views: [settings, status, cases, tried], footer };
 }
 
 /** @param {Trials} trials @param {string} action @param {string} caseName */
@@ -86,9 +86,10 @@ async function continueButton() {
   const library = await import("./library.js");
   if (!library.showPosition()) return "";
   savePosition("");
-  const { action } = library.leadOn();
-  $("onward").hidden = true;
-  return make("button", { type: "button", class: "plain-button continue-button", onclick: action }, "Continue");
+  library.leadOn();
+  $("onward").hidden = true; // This link replaces the one in the header.
+  const { href, title } = /** @type {HTMLAnchorElement} */ ($("onward"));
+  return make("a", { class: "plain-button continue-button", href, title }, "Continue");
 }
 
 /** The list lasts as long as the tab, so it is still there after "Watch this run". */

@@ -55,12 +55,13 @@ export async function showHome() {
 function experimentSection() {
   const open = make("a", { href: addressOf(`experiment=${EXPERIMENT}`) }, "Open the experiment");
   const place = make("div", { class: "experiment" }, open);
-  const observer = new IntersectionObserver(async (entries) => {
+  const load = async (/** @type {IntersectionObserverEntry[]} */ entries) => {
     if (!entries.some(({ isIntersecting }) => isIntersecting)) return;
     observer.disconnect();
     const { showHomeExperiment } = await import("./home_experiment.js");
     await showHomeExperiment(place, EXPERIMENT);
-  });
+  };
+  const observer = new IntersectionObserver(load, { threshold: 0.2 });
   observer.observe(place);
   return make("section", {}, make("h2", {}, "Change a setting, and see what it costs"), place);
 }

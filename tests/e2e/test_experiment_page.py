@@ -1,0 +1,135 @@
+"""The page of an experiment in a browser. Its outcomes are written here, so nothing is simulated."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from threading import Event
+
+import msgspec
+import pytest
+
+from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario.experiment.charts import CaseCharts, MarkedTimes
+from kubesim.lessons.scenario.experiment.measurements import Result
+from kubesim.lessons.scenario.experiment.outcomes import Outcome
+from kubesim.lessons.scenario.library import experiments
+from kubesim.serve.browser.site.experiments import page_data
+from kubesim.serve.browser.site.pages import page_files
+from kubesim.serve.pinned_packages import Files
+from kubesim.web.report import pack_data
+from tests.e2e.browser import Browser
+from tests.e2e.experiment_pages import choose, open_experiment, served_pages
+
+pytestmark = pytest.mark.e2e
+
+QUERY = "?experiment=failure-timers"
+DATA = "experiment-failure-timers.json"
+FITS = "page.scrollHeight <= page.clientHeight && page.scrollWidth <= page.clientWidth"
+STORED = "Object.keys({ ...localStorage, ...sessionStorage }).filter((key) => key.startsWith('kubesim /'))"
+DONE = "JSON.parse(localStorage['kubesim / done'] ?? '[]')"
+
+
+def outcome(seconds: int) -> Outcome:
+    requests = {"": [[(30, 0)], [(30, 3)]]}
+    pods = {"": [[(30, 4), (seconds, 6)], [(30, 2), (seconds, 0)]]}
+    case = CaseCharts([MarkedTimes("<i>eviction</i>", [seconds])], [requests, pods])
+    return Outcome([Result(seconds, f"{seconds} s", seconds < 150)] * 3, [case, case])
+
+
+@pytest.fixture(scope="module")
+def files() -> Files:
+    outcomes = {"1-3": outcome(300), "1-2": outcome(120), "0-3": Outcome(rejection="Invalid value: <nil>")}
+    data = page_data(load_scenario(experiments()["failure-timers"]), outcomes)
+    return page_files() | {DATA: msgspec.json.encode(data)}
+
+
+@pytest.fixture(scope="module")
+def site(files: Files) -> Iterator[str]:
+    with served_pages(files.get) as address:
+        yield address
+
+
+def test_an_experiment_is_solved_by_keyboard_and_continues_its_course(browser: Browser, site: str) -> None:
+    browser.resize(1366, 768)
+    open_experiment(browser, f"{site}{QUERY}&course=control-plane")
+    assert "0 of 3 goals met" in browser.text()
+    assert ("radio", "50 s default") in browser.controls()
+    assert browser.run(DONE) == []
+    for key in ("Tab", "Tab", "ArrowLeft"):
+        browser.press(key)
+    for text in ("120 s was 300 s", "2:00 <i>eviction</i>", "All goals are met. The grace period", "50 s · 300 s"):
+        assert text in browser.text()
+    assert "ready: 4 at 0:30, 6 at 2:00" in browser.run("document.querySelectorAll('.chart-plot')[1].ariaLabel")
+    query = f"{QUERY}&course=control-plane&set.grace=50s&set.toleration=90"
+    assert browser.run("location.search") == query
+    assert browser.run("document.querySelector('.case-actions a').search") == f"{query}&watch=power"
+    assert browser.run(DONE) == ["experiment/failure-timers"]
+    assert browser.run(FITS)
+    assert browser.complaints == []
+    browser.reads("#experiment > footer", "Continue")
+    assert browser.run("document.querySelector('.continue-button').search").startswith("?lesson=")
+
+
+@pytest.mark.full("browser")
+def test_a_phone_shows_invalid_settings_a_rejection_the_hint_and_a_solution(browser: Browser, site: str) -> None:
+    browser.resize(390, 660)
+    browser.prefer_reduced_motion()
+    open_experiment(browser, f"{site}{QUERY}&theme=dark&set.grace=20s&set.toleration=7&set.x=1")
+    for text in ("no setting “x”", "no value “7”, so the page uses 300 s", "these settings Invalid value: <nil>"):
+        assert text in browser.text()
+    assert ("link", "Watch this run") not in browser.controls()
+    browser.push("Hint")
+    assert "Which timer" in browser.text()
+    browser.push("Show a solution")
+    assert browser.run("document.getAnimations().length") == 0
+    assert browser.out_of_view(".is-summary li") == []
+    assert browser.pale_texts() == []
+    assert browser.run("page.scrollWidth <= page.clientWidth")
+    open_experiment(browser, browser.run("location.href"))
+    assert "All goals are met" in browser.text()
+    browser.push("20 s · 300 s")
+    assert "Kubernetes rejects" in browser.text()
+
+
+@pytest.mark.full("browser")
+def test_an_outcome_on_demand_shows_progress_and_can_be_retried(browser: Browser, files: Files) -> None:
+    answers = [None, msgspec.json.encode(outcome(400))]
+    may_answer = Event()
+
+    def content_of(name: str) -> bytes | None:
+        if name != "outcome-failure-timers.2-3.json":
+            return files.get(name)
+        may_answer.wait()
+        return answers.pop(0)
+
+    with served_pages(content_of) as site:
+        open_experiment(browser, site + QUERY)
+        choose(browser, "grace", "120s")
+        assert "Running the simulation" in browser.text()
+        assert browser.run("document.querySelector('.measured').textContent.includes('300')") is False
+        may_answer.set()
+        browser.push("Retry")
+        browser.reads(".cases", "400 s was 300 s")
+
+
+@pytest.mark.full("browser")
+def test_an_embedded_shared_link_has_results_and_stores_no_runs(browser: Browser, site: str, files: Files) -> None:
+    results = pack_data(msgspec.json.decode(files[DATA])).replace("+", "-")
+    open_experiment(browser, f"{site}?embed#shared=x&results={results}")
+    browser.push("Show a solution")
+    assert "All goals are met" in browser.text()
+    assert browser.run("home.href") == f"{site}?set.grace=50s&set.toleration=90#shared=x&results={results}"
+    assert browser.run(STORED) == []
+
+
+@pytest.mark.full("browser")
+def test_the_home_page_loads_its_experiment_when_it_comes_into_view(browser: Browser, site: str) -> None:
+    browser.resize(1366, 768)
+    browser.open(site)
+    browser.reads(".experiment", "Open the experiment")
+    browser.picture()  # Waits for a frame.
+    assert "experiment" not in browser.run("performance.getEntriesByType('resource').map(({ name }) => name).join()")
+    browser.run("document.querySelector('.experiment').scrollIntoView()")
+    browser.reads(".cases", "300 s")
+    choose(browser, "toleration", "90")
+    assert browser.run("document.querySelector('.experiment a').search") == f"{QUERY}&set.grace=50s&set.toleration=90"
