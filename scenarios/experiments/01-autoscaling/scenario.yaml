@@ -65,7 +65,7 @@ spec:
       - {label: first scale-down, first: deleted pod}
       - {label: second wave, at: 8m}
     charts:
-      - {requests: users, capacity: {count: {get: pods, ready: true}, each: 4}, max: 48}
+      - {requests: users, capacity: {count: {get: pods, ready: true}, each: 4}, max: 24}
       - {latency: users, max: 1.5}
       - title: Pods
         max: 12

@@ -132,9 +132,9 @@ def _request_rates(traffic: str, readings: Readings, window: Window) -> list[Ste
     """The failed and the answered requests per second."""
     failed: Steps = []
     answered: Steps = []
-    for begin, sent in _bars(readings.sent(traffic, window), window):
-        remaining = readings.sending_ends.get(traffic, window.end) - begin
-        seconds = max(1, min(bar_seconds(window), remaining))
+    sending = Window(window.begin, readings.sending_ends.get(traffic, window.end))
+    for begin, sent in _bars(readings.sent(traffic, sending), window):
+        seconds = max(1, min(bar_seconds(window), sending.end - begin))
         failed.append((begin, failures_in(sent) / seconds))
         answered.append((begin, (len(sent) - failures_in(sent)) / seconds))
     return [failed, answered]
