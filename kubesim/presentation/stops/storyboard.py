@@ -34,6 +34,7 @@ from kubesim.sim import DecisionRecord
 
 # Computing a figure takes time in proportion to the cluster, so only the last moments before a stop become frames.
 DRAWN_MOMENTS_MAX = 1500
+EXPERIMENT_DRAWN_MOMENTS_MAX = 60  # Most of its moments are requests, and a reader waits while they are drawn.
 DRAWN_OBJECTS_MAX = 30_000  # Moments times Pods and nodes.
 OUTPUT_LINES_MAX = 16  # Of an automatic stop.
 NAME = r"[a-z0-9](?:[-.a-z0-9]*[a-z0-9])?"
@@ -75,6 +76,7 @@ class Storyboard:
         self.omissions: list[Omission] = []
         self.lines: list[Line] = []  # The narration since the last stop.
         self._draws = draws
+        self._drawn_moments_max = DRAWN_MOMENTS_MAX
         self._order = MomentOrder(delay_seconds)
         self._cluster = ClusterState()
         self._figures = {name: FIGURES[name](self._cluster) for name in FIGURES if draws or name in figures}
@@ -115,6 +117,7 @@ class Storyboard:
             with suppress(KeyError, msgspec.ValidationError):  # It is no experiment, or one of another release.
                 self._outline = msgspec.convert(row["meta"]["experiment"], ExperimentOutline)
                 self._chooser = self._automatic = ExperimentStops(self._outline)
+                self._drawn_moments_max = EXPERIMENT_DRAWN_MOMENTS_MAX
         if "end" in row and isinstance(stop := row.get("stop"), dict):
             title, say, note = (str(stop.get(name, "")) for name in ("title", "say", "note"))
             self._last_stop = StopSpec(title, say, note)
@@ -267,7 +270,7 @@ class Storyboard:
         boot = next((index for index, is_first in enumerate(is_booted) if is_first), 0)
         while boot < len(moments) and isinstance(write := moments[boot].source, Write) and write.change.initial:
             boot += 1
-        first = max(boot, len(moments) - DRAWN_MOMENTS_MAX)
+        first = max(boot, len(moments) - self._drawn_moments_max)
         self._observe(moments[:first])
         changes = (each.source.change for each in moments[first:] if isinstance(each.source, Write))
         size = sum(change.verb == ADDED and change.kind in ("Pod", "Node") for change in changes)

@@ -56,7 +56,7 @@ The experiment runs in this cluster for {duration} in all. You can look at it an
 kubectl get pods -o wide
 ```
 
-Speed up the simulation, or hold it with `kubesim pause`:
+Speed up the simulation, or pause it with `kubesim pause`:
 
 ```sh
 kubesim speed 10
@@ -92,6 +92,7 @@ class Player:
         if self._playing:
             raise ConflictError(f'the scenario "{self._playing}" is still running; only one can run at a time')
         self._playing = name
+        self._kind = kind_of(loaded)
         self._invitation = {}
         self._sheet = self._new_sheet(loaded)
         if loaded.experiment is not None:
@@ -110,7 +111,7 @@ class Player:
             self._log("scenario_ends", scenario=name, ok=result.ok)
         finally:
             self._playing = ""
-            self._sheet["end"] = ENDINGS[kind_of(loaded)]
+            self._sheet["end"] = ENDINGS[self._kind]
         expectations = [{"expectation": entry.text, "verdict": entry.verdict.value} for entry in result.judged]
         return {"scenario": name, "held": result.ok, "seconds": round(result.seconds, 3), "expectations": expectations}
 
@@ -164,7 +165,8 @@ class Player:
             self._sheet["question"] = None
 
     def _log_line(self, line: Line) -> None:
-        if (line.style in OF_THE_AUTHOR and not line.due) or line.actor.startswith("traffic/"):
+        is_unannounced_fault = line.style == "fault" and self._kind == "experiment"  # A lesson's text describes it.
+        if (line.style in OF_THE_AUTHOR and not line.due) or is_unannounced_fault or line.actor.startswith("traffic/"):
             shown = render_line({"style": line.style, "text": line.text})
             self._sheet["lines"] = [*self._sheet["lines"][-LINES_MAX:], shown]
         self._log("scenario", seconds=round(line.seconds, 3), who=line.actor or "-", text=line.text)

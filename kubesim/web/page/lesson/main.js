@@ -151,6 +151,7 @@ $("details-button").hidden = Boolean(data.isShared);
 $("details-button").onclick = showDetails;
 $("lesson-theme").onclick = theme;
 $("selection-close").onclick = () => /** @type {HTMLDialogElement} */ ($("selection")).close();
+if (run) $("lesson-button").textContent = "Stops";
 $("lesson-button").hidden = !stops.length;
 $("lesson-button").onclick = () => {
   showLesson(lesson.index < 0 ? stopAt(Number(root.dataset.seconds)) : lesson.index);

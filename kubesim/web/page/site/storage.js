@@ -9,7 +9,9 @@ export function storage(name) {
   });
   async function inTransaction(mode, work) {
     const transaction = (await opened).transaction("kept", mode), request = work(transaction.objectStore("kept"));
-    transaction.commit(); // Else it would wait for a worker that is busy with Python.
+    // A write would otherwise wait for a worker that is busy with Python. Chromium can complete a committed read
+    // before it has loaded a large value.
+    if (mode === "readwrite") transaction.commit();
     return new Promise((resolve, reject) => {
       transaction.oncomplete = () => resolve(request.result);
       transaction.onabort = () => reject(transaction.error);
