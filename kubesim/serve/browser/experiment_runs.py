@@ -83,8 +83,6 @@ def results_stop(loaded: Loaded, readings: Readings) -> Object:
     for measurement in experiment.measurements:
         if measurement.case == loaded.case:
             result = result_of(measurement, readings, window)
-            verdict = "meets" if result.is_met else "misses"
-            sentences.append(
-                f"{measurement.title}: **{result.text}**, which {verdict} the goal ({goal_text(measurement)})."
-            )
+            verdict = "✔" if result.is_met else "✘"
+            sentences.append(f"{verdict} {measurement.title}: **{result.text}** (goal: {goal_text(measurement)})")
     return {"title": "Results", "say": "  \n".join(sentences) or "This case has no measurement."}

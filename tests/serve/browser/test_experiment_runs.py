@@ -23,9 +23,15 @@ def test_a_recording_skips_the_set_up_stops_at_the_marks_and_ends_with_its_resul
     shares: list[float] = []
     stops = json.loads(record_run(FILE, SETTINGS, shares.append))["stops"]
     titles = [stop["title"] for stop in stops]
-    assert titles[:5] == ["kubectl apply", "The start", "Closing time", "kubectl scale", "Rollout"]  # The last is marked.
+    assert titles[:5] == [
+        "kubectl apply",
+        "The start",
+        "Closing time",
+        "kubectl scale",
+        "Rollout",
+    ]  # The last is marked.
     assert (stops[0]["figure"], {stop["figure"] for stop in stops[1:]}) == ("cluster", {"control-loop"})
-    assert stops[-1]["say"] == ["Most Pods: ", ["strong", {}, "2"], ", which meets the goal (at least 2)."]
+    assert stops[-1]["say"] == ["✔ Most Pods: ", ["strong", {}, "2"], " (goal: at least 2)"]
     assert (shares, shares[0] < 0.5, shares[-1]) == (sorted(shares), True, 1)
 
 

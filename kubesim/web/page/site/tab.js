@@ -226,7 +226,7 @@ async function showRun() {
   const stop = stops[link.stop - 1];
   if (link.cluster !== null && stop) return showCluster(title, { ...stop, seconds: timeOr(stop.seconds), settings });
   const player = await showRecording({ title, stops }, { ...run, recording });
-  player.dispatchEvent(new CustomEvent("onward", { detail: { label: "Change settings", action: () => location.assign(experimentAddress()) } }));
+  player.dispatchEvent(new CustomEvent("onward", { detail: { label: "Settings", action: () => location.assign(experimentAddress()) } }));
 }
 
 async function showExperiment() {

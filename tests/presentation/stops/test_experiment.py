@@ -1,0 +1,18 @@
+"""The automatic stops of an experiment, from written rows."""
+
+from __future__ import annotations
+
+from kubesim.history.narration.events import Line
+from kubesim.presentation.stops.storyboard import stops_of
+
+
+def test_a_step_shows_both_ends_of_its_first_two_outages_and_none_of_the_set_up() -> None:
+    lines = []
+    for seconds in (0, 20, 40, 60):
+        lines.append(Line(seconds + 1, "traffic/users", "requests fail: timed out", style="warning"))
+        lines.append(
+            Line(seconds + 12, "traffic/users", "1 request has failed; requests succeed again", style="change")
+        )
+    meta = {"t": 0, "meta": {"experiment": {"begin": 20}}}
+    stops, _ = stops_of([meta, *({"t": line.seconds, "line": line.as_row()} for line in lines)], draws=False)
+    assert [stop.seconds for stop in stops] == [21, 32, 41, 52]
