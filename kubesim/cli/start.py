@@ -297,8 +297,6 @@ def start(
       kubesim start --cpus 4 --memory 8g --addons metrics-server,ingress
       kubesim start --extra-config=controller-manager.node-monitor-grace-period=20s
     """
-    if changes["scenario_overrides"] and not changes["scenario"]:
-        raise click.UsageError("--set requires --scenario")
     profile = Profile(home, profile_name)
     if profile.is_ending():
         daemon.wait_until_gone(profile)
@@ -313,7 +311,7 @@ def start(
         from kubesim.cli.bus_options import classroom_settings
 
         classroom_settings(changes["mqtt"], profile.name)  # Validates the URL before anything starts.
-    if changes["scenario"]:
+    if changes["scenario"] or changes["scenario_overrides"]:
         changes |= scenario_settings(profile, changes)
     elif scenario := profile.settings().scenario:
         checked_scenario(scenario, profile.settings().scenario_overrides)  # Its files may have changed.
@@ -342,6 +340,8 @@ def scenario_settings(profile: Profile, changes: dict[str, Any]) -> dict[str, An
     """The settings from a scenario; only for a new profile, and without options that contradict it."""
     from kubesim.lessons.scenario.nodes import nodes_of
 
+    if not changes["scenario"]:
+        raise click.UsageError("--set requires --scenario")
     if profile.has_state():
         raise ServiceError(
             f'profile "{profile.name}" already has a cluster; `kubesim delete -p {profile.name}` removes it, '
