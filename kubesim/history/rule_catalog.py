@@ -36,13 +36,17 @@ class RuleSource(NamedTuple):
 def all_rules() -> list[Rule]:
     """Returns every built-in rule, sorted by its identifier. This imports the modules that declare rules."""
     rules: list[Rule] = []
-    for path in sorted((ROOT / "kubesim").rglob("*.py")):
-        if " = Rule(" in path.read_text(encoding="utf-8"):
-            module = import_module(".".join(path.relative_to(ROOT).with_suffix("").parts))
-            rules += [
-                each for each in vars(module).values() if isinstance(each, Rule) and each.module == module.__name__
-            ]
+    for name in modules_with_rules(ROOT):
+        rules += [each for each in vars(import_module(name)).values() if isinstance(each, Rule) and each.module == name]
     return sorted(rules, key=lambda rule: rule.id)
+
+
+def modules_with_rules(root: Path) -> Iterator[str]:
+    """Yields the modules that may declare a rule. The browser version has bytecode in place of most source files."""
+    for pattern, sign in (("*.py", b" = Rule("), ("*.pyc", b"Rule")):
+        for path in sorted((root / "kubesim").rglob(pattern)):
+            if path.parent.name != "__pycache__" and sign in path.read_bytes():
+                yield ".".join(path.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
 
 
 def sources_of_rules(module: str) -> dict[str, RuleSource]:

@@ -1,11 +1,13 @@
 """Every built-in rule is well-formed, applied and documented. tests/recorded_rules.py checks that it is tested."""
 
+import py_compile
 import re
 from collections import Counter
+from pathlib import Path
 
 import pytest
 
-from kubesim.history.rule_catalog import ROOT, all_rules, sources_of_rules
+from kubesim.history.rule_catalog import ROOT, all_rules, modules_with_rules, sources_of_rules
 from kubesim.sim import Effect
 from tools.rule_reference import page
 
@@ -38,3 +40,9 @@ def test_a_module_outside_kubesim_has_no_source(module):
 
 def test_the_reference_page_is_current():
     assert (ROOT / "docs/reference/rules.md").read_text(encoding="utf-8") == page(), "run `make reference`"
+
+
+def test_rules_are_found_in_the_bytecode_of_the_browser_version(tmp_path: Path) -> None:
+    for compiled in ("replica_set.pyc", "__pycache__/other.pyc"):
+        py_compile.compile(str(ROOT / "kubesim/controllers/replica_set.py"), str(tmp_path / "kubesim" / compiled))
+    assert list(modules_with_rules(tmp_path)) == ["kubesim.replica_set"]
