@@ -204,7 +204,7 @@ def test_a_snippet_runs(name: str, code: str, tmp_path: Path) -> None:
         for line in re.findall(r"^from kubesim.*$", code, re.MULTILINE):
             exec(line, names)
         return
-    if "@given" in code:  # Only the pytest plugin can run an async test with Hypothesis.
+    if "@given" in code or "run_seeds" in code:  # These start their own event loops.
         (tmp_path / "test_snippet.py").write_text(code, encoding="utf-8")
         command = [sys.executable, "-m", "pytest", "-q", SEEDED_PROFILE]
         done = subprocess.run(command, cwd=tmp_path, capture_output=True, check=False)
