@@ -73,3 +73,12 @@ def test_a_recorded_run_and_a_sweep_give_the_numbers_of_the_page(call, name):
     call("sweep", name, "--results=sweep.jsonl", *(f"--vary={each}" for each in settings))
     (swept,) = read_results(Path("sweep.jsonl"))
     assert {title: goal.seen for title, goal in swept.goals.items()} == page
+
+
+def test_a_recording_names_the_member_that_crashed_as_the_etcd_leader(call, tmp_path):
+    steps = [{"at": at, "fault": {"crash": "etcd-leader"}} for at in (1, 1.1)]
+    write_experiment(tmp_path, {"until": 5, "cluster": {"nodes": 0, "etcdMembers": 3}, "steps": steps, "traffic": []})
+    ran = call("run", "scenario.yaml", "--trace=run.jsonl")
+    (crash,) = re.findall(r"crash etcd-\d", ran.out)
+    assert "this step crashes no member" in ran.out
+    assert re.findall(r"crash etcd-\w+", call("narrate", "run.jsonl").out) == [crash]

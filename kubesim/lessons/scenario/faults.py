@@ -10,15 +10,23 @@ from kubesim.lessons.scenario.schema import ETCD_LEADER, Fault
 from kubesim.sim import because
 
 
-async def inject(cluster: SimCluster, fault: Fault) -> None:
+def with_current_target(cluster: SimCluster, fault: Fault) -> Fault | None:
+    """Replaces `etcd-leader` with the name of that member. Returns None if there is no leader."""
+    if fault.crash != ETCD_LEADER or not isinstance(cluster.etcd, Balancer):
+        return fault
+    leader = cluster.etcd.cluster.leader
+    return fault.model_copy(update={"crash": leader}) if leader else None
+
+
+async def inject(cluster: SimCluster, written: Fault) -> None:
     """Injects a fault. Raises UnknownTargetError if its target does not exist."""
+    fault = with_current_target(cluster, written)
+    if fault is None:
+        return
     faults = cluster.faults
     verb = fault.verbs[0]
     value: Any = getattr(fault, verb)
-    if fault.crash == ETCD_LEADER and isinstance(cluster.etcd, Balancer):
-        if leader := cluster.etcd.cluster.leader:
-            faults.crash(leader)
-    elif verb in ("crash", "restart", "pause", "resume", "corrupt", "wipe", "fill", "free"):
+    if verb in ("crash", "restart", "pause", "resume", "corrupt", "wipe", "fill", "free"):
         getattr(faults, verb)(value)
     elif verb in ("skew", "late_events"):
         getattr(faults, verb)(value, fault.seconds)

@@ -17,13 +17,15 @@ from kubesim.history.narration.events import Line
 from kubesim.history.recording import Lines, RecordingWriter
 from kubesim.history.recording.scope import APPENDIX
 from kubesim.lessons.boot_addons import boot_addons
-from kubesim.lessons.scenario.faults import inject_in_step
+from kubesim.lessons.scenario.faults import inject_in_step, with_current_target
 from kubesim.lessons.scenario.load import Loaded, ScenarioError
 from kubesim.lessons.scenario.nodes import cluster_of
 from kubesim.lessons.scenario.packets import PacketStep, send
 from kubesim.lessons.scenario.registries import RegistryAction, act
+from kubesim.lessons.scenario.schema import Step
 from kubesim.lessons.scenario.staged_run import RunResult, Stage, StagedRun, StepTimeoutError, Viewer
 from kubesim.lessons.scenario.traffic import QUIET_SECONDS, Load
+from kubesim.sim import Tasks
 
 __all__ = ["RunResult", "ScenarioRun", "Stage", "StagedRun", "StepTimeoutError", "Viewer", "run_scenario"]
 
@@ -88,6 +90,13 @@ class ScenarioRun(StagedRun):
             self.recording_meta["experiment"] = outline_of(self.loaded.experiment, self.scenario.spec, self.loaded.case)
             self._meter = Meter(self.loaded.experiment, self.cluster.observer, lambda: self.now)
         return await super().play()
+
+    async def _take(self, number: int, step: Step, tasks: Tasks) -> None:
+        """Resolves the fault's target first, because a recording has its faults in its steps."""
+        fault = with_current_target(self.cluster, step.fault) if step.fault else None
+        await super()._take(number, step.model_copy(update={"fault": fault}), tasks)
+        if step.fault and fault is None:
+            self.narrator.say("", "etcd has no leader, so this step crashes no member", "warning")
 
     def _write_appendix(self, writer: RecordingWriter) -> None:
         if self._trace_to is not None:

@@ -169,7 +169,10 @@ ETCD_LEADER = "etcd-leader"
 
 
 class Fault(Model):
-    """One fault. A network link has two ends: hosts (`node-2`, `control-plane`), components, or `"*"` for all."""
+    """One fault. A network link has two ends: hosts (`node-2`, `control-plane`), components, or `"*"` for all.
+
+    `repair` and `release` must name the same ends as the fault that they undo.
+    """
 
     crash: str | None = Field(
         None,
