@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from contextlib import redirect_stderr, redirect_stdout
 
 from kubesim.cluster import NotReachedError
-from kubesim.lessons.scenario import Loaded, Verdict, find_scenario, load_scenario, run_scenario
+from kubesim.lessons.scenario import Loaded, ScenarioError, Verdict, find_scenario, load_scenario, run_scenario
 from kubesim.lessons.scenario.experiment.measurements import goal_text
 from kubesim.lessons.scenario.experiment.outcomes import experiment_of, run_experiment
 from kubesim.lessons.scenario.load import RejectedError
@@ -53,7 +53,10 @@ def play_scenario(target: str, planned: Planned) -> Outcome:
 
 def play_experiment(loaded: Loaded, planned: Planned) -> Outcome:
     """Runs all cases of an experiment. Its figures are its measurements. Rejected settings count as skipped."""
-    outcome = run_experiment(loaded, seed=planned.seed)
+    try:
+        outcome = run_experiment(loaded, seed=planned.seed)
+    except ScenarioError as error:  # A step may fail with only some of the settings.
+        return Outcome(seed=planned.seed, settings=planned.settings, failure=str(error))
     if outcome.rejection:
         return Outcome(seed=planned.seed, settings=planned.settings, skipped=outcome.rejection)
     results = list(zip(experiment_of(loaded).measurements, outcome.results, strict=True))

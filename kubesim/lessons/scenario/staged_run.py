@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Protocol
 import msgspec
 
 from kubesim import KUBERNETES_VERSION
-from kubesim.api.errors import ApiError, TransportError
+from kubesim.api.errors import ApiError, BadRequestError, ForbiddenError, InvalidError, TransportError
 from kubesim.api.resources import LEASES, Resource
 from kubesim.api.stored import Object
 from kubesim.api.yaml_nodes import lenient_syntax
@@ -27,7 +27,7 @@ from kubesim.history.narration.events import REFUSED, Line, What
 from kubesim.history.narration.narrator import Narrator
 from kubesim.history.recording import ATTEMPT, Change, Lines, Observer, RecordingWriter
 from kubesim.history.recording.moments import FAULT, follow
-from kubesim.kubectl import Kubectl, KubectlError, ManifestError
+from kubesim.kubectl import Kubectl, KubectlError, ManifestError, parse_command
 from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
 from kubesim.lessons.scenario.load import Loaded, RejectedError, ScenarioError
@@ -49,6 +49,7 @@ if TYPE_CHECKING:
 LAST_EVENTS = 5
 COMMAND_SECONDS_MIN = 90  # Longer than the API server's request timeout.
 HEARTBEAT_RUN_SECONDS_MAX = 3600  # The recording of a longer run has only the gaps between heartbeats.
+WAITING_COMMANDS = ("wait", "rollout", "drain", "exec")  # They fail because of what happens in the cluster.
 NO_SEED = -1  # The seed of a run on a real cluster, whose randomness kubesim does not control.
 
 
@@ -376,7 +377,11 @@ class StagedRun:
                 return
             how = f'was refused, but not with "{step.refused}"' if step.refused else "was refused"
             message = f'{where}: steps.{number}.kubectl: "kubectl {line}" {how}: {error}'
-            raise RejectedError(message, str(error).replace(folder, "")) from error
+            if is_rejection(line, error):
+                raise RejectedError(message, str(error).replace(folder, "")) from error
+            if self.loaded.experiment is not None:
+                message += "\nIf this may happen with some settings, add `mayFail: true` to the step."
+            raise ScenarioError(message) from error
         if step.refused and self.loaded.variation.may_differ:
             self._verdicts.report_difference(f'"kubectl {line}" was accepted')
         elif step.refused:
@@ -501,6 +506,14 @@ class StagedRun:
 
     def _since(self, time_ns: int) -> int:
         return time_ns - self.origin_ns
+
+
+def is_rejection(line: str, error: Exception) -> bool:
+    """Whether a command has failed because of its values, and not because of a missing object or a timeout."""
+    cause = error.__cause__ if isinstance(error.__cause__, ApiError) else error
+    if isinstance(cause, KubectlError):
+        return not parse_command(line).verb.name.startswith(WAITING_COMMANDS)
+    return isinstance(cause, InvalidError | ForbiddenError | BadRequestError)
 
 
 @cache

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.experiment.outcomes import run_experiment
 from tests.lessons.experiment.small import PEAK, PODS, SPEC, STEPS, write_experiment
 
@@ -105,3 +105,9 @@ def test_a_rejected_flag_gives_the_error_of_its_component(tmp_path):
     rejection = outcome_of(tmp_path, "timeout=100", spec=spec).rejection
     assert "5 times" in rejection
     assert "scenario.yaml" not in rejection
+
+
+@pytest.mark.parametrize("line", ["scale deployment wbe --replicas=1", "wait deploy/web --for=delete --timeout=1s"])
+def test_a_missing_object_or_a_timeout_is_no_rejection_of_the_settings(tmp_path, line):
+    with pytest.raises(ScenarioError, match=r"line \d+: steps.1.kubectl: .*\n.*mayFail"):
+        outcome_of(tmp_path, spec={"steps": [STEPS[0], {"kubectl": line}]})
