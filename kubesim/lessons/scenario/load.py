@@ -127,7 +127,7 @@ def load_scenario(
     choices = {name: as_text(chosen.get(name, each.initial)) for name, each in declared.items()}
     loaded = Loaded(scenario, path, document, consent, declared, values, overrides=tuple(overrides), choices=choices)
     if _has_experiment(document):
-        loaded = loaded._replace(experiment=_experiment_in(loaded, problems))
+        loaded = loaded._replace(experiment=_experiment_in(loaded, data["spec"], problems))
     _refuse([*problems, *_problems_in(loaded, runs_code=runs_code)])
     if not changes:
         return loaded
@@ -167,7 +167,7 @@ def _cases_in(document: Manifest) -> list[str]:
     return [str(name) for name in cases] if isinstance(cases, dict) else []
 
 
-def _experiment_in(loaded: Loaded, problems: list[str]) -> Experiment | None:
+def _experiment_in(loaded: Loaded, written_spec: object, problems: list[str]) -> Experiment | None:
     """Validates `spec.experiment`, and appends its errors to `problems`."""
     from kubesim.lessons.scenario.experiment import charts, schema, validation  # Most scenarios have none.
 
@@ -178,7 +178,8 @@ def _experiment_in(loaded: Loaded, problems: list[str]) -> Experiment | None:
     except ValidationError as error:
         problems += problems_of(error, document, schema.Experiment, below="spec.experiment")
         return None
-    for path, problem in validation.problems_in(experiment, spec, loaded.parameters):
+    misplaced = validation.misplaced_settings(written_spec, loaded.parameters)
+    for path, problem in (*misplaced, *validation.problems_in(experiment, spec, loaded.parameters)):
         problems.append(f"{loaded.locate('spec', *path)}: {'.'.join(map(str, path))}: {problem}")
     for path, check in validation.checks_in(experiment):
         try:

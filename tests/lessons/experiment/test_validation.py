@@ -24,6 +24,13 @@ def measuring(**fields):
         (measuring(peak=PODS | {"distinct": "spec.node"}), "spec.node"),
         (measuring(timeUntil={"get": "deplyment/web"}), "deplyment"),
         (measuring(peak=PODS, until=2), "starts at 4 s, but ends at 2 s"),
+        (measuring(peak=PODS, atMost="${replicas}"), "atMost: this must be the same in all runs"),
+        (measuring(peak=PODS, title="Of ${replicas}"), "title: this must be the same in all runs"),
+        ({"spec": {"until": "${replicas}m"}}, "until: this must be the same in all runs"),
+        (
+            {"spec": {"parameters": {"replicas": SIX, "names": {"a": "A"}}}, "cases": "${names}"},
+            "write the names of the cases here",
+        ),
         ({"measurements": [PEAK, PEAK]}, "the same title"),
         ({"cases": {"a": "A", "b": "B"}}, "needs a case: a or b"),
         ({"marks": [{"label": "X", "at": 5, "until": 4}]}, "until requires an earlier at"),

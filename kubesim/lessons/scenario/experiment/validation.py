@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Collection, Iterator, Mapping
 
 from kubesim.history.where import CheckError
@@ -11,12 +12,19 @@ from kubesim.lessons.scenario.experiment.measurements import window_of
 from kubesim.lessons.scenario.experiment.readings import Window
 from kubesim.lessons.scenario.experiment.schema import Experiment, FieldPath, Moments, ObjectCount, parts_of
 from kubesim.lessons.scenario.experiment.settings import COMBINATIONS_MAX, settings_in
-from kubesim.lessons.scenario.parameters import Parameter
+from kubesim.lessons.scenario.parameters import CASE, PLACEHOLDER, Parameter
 from kubesim.lessons.scenario.schema import Check, Spec
 from kubesim.presentation.stops.selection import Selector
 
 ROOT = ("experiment",)
 Problem = tuple[FieldPath, str]  # The path is below `spec`.
+# The fields that the page and the table of a sweep show once for all runs.
+SHARED_FIELD = re.compile(
+    r"title|about|until"
+    r"|experiment\.(from|hint|conclusion|cases\..+)"
+    r"|experiment\.measurements(\.\d+(\.(title|case|atMost|atLeast))?)?"
+    r"|experiment\.charts(\.\d+(\.(title|max|capacity\.label|series\.\d+\.(label|color)))?)?"
+)
 
 
 def problems_in(experiment: Experiment, spec: Spec, parameters: Mapping[str, Parameter]) -> Iterator[Problem]:
@@ -26,6 +34,8 @@ def problems_in(experiment: Experiment, spec: Spec, parameters: Mapping[str, Par
         yield ROOT, "an experiment needs a parameter with title, default and values"
     if number > COMBINATIONS_MAX:
         yield ("parameters",), f"{number} combinations exceed the limit of {COMBINATIONS_MAX}; remove some values"
+    if list(experiment.cases) != (parameters[CASE].values if CASE in parameters else []):
+        yield (*ROOT, "cases"), "write the names of the cases here; a parameter or --set cannot change them"
     if experiment.from_ >= spec.until:
         yield (*ROOT, "from"), "this is not before the end of the run (until)"
     if spec.expect or any(each.answered or each.failed or each.answers for each in spec.traffic):
@@ -41,6 +51,17 @@ def problems_in(experiment: Experiment, spec: Spec, parameters: Mapping[str, Par
             Selector(moments.see, moments.where).check_type()
         except CheckError as error:
             yield path, str(error)
+
+
+def misplaced_settings(written: object, names: Collection[str], path: FieldPath = ()) -> Iterator[Problem]:
+    """Yields each `${NAME}` in a field that all runs share. `written` is the spec before any substitution."""
+    if isinstance(written, dict | list):
+        for key, value in written.items() if isinstance(written, dict) else enumerate(written):
+            yield from misplaced_settings(value, names, (*path, key))
+    elif isinstance(written, str) and SHARED_FIELD.fullmatch(".".join(map(str, path))):
+        for found in PLACEHOLDER.finditer(written):
+            if found[1] in names:
+                yield path, f"this must be the same in all runs of an experiment; replace {found[0]} with a fixed value"
 
 
 def checks_in(experiment: Experiment) -> Iterator[tuple[FieldPath, Check]]:
