@@ -213,6 +213,11 @@ def load(scenario: str, overrides: tuple[str, ...], *, untrusted: bool) -> Loade
     os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")  # Otherwise pydantic reads every installed package's files.
     try:
         loaded = load_with_consent(scenario, overrides, refuses=untrusted)
+        if loaded.experiment is not None:
+            from kubesim.lessons.scenario.experiment.outcomes import load_case
+
+            for case in loaded.experiment.cases:
+                load_case(loaded, case)
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None
     nodes = loaded.scenario.spec.cluster.nodes

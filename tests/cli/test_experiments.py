@@ -82,3 +82,11 @@ def test_a_recording_names_the_member_that_crashed_as_the_etcd_leader(call, tmp_
     (crash,) = re.findall(r"crash etcd-\d", ran.out)
     assert "this step crashes no member" in ran.out
     assert re.findall(r"crash etcd-\w+", call("narrate", "run.jsonl").out) == [crash]
+
+
+def test_an_error_in_another_case_is_reported_before_the_run(call, tmp_path):
+    spec = {"steps": [*STEPS, {"case": "b", "fault": {"crash": "node-9"}}]}
+    write_experiment(tmp_path, spec, cases={"a": "First", "b": "Second"}, measurements=[PEAK | {"case": "a"}])
+    done = call("run", "scenario.yaml")
+    assert (done.code, done.out) == (2, "")
+    assert "node-9" in done.err

@@ -44,9 +44,8 @@ def run_experiment(
     results = {}
     charts = []
     for case in experiment_of(loaded).cases or [""]:
-        overrides = [*loaded.overrides, *settings, *([f"{CASE}={case}"] if case else [])]
         try:
-            varied = load_scenario(loaded.path, overrides, consent=loaded.consent)
+            varied = load_case(loaded, case, settings)
             readings = (known or {}).get(case) or _read(varied, seed)
         except RejectedError as error:
             return Outcome(rejection=error.reason)
@@ -57,6 +56,12 @@ def run_experiment(
                 results[index] = result_of(measurement, readings, window)
         charts.append(case_charts(experiment, case, readings, window))
     return Outcome([results[index] for index in sorted(results)], charts)
+
+
+def load_case(loaded: Loaded, case: str, settings: Sequence[str] = ()) -> Loaded:
+    """Loads and validates the file again, with the steps of this case. Raises ScenarioError."""
+    overrides = [*loaded.overrides, *settings, *([f"{CASE}={case}"] if case else [])]
+    return load_scenario(loaded.path, overrides, consent=loaded.consent)
 
 
 def experiment_of(loaded: Loaded) -> Experiment:
