@@ -29,6 +29,8 @@ def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, time
         raise click.ClickException(str(error)) from None
     if outcome.rejection:
         raise click.UsageError(f"Kubernetes rejects these settings in another case: {outcome.rejection}")
+    for warning in outcome.warnings:
+        click.echo(f"Warning: {visible(warning)}", err=True)
     print_settings(loaded)
     print_measurements(loaded, outcome)
     experiment = experiment_of(loaded)

@@ -241,6 +241,8 @@ def summarise(target: str, outcomes: Sequence[Outcome], results: Path, *, is_exp
         click.echo(f"\n{cause.times} x {visible(cause.simplest.failure)}\n  simplest: {command}")
     if len(causes) > CAUSES_MAX:
         click.echo(f"\nand {len(causes) - CAUSES_MAX} more causes")
+    for warning in dict.fromkeys(warning for outcome in outcomes for warning in outcome.warnings):
+        click.echo(f"Warning: {visible(warning)}", err=True)
     if is_experiment:
         click.echo(visible("\n".join(["", *experiment_table(outcomes)])))
         return

@@ -62,7 +62,9 @@ def play_experiment(loaded: Loaded, planned: Planned) -> Outcome:
     results = list(zip(experiment_of(loaded).measurements, outcome.results, strict=True))
     figures = {each.title: result.value for each, result in results if result.value is not None}
     goals = {each.title: Goal(goal_text(each), each.limit, result.text, result.is_met) for each, result in results}
-    return Outcome(seed=planned.seed, settings=planned.settings, figures=figures, goals=goals)
+    return Outcome(
+        seed=planned.seed, settings=planned.settings, figures=figures, goals=goals, warnings=tuple(outcome.warnings)
+    )
 
 
 def overrides_of(planned: Planned) -> list[str]:

@@ -90,3 +90,13 @@ def test_an_error_in_another_case_is_reported_before_the_run(call, tmp_path):
     done = call("run", "scenario.yaml")
     assert (done.code, done.out) == (2, "")
     assert "node-9" in done.err
+
+
+@pytest.mark.parametrize("command", ["run --quiet", "sweep --jobs=1 --vary=replicas=0,2"])
+def test_a_measurement_that_cannot_count_anything_gives_one_warning(call, tmp_path, command):
+    misspelled = {"title": "New", "times": {"see": "created pod", "where": {"nmae": "web"}}, "atMost": 1}
+    early = {"title": "Failed", "failedRequests": "users", "until": 4.1, "atMost": 1}
+    write_experiment(tmp_path, {"until": 11}, measurements=[misspelled, early])
+    done = call(*command.split(), "scenario.yaml")
+    assert done.err.count("unknown value 'nmae'") == 1
+    assert done.err.count('"Failed" covers no request') == 1

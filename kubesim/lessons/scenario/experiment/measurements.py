@@ -33,6 +33,14 @@ def result_of(measurement: Measurement, readings: Readings, whole: Window) -> Re
     return Result(value, amount_text(measurement, value), is_met)
 
 
+def warnings_about(measurement: Measurement, readings: Readings, whole: Window) -> list[str]:
+    """Reports a measurement of requests that covers none. It would meet its goal with any settings."""
+    traffic = measurement.failed_requests
+    if traffic and not readings.sent(traffic, window_of(measurement, whole)):
+        return [f'"{measurement.title}" covers no request; compare its from and until with the traffic "{traffic}"']
+    return []
+
+
 def window_of(measurement: Measurement, whole: Window) -> Window:
     """The period that a measurement covers."""
     begin = whole.begin if measurement.from_ is None else measurement.from_

@@ -116,6 +116,9 @@ class MomentLog:
             for occurrence, (selector, moments) in itertools.product(occurrences_of(moment), self._selectors):
                 if selector.matches(occurrence):
                     readings.sightings(moments).append(Sighting(order, seconds, occurrence.name or occurrence.by))
+        for selector, moments in self._selectors:
+            if not readings.sightings(moments) and (problem := selector.unknown_value()):
+                readings.warnings.append(f'"{moments.see}" selects nothing: {problem}')
 
 
 def count_rows(matching: Iterable[Stored], count: ObjectCount, per: str) -> dict[str, int]:

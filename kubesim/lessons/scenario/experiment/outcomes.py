@@ -8,7 +8,7 @@ from functools import partial
 import msgspec
 
 from kubesim.lessons.scenario.experiment.charts import CaseCharts, case_charts
-from kubesim.lessons.scenario.experiment.measurements import Result, result_of
+from kubesim.lessons.scenario.experiment.measurements import Result, result_of, warnings_about
 from kubesim.lessons.scenario.experiment.readings import Readings, Window
 from kubesim.lessons.scenario.experiment.schema import Experiment
 from kubesim.lessons.scenario.load import Loaded, RejectedError, load_scenario
@@ -23,6 +23,7 @@ class Outcome(msgspec.Struct, frozen=True, omit_defaults=True):
     results: list[Result] = []
     cases: list[CaseCharts] = []
     rejection: str = ""
+    warnings: list[str] = []  # Probable mistakes in the file that only a run can show.
 
     @property
     def is_solution(self) -> bool:
@@ -43,6 +44,7 @@ def run_experiment(
     """
     results = {}
     charts = []
+    warnings = set[str]()
     for case in experiment_of(loaded).cases or [""]:
         try:
             varied = load_case(loaded, case, settings)
@@ -54,8 +56,10 @@ def run_experiment(
         for index, measurement in enumerate(experiment.measurements):
             if measurement.case == case:
                 results[index] = result_of(measurement, readings, window)
+                warnings.update(warnings_about(measurement, readings, window))
+        warnings.update(readings.warnings)
         charts.append(case_charts(experiment, case, readings, window))
-    return Outcome([results[index] for index in sorted(results)], charts)
+    return Outcome([results[index] for index in sorted(results)], charts, warnings=sorted(warnings))
 
 
 def load_case(loaded: Loaded, case: str, settings: Sequence[str] = ()) -> Loaded:

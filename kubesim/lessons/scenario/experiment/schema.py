@@ -47,7 +47,7 @@ class ObjectCount(Model):
     namespace: str = Field(default="default", description="`*` means all.")
     selector: str = Field(default="", description="A label selector.")
     where: dict[str, Any] = Field(default={}, description="Tests of fields, as in a check.")
-    ready: bool | None = Field(default=None, description="Only the objects that are Ready, or only the others.")
+    ready: bool | None = Field(default=None, description="Only Pods or nodes that are Ready, or only the others.")
     with_terminating: bool = Field(default=False, description="Also count objects that are being deleted.")
     distinct: str = Field(default="", description="Count the different values of this field: `spec.nodeName`.")
 
