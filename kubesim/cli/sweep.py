@@ -269,8 +269,8 @@ def draw(path: Path, outcomes: Sequence[Outcome], figure: str | None) -> None:
     """Writes the plot of a metric, or of all measurements of an experiment."""
     from kubesim.testing.sweep_plot import plot
 
-    known = list(dict.fromkeys(name for outcome in outcomes for name in outcome.figures)) or [""]
-    default = known if any(outcome.goals for outcome in outcomes) else known[:1]
+    first = next((name for outcome in outcomes for name in outcome.figures), "")
+    default = next((list(outcome.goals) for outcome in outcomes if outcome.goals), [first])
     names = [figure] if figure else default
     try:
         path.write_text(plot(outcomes, *names), encoding="utf-8")

@@ -16,11 +16,13 @@ TOP = 50
 LINE = 16
 LETTER = 7
 GRID_LINES = 5
+RED = "#c33"
+BLUE = "#369"
 
 
 def plot(outcomes: Sequence[Outcome], *figures: str) -> str:
     """Plots each figure in a panel, skipping the runs that lack it. Raises ValueError if no run has one of them."""
-    known = sorted({name for outcome in outcomes for name in outcome.figures})
+    known = sorted({name for outcome in outcomes for name in (*outcome.figures, *outcome.goals)})
     for figure in figures:
         if figure not in known:
             raise ValueError(f'no run has a figure "{figure}"; available figures: {", ".join(known) or "none"}')
@@ -52,9 +54,9 @@ def title_of(outcomes: Sequence[Outcome], figure: str) -> str:
 
 def panel(columns: Sequence[Sequence[Outcome]], figure: str, column: int) -> Iterator[str]:
     """The elements of one figure. A solid line is a median, and a dashed one the goal."""
-    outcomes = [each for runs in columns for each in runs if figure in each.figures]
+    outcomes = [each for runs in columns for each in runs]
     limits = sorted({each.goals[figure].limit for each in outcomes if figure in each.goals})
-    values = [*limits, *(each.figures[figure] for each in outcomes)]
+    values = [*limits, *(each.figures[figure] for each in outcomes if figure in each.figures)]
     least = 0 if limits else min(values)
     most = max(values)
     right = LEFT + column * len(columns)
@@ -62,7 +64,7 @@ def panel(columns: Sequence[Sequence[Outcome]], figure: str, column: int) -> Ite
     def y(value: float) -> float:
         return round(TOP + HEIGHT - (value - least) * HEIGHT / ((most - least) or 1), 1)
 
-    yield f'<text x="8" y="{TOP - LINE}" font-weight="bold">{escape(title_of(outcomes, figure))}</text>'
+    yield f'<text x="8" y="{TOP - LINE - 6}" font-weight="bold">{escape(title_of(outcomes, figure))}</text>'
     for step in range(GRID_LINES if most > least else 1):
         value = least + (most - least) * step / (GRID_LINES - 1)
         yield f'<path d="M{LEFT} {y(value)}H{right}" stroke="#ddd"/><text x="8" y="{y(value) + 4}">{value:.5g}</text>'
@@ -71,12 +73,17 @@ def panel(columns: Sequence[Sequence[Outcome]], figure: str, column: int) -> Ite
     for number, runs in enumerate(columns):
         left = LEFT + column * number
         shown = [each for each in runs if figure in each.figures]
-        if shown:
+        if without_value := [each.goals[figure] for each in runs if figure in each.goals.keys() - each.figures.keys()]:
+            goal = without_value[0]  # Such as "over 60 s", which is written above the axis.
+            colour = BLUE if goal.is_met else RED
+            text = f"{len(without_value)} x {escape(goal.seen)}"
+            yield f'<text x="{left + 6}" y="{TOP - 5}" fill="{colour}">{text}</text>'
+        elif shown:
             middle = y(median(each.figures[figure] for each in shown))
             yield f'<path d="M{left + 6} {middle}H{left + column - 6}" stroke="#222" stroke-width="2"/>'
         for index, outcome in enumerate(shown):
             x = round(left + 10 + (column - 20) * (index + 0.5) / len(shown), 1)
             misses_goal = figure in outcome.goals and not outcome.goals[figure].is_met
-            colour = "#c33" if outcome.failure or misses_goal else "#369"
+            colour = RED if outcome.failure or misses_goal else BLUE
             dot = f'<circle cx="{x}" cy="{y(outcome.figures[figure])}" r="3.5" fill="{colour}" fill-opacity="0.7">'
             yield f"{dot}<title>seed {outcome.seed}: {outcome.figures[figure]:g}</title></circle>"

@@ -100,3 +100,9 @@ def test_a_measurement_that_cannot_count_anything_gives_one_warning(call, tmp_pa
     done = call(*command.split(), "scenario.yaml")
     assert done.err.count("unknown value 'nmae'") == 1
     assert done.err.count('"Failed" covers no request') == 1
+
+
+def test_a_plot_shows_a_time_that_no_run_has_reached(call, tmp_path):
+    write_experiment(tmp_path, measurements=[{"title": "X", "timeUntilFirst": "deleted node", "atMost": 1}])
+    assert call("sweep", "scenario.yaml", "--jobs=1", "--vary=replicas=0", "--plot=plot.svg").code == 0
+    assert "1 x over 36 s" in ElementTree.parse("plot.svg").getroot().itertext()
