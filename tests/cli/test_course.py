@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import socket
 from importlib import import_module
 from pathlib import Path
@@ -27,6 +28,8 @@ from kubesim.serve.courses.hints import with_profile_flag
 from tests.cli.conftest import Call
 from tests.serve.tiny_experiment import tiny as tiny
 from tools import first_class
+
+STORED_PROGRESS = Path(__file__).parent.parent / "golden" / "stored" / "0.3.0" / "course-progress"
 
 
 @pytest.fixture(autouse=True)
@@ -82,7 +85,11 @@ def test_progress_and_chapter_numbers_of_0_3_0_keep_their_meaning(call: Call, ho
         "lesson/path-of-a-packet": "practice/service-rules",
         "lesson/etcd-leader-dies": "practice/quorum",
     }
-    (home / "course.txt").write_text("practice/quorum\ncontrol-plane\n")
+    shutil.copytree(STORED_PROGRESS, home, dirs_exist_ok=True)
+    outline = call("course", "control-plane").out
+    assert (outline.count("✔"), "→✔ practice/one-reconcile " in outline) == (3, True)
+    assert load_progress(home).next_step() == "experiment/rollout-limits"
+    (home / "course.txt").write_text("practice/quorum\ncontrol-plane\n")  # The end of that release's course.
     (home / "done.txt").write_text("".join(f"{lesson}\n{practice}\n" for lesson, practice in chapters.items()))
     learned = load_progress(home)
     assert [learned.going("control-plane", str(number)).at for number in range(1, 9)] == list(chapters)
