@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import msgspec
 
 from kubesim.history.narration.events import What
@@ -18,6 +20,7 @@ SCALING_EFFECTS = (CREATION, "pod-ranking", "deployment.complete")  # The autosc
 OUTAGE = "text warning traffic/"
 RECOVERY = "text change traffic/"
 OUTAGES_MAX = 2  # Of one client in a step. Each has a stop at its beginning and at its end.
+SHORT_SENTENCE = re.compile(r"((?:[\w'-]+ ){1,5}[\w-]+)\.(?: |$)")  # Two to six words without Markdown.
 
 
 class ExperimentOutline(msgspec.Struct, frozen=True):
@@ -34,9 +37,18 @@ class ExperimentOutline(msgspec.Struct, frozen=True):
         figure = next(filter(None, reversed(self.figures[: step + 1])), "")
         return msgspec.structs.replace(spec, figure=figure, show=self.shown)
 
+    def title_of(self, spec: StopSpec, seconds: float) -> str:
+        """The title of a `say`: the label of the mark at its time, or else its first sentence if that is short."""
+        for marked, label in (*self.labels, (self.begin, "the start")):
+            if abs(marked - seconds) <= INSTANT_SECONDS:
+                begins_with_word = label.partition(" ")[0].isalpha()  # A name such as node-1 keeps its spelling.
+                return label[0].upper() + label[1:] if begins_with_word else label
+        sentence = SHORT_SENTENCE.match(spec.say)
+        return sentence[1] if sentence else spec.title
+
 
 class ExperimentStops(AutomaticStops):
-    """Leaves out the set-up and minor news, adds the selected decisions, and titles a `say` after its mark."""
+    """Leaves out the set-up and minor news, adds the selected decisions, and gives a `say` a title."""
 
     def __init__(self, outline: ExperimentOutline) -> None:
         super().__init__()
@@ -66,10 +78,7 @@ class ExperimentStops(AutomaticStops):
 
     def _cue_of(self, news: News) -> Cue:
         cue = super()._cue_of(news)
-        outline = self._outline
-        title = cue.spec.title
-        if news.type == "say":
-            labels = [*outline.labels, (outline.begin, "the start")]
-            label = next((text for seconds, text in labels if abs(seconds - news.began) <= INSTANT_SECONDS), title)
-            title = label[0].upper() + label[1:] if label.partition(" ")[0].isalpha() else label
+        if news.type != "say":
+            return cue
+        title = self._outline.title_of(cue.spec, news.began)
         return msgspec.structs.replace(cue, spec=msgspec.structs.replace(cue.spec, title=title))

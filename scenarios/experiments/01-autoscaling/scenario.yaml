@@ -36,7 +36,7 @@ spec:
   steps:
     - {at: 0s, kubectl: apply -f web.yaml, stops: []}
     - {at: 2m, say: The load begins to rise from 2 to 16 requests a second. A Pod answers 4 of them.}
-    - {at: 5m40s, say: "The first wave is over, and the load is back at 2 requests a second."}
+    - {at: 5m40s, say: The first wave is over. The load is back at 2 requests a second.}
     - {at: 8m, say: The second wave begins. The load rises to 16 requests a second within 10 s.}
     - {at: 10m, say: The second wave is over. Idle Pods now only add to the cost.}
   traffic:

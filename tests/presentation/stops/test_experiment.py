@@ -16,3 +16,17 @@ def test_a_step_shows_both_ends_of_its_first_two_outages_and_none_of_the_set_up(
     meta = {"t": 0, "meta": {"experiment": {"begin": 20}}}
     stops, _ = stops_of([meta, *({"t": line.seconds, "line": line.as_row()} for line in lines)], draws=False)
     assert [stop.seconds for stop in stops] == [21, 32, 41, 52]
+
+
+def test_a_remark_is_titled_after_its_mark_or_a_short_first_sentence() -> None:
+    titles = {
+        "The Pods run.": "The start",
+        "Users arrive.": "Load rises",
+        "The first wave is over. The load is low.": "The first wave is over",
+        "The load is 1.5 times as high as before.": "Explanation",
+        "The **load** falls.": "Explanation",
+    }
+    lines = [Line(10 * number, "", text, style="say") for number, text in enumerate(titles, 1)]
+    meta = {"t": 0, "meta": {"experiment": {"begin": 10, "labels": [[20, "load rises"]]}}}
+    stops, _ = stops_of([meta, *({"t": line.seconds, "line": line.as_row()} for line in lines)], draws=False)
+    assert {stop.words.say: stop.words.title for stop in stops} == titles
