@@ -509,7 +509,10 @@ def warn_of_ignored_options(profile: Profile, changes: dict[str, Any]) -> None:
     present = msgspec.structs.asdict(settings) | {"nodes": len(settings.nodes), "speed": None}  # `speed` may change it.
     other = [name for name, value in changes.items() if value not in (None, present.get(name))]
     given = [f"--{names.get(name, name).replace('_', '-')}" for name in other]
-    if given:
+    if "--scenario" in given or "--set" in given:
+        advice = f"`kubesim delete -p {profile.name}` removes this one, or -p NAME creates another"
+        click.echo(f"Ignored {', '.join(given)}: a scenario needs a new cluster; {advice}.", err=True)
+    elif given:
         click.echo(
             f"Ignored {', '.join(given)}: this only applies at startup; run `kubesim stop -p {profile.name}` first.",
             err=True,

@@ -117,6 +117,9 @@ def test_a_second_start_reports_that_the_cluster_is_already_running(
         assert run(capsys, "start") == (0, told, "")
         ignored = "Ignored --nodes: this only applies at startup; run `kubesim stop -p kubesim` first.\n"
         assert run(capsys, "start", "--nodes", "5") == (0, told, ignored)
+        assert (
+            "`kubesim delete -p kubesim`" in run(capsys, "start", "--scenario", "placement", "--set", "replicas=2")[2]
+        )
     finally:
         os.close(lock)
 
