@@ -20,7 +20,8 @@ ESCAPE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
 
 def web_address(_: click.Context, __: click.Parameter, text: str | None) -> str | None:
-    """The URL of a directory or of its index page."""
+    """The URL of a directory or of its index page. That of `kubesim course open` loses its token."""
+    text = text and text.partition("?token=")[0]
     if text and not re.fullmatch(r"https?://[^\s/?#]+[^\s?#]*", text):
         raise click.BadParameter(f'"{text}" is not a URL such as https://example.com/kubesim/')
     return text if not text or text.endswith(("/", ".html")) else f"{text}/"
@@ -133,7 +134,7 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
 
 def shared_results(path: Path) -> str:
     """Runs every combination of an experiment, and encodes the data of its page for a link."""
-    from kubesim.lessons.scenario import load_scenario
+    from kubesim.lessons.scenario import ScenarioError, load_scenario
     from kubesim.serve.browser.site.experiments import all_outcomes, page_data, warning_about
     from kubesim.serve.browser.site.pages import pack_for_link
 
@@ -141,6 +142,11 @@ def shared_results(path: Path) -> str:
         outcomes = all_outcomes(path, show_progress if sys.stderr.isatty() else partial(click.echo, err=True))
     finally:
         show_progress("")
+    rejections = [each.rejection for each in outcomes.values()]
+    if all(rejections):
+        raise ScenarioError(f"Kubernetes rejects every combination of the settings: {rejections[0]}")
+    for mistake in sorted({text for each in outcomes.values() for text in each.warnings}):
+        click.echo(visible(f"Warning: {mistake}"), err=True)
     loaded = load_scenario(path)
     if warning := warning_about(loaded, outcomes):
         click.echo(f"Warning: {warning}.", err=True)

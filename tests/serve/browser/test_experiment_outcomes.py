@@ -44,6 +44,22 @@ def test_a_link_has_all_outcomes_and_a_site_gets_the_same_bytes_from_the_cache(
     assert files.experiment_files(pytest.fail) == {"experiment-tiny.json": content}
 
 
+def test_share_prints_the_error_if_every_combination_is_rejected(tiny: Path) -> None:
+    for key in "012":
+        store_outcome(version_of(tiny), key, REJECTED)
+    shared = CliRunner().invoke(kubesim, ["share", str(tiny)])
+    assert (shared.exit_code, shared.stdout) == (2, "")
+    assert "Kubernetes rejects every combination of the settings: invalid" in shared.stderr
+
+
+def test_a_preview_has_no_token_and_prints_each_warning_of_the_runs_once(tiny: Path) -> None:
+    doubtful = Outcome(warnings=["no requests"])
+    for key, outcome in {"0": REJECTED, "1": doubtful, "2": doubtful}.items():
+        store_outcome(version_of(tiny), key, outcome)
+    shared = CliRunner().invoke(kubesim, ["share", str(tiny), "--site", "http://127.0.0.1:8036/?token=abc&start"])
+    assert (shared.stdout.partition("#")[0], shared.stderr) == ("http://127.0.0.1:8036/", "Warning: no requests\n")
+
+
 @pytest.mark.full("programs")
 def test_share_names_the_combination_that_cannot_run(tiny: Path) -> None:
     tiny.write_text(SCENARIO.replace("at: 0s", "at: ${replicas}s").replace("until: 5s", "until: 2500ms"))
