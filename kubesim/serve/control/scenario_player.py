@@ -18,7 +18,6 @@ from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.history.decision_text import format_seconds
 from kubesim.lessons.boot_addons import ADDONS_SECONDS
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError
-from kubesim.lessons.scenario.parameters import as_text
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.presentation.picture.layout import announce_figure
@@ -189,9 +188,7 @@ def experiment_invitation(loaded: Loaded) -> str:
 
     items = []
     for name, setting in settings_in(loaded.parameters).items():
-        value = loaded.values[name]
-        choice = next((each for each in setting.values if setting.value_of(each) == value), value)
-        items.append(f"- {setting.title}: **{setting.label(as_text(choice))}**")
+        items.append(f"- {setting.title}: **{setting.label(loaded.choices[name])}**")
     if loaded.experiment is not None and loaded.case:
         items.append(f"- Case: **{loaded.experiment.cases[loaded.case]}**")
     return EXPERIMENT.format(settings="\n".join(items), duration=format_seconds(loaded.scenario.spec.until))

@@ -15,7 +15,6 @@ from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.experiment.description import describe_experiment
 from kubesim.lessons.scenario.experiment.outcomes import Outcome, run_experiment
 from kubesim.lessons.scenario.experiment.settings import combinations, settings_in
-from kubesim.lessons.scenario.parameters import as_text
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import refuse
 from kubesim.serve.browser.site.outcome_cache import load_outcome, store_outcome, version_of
@@ -147,7 +146,7 @@ def page_data(loaded: Loaded, outcomes: Mapping[str, Outcome]) -> Object:
 def warning_about(loaded: Loaded, outcomes: Mapping[str, Outcome]) -> str:
     """Why the reader of this experiment has nothing to find; "" if there is something."""
     settings = settings_in(loaded.parameters).items()
-    initial = tuple(f"{name}={as_text(each.choose(each.default))}" for name, each in settings)
+    initial = tuple(f"{name}={each.initial}" for name, each in settings)
     solutions = [each for key, each in combinations(loaded.parameters).items() if outcomes[key].is_solution]
     if not solutions:
         return "no combination meets all goals; relax a goal or offer other values (`kubesim sweep` lists the results)"
