@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
+from itertools import product
 from string import ascii_uppercase
 from typing import Literal
 
@@ -20,6 +21,7 @@ from kubesim.presentation.picture.actors import LINK, POWER
 from kubesim.presentation.picture.entries import TROUBLE, app_of, by_number, is_of_system, owner_of, reason_of, short
 from kubesim.presentation.picture.revisions import REVISION_KINDS, Revisions, revision_key, revision_number
 from kubesim.sim import DecisionRecord
+from kubesim.sim.network import ANY
 
 WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
 OTHER_WORKLOAD = 0  # The colour of Pods that a figure is not about.
@@ -112,7 +114,7 @@ class ClusterState:
 
     def is_partitioned(self, one: str, other: str) -> bool:
         """Whether a fault drops the messages between two hosts or components."""
-        return frozenset((one, other)) in self.partitions
+        return any(frozenset(ends) in self.partitions for ends in product((one, ANY), (other, ANY)))
 
     def workload_of(self, key: str) -> str:
         """Returns the topmost owner of an object, or the object itself if it has no owner."""

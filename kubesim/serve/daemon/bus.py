@@ -200,7 +200,7 @@ class Bus:
     async def _scenario(self, body: Body) -> Fields:
         name = str(body.get("name", ""))
         if "/" in name or "." in name or find_scenario(name) not in library().values():
-            raise CommandError("use a scenario name from `kubesim scenarios list`; files cannot be run over MQTT")
+            raise CommandError("use the name of a lesson from `kubesim scenarios list`; files cannot be run over MQTT")
         loaded = load_scenario(find_scenario(name))
         try:
             return await self._play(loaded)

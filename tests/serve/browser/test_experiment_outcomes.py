@@ -69,10 +69,9 @@ def test_share_names_the_combination_that_cannot_run(tiny: Path) -> None:
 
 
 @pytest.mark.full("programs")
-def test_only_missing_outcomes_are_computed_and_each_seed_has_its_own(tiny: Path) -> None:
+def test_only_missing_outcomes_are_computed(tiny: Path) -> None:
     store_outcome(version_of(tiny), "1", REJECTED)
     assert [each.rejection for each in all_outcomes(tiny).values()] == ["", "invalid", ""]
-    assert [each.rejection for each in all_outcomes(tiny, keys=["1"], seed=2).values()] == [""]
 
 
 @pytest.mark.parametrize(("solved", "words"), [("", "no combination"), ("02", "the initial settings"), ("2", "")])

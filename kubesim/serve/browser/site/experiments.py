@@ -29,18 +29,12 @@ PROSE_FIELDS = ("about", "hint", "conclusion")
 
 
 class Combination(NamedTuple):
-    """The task of a worker. `settings` are values of `--set`, and a `seed` replaces that of the file."""
+    """The task of a worker. `settings` are values of `--set`."""
 
     path: Path
     version: str  # Of the experiment's files and the simulator.
     key: str
     settings: tuple[str, ...]
-    seed: int | None = None
-
-    @property
-    def cache_key(self) -> str:
-        """The name of its file in the cache."""
-        return self.key if self.seed is None else f"{self.key}.seed{self.seed}"
 
     def error(self, reason: object) -> ScenarioError:
         """Says that it cannot run, and why."""
@@ -48,16 +42,13 @@ class Combination(NamedTuple):
         return ScenarioError(f"the experiment cannot run with {options}: {reason}")
 
 
-def all_outcomes(
-    path: Path, progress: Progress = lambda _: None, *, keys: Iterable[str] | None = None, seed: int | None = None
-) -> dict[str, Outcome]:
-    """The outcome of every combination of the experiment in this file, or of those with these `keys`.
+def all_outcomes(path: Path, progress: Progress = lambda _: None) -> dict[str, Outcome]:
+    """The outcome of every combination of the experiment in this file.
 
     Those that are not in the cache are computed in parallel. Raises ScenarioError if one cannot run.
     """
     loaded = load_scenario(path)
-    every = combinations_of(loaded, seed)
-    wanted = [every[key] for key in (every if keys is None else keys)]
+    wanted = combinations_of(loaded).values()
     outcomes = cached_outcomes(wanted)
     missing = [each for each in wanted if each.key not in outcomes]
 
@@ -73,16 +64,16 @@ def all_outcomes(
     return {each.key: outcomes[each.key] for each in wanted}
 
 
-def combinations_of(loaded: Loaded, seed: int | None = None) -> dict[str, Combination]:
+def combinations_of(loaded: Loaded) -> dict[str, Combination]:
     """All combinations by their keys."""
     version = version_of(loaded.path)
     settings = combinations(loaded.parameters)
-    return {key: Combination(loaded.path, version, key, each, seed) for key, each in settings.items()}
+    return {key: Combination(loaded.path, version, key, each) for key, each in settings.items()}
 
 
 def cached_outcomes(wanted: Iterable[Combination]) -> dict[str, Outcome]:
     """The outcomes that the cache has, by their keys."""
-    return {each.key: outcome for each in wanted if (outcome := load_outcome(each.version, each.cache_key))}
+    return {each.key: outcome for each in wanted if (outcome := load_outcome(each.version, each.key))}
 
 
 def outcome_pool() -> WorkerPool:
@@ -113,11 +104,11 @@ def compute_outcome(combination: Combination) -> Outcome:
     path = combination.path
     try:
         loaded = load_scenario(path, consent=Consent(path.parent, refuse))
-        outcome = run_experiment(loaded, combination.settings, seed=combination.seed)
+        outcome = run_experiment(loaded, combination.settings)
     except (OpeningError, SimulationError) as error:
         raise ScenarioError(str(error)) from None
     if version_of(path) == combination.version:  # A file may have changed since the request.
-        store_outcome(combination.version, combination.cache_key, outcome)
+        store_outcome(combination.version, combination.key, outcome)
     return msgspec.json.decode(msgspec.json.encode(outcome), type=Outcome)  # As from the cache, in which 3 is 3.0.
 
 
