@@ -34,6 +34,11 @@ def test_a_run_ends_with_all_cases_and_only_a_solution_shows_the_conclusion(call
     assert solved.out.endswith("All goals are met.\nFewer Pods cost less.\n")
 
 
+def test_the_moments_of_other_settings_can_be_listed(call, tmp_path):
+    write_experiment(tmp_path)
+    assert "deleted pod" in call("narrate", "scenario.yaml", "--moments", "--set", "replicas=0").out
+
+
 def test_a_sweep_tabulates_and_plots_every_combination_and_goes_on_after_a_rejection(call, tmp_path):
     limits = '{"spec":{"strategy":{"rollingUpdate":{"maxSurge":0,"maxUnavailable":${replicas}}}}}'
     write_experiment(tmp_path, {"steps": [*STEPS, {"kubectl": f"patch deployment web -p '{limits}'"}]})

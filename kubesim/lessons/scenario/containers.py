@@ -99,7 +99,7 @@ class ContainerBehavior(Model):
     ready_for: Seconds | None = Field(None, description="Readiness probes fail after this time; default: never.")
     healthy_for: Seconds | None = Field(None, description="Liveness probes fail after this long; default: never.")
     answer_time: Seconds = Field(0, description="Response time; with `requestCpu`, the minimum.")
-    stop_time: Seconds = Field(0.1, description="Time from SIGTERM to exit.")
+    stop_time: Seconds = Field(0.1, description="Time from SIGTERM to exit, during which it still serves requests.")
     stop_exit_code: int = Field(0, ge=0, le=255, description="The exit code after SIGTERM.")
     ignores_sigterm: bool = Field(False, description="Keep running until SIGKILL.")
     cpu: Quantity = Field("10m", description="CPU usage.")

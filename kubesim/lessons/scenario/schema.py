@@ -171,6 +171,7 @@ ETCD_LEADER = "etcd-leader"
 class Fault(Model):
     """One fault. A network link has two ends: hosts (`node-2`, `control-plane`), components, or `"*"` for all.
 
+    A component on a node is named like `kubelet/node-1` or `kube-proxy/node-1`.
     `repair` and `release` must name the same ends as the fault that they undo.
     """
 
@@ -426,7 +427,7 @@ class Traffic(Model):
     to: str = Field(min_length=1, description="A name or a URL: `web`, `http://web.shop:8080/cart`, `node-1:30080`.")
     case: str = Field("", description="Only in this case of an [experiment](../experiments.md).")
     at: Seconds = Field(0, description="When the load starts.")
-    until: Seconds | None = Field(None, description="When it stops; default: at the end of the run.")
+    until: Seconds | None = Field(None, description="When it stops; at the latest, one `timeout` before the run ends.")
     rate: float | list[RatePoint] = Field(
         0, description="Requests per second, regardless of responses (an open loop), or a load curve."
     )
@@ -476,7 +477,7 @@ class Counterexample(Model):
 
 
 class Spec(Model):
-    """The scenario itself."""
+    """The scenario itself. It can also have [parameters](#parameter) and an [experiment](#experiment)."""
 
     title: str = Field(description="One line, as in a table of contents.")
     tags: list[str] = Field(default=[], description="Kubernetes terms to search for, such as CrashLoopBackOff or RBAC.")

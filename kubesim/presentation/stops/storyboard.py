@@ -318,8 +318,8 @@ class Storyboard:
         if cue.place is not None or any(map(self._cluster.get, focus.objects)):
             return figure.highlighted(focus)
         actors = [*_fault_targets(cue), *(each.by.partition("/")[0] for each in cue.selected if each.by)]
-        if "traffic" in actors and "requests" in focus.shown and "requests" in figure.marks:
-            return ["requests"]
+        if "traffic" in actors:
+            return ["requests"] if "requests" in focus.shown and "requests" in figure.marks else []
         return [each for each in map(component_of, actors) if each in figure.marks][:1]
 
     def _words(self, cue: Cue, figure: Figure | None, focus: Focus) -> tuple[Words, Words, Words | None]:

@@ -64,7 +64,7 @@ def test_each_case_has_its_steps_traffic_marks_and_measurements(tmp_path):
 def test_a_request_counts_in_the_bar_in_which_it_was_sent(tmp_path):
     cluster = {"images": {"example.com/web": {"answerTime": "5s", "http": [{"body": "ok"}]}}}
     failed, answered = outcome_of(tmp_path, spec={"cluster": cluster}).cases[0].charts[0][""]
-    assert failed == [(4, 1), (39, 0)]
+    assert failed == [(4, 1)]
     assert answered == [(4, 0)]
 
 

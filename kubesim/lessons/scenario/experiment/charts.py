@@ -17,6 +17,7 @@ from kubesim.lessons.scenario.experiment.readings import (
     latency_of,
 )
 from kubesim.lessons.scenario.experiment.schema import Chart, Color, Experiment, Mark, ObjectCount, Series
+from kubesim.lessons.scenario.schema import Spec
 from kubesim.lessons.scenario.traffic import RequestResult
 
 BARS_MAX = 90
@@ -61,9 +62,11 @@ class CaseCharts(msgspec.Struct, frozen=True):
 def default_charts(traffic: Sequence[str]) -> list[Chart]:
     """The requests of the first load, if there is one, and the Pods."""
     unfinished = {"status.phase": {"oneOf": ["Pending", "Running"]}}
+    deleted = {"metadata.deletionTimestamp": {"exists": True}}
     series = [
         Series(label="ready", count=ObjectCount(get="pods", ready=True)),
         Series(label="not ready", color="lightGreen", count=ObjectCount(get="pods", ready=False, where=unfinished)),
+        Series(label="terminating", color="amber", count=ObjectCount(get="pods", with_terminating=True, where=deleted)),
     ]
     return [*(Chart(requests=name) for name in traffic[:1]), Chart(title="Pods, as the API shows them", series=series)]
 
@@ -74,7 +77,7 @@ def layout_of(chart: Chart) -> ChartLayout:
         layers = [Layer("failed", "red", "bars"), Layer("answered", "grey", "bars")]
         if chart.capacity:
             layers.append(Layer(chart.capacity.label, "green", "line"))
-        return ChartLayout(chart.title or "Requests per second", layers, chart.max)
+        return ChartLayout(chart.title or "Requests sent per second", layers, chart.max)
     if chart.latency:
         return ChartLayout(chart.title or "Latency in seconds", [Layer("95th percentile", "amber", "bars")], chart.max)
     layers = [
@@ -82,6 +85,13 @@ def layout_of(chart: Chart) -> ChartLayout:
         for each, color in zip(chart.series or (), COLORS, strict=False)
     ]
     return ChartLayout(chart.title, layers, chart.max)
+
+
+def chart_window(experiment: Experiment, spec: Spec) -> Window:
+    """The time axis. Clients stop one timeout before the end of the run, which would look like an outage."""
+    timeout = max((each.timeout for each in spec.traffic if each.until is None), default=0)
+    end = spec.until - timeout
+    return Window(experiment.from_, end if end > experiment.from_ else spec.until)
 
 
 def bar_seconds(window: Window) -> int:
@@ -132,9 +142,8 @@ def _request_rates(traffic: str, readings: Readings, window: Window) -> list[Ste
     """The failed and the answered requests per second."""
     failed: Steps = []
     answered: Steps = []
-    sending = Window(window.begin, readings.sending_ends.get(traffic, window.end))
-    for begin, sent in _bars(readings.sent(traffic, sending), window):
-        seconds = max(1, min(bar_seconds(window), sending.end - begin))
+    for begin, sent in _bars(readings.sent(traffic, window), window):
+        seconds = max(1, min(bar_seconds(window), window.end - begin))
         failed.append((begin, failures_in(sent) / seconds))
         answered.append((begin, (len(sent) - failures_in(sent)) / seconds))
     return [failed, answered]

@@ -5,10 +5,9 @@ from __future__ import annotations
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.lessons.scenario.experiment.charts import bar_seconds, layout_of
+from kubesim.lessons.scenario.experiment.charts import bar_seconds, chart_window, layout_of
 from kubesim.lessons.scenario.experiment.measurements import goal_text
 from kubesim.lessons.scenario.experiment.outcomes import experiment_of
-from kubesim.lessons.scenario.experiment.readings import Window
 from kubesim.lessons.scenario.experiment.settings import Setting, settings_in
 from kubesim.lessons.scenario.load import Loaded
 from kubesim.lessons.scenario.parameters import as_text
@@ -18,15 +17,16 @@ def describe_experiment(loaded: Loaded) -> Object:
     """Returns plain data. `about`, `hint` and `conclusion` are Markdown. Without cases, there is one with no name."""
     experiment = experiment_of(loaded)
     spec = loaded.scenario.spec
+    window = chart_window(experiment, spec)
     return {
         "name": loaded.scenario.metadata.name,
         "title": spec.title,
         "about": spec.about,
         "hint": experiment.hint,
         "conclusion": experiment.conclusion,
-        "from": experiment.from_,
-        "until": spec.until,
-        "barSeconds": bar_seconds(Window(experiment.from_, spec.until)),
+        "from": window.begin,
+        "until": window.end,
+        "barSeconds": bar_seconds(window),
         "settings": [_describe_setting(name, each) for name, each in settings_in(loaded.parameters).items()],
         "cases": [{"name": name, "title": title} for name, title in (experiment.cases or {"": ""}).items()],
         "measurements": [

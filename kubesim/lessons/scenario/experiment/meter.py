@@ -56,7 +56,6 @@ class Meter:
         """Begins to observe, and returns the function that ends it."""
         for load in loads:
             load.on_result = self._readings.requests.setdefault(load.traffic.name, []).append
-            self._readings.sending_ends[load.traffic.name] = load.until
         self._read()
         if self._is_timed:  # An age is reached without any change.
             for seconds in range(1, math.ceil(until_seconds)):

@@ -7,7 +7,7 @@ from functools import partial
 
 import msgspec
 
-from kubesim.lessons.scenario.experiment.charts import CaseCharts, case_charts
+from kubesim.lessons.scenario.experiment.charts import CaseCharts, case_charts, chart_window
 from kubesim.lessons.scenario.experiment.measurements import Result, result_of, warnings_about
 from kubesim.lessons.scenario.experiment.readings import Readings, Window
 from kubesim.lessons.scenario.experiment.schema import Experiment
@@ -58,7 +58,7 @@ def run_experiment(
                 results[index] = result_of(measurement, readings, window)
                 warnings.update(warnings_about(measurement, readings, window))
         warnings.update(readings.warnings)
-        charts.append(case_charts(experiment, case, readings, window))
+        charts.append(case_charts(experiment, case, readings, chart_window(experiment, varied.scenario.spec)))
     return Outcome([results[index] for index in sorted(results)], charts, warnings=sorted(warnings))
 
 

@@ -60,7 +60,6 @@ class Readings:
 
     def __init__(self) -> None:
         self.requests: dict[str, list[RequestResult]] = {}  # By traffic.
-        self.sending_ends: dict[str, float] = {}  # By traffic. It stops one timeout before the end of the run.
         self.warnings: list[str] = []  # About selectors that are probably misspelled.
         self._counts: dict[tuple[str, str], StepFunction[dict[str, int]]] = {}
         self._checks: dict[str, StepFunction[bool]] = {}
