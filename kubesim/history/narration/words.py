@@ -187,6 +187,7 @@ HEADLINES: dict[FactPattern, str] = {
     FactPattern("", What.FAULT, verb="resume"): "{target} resumes.",
     FactPattern("", What.FAULT, verb="partition"): "{target} is partitioned< from {peer}>.",
     FactPattern("", What.FAULT, verb="repair"): "{target} is reconnected< to {peer}>.",
+    FactPattern("", What.FAULT, verb="lag"): "The delay with which {target} receives watch events changes.",
 }
 
 NAMES_SHOWN_MAX = 3

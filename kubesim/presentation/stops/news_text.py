@@ -187,7 +187,7 @@ USER_VERBS = {
 FAULT_TITLES = {
     "hold": "Messages delayed", "release": "Messages delivered",
     "crash": "Crash", "stop": "Shutdown", "restart": "Restart", "partition": "Network partition",
-    "repair": "Network repaired", "pause": "Pause", "resume": "Resume",
+    "repair": "Network repaired", "pause": "Pause", "resume": "Resume", "lag": "Late watch events",
 }  # fmt: skip
 
 
