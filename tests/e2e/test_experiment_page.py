@@ -65,6 +65,7 @@ def test_an_experiment_is_solved_by_keyboard_and_continues_its_course(browser: B
     assert browser.run("document.querySelector('.case-actions a').search") == f"{query}&watch=power"
     assert browser.run(DONE) == ["experiment/failure-timers"]
     assert browser.run(FITS)
+    assert browser.out_of_view(".tried-runs thead th") == []
     assert browser.complaints == []
     browser.reads("#experiment > footer", "Continue")
     assert browser.run("document.querySelector('.continue-button').search").startswith("?lesson=")
@@ -110,6 +111,18 @@ def test_an_outcome_on_demand_shows_progress_and_can_be_retried(browser: Browser
         may_answer.set()
         browser.push("Retry")
         browser.reads(".cases", "400 s was 300 s")
+
+
+@pytest.mark.full("browser")
+def test_the_hint_is_available_after_a_failed_search(browser: Browser, files: Files) -> None:
+    data = msgspec.json.decode(files[DATA])
+    del data["outcomes"]["1-2"]
+    with served_pages((files | {DATA: msgspec.json.encode(data)}).get) as site:
+        open_experiment(browser, site + QUERY)
+        browser.push("Show a solution")
+        browser.reads(".goal-status", "The search failed")
+        browser.push("Hint")
+        assert "Which timer" in browser.text()
 
 
 @pytest.mark.full("browser")

@@ -21,6 +21,10 @@ export class CasesView {
   #message = make("div", { class: "run-message", role: "status" });
   /** @type {Outcome | undefined | null} The run in the charts; null before they are first drawn. */
   #drawn = null;
+  /** @type {number | undefined} The number of outcomes that the axes were fitted to. */
+  #fittedCount;
+  /** @type {number[]} The top of each chart's vertical axis. */
+  #tops = [];
 
   /** @param {Trials} trials @param {RunAddress} addressOf */
   constructor(trials, addressOf) {
@@ -28,11 +32,11 @@ export class CasesView {
     this.addressOf = addressOf;
     this.columns = trials.experiment.cases.map((each) => this.#column(each));
     this.element = make("div", { class: "cases" }, this.#message, ...this.columns.map(({ element }) => element));
-    new ResizeObserver(() => this.#drawMarks()).observe(this.columns[0].marks.axis);
+    new ResizeObserver(() => this.#resize()).observe(this.columns[0].marks.axis);
   }
 
   update() {
-    const { outcome, latest, previous } = this.trials;
+    const { outcome, outcomes, latest, previous } = this.trials;
     this.#message.replaceChildren(...messageOf(this.trials));
     this.element.classList.toggle("has-previous", Boolean(previous));
     for (const { name, cards, figure, footer, links } of this.columns) {
@@ -45,8 +49,12 @@ export class CasesView {
     }
     if (latest === this.#drawn) return;
     this.#drawn = latest;
-    this.#drawCharts();
-    this.#drawMarks();
+    if (this.#fittedCount === outcomes.size) {
+      this.#drawCharts();
+      this.#drawMarks();
+    } else {
+      this.#fitAxes();
+    }
   }
 
   /** @param {{name: string, title: string}} shownCase */
@@ -59,8 +67,8 @@ export class CasesView {
     const marked = make("div", { class: "marked-charts" }, marks.element, ...plots, marks.axis);
     const figure = make("div", { class: "case-charts" }, firstHeading, marked);
     const links = ACTIONS.map((each) => make("a", { class: "plain-button", title: each.title }, each.label));
-    const compared = new Set(experiment.charts.map(({ layers }) => layers[0].label));
-    const legend = `previous run: ${[...compared].join(", ")}`;
+    const compared = new Set(experiment.charts.map(({ layers }) => `“${layers[0].label}”`));
+    const legend = `${[...compared].join(", ")} in the previous run`;
     const footer = make("div", { class: "case-actions" }, make("p", {}, legend), make("div", {}, ...links));
     const heading = title ? make("h2", {}, title) : make("div");
     const element = make("section", { "aria-label": title || "Results" }, heading, cards, figure, footer);
@@ -72,12 +80,25 @@ export class CasesView {
     return [...this.trials.outcomes.values()].flatMap(({ cases = [] }) => cases);
   }
 
+  /** Draws everything, with axes and lanes that have room for all known runs. */
+  #fitAxes() {
+    const { experiment, outcomes } = this.trials;
+    this.#fittedCount = outcomes.size;
+    this.#tops = experiment.charts.map((chart, index) => axisTop(chart, this.#knownRows(index)));
+    this.#drawCharts();
+    this.#resize();
+  }
+
+  /** @param {number} chartIndex */
+  #knownRows(chartIndex) {
+    return this.#knownCases().map(({ charts }) => charts[chartIndex]);
+  }
+
   #drawCharts() {
-    const { experiment, latest, previous } = this.trials;
+    const { latest, previous } = this.trials;
     let letters = LETTERS_MIN;
-    for (const [chartIndex, chart] of experiment.charts.entries()) {
-      const runs = this.#knownCases().map(({ charts }) => charts[chartIndex]);
-      const top = axisTop(chart, runs);
+    for (const [chartIndex, top] of this.#tops.entries()) {
+      const runs = this.#knownRows(chartIndex);
       const names = rowNames(runs, latest?.cases?.map(({ charts }) => charts[chartIndex]) ?? []);
       letters = Math.max(letters, ...[...names, `${top}`, `${top / 2}`].map(({ length }) => length));
       for (const [caseIndex, { charts }] of this.columns.entries()) {
@@ -88,11 +109,16 @@ export class CasesView {
     this.element.style.setProperty("--letters", String(letters));
   }
 
-  #drawMarks() {
+  #resize() {
+    for (const { marks } of this.columns) marks.resize();
     const runs = this.#knownCases().map(({ marks }) => marks);
+    this.element.style.setProperty("--lanes", String(this.columns[0].marks.lanesFor(runs)));
+    this.#drawMarks();
+  }
+
+  #drawMarks() {
     const cases = this.trials.latest?.cases;
-    const lanes = this.columns.map(({ marks }, index) => marks.show(cases?.[index].marks ?? [], runs));
-    this.element.style.setProperty("--lanes", String(Math.max(...lanes)));
+    for (const [index, { marks }] of this.columns.entries()) marks.show(cases?.[index].marks ?? []);
   }
 }
 

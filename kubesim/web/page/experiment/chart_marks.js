@@ -18,25 +18,44 @@ export class ChartMarks {
   /** @type {Map<string, HTMLElement>} */
   #items = new Map();
   #ruler = /** @type {CanvasRenderingContext2D} */ (document.createElement("canvas").getContext("2d"));
+  #axisPixels = 1;
+  #paddingPixels = 0;
 
   /** @param {Period} period */
   constructor(period) {
     this.period = period;
   }
 
-  /** Returns the number of lanes that is enough for all runs. @param {Mark[]} marks @param {Mark[][]} runs */
-  show(marks, runs) {
+  /** Measures the axis, and draws its ticks. This forces a layout, so it is not part of `show`. */
+  resize() {
     const { fontSize, fontFamily } = getComputedStyle(this.axis);
-    const pixels = this.axis.clientWidth || 1;
+    this.#axisPixels = this.axis.clientWidth || 1;
+    this.#paddingPixels = parseFloat(fontSize);
     this.#ruler.font = `${fontSize} ${fontFamily}`;
-    const widthOf = (/** @type {string} */ text) =>
-      (100 * (this.#ruler.measureText(text).width + parseFloat(fontSize))) / pixels;
-    const ticks = timeTicks(this.period, 100 / widthOf(clock(this.period.until).padEnd(TICK_LETTERS, "0")));
+    const ticks = timeTicks(this.period, 100 / this.#widthOf(clock(this.period.until).padEnd(TICK_LETTERS, "0")));
     this.axis.replaceChildren(...ticks.map((time) => make("span", { style: this.#at(time) }, clock(time))));
-    const items = new Map(placeMarks(marks, this.period, widthOf).map((place) => [place.key, this.#item(place)]));
+  }
+
+  /** @param {Mark[]} marks */
+  show(marks) {
+    const items = new Map(this.#places(marks).map((place) => [place.key, this.#item(place)]));
     for (const [key, item] of this.#items) if (!items.has(key)) item.remove();
     this.#items = items;
-    return Math.max(0, ...runs.flatMap((each) => placeMarks(each, this.period, widthOf)).map(({ lane }) => lane + 1));
+  }
+
+  /** The number of lanes that is enough for all runs. @param {Mark[][]} runs */
+  lanesFor(runs) {
+    return Math.max(0, ...runs.flatMap((marks) => this.#places(marks)).map(({ lane }) => lane + 1));
+  }
+
+  /** @param {Mark[]} marks */
+  #places(marks) {
+    return placeMarks(marks, this.period, (text) => this.#widthOf(text));
+  }
+
+  /** As a percentage of the axis. @param {string} text */
+  #widthOf(text) {
+    return (100 * (this.#ruler.measureText(text).width + this.#paddingPixels)) / this.#axisPixels;
   }
 
   /** @param {number} time */

@@ -65,6 +65,7 @@ export class ChartRow {
     cancelAnimationFrame(this.#frame);
     const origin = this.#drawn;
     if (!origin || isStill()) return this.#draw(edges);
+    if (JSON.stringify(origin) === JSON.stringify(edges)) return;
     const start = performance.now();
     const advance = () => {
       const remaining = Math.max(0, 1 - (performance.now() - start) / MOVE_MILLISECONDS);
@@ -79,7 +80,7 @@ export class ChartRow {
     this.#drawn = edges;
     for (const [index, { shape, fill, edge }] of this.parts.entries()) {
       const steps = shape === "bars" ? barsOf(edges[index], this.period) : edges[index];
-      fill.style.clipPath = polygonOf(steps, this.period);
+      if (shape !== "line") fill.style.clipPath = polygonOf(steps, this.period);
       if (shape === "area" || shape === "line") edge.setAttribute("d", pathOf(steps, this.period));
     }
   }

@@ -43,7 +43,7 @@ export class StatusView {
   #sentences() {
     const { experiment, outcome, outcomes, keys, search, searchError } = this.trials;
     if (isSolution(outcome)) return ["All goals are met.", ...proseElements(experiment.conclusion)];
-    if (searchError) return [searchError];
+    if (searchError) return [searchError, ...proseElements(this.#showsHint ? experiment.hint : [])];
     if (search) {
       const progress = make("progress", { value: outcomes.size, max: keys.length, "aria-label": "Search" });
       return ["Searching for a solution.", `Combinations checked: ${outcomes.size} of ${keys.length}.`, progress];

@@ -16,9 +16,9 @@ export class TriedView {
   constructor(trials) {
     this.trials = trials;
     this.measurements = measurementsOf(trials.experiment);
-    const titles = ["Settings", ...this.measurements.map(({ title }) => title)];
-    const head = make("thead", { class: "heard" }, make("tr", {}, ...titles.map((title) => make("th", {}, title))));
-    const table = make("table", {}, make("caption", {}, "Your runs"), head, this.#body);
+    const titles = ["Your runs", ...this.measurements.map(({ title }) => title)];
+    const head = make("thead", {}, make("tr", {}, ...titles.map((title) => make("th", {}, title))));
+    const table = make("table", { "aria-label": "Your runs" }, head, this.#body);
     this.element = make("div", { class: "tried-runs" }, table);
   }
 
@@ -38,14 +38,12 @@ export class TriedView {
     const button = make("button", { type: "button", title }, labels.join(" · "));
     const results = outcomes.get(key)?.results;
     const cells = results
-      ? this.measurements.map(({ title, index }) =>
-          make("td", { title }, verdictMark(results[index]), results[index].text),
-        )
+      ? this.measurements.map(({ index }) => make("td", {}, verdictMark(results[index]), results[index].text))
       : [make("td", { colspan: this.measurements.length }, mark("failed"), "rejected")];
     const row = make("tr", { onclick: () => this.trials.select(key) }, make("th", { scope: "row" }, button), ...cells);
     this.#rows.set(key, row);
     this.#body.prepend(row);
-    this.element.scrollTop = 0;
+    requestAnimationFrame(() => this.element.scrollTo(0, 0)); // Scrolling now would force an extra layout.
     return row;
   }
 }
