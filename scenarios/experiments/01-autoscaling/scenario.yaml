@@ -6,8 +6,8 @@ spec:
   title: Can the autoscaler keep up?
   tags: [HorizontalPodAutoscaler, HPA, averageUtilization, stabilizationWindowSeconds, capacity]
   about: >-
-    A HorizontalPodAutoscaler adds and removes Pods to keep their CPU use at a target. A Pod answers 4 requests a
-    second. Two waves of users arrive, the second one suddenly.
+    A HorizontalPodAutoscaler adds and removes Pods to keep their CPU use at a target. A Pod answers up to 4 requests a
+    second, and costs money each minute. Two waves of users arrive, the second one suddenly.
   parameters:
     target:
       title: CPU target
@@ -66,15 +66,15 @@ spec:
       - {label: second wave, at: 8m}
     charts:
       - {requests: users, capacity: {count: {get: pods, ready: true}, each: 4}, max: 24}
-      - {latency: users, max: 1.5}
+      - {title: Response time in seconds, latency: users, max: 1.5}
       - title: Pods
         max: 12
         series:
           - {label: ready, count: {get: pods, ready: true}}
           - {label: starting, color: lightGreen, count: {get: pods, ready: false}}
     hint: >-
-      Requests fail where they come close to the line of the capacity. Lift that line early enough in the first wave,
-      and keep it up until the second, but no longer than you must.
+      Requests arrive unevenly at the Pods, so some fail even below the capacity line. Raise that line early in the
+      first wave, and keep it up until the second, but no longer.
     conclusion: >-
       The autoscaler reacts only after the load has risen, and a slow start adds to that delay. A lower target keeps
       spare capacity for it, and the wait keeps the Pods for the second wave. You pay for both with idle Pods.

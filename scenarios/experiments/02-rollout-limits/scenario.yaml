@@ -6,17 +6,18 @@ spec:
   title: Can you roll out quickly without losing requests?
   tags: [Deployment, rolling update, maxSurge, maxUnavailable, readiness probe, capacity]
   about: >-
-    Four busy Pods get a new image, which needs 10 s to start. Three Pods cannot answer all requests.
+    A rollout replaces four busy Pods with a new version, which needs 10 s to start. Three Pods are too few for the
+    load. Only ready Pods receive requests, and a readiness probe tests whether a Pod can answer.
   parameters:
     surge:
       title: Extra Pods
-      field: maxSurge
+      field: maxSurge, by default 25 %
       values: [0, 1, 2, 4]
       default: 1
       kubernetesDefault: 1  # 25 % of four replicas.
     unavailable:
       title: Unavailable Pods
-      field: maxUnavailable
+      field: maxUnavailable, by default 25 %
       values: [0, 1, 2]
       default: 1
       kubernetesDefault: 1
@@ -49,7 +50,7 @@ spec:
         atMost: 30s
       - {title: Most Pods at once, peak: {get: pods}, atMost: 6}
     marks:
-      - {label: kubectl set image, at: 30s}
+      - {label: rollout starts, at: 30s}
       - {label: rollout complete, first: deployment.complete}
     charts:
       - {requests: users, max: 40}
@@ -64,8 +65,8 @@ spec:
             count: {get: pods, ready: true, where: {"spec.containers[web].image": "example.com/web:1"}}
           - {label: starting, color: lightPurple, count: {get: pods, ready: false}}
     hint: >-
-      Compare when the new Pods count as ready with when requests succeed again. Once the two agree, keep four Pods
-      ready at all times.
+      Compare when the new Pods show as ready with when requests succeed again. Once the two agree, keep four Pods ready
+      at all times.
     conclusion: >-
-      Without a readiness probe, a Pod counts as ready before it can answer, so neither limit protects you. With one,
-      maxSurge trades extra Pods for speed, and maxUnavailable trades capacity for speed.
+      Without a readiness probe, a Pod shows as ready before it can answer, so neither limit protects you. With one, a
+      higher maxSurge is faster but needs extra Pods, and a higher maxUnavailable is faster but reduces capacity.

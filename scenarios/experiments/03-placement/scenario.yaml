@@ -6,8 +6,8 @@ spec:
   title: Can you survive a node failure without using more nodes?
   tags: [scheduler, bin packing, MostAllocated, podAffinity, podAntiAffinity]
   about: >-
-    Two applications, web and mail, share a cluster in which every node in use costs money. Bin packing prefers the
-    fullest node. Affinity keeps the Pods of an application together, and anti-affinity keeps them apart.
+    The scheduler picks a node for each Pod of the applications web and mail. Bin packing prefers the fullest node.
+    Affinity keeps an application's Pods together, and anti-affinity keeps them apart.
   parameters:
     scheduler:
       title: Scheduler
@@ -63,7 +63,7 @@ spec:
       - {title: Nodes in use, peak: {get: pods, distinct: spec.nodeName}, atMost: 2}
       - {title: Pods of web that survive, lowest: {get: pods, selector: app=web, ready: true}, atLeast: 1}
     marks:
-      - {label: node-1 loses power, at: 30s}
+      - {label: node-1 is powered off, at: 30s}
       - {label: failure detected, first: {see: condition_changed node, where: {status: Unknown}}}
     charts:
       - title: Pods on each node, as the API shows them

@@ -6,7 +6,9 @@ spec:
   title: Can you recover faster from a node failure?
   tags: [Node, node-monitor-grace-period, tolerationSeconds, eviction]
   about: >-
-    The control plane cannot tell a dead node from a short network outage, so the same two timers apply to both.
+    A node sends heartbeats to show that it is running. One grace period after the last one, it is marked Ready=Unknown.
+    When the toleration has also passed, its Pods are evicted: deleted and replaced. Kubernetes cannot tell a dead node
+    from a short network outage.
   parameters:
     grace:
       title: Grace period
@@ -40,8 +42,8 @@ spec:
   experiment:
     from: 30s
     cases:
-      power: node-2 loses power
-      network: node-2 is unreachable for 75 s
+      power: node-2 is powered off
+      network: node-2's heartbeats are lost for 75 s
     measurements:
       - {title: Failed requests, case: power, failedRequests: users, atMost: 30}
       - title: Time until 6 Pods work again

@@ -6,8 +6,8 @@ spec:
   title: Can you restart a hung container without killing a slow one?
   tags: [livenessProbe, timeoutSeconds, periodSeconds, failureThreshold, kubelet]
   about: >-
-    The kubelet checks a container with a liveness probe, and kills it after several failures in a row. A restart takes
-    30 s. It fixes a hung container, but a slow one recovers by itself.
+    A liveness probe is a regular test request to a container. After several failures in a row, the container is killed,
+    and restarts in 30 s. That fixes a hung container, but a slow one recovers by itself.
   parameters:
     timeout:
       title: Timeout of a probe

@@ -6,8 +6,9 @@ spec:
   title: How long should etcd wait for its leader?
   tags: [etcd, Raft, election-timeout, leader election, quorum]
   about: >-
-    etcd stores the cluster's data on several members, and needs one of them as the leader. If its messages stop for
-    longer than a timeout, they hold an election. A slow network looks just like a dead leader.
+    etcd stores the cluster's data on several servers, its members. One is the leader. If its messages stop for longer
+    than a timeout, the others elect a new one. That needs a quorum: more than half of all members. A slow network looks
+    just like a dead leader.
   parameters:
     timeout:
       title: Election timeout in ms
@@ -40,7 +41,7 @@ spec:
     - {after: 2s, case: network, fault: {release: ["*", "*"]}, say: The delayed messages arrive.}
   experiment:
     cases:
-      power: The leader loses power, and then the next one
+      power: Two leaders in a row are powered off
       network: The network delays messages by up to 2 s
     measurements:
       - {title: Time to a new leader, case: power, from: 5s, timeUntilFirst: raft.elected, atMost: 9s}
