@@ -31,7 +31,7 @@ DONE = "JSON.parse(localStorage['kubesim / done'] ?? '[]')"
 
 def outcome(seconds: int) -> Outcome:
     requests = {"": [[(30, 0)], [(30, 3)]]}
-    pods = {"": [[(30, 4), (seconds, 6)], [(30, 2), (seconds, 0)]]}
+    pods = {"": [[(30, 4), (seconds, 6)], [(30, 2), (seconds, 0)], [(30, 0)]]}
     case = CaseCharts([MarkedTimes("<i>eviction</i>", [seconds])], [requests, pods])
     return Outcome([Result(seconds, f"{seconds} s", seconds < 150)] * 3, [case, case])
 
