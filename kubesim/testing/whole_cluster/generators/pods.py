@@ -79,9 +79,9 @@ def pod_specs(draw: st.DrawFn, kind: str, app: str, features: Collection[str]) -
         spec["priorityClassName"] = "high"
     if "affinity" in features:
         spec |= draw(constraints(kind, app))
-    if "podAffinity" in spec.get("affinity", {}):
-        # Kubernetes' docs advise against an affinity to Pods of lower priority. A Pod can preempt the last Pod of its
-        # own group, and then each replacement on another node, forever.
+    if spec.get("affinity", {}).keys() & {"podAffinity", "podAntiAffinity"}:
+        # As upstream, such a Pod can preempt forever. With affinity, it preempts the last Pod of its own group and then
+        # each replacement. With anti-affinity, the replacement takes the nominated node: PreFilter skips the plugin.
         spec.pop("priorityClassName", None)
     return spec
 
