@@ -443,8 +443,11 @@ class PodSyncer:
     async def remove_orphan(self, pod_uid: str) -> None:
         """Stops and removes the containers of a Pod that no longer exists in the API."""
         await self._state.wait_usable()
-        for container in self._runtime.pod_status(pod_uid).running():
-            await self._runtime.stop_container(container, MINIMUM_GRACE_SECONDS)
+        while running := self._runtime.pod_status(pod_uid).running():
+            try:
+                await self._runtime.stop_container(running[0], MINIMUM_GRACE_SECONDS)
+            except CriError:  # The runtime is down.
+                await asyncio.sleep(ERROR_RETRY_NS / NANOSECONDS_PER_SECOND)
         self._runtime.remove_pod(pod_uid)
 
     def forget(self, pod: PodState) -> None:

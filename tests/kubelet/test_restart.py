@@ -114,6 +114,21 @@ async def test_containers_of_a_pod_force_deleted_while_the_kubelet_was_down_are_
     assert world.runtime.pods() == ()
 
 
+async def test_orphaned_containers_are_stopped_when_the_runtime_is_back(cluster) -> None:
+    await cluster.kubectl.run("""run web --image=busybox --overrides='{"spec":{"nodeName":"node-1"}}' -- sleep 999""")
+    await cluster.run_for(30)
+    cluster.faults.crash("kubelet/node-1")
+    await cluster.kubectl.run("delete pod web --force --grace-period=0")
+    cluster.faults.restart("kubelet/node-1")
+    await cluster.run_for(1.5)  # `sleep` ignores SIGTERM, so the kubelet is still waiting.
+    cluster.faults.crash("runtime/node-1")
+    await cluster.run_for(20)
+    assert len(cluster.runtimes["node-1"].pods()) == 1
+    cluster.faults.restart("runtime/node-1")
+    await cluster.run_for(30)
+    assert cluster.runtimes["node-1"].pods() == ()
+
+
 async def test_a_completed_pod_stays_completed(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(containers=[{"name": "c", "image": "busybox:1.36"}], restartPolicy="Never")
