@@ -52,9 +52,11 @@ def workarounds(situation: Situation, released: Collection[str]) -> Iterator[str
     for budget in state.all("PodDisruptionBudget"):
         if budget.name in released:
             yield f"annotate pdb {budget.name} --overwrite released=true"
-    # A Recreate Deployment with two active ReplicaSets cannot be scaled, which stops its rollout.
-    if (
-        state.get("Deployment", "web")
-        and last_rule("Deployment default/web", "deployment") == "deployment.scaling-unresolved"
-    ):
+    # A rollout stops while a ReplicaSet has an outdated desired-replicas annotation. That stays if a user has already
+    # scaled the ReplicaSet to the new size, or if a Recreate Deployment has two active ReplicaSets.
+    web = state.get("Deployment", "web")
+    if web and last_rule("Deployment default/web", "deployment") == "deployment.scaling-unresolved":
+        desired = f"deployment.kubernetes.io/desired-replicas={web.spec['replicas']}"
+        for replica_set in state.owned(web, "ReplicaSet"):
+            yield f"annotate replicaset {replica_set.name} --overwrite {desired}"
         yield f"patch deployment web {patch(strategy={'type': 'RollingUpdate'})}"
