@@ -80,8 +80,8 @@ def pod_specs(draw: st.DrawFn, kind: str, app: str, features: Collection[str]) -
     if "affinity" in features:
         spec |= draw(constraints(kind, app))
     if spec.get("affinity", {}).keys() & {"podAffinity", "podAntiAffinity"}:
-        # As upstream, such a Pod can preempt forever. With affinity, it preempts the last Pod of its own group and then
-        # each replacement. With anti-affinity, the replacement takes the nominated node: PreFilter skips the plugin.
+        # As upstream, such a Pod can preempt forever. With affinity, it preempts the last matching Pod, and then each
+        # replacement. With anti-affinity, the replacement takes the nominated node, because PreFilter skips the plugin.
         spec.pop("priorityClassName", None)
     return spec
 
