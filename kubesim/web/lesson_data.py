@@ -9,7 +9,6 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import line_of
-from kubesim.presentation.figures.catalog import DEFAULT_FIGURE
 from kubesim.presentation.stops.commentary import place_commentary
 from kubesim.presentation.stops.storyboard import Stop
 from kubesim.web.explanations import explain_stops
@@ -46,7 +45,7 @@ def stop_row(stop: Stop) -> Object:
         "command": stop.command,
         "output": list(stop.output),
         "figure": stop.figure,
-        "subject": ",".join(stop.shown) if stop.figure == DEFAULT_FIGURE else "",  # For the figure of a live cluster.
+        "subject": ",".join(stop.shown),  # For the figure of a live cluster.
         "namesPods": bool(stop.output),
         "highlighted": list(stop.highlighted),
         "description": stop.description,

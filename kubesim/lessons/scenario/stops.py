@@ -101,21 +101,25 @@ def problem_with_stop(stop: Stop, figure: str) -> str:
     """Returns what is wrong with a stop's selector, figure or mark, or "". `figure` is the figure that it shows."""
     # Imported here, because most scenarios have no stops.
     from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
-    from kubesim.presentation.figures.targets import OBJECTS_MAX, PANELS, is_target
+    from kubesim.presentation.figures.targets import is_target
     from kubesim.presentation.stops.selection import Selector
 
     figure = figure or DEFAULT_FIGURE
     if stop.figure and (problem := problem_with_figure(stop.figure)):
         return problem
-    marks = FIGURES[figure].marks if figure in FIGURES else (stop.mark,)  # An earlier stop has the error.
+    if figure not in FIGURES:
+        return ""  # An earlier stop has the error.
+    marks = FIGURES[figure].marks
+    known = FIGURES[figure].panels
+    objects_max = FIGURES[figure].objects_max
     if stop.mark and stop.mark not in marks and not is_target(stop.mark):
         problem = unknown(f"part {stop.mark!r}", stop.mark, marks)
         return f"mark: {problem} ({figure} has {', '.join(marks)}; write an object as KIND/NAME)"
     panels = [each for each in stop.show or () if not is_target(each)]
-    if (panel := next((each for each in panels if each not in PANELS), None)) is not None:
-        return f"show: {unknown(f'panel {panel!r}', panel, PANELS)} (write KIND/NAME, or one of {', '.join(PANELS)})"
-    if len(panels) > 1 or len(stop.show or ()) - len(panels) > OBJECTS_MAX:
-        return f"show: the figure has room for {OBJECTS_MAX} objects and one panel"
+    if (panel := next((each for each in panels if each not in known), None)) is not None:
+        return f"show: {unknown(f'panel {panel!r}', panel, known)} (write KIND/NAME, or one of {', '.join(known)})"
+    if len(panels) > 1 or len(stop.show or ()) - len(panels) > objects_max:
+        return f"show: the figure has room for {objects_max} objects and one panel"
     try:
         if stop.see:
             Selector(stop.see, stop.where).check_type()

@@ -10,6 +10,7 @@ import msgspec
 
 from kubesim.history.moment_order import Moment
 from kubesim.presentation.figures.cluster_state import ClusterState, View
+from kubesim.presentation.figures.targets import OBJECTS_MAX, PANELS
 
 MessageKind = Literal["request", "response", "error", "watch", "packet", "lost", "routine"]
 
@@ -21,6 +22,7 @@ class Focus(msgspec.Struct, frozen=True):
     mark: str = ""  # One of the figure's `marks`, or "" for the objects.
     is_asking: bool = False  # The stop has a question, so the figure must not show what happens next.
     shown: tuple[str, ...] = ()  # Its `show`: objects as KIND/NAME, and panels.
+    is_live: bool = False  # It is no stop: the reader explores a running cluster.
 
 
 class Message(View, frozen=True):
@@ -48,6 +50,8 @@ class Figure(ABC):
     name: ClassVar[str]  # In scenarios, and in web/page/figures/figure_catalog.js.
     events: ClassVar[tuple[str, ...]] = ()  # The trace records that it needs. A stop can select them, too.
     marks: ClassVar[tuple[str, ...]] = ()  # The parts that a stop can highlight.
+    panels: ClassVar[tuple[str, ...]] = PANELS  # What a stop's `show` can name besides objects.
+    objects_max: ClassVar[int] = OBJECTS_MAX  # In a stop's `show`.
 
     def __init__(self, cluster: ClusterState) -> None:
         self.cluster = cluster
@@ -74,6 +78,10 @@ class Figure(ABC):
     def closing_frames(self, focus: Focus) -> Iterable[Frame]:
         """Returns the last frames of a stop. With them, several stops can show the stages of one moment in turn."""
         return ()
+
+    def with_common_layout(self, states: Sequence[Any]) -> Sequence[View]:
+        """Returns all states of this figure in a lesson, laid out so that things keep their places between them."""
+        return states
 
     def highlighted(self, focus: Focus) -> Sequence[str]:
         """Returns the parts that the page outlines."""

@@ -26,6 +26,7 @@ from kubesim.presentation.picture.actors import component_of
 from kubesim.presentation.picture.entries import short
 from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
 from kubesim.presentation.stops.experiment import ExperimentOutline, ExperimentStops
+from kubesim.presentation.stops.figure_choice import figure_for
 from kubesim.presentation.stops.frames import FrameRecorder
 from kubesim.presentation.stops.news import is_command_output, is_refusal
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, Omission, StopSpec, WrittenStops
@@ -162,7 +163,18 @@ class Storyboard:
             spec = StopSpec("The end", f"The run ends after {format_seconds(self._seconds)}.")
             stops += self._stops_of([Cue(spec, self._count - 1, self._seconds)])
         self.lines += [each.source for each in self._moments_before(self._count) if isinstance(each.source, Line)]
-        return stops
+        return self._with_common_layouts(stops) if self._draws else stops
+
+    def _with_common_layouts(self, stops: Sequence[Stop]) -> list[Stop]:
+        states = {}
+        for name in dict.fromkeys(stop.figure for stop in stops):
+            drawn = [frame.state for stop in stops if stop.figure == name for frame in stop.frames]
+            states[name] = iter(self._figures[name].with_common_layout(drawn))
+        result = []
+        for stop in stops:
+            frames = [msgspec.structs.replace(frame, state=next(states[stop.figure])) for frame in stop.frames]
+            result.append(msgspec.structs.replace(stop, frames=frames))
+        return result
 
     def _begin_step(self, start: StepStart, seconds: float) -> None:
         self._step, self._began, self._count, self._printed = start.number, seconds, 0, []
@@ -213,6 +225,8 @@ class Storyboard:
             cue = msgspec.structs.replace(cue, spec=self._outline.with_figure(cue.spec, self._step))
         spec = cue.spec
         name = spec.figure if spec.figure in FIGURES else DEFAULT_FIGURE
+        if cue.place is None and cue.selected and not spec.figure:
+            name = figure_for(cue.selected[0].type)
         figure = self._figures.get(name)
         moments = self._moments_before(cue.index + 1)
         focus = self._focus_of(cue, moments)

@@ -32,7 +32,10 @@ class LiveFigure:
         self.count = 0  # Of all frames so far.
         self.builder = FIGURES[name](cluster)
         self._cluster = cluster
-        self._focus = Focus((subject,)) if " " in subject else Focus(shown=tuple(filter(None, subject.split(","))))
+        if " " in subject:
+            self._focus = Focus((subject,), is_live=True)
+        else:
+            self._focus = Focus(shown=tuple(filter(None, subject.split(","))), is_live=True)
         self._frames: deque[Frame] = deque(maxlen=FRAMES_KEPT)
         self._description = ""
 
