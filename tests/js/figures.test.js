@@ -5,7 +5,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { drawCluster } from "../../kubesim/web/page/figures/figure_cluster.js";
-import { cutAt } from "../../kubesim/web/page/figures/figure_cluster_panels.js";
 import { drawRequest } from "../../kubesim/web/page/figures/figure_request.js";
 import { allShapes, arrow, flatten, pointAlong, text } from "../../kubesim/web/page/figures/figure_shapes.js";
 import { messages, pod, timer } from "../../kubesim/web/page/figures/figure_symbols.js";
@@ -162,18 +161,4 @@ test("the cluster shows a request with its controller, but not for long", () => 
 test("long node names that differ only at the end keep their end", () => {
   const words = clusterWords(["production-pool-europe-west-1", "production-pool-europe-west-2"], []);
   assert.equal(words.filter((word) => /^….*west-[12]$/.test(word)).length, 2);
-});
-
-test("a chart's line ends at the present, between two of its points", () => {
-  /** @type {Point[]} */
-  const points = [
-    [10, 0],
-    [20, 100],
-  ];
-  assert.deepEqual(cutAt(points, 5), []);
-  assert.deepEqual(cutAt(points, 15), [
-    [10, 0],
-    [15, 50],
-  ]);
-  assert.deepEqual(cutAt(points, 25), points);
 });

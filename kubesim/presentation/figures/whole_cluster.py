@@ -13,7 +13,6 @@ from kubesim.api.stored import Object
 from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.charts import Chart, MemoryHistory, ReplicaHistory
 from kubesim.presentation.figures.client_requests import Client, ClientRequests
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, PodView, View, kind_of, node_of
 from kubesim.presentation.figures.control_plane import CONTROL_PLANE_EVENTS, ControlPlane, Server
@@ -34,7 +33,6 @@ from kubesim.presentation.figures.timers import Timer, timer_of
 from kubesim.presentation.figures.write_labels import label_of
 from kubesim.presentation.picture.actors import APISERVER, CLIENTS, CONTROLLER_MANAGER, ETCD, SCHEDULER, component_of
 from kubesim.presentation.picture.entries import app_of, counts, owner_of, reason_of, short
-from kubesim.runtime.cri import CONTAINER_MEMORY
 from kubesim.sim import Record
 
 NODES_MAX = 4  # A panel takes the place of one.
@@ -96,7 +94,7 @@ class Call(Message, frozen=True):
 
 
 class WholeCluster(View, frozen=True):
-    """The state of the figure. It has at most one panel: `clients` or `chart`."""
+    """The state of the figure."""
 
     stopped: list[str]  # Components.
     objects: list[ObjectCard | None]
@@ -108,7 +106,6 @@ class WholeCluster(View, frozen=True):
     stopped_replicas: Sequence[str] = ()  # Such as `apiserver-0` and `etcd-1`.
     panel: str = ""
     clients: Sequence[Client] = ()
-    chart: Chart | None = None
     servers: Sequence[Server] = ()
     is_etcd_full: bool = False
 
@@ -117,7 +114,7 @@ class ClusterFigure(Figure):
     """The default figure, for everything that no other figure draws."""
 
     name = "cluster"
-    events = (REQUEST, CLIENT_REQUEST, CONTAINER_MEMORY, *CONTROL_PLANE_EVENTS)
+    events = (REQUEST, CLIENT_REQUEST, *CONTROL_PLANE_EVENTS)
     marks = (*COMPONENTS, "unscheduled", *PANELS)
 
     def __init__(self, cluster: ClusterState) -> None:
@@ -129,15 +126,11 @@ class ClusterFigure(Figure):
         self._unscheduled = PodPlaces(UNSCHEDULED_MAX)
         self._objects = Places(OBJECTS_MAX)
         self._requests = ClientRequests(cluster)
-        self._memory = MemoryHistory(cluster)
-        self._replicas = ReplicaHistory()
         self._control_plane = ControlPlane(cluster)
 
     @override
     def observe(self, moment: Moment) -> None:
         self._requests.observe(moment)
-        self._memory.observe(moment)
-        self._replicas.observe(moment)
         self._control_plane.observe(moment)
 
     @override
@@ -168,7 +161,7 @@ class ClusterFigure(Figure):
         by_node: dict[str, list[str]] = {}
         for key, pod in cluster.all("Pod").items():
             by_node.setdefault(node_of(pod), []).append(key)
-        panel = next((each for each in focus.shown if each in PANELS), "")
+        panel = "requests" if "requests" in focus.shown else ""
         shown, others = self._choose_nodes(focus, has_panel=bool(panel))
         places = self._pods if len(shown) <= NODES_MAX else self._pods_of_small_nodes
         objects, hidden_workloads = self._choose_objects(focus)
@@ -184,7 +177,6 @@ class ClusterFigure(Figure):
             _stopped_replicas(cluster),
             panel,
             self._requests.clients() if panel == "requests" else (),
-            self._chart(panel, focus),
             servers=self._control_plane.servers() or (),
             is_etcd_full=self._control_plane.is_etcd_full,
         )
@@ -223,13 +215,6 @@ class ClusterFigure(Figure):
     def _colour(self, key: str) -> int:
         pods = self.cluster.pods_of(key) if kind_of(key) in WORKLOAD_KINDS else [key]
         return self.cluster.colour_of(pods[-1]) if pods else 0
-
-    def _chart(self, panel: str, focus: Focus) -> Chart | None:
-        if panel == "memory":
-            return self._memory.chart(self._workload(focus) or next(iter(focus.objects), ""))
-        if panel == "replicas":
-            return self._replicas.chart(self._workload(focus), self._colour(self._workload(focus)))
-        return None
 
     def _object_card(self, key: str, focus: Focus) -> ObjectCard:
         cluster = self.cluster
@@ -310,7 +295,6 @@ class ClusterFigure(Figure):
             )
         sentences += [f"Not shown: {', '.join(state.other_nodes)}."] if state.other_nodes else []
         sentences += self._requests.describe() if state.clients else []
-        sentences += [f"Chart: {state.chart.title}, over time."] if state.chart else []
         return " ".join(sentences)
 
 

@@ -67,13 +67,6 @@ def test_a_disk_is_drawn_on_the_node_that_it_is_attached_to():
         assert [node.disks for node in state_at("one-disk-two-nodes", title).nodes] == disks
 
 
-def test_the_replicas_follow_the_metric_up_in_steps_and_down_late():
-    actual, needed = state_at("autoscaler-load-wave", "Scaling down").chart.lines
-    assert [count for _, count in actual.points[::2]] == [2, 4, 8, 10, 2]
-    assert [count for _, count in needed.points[::2]] == [2, 10, 2]
-    assert actual.points[-2][0] - needed.points[-2][0] == pytest.approx(300, abs=15)
-
-
 @pytest.mark.parametrize(
     ("target", "found"),
     [

@@ -48,7 +48,7 @@ export function drawCluster(state, { isNarrow, now, messages: sent }) {
     state.objects.map((object, index) => object && objectCard(object, layout.objects[index], layout, now)),
     state.nodes.map((node, index) => nodeCard(node, state, layout.nodes[index], layout, now)),
     rest && otherNodes(state.otherNodes, rest.x, rest.y, rest.width, rest.height, font),
-    panel(state, layout, now),
+    panel(state, layout),
     unscheduled(state, layout),
     state.nodes.map((node, index) => podsOf(node, layout.nodes[index], layout, now)),
     messages(calls.slice(isNarrow ? -1 : 0), routesOf(state, layout), width, isNarrow ? NARROW_TOKEN_SCALE : 1),

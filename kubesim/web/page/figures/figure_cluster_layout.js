@@ -1,7 +1,7 @@
 // @ts-check
 // The state of the whole-cluster figure, and the places of its parts. See kubesim/presentation/figures/whole_cluster.py.
 
-/** @import { Pod, Point } from "./figure_types.js" */
+/** @import { Pod } from "./figure_types.js" */
 
 import { NARROW_WIDTH, WIDE } from "./figure_shapes.js";
 
@@ -11,8 +11,6 @@ import { NARROW_WIDTH, WIDE } from "./figure_shapes.js";
 /** @typedef {{label: string, value: string, tone?: string, share?: number, pods?: Pod[]}} Fact */
 /** @typedef {{key: string, kind: string, name: string, facts: Fact[], colour?: number, timer?: Timer, isMissing?: boolean, isSubject?: boolean}} ObjectCard */
 /** @typedef {{route: string, results: {letter?: string, colour?: number, failure?: string}[], failure: string}} Client */
-/** @typedef {{points: Point[], colour: number, label?: string, end?: number, isDashed?: boolean}} Line */
-/** @typedef {{title: string, lines: Line[], top: number, topLabel: string, isLimit?: boolean}} Chart */
 /** @typedef {{name: string, clients: string[], isStopped?: boolean}} Server */
 /**
  * @typedef {object} State
@@ -26,7 +24,6 @@ import { NARROW_WIDTH, WIDE } from "./figure_shapes.js";
  * @property {string[]} [stoppedReplicas]
  * @property {string} [panel]
  * @property {Client[]} [clients]
- * @property {Chart} [chart]
  * @property {Server[]} [servers]
  * @property {boolean} [isEtcdFull]
  */
@@ -150,7 +147,7 @@ function stacked(state, listsPods, factsMax) {
     : Array.from({ length: Math.ceil(count / 2) }, () => next(0, tallest));
   /** @param {number} index */
   const half = (index) => ({ ...rows[Math.floor(index / 2)], x: (index % 2) * 190, width: 184 });
-  const panel = next(0, state.panel ? (state.chart ? 140 : 36 + Math.max(1, state.clients?.length ?? 0) * 66) : 0);
+  const panel = next(0, state.panel ? 36 + Math.max(1, state.clients?.length ?? 0) * 66 : 0);
   return {
     isNarrow: true,
     width: NARROW_WIDTH,
