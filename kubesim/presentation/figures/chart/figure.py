@@ -1,0 +1,255 @@
+"""The figure `chart`: passes each moment to the histories of all subjects, and chooses the subject to draw."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
+
+from msgspec.structs import replace
+from typing_extensions import override
+
+from kubesim.api.traffic import CLIENT_REQUEST
+from kubesim.history.moment_order import Moment
+from kubesim.history.narration.events import Line
+from kubesim.history.recording.moments import Write
+from kubesim.presentation.figures.chart.budget import PDB, Budgets
+from kubesim.presentation.figures.chart.capacity import Capacity
+from kubesim.presentation.figures.chart.cards import Cards, namespace_of, sibling_of, title_of
+from kubesim.presentation.figures.chart.description import describe_chart
+from kubesim.presentation.figures.chart.memory import PLOTS_MAX, Memory
+from kubesim.presentation.figures.chart.quota import QUOTA, REFUSALS, Quotas
+from kubesim.presentation.figures.chart.replicas import HPA, Replicas
+from kubesim.presentation.figures.chart.request_rate import RequestRate
+from kubesim.presentation.figures.chart.views import Chart
+from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, View, key_of, kind_of
+from kubesim.presentation.figures.figure import Figure, Focus, Message
+from kubesim.presentation.figures.targets import find_target, is_target
+from kubesim.presentation.picture.actors import POWER
+from kubesim.presentation.picture.entries import counts
+from kubesim.runtime.cri import CONTAINER_MEMORY, NODE_MEMORY
+from kubesim.sim import DecisionRecord, Record
+
+TOPIC_OF_KIND = {HPA: "replicas", QUOTA: "quota", PDB: "budget"}
+MEMORY_KINDS = ("Node", "Pod", *WORKLOAD_KINDS)
+MAIN_PARTS = ("refused", "replicas", "memory", "nodes", "limit", "title")  # The first that is drawn is the default.
+NEWS_MAX = 100
+
+
+class Subject(NamedTuple):
+    """What a chart is about: `replicas`, `memory`, `quota`, `budget` or `nodes`, and of which objects."""
+
+    topic: str
+    keys: Sequence[str] = ()
+
+
+class ChartFigure(Figure):
+    """Replicas, memory, a quota, a disruption budget or the size of the cluster, against their limits."""
+
+    name = "chart"
+    events = (CONTAINER_MEMORY, NODE_MEMORY, CLIENT_REQUEST)
+    panels = ("memory", "replicas", "nodes", "requests")
+    marks = (*panels, "load", "metric", "needed", "request", "limit", "threshold", "period", "refused", "unscheduled")
+
+    def __init__(self, cluster: ClusterState) -> None:
+        super().__init__(cluster)
+        self._cards = Cards(cluster)
+        self._replicas = Replicas(cluster, self._cards)
+        self._memory = Memory(cluster, self._cards)
+        self._quotas = Quotas(cluster, self._cards)
+        self._budgets = Budgets(cluster, self._cards)
+        self._capacity = Capacity(cluster, self._cards)
+        self._histories = (self._replicas, self._memory, self._quotas, self._budgets, self._capacity)
+        self._requests = RequestRate()
+        self._news: dict[str, Subject] = {}  # The subject of the latest decision about an object, the newest last.
+
+    @override
+    def observe(self, moment: Moment) -> None:
+        source = moment.source
+        if isinstance(source, Write):
+            self._on_write(source)
+        elif isinstance(source, DecisionRecord):
+            self._on_decision(source)
+        elif isinstance(source, Record):
+            if source.event == CONTAINER_MEMORY:
+                self._memory.runs.on_curve(source.fields)
+            elif source.event == NODE_MEMORY:
+                self._memory.on_thresholds(source.fields)
+            elif source.event == CLIENT_REQUEST:
+                self._requests.add(moment.seconds, has_failed=bool(source.fields["failure"]))
+        elif isinstance(source, Line) and source.verb in POWER and not POWER[source.verb]:
+            self._memory.runs.on_power_off(source.target)
+
+    def _on_write(self, write: Write) -> None:
+        if write.change.kind == "Event":
+            self._budgets.evicted.clear()
+            return
+        key = key_of(write)
+        obj = self.cluster.get(key)
+        for history in self._histories:
+            history.on_write(key, obj)
+        if write.change.kind == "Pod":
+            self._memory.runs.on_pod(key, write.change.object, is_deleted=obj is None)
+            self._budgets.on_pod(key, write.change.object, write.origin.by, is_deleted=obj is None)
+        if obj is None:
+            self._cards.forget(key)
+
+    def _on_decision(self, record: DecisionRecord) -> None:
+        for history in self._histories:
+            history.on_decision(record)
+        if subject := _subject_of_decision(record, self.cluster):
+            self._news.pop(record.subject, None)
+            self._news[record.subject] = subject
+            if len(self._news) > NEWS_MAX:
+                del self._news[next(iter(self._news))]
+
+    @override
+    def is_routine(self, moment: Moment) -> bool:
+        """The page pauses only for an eviction, so that the lines of a chart grow steadily."""
+        return not self._budgets.evicted
+
+    @override
+    def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
+        source = moment.source
+        if not isinstance(source, Write | DecisionRecord):
+            return ()
+        topic, keys = self._subject(focus)
+        if topic == "quota" and isinstance(source, DecisionRecord):
+            return self._quotas.messages(keys[0], source, focus)
+        return self._budgets.messages(keys[0]) if topic == "budget" else ()
+
+    @override
+    def state_before_messages(self, focus: Focus) -> View | None:
+        return self.state(focus) if self._subject(focus).topic == "quota" else None
+
+    @override
+    def state(self, focus: Focus) -> Chart:
+        topic, keys = self._subject(focus)
+        if topic == "nodes":
+            chart = self._capacity.chart(focus)
+        elif not any(keys):
+            return Chart("There is no workload yet.")
+        elif topic == "memory":
+            chart = self._memory.chart(keys, focus)
+        elif self.cluster.get(keys[0]) is None:
+            return Chart(f"{title_of(keys[0])} does not exist.")
+        elif topic == "quota":
+            return self._quotas.chart(keys[0], self._targets(focus), focus)
+        elif topic == "budget":
+            return self._budgets.chart(keys[0], focus)
+        else:
+            chart = self._replicas.chart(keys[0], focus)
+        if "requests" in focus.shown:
+            return replace(chart, plots=[self._requests.plot(self.cluster.now), *chart.plots[1 - PLOTS_MAX :]])
+        return chart
+
+    def _targets(self, focus: Focus) -> list[str]:
+        return [key for each in filter(is_target, focus.shown) for key in find_target(each, self.cluster.keys())]
+
+    def _subject(self, focus: Focus) -> Subject:
+        cluster = self.cluster
+        targets = self._targets(focus)
+        keys = targets or focus.objects
+        if "nodes" in focus.shown:
+            return Subject("nodes")
+        if "replicas" in focus.shown:
+            return Subject("replicas", [cluster.main_workload(map(self._replicas.target_of, keys))])
+        if "memory" not in focus.shown and (subject := next(self._candidates(targets, focus), None)):
+            return subject
+        owners = list(dict.fromkeys(cluster.workload_of(key) for key in keys if kind_of(key) in MEMORY_KINDS))
+        latest = cluster.latest_workload or next(reversed(cluster.all("Pod")), "")
+        return Subject("memory", list(filter(cluster.get, owners)) or owners[:1] or [latest])
+
+    def _candidates(self, targets: Sequence[str], focus: Focus) -> Iterator[Subject]:
+        """Yields the subjects for a stop without a panel, the most specific first."""
+        cluster = self.cluster
+        keys = targets or focus.objects
+        yield from (Subject(TOPIC_OF_KIND[kind_of(key)], [key]) for key in keys if kind_of(key) in TOPIC_OF_KIND)
+        if not targets:
+            yield from (self._news[key] for key in keys if key in self._news)
+        for key in keys:
+            if autoscaler := self._replicas.autoscaler_of(cluster.workload_of(key)):
+                yield Subject("replicas", [autoscaler])
+        if targets:
+            return
+        for key in keys:
+            if budget := self._budgets.budget_of(key):
+                yield Subject("budget", [budget])
+            quotas = (each for each in cluster.all(QUOTA) if namespace_of(each) == namespace_of(key))
+            yield from (Subject("quota", [each]) for each in quotas)
+        if focus.is_live and any(kind_of(key) in MEMORY_KINDS for key in keys):
+            return
+        yield from (each for each in reversed(self._news.values()) if all(map(cluster.get, each.keys)))
+        for kind, topic in TOPIC_OF_KIND.items():
+            yield from (Subject(topic, [key]) for key in reversed(cluster.all(kind)))
+
+    @override
+    def with_common_layout(self, states: Sequence[Chart]) -> Sequence[View]:
+        tops: dict[tuple[str, str, str], float] = {}
+        places: dict[tuple[str, str], int] = {}
+        for chart in states:
+            places[_strip_of(chart)] = max(places.get(_strip_of(chart), 0), len(chart.cards))
+            for plot in chart.plots:
+                axis = (chart.key, plot.title, plot.unit)
+                tops[axis] = max(tops.get(axis, 0), plot.top)
+        result = []
+        for chart in states:
+            plots = [replace(plot, top=tops[chart.key, plot.title, plot.unit]) for plot in chart.plots]
+            result.append(replace(chart, plots=plots, places=places[_strip_of(chart)]))
+        return result
+
+    @override
+    def highlighted(self, focus: Focus) -> Sequence[str]:
+        drawn = set(_parts_of(self.state(focus)))
+        named = [part for part in super().highlighted(focus) if part in drawn]
+        return named or [next(part for part in MAIN_PARTS if part in drawn)]
+
+    @override
+    def values(self, focus: Focus) -> dict[str, Any]:
+        cluster = self.cluster
+        values: dict[str, Any] = {"nodes": len(cluster.of_kind("Node"))}
+        workload = cluster.main_workload(map(self._replicas.target_of, [*self._targets(focus), *focus.objects]))
+        if (obj := cluster.get(workload)) is not None:
+            values["ready"] = sum(cluster.pod_state(key) == "ready" for key in cluster.pods_of(workload))
+            values["replicas"] = counts(kind_of(workload), obj)[1]
+        return values
+
+    @override
+    def describe(self, state: Chart, focus: Focus) -> str:
+        return describe_chart(state, self.cluster.now)
+
+
+def _subject_of_decision(record: DecisionRecord, cluster: ClusterState) -> Subject | None:
+    rule = record.rule.id
+    key = record.subject
+    values = record.values
+    if rule in ("hpa.scale", "hpa.scale-limited", "hpa.stabilized"):
+        return Subject("replicas", [key])
+    if rule in REFUSALS:
+        return Subject("quota", [sibling_of(key, QUOTA, values["quota"])])
+    if rule.startswith("eviction.") and "budget" in values:
+        return Subject("budget", [sibling_of(key, PDB, values["budget"])])
+    if rule.startswith("cluster-autoscaler.scale-"):
+        return Subject("nodes")
+    if rule == "kubelet.container.crash-loop-oom":
+        return Subject("memory", [cluster.workload_of(key)])
+    if rule.startswith("kubelet.") and "memory" in str(values.get("signal", "")).lower():
+        return Subject("memory", [f"Node {record.by.partition('/')[2]}"])
+    return None
+
+
+def _strip_of(chart: Chart) -> tuple[str, str]:
+    return chart.title, chart.cards[0].key if chart.cards else ""
+
+
+def _parts_of(chart: Chart) -> Iterator[str]:
+    """Yields the parts that the page can highlight."""
+    yield "title"
+    yield from ["refused"] if chart.refusal else []
+    for plot in chart.plots:
+        yield from (each.part for each in plot.series if each.label and each.end is None)
+        yield from ["period"] if plot.bands else []
+        yield from ["memory"] if plot.crosses and plot.crosses[-1].label else []
+        yield from ["limit"] if plot.columns else []
+    for card in chart.cards:
+        yield card.key
+        yield from (pod.key for pod in card.pods if pod)

@@ -1,0 +1,170 @@
+"""The chart of a workload's replicas, below the metrics of its HorizontalPodAutoscaler."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from kubesim.api.quantity import milli
+from kubesim.api.stored import Object
+from kubesim.history.decision_text import format_seconds
+from kubesim.presentation.figures.chart.cards import REPLICATED_KINDS, Cards, sibling_of, title_of
+from kubesim.presentation.figures.chart.history import MEBIBYTE, Steps, plot_of
+from kubesim.presentation.figures.chart.views import Band, Chart, Plot
+from kubesim.presentation.figures.cluster_state import ClusterState, kind_of
+from kubesim.presentation.figures.figure import Focus
+from kubesim.presentation.figures.timers import timer_of
+from kubesim.presentation.picture.entries import counts
+from kubesim.sim import DecisionRecord
+
+HPA = "HorizontalPodAutoscaler"
+METRIC_PLOTS_MAX = 2
+
+
+class Metric:
+    """The history of one metric of an HPA, from the HPA's status."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self._field = ""
+        self._target = Steps()
+        self._current = Steps()
+        self._total = Steps()  # Of a metric that the HPA divides by the number of replicas.
+        self._lost: float | None = None  # Since then, the HPA has no value.
+
+    def update(self, now: float, spec: Object, status: Object) -> None:
+        """Records the target in the metric's spec, and its value in the HPA's status."""
+        target = _source_of(spec).get("target") or {}
+        self._field = next((each for each in ("averageUtilization", "averageValue") if each in target), "value")
+        self._target.set(now, self._amount(target))
+        reported = (each for each in status.get("currentMetrics") or () if _name_of(each) == self._name)
+        current = _source_of(next(reported, {})).get("current") or {}
+        if self._field not in current:
+            self._lost = now if self._lost is None else self._lost
+            return
+        self._lost = None
+        self._current.set(now, self._amount(current))
+        if spec.get("type") in ("External", "Object") and self._field == "averageValue":
+            # The HPA has rounded the average.
+            self._total.set(now, float(f"{self._amount(current) * status.get('currentReplicas', 0):.3g}"))
+
+    def plots(self, *, with_total: bool) -> Iterator[Plot]:
+        """Yields the plot of the value against its target, after that of the total."""
+        unit = self._unit()
+        if with_total and self._total.points:
+            total = replace(self._total.series("total", "area", "pod-3", "load", unit), end=self._lost)
+            yield plot_of(self._name, [total], unit, is_minor=True)
+        current = replace(self._current.series("measured", "line", "pod-3", "metric", unit), end=self._lost)
+        target = self._target.series("target", "limit", "text", "metric", unit)
+        title = self._name if self._field == "value" else f"{self._name} per Pod"
+        yield plot_of(title, [current, target], unit, is_minor=True)
+
+    def _unit(self) -> str:
+        if self._field == "averageUtilization":
+            return "%"
+        return "Mi" if self._name == "memory" else ""
+
+    def _amount(self, values: Object) -> float:
+        amount = milli(values.get(self._field, 0)) / 1000
+        return round(amount / MEBIBYTE) if self._unit() == "Mi" else amount
+
+
+class Replicas:
+    """Follows the replicas of all workloads, and the metrics and decisions of all HPAs."""
+
+    def __init__(self, cluster: ClusterState, cards: Cards) -> None:
+        self._cluster = cluster
+        self._cards = cards
+        self._steps: dict[str, defaultdict[str, Steps]] = {}  # By workload or HPA, and by name.
+        self._metrics: dict[str, dict[str, Metric]] = {}
+        self._windows: dict[str, Band] = {}
+
+    def on_write(self, key: str, obj: Object | None) -> None:
+        """Processes the change or deletion of an object."""
+        now = self._cluster.now
+        if obj is None:
+            for known in (self._steps, self._metrics, self._windows):
+                known.pop(key, None)
+        elif kind_of(key) in REPLICATED_KINDS:
+            steps = self._steps.setdefault(key, defaultdict(Steps))
+            ready, desired = counts(kind_of(key), obj)
+            steps["ready"].set(now, ready)
+            steps["replicas"].set(now, desired)
+        elif kind_of(key) == HPA:
+            steps = self._steps.setdefault(key, defaultdict(Steps))
+            steps["min"].set(now, obj["spec"].get("minReplicas", 1))
+            steps["max"].set(now, obj["spec"]["maxReplicas"])
+            before = self._metrics.get(key, {})
+            specs = {_name_of(each): each for each in obj["spec"].get("metrics") or ()}
+            self._metrics[key] = {name: before.get(name) or Metric(name) for name in specs}
+            for name, metric in self._metrics[key].items():
+                metric.update(now, specs[name], obj.get("status") or {})
+
+    def on_decision(self, record: DecisionRecord) -> None:
+        """Processes a decision. A stabilization window stays in the chart if its end has caused scaling."""
+        key = record.subject
+        if record.rule.topic != "hpa" or key not in self._metrics:
+            return
+        now = self._cluster.now
+        values = record.values
+        if "recommended" in values:
+            self._steps[key]["needed"].set(now, values["recommended"])
+        window = self._windows.get(key)
+        if record.rule.id == "hpa.stabilized":
+            seconds = values["window_seconds"]
+            peak_of = "needed" if values["recommended"] < values["replicas"] else ""
+            label = f"stabilization window: {format_seconds(seconds)}"
+            self._windows[key] = Band(label, seconds=seconds, peak_of=peak_of)
+        elif window and window.end is None:
+            del self._windows[key]
+            change = values.get("replicas", 0) - values.get("current", 0)
+            if change < 0 if window.peak_of else change > 0:
+                self._windows[key] = replace(window, end=now, peak_of="")
+
+    def autoscaler_of(self, workload: str) -> str:
+        """Returns the key of a workload's HPA, or ""."""
+        return next((key for key in self._metrics if self.target_of(key) == workload), "")
+
+    def target_of(self, key: str) -> str:
+        """Returns the workload that an HPA scales. Any other key is returned unchanged."""
+        if key not in self._metrics or (autoscaler := self._cluster.get(key)) is None:
+            return key
+        reference = autoscaler["spec"]["scaleTargetRef"]
+        return sibling_of(key, reference["kind"], reference["name"])
+
+    def chart(self, key: str, focus: Focus) -> Chart:
+        """Returns the chart of a workload or an HPA."""
+        if key not in self._steps:
+            return Chart(f"{title_of(key)} has no replicas.")
+        workload = self.target_of(key)
+        autoscaler = self.autoscaler_of(workload)
+        steps = defaultdict(Steps, {**self._steps.get(workload, {}), **self._steps.get(autoscaler, {})})
+        card = self._cards.workload(workload, focus)
+        colour = f"pod-{next((pod.colour for pod in card.pods if pod), 1)}"
+        is_ready = steps["ready"].value == steps["replicas"].value
+        series = [
+            steps["ready"].series("" if is_ready else "ready", "stacked", colour),
+            steps["max"].series("max", "limit", "quiet", "limit"),
+            steps["replicas"].series("replicas", "line", colour, "replicas"),
+            steps["needed"].series("needed", "dashed", "text", "needed"),
+            steps["min"].series("min", "limit", "quiet", "limit"),
+        ]
+        bands = []
+        if autoscaler in self._windows and not focus.is_asking:
+            bands = [self._windows[autoscaler]]
+            card = replace(card, timer=timer_of(self._cluster, autoscaler) if bands[0].peak_of else None)
+        metrics = list(self._metrics.get(autoscaler, {}).values())[:METRIC_PLOTS_MAX]
+        plots = [plot for metric in metrics for plot in metric.plots(with_total=len(metrics) == 1)]
+        plots.append(plot_of("Replicas", series, bands=bands))
+        return Chart(title_of(autoscaler or workload), key=autoscaler or workload, plots=plots, cards=[card])
+
+
+def _source_of(metric: Object) -> Object:
+    return next((each for each in metric.values() if isinstance(each, dict)), {})
+
+
+def _name_of(metric: Object) -> str:
+    source = _source_of(metric)
+    return str((source.get("metric") or source).get("name", ""))

@@ -1,0 +1,73 @@
+// @ts-check
+// The figure `chart`: divides the room between its plots and its cards.
+
+/** @import { Area, Chart } from "./figure_chart_types.js" */
+/** @import { Drawing, Scene } from "./figure_types.js" */
+
+import { drawCard } from "./figure_chart_cards.js";
+import { drawBudget, drawQuota } from "./figure_chart_columns.js";
+import { drawTimePlots } from "./figure_chart_time.js";
+import { group, NARROW_WIDTH, region, title, WIDE, widthOf } from "./figure_shapes.js";
+
+const GAP = 12;
+const TITLE_HEIGHT = 34;
+const NARROW_PLOTS_HEIGHT = 380;
+const SIDE_CARD = { width: 280, height: 150 };
+const ARROW_LANE = 26; // On a phone, beside the cards of a quota.
+
+/** @param {Chart} chart @param {Scene} scene @returns {Drawing} */
+export function drawChart(chart, scene) {
+  const { layout = "time", plots = [], cards = [], key } = chart;
+  const width = scene.isNarrow ? NARROW_WIDTH : WIDE.width;
+  const { area, places, height } = layout === "quota" && !scene.isNarrow ? besideCards(chart) : aboveCards(chart, scene);
+  const size = scene.isNarrow ? 16 : 20;
+  const titleWidth = Math.min(area.width, widthOf(chart.title, size) + 12);
+  const heading = [
+    region("title", 0, 0, titleWidth, 28, { part: "title" }),
+    title(6, 14, chart.title, { size, fit: area.width - 12 }),
+  ];
+  const draw = { time: drawTimePlots, quota: drawQuota, budget: drawBudget }[layout];
+  const shapes = [
+    group("heading", area.x, 0, heading, key ? { object: key, name: chart.title } : {}),
+    cards.map((card, index) => drawCard(card, places[index], scene)),
+    plots.length > 0 && group(`plots of ${chart.title}`, 0, 0, draw(chart, area, scene, places)),
+  ];
+  return { width, height, shapes };
+}
+
+/** @param {Chart} chart @param {Scene} scene @returns {{area: Area, places: Area[], height: number}} */
+function aboveCards({ cards = [], places = 0, layout }, { isNarrow }) {
+  const count = Math.max(1, places, cards.length);
+  const width = isNarrow ? NARROW_WIDTH : WIDE.width;
+  const narrowColumns = count > 2 && layout !== "quota" ? 2 : 1;
+  const columns = isNarrow ? narrowColumns : count;
+  const cardHeight = isNarrow ? 82 : 102;
+  const cardsHeight = Math.ceil(count / columns) * (cardHeight + GAP);
+  const height = isNarrow ? TITLE_HEIGHT + NARROW_PLOTS_HEIGHT + cardsHeight : WIDE.height;
+  const pitch = (width + GAP - (layout === "quota" ? ARROW_LANE : 0)) / columns;
+  return {
+    height,
+    area: { x: 0, y: TITLE_HEIGHT, width, height: height - cardsHeight - TITLE_HEIGHT },
+    places: cards.map((_, index) => ({
+      x: (index % columns) * pitch,
+      y: height - cardsHeight + GAP + Math.floor(index / columns) * (cardHeight + GAP),
+      width: pitch - GAP,
+      height: cardHeight,
+    })),
+  };
+}
+
+/** @param {Chart} chart @returns {{area: Area, places: Area[], height: number}} */
+function besideCards({ cards = [] }) {
+  const x = SIDE_CARD.width + 50;
+  return {
+    height: WIDE.height,
+    area: { x, y: TITLE_HEIGHT, width: WIDE.width - x, height: WIDE.height - TITLE_HEIGHT },
+    places: cards.map(({ key }, index) => ({
+      ...SIDE_CARD,
+      x: 0,
+      y: 240 + index * (SIDE_CARD.height + 2 * GAP),
+      ...(key === "client" && { y: 150, height: 44 }),
+    })),
+  };
+}

@@ -1,0 +1,55 @@
+// @ts-check
+// What all plots of the figure `chart` share: the vertical axis, the styles of lines, and labels that can be highlighted.
+
+/** @import { Area, Axes, Style } from "./figure_chart_types.js" */
+
+import { numberText, valueTicks } from "../shared/chart_geometry.js";
+import { END, label, MIDDLE, path, region, text, widthOf } from "./figure_shapes.js";
+
+const THREE_TICKS_HEIGHT_MIN = 90;
+
+/** @type {Record<Style, {weight: number, dash?: string}>} */
+export const STROKES = {
+  line: { weight: 4.5 },
+  dashed: { weight: 2.5, dash: "7 7" },
+  limit: { weight: 2 },
+  area: { weight: 3 },
+  stacked: { weight: 0 },
+};
+
+/** @param {Area} area @param {number} top @param {boolean} isNarrow @returns {Axes} */
+export function axesIn(area, top, isNarrow) {
+  const bottom = area.y + area.height;
+  const yOf = (/** @type {number} */ value) => bottom - (area.height * value) / top;
+  return { ...area, right: area.x + area.width, bottom, top, size: isNarrow ? 13 : 17, yOf };
+}
+
+/** @param {Axes} axes */
+export function drawAxes({ x, y, right, bottom, height, top, size, yOf }, unit = "") {
+  const ticks = height < THREE_TICKS_HEIGHT_MIN ? [top, 0] : valueTicks(top, true);
+  const words = (/** @type {number} */ value) =>
+    unit === "Mi" && value >= 1024 ? `${numberText(value / 1024)}Gi` : numberText(value) + (value ? unit : "");
+  return [
+    path("axes", `M${x} ${y - 4}V${bottom}H${right}${ticks.map((value) => `M${x} ${yOf(value)}h-4`).join("")}`),
+    ticks.map((value, index) =>
+      label(x - 8, yOf(value), words(value), { size, key: `tick ${index}`, fit: x - 6, ...END }),
+    ),
+  ];
+}
+
+/** The width of a `tag`. @param {string} words @param {number} size */
+export const tagWidth = (words, size) => widthOf(words, size) + 10;
+
+/**
+ * A bold label that begins at `x`, and is outlined while its `part` is highlighted.
+ * @param {string} key @param {number} x @param {number} y @param {string} words
+ * @param {{size: number, colour: string, part?: string, room?: number, isCentred?: boolean}} options
+ */
+export function tag(key, x, y, words, { size, colour, part, room = Infinity, isCentred = false }) {
+  const width = Math.min(room, tagWidth(words, size));
+  const options = { key, size, colour, bold: true, fit: width - 6, ...(isCentred && MIDDLE) };
+  return [
+    region(key, x, y - size * 0.72, width, size * 1.44, { part, radius: 6 }),
+    text(x + (isCentred ? width / 2 : 5), y, words, options),
+  ];
+}

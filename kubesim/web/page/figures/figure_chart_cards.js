@@ -1,0 +1,68 @@
+// @ts-check
+// The cards of the figure `chart`: a node or a workload with its Pods and its timer.
+
+/** @import { Area, Card } from "./figure_chart_types.js" */
+/** @import { Scene } from "./figure_types.js" */
+
+import { box, END, group, label, MIDDLE, OFF, path, region, text, widthOf } from "./figure_shapes.js";
+import { pod, timer } from "./figure_symbols.js";
+
+const PADDING = 12;
+const TALL_HEIGHT_MIN = 130; // A tall card has a separate line for its remark.
+const REMARK_COLOURS = { closed: "waiting", failed: "failed", absent: "quiet" };
+
+/** @param {Card} card @param {Area} area @param {Scene} scene */
+export function drawCard(card, area, { now, isNarrow }) {
+  const { key, title, remark = "", state } = card;
+  const { x, y, width, height } = area;
+  const size = isNarrow ? 13 : 17;
+  const inner = width - 2 * PADDING;
+  const isTall = height >= TALL_HEIGHT_MIN;
+  const remarkWidth = isTall ? 0 : Math.min(inner * 0.62, widthOf(remark, size));
+  const remarkStyle = { key: "remark", size, bold: true, colour: REMARK_COLOURS[state ?? "absent"] };
+  const radius = isNarrow ? 23 : 29;
+  const row = height - radius - (isTall ? 20 : 7);
+  const wait = card.timer && card.timer.due > now ? card.timer : undefined;
+  const timerWidth = wait ? 2 * radius + 10 + widthOf(wait.label, size) : 0;
+  const meaning = key.includes(" ") ? { object: key, name: title } : {};
+  const shapes = [
+    box("card", 0, 0, width, height, { ...(state === "absent" && OFF), part: key, ...meaning }),
+    state === "closed" && drawBarrier(width),
+    text(PADDING, size + 5, title, { size, bold: true, fit: inner - remarkWidth - 4 }),
+    isTall
+      ? text(PADDING, 3 * size, remark, { ...remarkStyle, fit: inner })
+      : text(width - PADDING, size + 5, remark, { ...remarkStyle, fit: remarkWidth, ...END }),
+    drawPods(card, row, inner - timerWidth, isNarrow),
+    wait && [
+      text(width - PADDING - 2 * radius - 10, row, wait.label, { size, colour: "waiting", bold: true, ...END }),
+      timer("timer", width - PADDING - radius, row, wait.due - now, wait.due - wait.began, { radius, size: Math.min(size, 16) }),
+    ],
+  ];
+  return group(`card ${key}`, x, y, shapes);
+}
+
+/** @param {number} width */
+const drawBarrier = (width) => path("barrier", `M8 0H${width - 8}`, { stroke: "waiting", weight: 8, dash: "10 16" });
+
+/** Pods that are not ready come first if the room is too small for all. @param {Card} card @param {number} y @param {number} room @param {boolean} isNarrow */
+function drawPods({ pods = [], hiddenPods = 0, missingPods = 0 }, y, room, isNarrow) {
+  const size = isNarrow ? 29 : 42;
+  const pitch = size + (isNarrow ? 6 : 10);
+  const capacity = Math.max(1, Math.floor((room + 10) / pitch));
+  const xOf = (/** @type {number} */ index) => PADDING + size / 2 + index * pitch;
+  const existing = pods.filter((each) => each !== null);
+  const overflows = hiddenPods > 0 || existing.length > capacity;
+  if (overflows) existing.sort((a, b) => Number(a.state === "ready") - Number(b.state === "ready"));
+  const cut = overflows ? existing.splice(capacity - 1) : [];
+  const shown = overflows || pods.length > capacity ? existing : pods;
+  const free = Array.from({ length: overflows ? 0 : capacity }, (_, index) => index).filter((index) => !shown[index]);
+  const square = (/** @type {number} */ index) => /** @type {const} */ ([xOf(index) - size / 2, y - size / 2, size, size]);
+  return [
+    free.slice(0, missingPods).map((index) => box(`missing ${index}`, ...square(index), { ...OFF, dash: "3 4" })),
+    shown.map((view, index) => view && pod(view.key, xOf(index), y, view, { size })),
+    overflows && [
+      region("more", ...square(shown.length), { part: cut.map(({ key }) => key) }),
+      label(xOf(shown.length), y, `+${cut.length + hiddenPods}`, { size: isNarrow ? 13 : 17, ...MIDDLE }),
+    ],
+  ];
+}
