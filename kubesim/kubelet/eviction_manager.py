@@ -60,7 +60,8 @@ from kubesim.kubelet.thresholds import (
     by_eviction_priority,
 )
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import Container, ContainerState, CriError
+from kubesim.runtime.cri import NODE_MEMORY, Container, ContainerState, CriError
+from kubesim.runtime.processes import record_memory
 from kubesim.sim import Decision, Simulation, because
 
 CLEANUP_POLL_NS = 1_000_000_000
@@ -138,14 +139,32 @@ class EvictionManager:
         self._unsubscribe = self._runtime.subscribe(self._container_changed)
         self._runtime.on_growth = self._usage_grew
         self._schedule_monitoring()
+        self._sim.trace.snapshots[f"memory/{self._node.name}"] = self._record_memory
+        self._record_memory()
 
     def stop(self) -> None:
         """Stops monitoring."""
         self._unsubscribe()
         self._runtime.on_growth = lambda _: None
+        self._sim.trace.snapshots.pop(f"memory/{self._node.name}", None)
         self._oom.stop()
         if self._timer is not None:
             self._timer.cancel()
+
+    def _record_memory(self) -> None:
+        """Records the memory use at which evictions begin, and that of each container, for a chart."""
+        if NODE_MEMORY not in self._sim.trace.details:
+            return
+        system = system_memory(self._memory)
+        allocatable = self._allocatable_memory
+        thresholds = self._pressure.thresholds
+        levels = [self._memory - each.quantity(self._memory) for each in thresholds if each.signal == MEMORY]
+        reserves = [each.quantity(allocatable) for each in thresholds if each.signal == ALLOCATABLE_MEMORY]
+        levels += [system + allocatable - reserve for reserve in reserves]
+        self._sim.trace.emit(NODE_MEMORY, node=self._node.name, system=system, threshold=min(levels, default=0))
+        for uid in self._runtime.pods():
+            for container in self._runtime.pod_status(uid).running():
+                record_memory(self._sim, container)
 
     def _container_changed(self, _pod_uid: str, container: Container) -> None:
         if container.state is ContainerState.RUNNING:

@@ -38,7 +38,8 @@ __all__ = [
     "DIRECTORY_BITS", "WORLD_WRITABLE", "WRITE_BITS", "Place", "Sandbox", "SandboxConfig", "generated_file",
     "capabilities_of", "id_map", "process_status", "user_of",
 ]  # fmt: skip
-CONTAINER_MEMORY = "container_memory"  # The trace record of how a starting container's memory will change.
+CONTAINER_MEMORY = "container_memory"  # The trace record of how a container's memory will change from now on.
+NODE_MEMORY = "node_memory"  # The trace record of a node's use without Pods, and the use at which its kubelet evicts.
 NO_TLS_STATUS = -1  # The result of a TLS request to a port that does not serve TLS.
 NO_HOST_STATUS = -2  # The result of a request to a name that does not resolve.
 REGISTRY_UNAVAILABLE = "RegistryUnavailable"  # The prefix of a pull error if the registry is unreachable.

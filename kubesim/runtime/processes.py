@@ -96,26 +96,11 @@ class Processes:
             timer = loop.call_later(behaviour.run_seconds, self._exit_by_itself, container)
             self._processes[container.id] = Process(timer)
         self.limits_changed(container)
-        if CONTAINER_MEMORY in self._sim.trace.details:
-            self._record_memory(container)
         self._tell(container)
-
-    def _record_memory(self, container: Container) -> None:
-        behaviour = container.behaviour
-        changes = (point.after_seconds for point in behaviour.usage if point.after_seconds > 0)
-        ages = [0.0, *(age for seconds in changes for age in (max(0.0, seconds - 0.001), seconds))]
-        self._sim.trace.emit(
-            CONTAINER_MEMORY,
-            pod_uid=container.pod_uid,
-            container=container.name,
-            attempt=container.attempt,
-            points=[[age, behaviour.usage_at(age)[1]] for age in ages],
-            leak=behaviour.leak_bytes_per_second,
-            limit=container.limit("memory") or 0,
-        )
 
     def limits_changed(self, container: Container) -> None:
         """Applies the CPU limit, and schedules the OOM kill for the memory limit unless the container exits first."""
+        record_memory(self._sim, container)
         if (queue := self._queues.get(container.id)) is not None:
             queue.limit_changed()
         process = self._processes.get(container.id)
@@ -300,6 +285,7 @@ class Processes:
 
     def check_memory(self, container: Container) -> None:
         """OOM-kills the container if it exceeds its memory limit."""
+        record_memory(self._sim, container)
         limit = container.limit("memory")
         if limit is not None and memory_demand(container, self._sim.clock.now_ns()) > limit:
             self._sim.loop.call_soon(self._out_of_memory, container)
@@ -332,6 +318,25 @@ def end(container: Container, clock: Clock, code: int, reason: str, message: str
     container.exit_code = code
     container.reason = reason
     container.message = message
+
+
+def record_memory(sim: Simulation, container: Container) -> None:
+    """Records how the memory of a running container will change, if a recording or a viewer needs that."""
+    if CONTAINER_MEMORY not in sim.trace.details or container.state is not ContainerState.RUNNING:
+        return
+    behaviour = container.behaviour
+    now = (sim.clock.now_ns() - container.started_ns) / NANOSECONDS_PER_SECOND
+    changes = (point.after_seconds for point in behaviour.usage if point.after_seconds > now)
+    ages = [now, *(age for seconds in changes for age in (max(now, seconds - 0.001), seconds))]
+    sim.trace.emit(
+        CONTAINER_MEMORY,
+        pod_uid=container.pod_uid,
+        container=container.name,
+        attempt=container.attempt,
+        points=[[age - now, behaviour.usage_at(age)[1] + added_memory(container)] for age in ages],
+        leak=behaviour.leak_bytes_per_second,
+        limit=container.limit("memory") or 0,
+    )
 
 
 def memory_demand(container: Container, when_ns: int) -> int:

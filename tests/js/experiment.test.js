@@ -8,12 +8,13 @@ import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 
-import { axisTop, placeMarks, rowNames, timeTicks } from "../../kubesim/web/page/experiment/chart_layout.js";
+import { axisTop, placeMarks, rowNames } from "../../kubesim/web/page/experiment/chart_layout.js";
 import { blend, pathOf, stack } from "../../kubesim/web/page/experiment/chart_steps.js";
 import { chartText } from "../../kubesim/web/page/experiment/chart_text.js";
 import { readQuery, withSettings } from "../../kubesim/web/page/experiment/combinations.js";
 import { sharedTrials } from "../../kubesim/web/page/experiment/shared_experiment.js";
 import { Trials } from "../../kubesim/web/page/experiment/trials.js";
+import { timeTicks } from "../../kubesim/web/page/shared/chart_geometry.js";
 
 const PERIOD = { from: 0, until: 100 };
 const choices = ["1", "25%", "a&b"].map((value) => ({ value, label: value }));

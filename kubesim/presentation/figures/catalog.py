@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubesim.presentation.figures.chart.figure import ChartFigure
 from kubesim.presentation.figures.control_loop import ControlLoopFigure
 from kubesim.presentation.figures.figure import Figure
 from kubesim.presentation.figures.list_and_watch import ListAndWatchFigure
@@ -17,6 +18,7 @@ FIGURES: dict[str, type[Figure]] = {
     figure.name: figure
     for figure in (
         ClusterFigure,
+        ChartFigure,
         ControlLoopFigure,
         ListAndWatchFigure,
         NodeFailureFigure,

@@ -23,7 +23,7 @@ from kubesim.presentation.stops.news_text import app_of
 from kubesim.presentation.stops.occurrences import RECORD_TYPES, Occurrence, is_known_type, occurrences_of
 from kubesim.presentation.stops.selection import Cue, Selector, StopSpec
 from kubesim.presentation.stops.storyboard import values_of
-from kubesim.runtime.cri import CONTAINER_MEMORY
+from kubesim.runtime.cri import CONTAINER_MEMORY, NODE_MEMORY
 from kubesim.sim import DecisionRecord, Effect
 
 HIDDEN_TYPES = (What.REMARK, What.QUESTION, What.VERDICT)
@@ -120,7 +120,7 @@ def _is_routine(occurrence: Occurrence, moment: Moment, step: _Step) -> bool:
         return not is_refused and (is_read or component_of(occurrence.by) != CLIENTS)
     if type_ in WATCH_TYPES and occurrence.kind not in WATCHED_KINDS:
         return True
-    if type_ == CONTAINER_MEMORY:
+    if type_ in (CONTAINER_MEMORY, NODE_MEMORY):
         return True
     return type_ in FIGURE_EVENTS and type_ not in step.events and type_ not in RECORD_TYPES
 

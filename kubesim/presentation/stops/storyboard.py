@@ -26,7 +26,7 @@ from kubesim.presentation.picture.actors import component_of
 from kubesim.presentation.picture.entries import short
 from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
 from kubesim.presentation.stops.experiment import ExperimentOutline, ExperimentStops
-from kubesim.presentation.stops.figure_choice import figure_for
+from kubesim.presentation.stops.figure_choice import figure_for, figure_that_draws
 from kubesim.presentation.stops.frames import FrameRecorder
 from kubesim.presentation.stops.news import is_command_output, is_refusal
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, Omission, StopSpec, WrittenStops
@@ -227,9 +227,11 @@ class Storyboard:
         name = spec.figure if spec.figure in FIGURES else DEFAULT_FIGURE
         if cue.place is None and cue.selected and not spec.figure:
             name = figure_for(cue.selected[0].type)
-        figure = self._figures.get(name)
         moments = self._moments_before(cue.index + 1)
         focus = self._focus_of(cue, moments)
+        source_of_values = self._figures.get(name)
+        name = figure_that_draws(name, focus)
+        figure = self._figures.get(name)
         frames: Sequence[Frame] = ()
         if self._draws and figure:
             frames = self._with_refusal(cue, self._draw(moments, figure, focus, cue.seconds))
@@ -237,7 +239,7 @@ class Storyboard:
             self._observe(moments)
         self._cluster.now = cue.seconds
         try:
-            words, named_words, commentary = self._words(cue, figure, focus)
+            words, named_words, commentary = self._words(cue, source_of_values, focus)
         except SentenceError as error:
             return Omission(cue.place or 0, str(error))
         for target in filter(is_target, (spec.mark, *focus.shown)):

@@ -43,7 +43,9 @@ class Run(msgspec.Struct):
         slope = self.slope
         for later, amount in self.points[len(past) :][:1]:
             slope = (amount - used) / (later - since)
-        self.points = [*past[-STEPS_MAX:], (seconds, used + slope * (seconds - since))]
+        if len(past) > STEPS_MAX:  # Each request can add to the memory.
+            past = [*past[:-1:2], past[-1]]
+        self.points = [*past, (seconds, used + slope * (seconds - since))]
         self.slope = 0
 
     def changes(self) -> Iterator[tuple[float, float, float]]:
@@ -111,7 +113,9 @@ class ContainerRuns:
             identity = (key, cluster.letter_of(key), cluster.colour_of(key), cluster.workload_of(key), node_of(pod))
             run = self._running[key][name] = Run(*identity, name, fields["attempt"])
         limit = fields["limit"] / MEBIBYTE
-        run.resources = [*run.resources[-STEPS_MAX:], (cluster.now, _request_of(pod, name), limit)]
+        resources = (_request_of(pod, name), limit)
+        if not run.resources or run.resources[-1][1:] != resources:
+            run.resources = [*run.resources[-STEPS_MAX:], (cluster.now, *resources)]
         run.points += [(cluster.now + age, used / MEBIBYTE) for age, used in fields["points"]]
         run.slope = fields["leak"] / MEBIBYTE
         if limit:

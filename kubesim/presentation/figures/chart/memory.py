@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from kubesim.api.conditions import condition
 from kubesim.api.quantity import value
 from kubesim.api.stored import Object
-from kubesim.presentation.figures.chart.cards import Cards, title_of
+from kubesim.presentation.figures.chart.cards import UNSCHEDULED, Cards, title_of
 from kubesim.presentation.figures.chart.container_runs import ContainerRuns, Run, rounded, sum_of
 from kubesim.presentation.figures.chart.history import MEBIBYTE, Periods, Steps, plot_of
 from kubesim.presentation.figures.chart.views import Band, Chart, Cross, Plot, Series
@@ -71,6 +71,7 @@ class Memory:
             cards = [self._cards.unscheduled(focus), *(self._cards.node(key, focus) for key in nodes)]
         else:
             cards = [self._cards.workload(key, focus) for key in workloads]
+            cards += [self._cards.unscheduled(focus)] if focus.mark == UNSCHEDULED else []
         return Chart("Memory", plots=plots, cards=cards)
 
     def _container_plots(self, workload: str, all_runs: Sequence[Run], focus: Focus) -> Iterator[Plot]:

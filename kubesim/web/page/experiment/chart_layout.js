@@ -3,12 +3,11 @@
 
 /** @import { Chart, Mark, Period, Rows } from "./experiment_types.js" */
 
-import { peakOf, percentOf, stack } from "./chart_steps.js";
+import { assignLanes, peakOf, percentOf, roundTop } from "../shared/chart_geometry.js";
+import { stack } from "./chart_steps.js";
 import { markText } from "./chart_text.js";
 
 export const LABELLED_ROWS_MAX = 12;
-const ROUND_TOPS = [1, 1.2, 1.6, 2, 3, 4, 5, 6, 8, 10];
-const TICK_SECONDS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600];
 const NATURAL_ORDER = new Intl.Collator("en", { numeric: true });
 
 /** The highest point of a chart, without the error of adding rounded rates. @param {Chart} chart @param {Rows} rows */
@@ -21,23 +20,13 @@ export function highestIn({ layers }, rows) {
 export function axisTop(chart, runs) {
   if (chart.layers[0].shape === "state") return 1;
   if (chart.max) return chart.max;
-  const highest = Math.max(0, ...runs.map((rows) => highestIn(chart, rows))) || 1;
-  const magnitude = 10 ** Math.floor(Math.log10(highest));
-  return ROUND_TOPS.map((each) => Number((each * magnitude).toPrecision(2))).find((top) => top >= highest) ?? highest;
+  return roundTop(Math.max(0, ...runs.map((rows) => highestIn(chart, rows))));
 }
 
 /** The rows of all runs, so that each keeps its place, unless those are too many. @param {Rows[]} runs @param {Rows[]} current */
 export function rowNames(runs, current) {
   const [all, own] = [runs, current].map((each) => [...new Set(each.flatMap(Object.keys))]);
   return (all.length > LABELLED_ROWS_MAX ? own : all).sort(NATURAL_ORDER.compare);
-}
-
-/** Round times for the horizontal axis. @param {Period} period @param {number} countMax */
-export function timeTicks({ from, until }, countMax) {
-  const least = (until - from) / Math.max(2, countMax);
-  const step = TICK_SECONDS.find((each) => each >= least) ?? 3600 * Math.ceil(least / 3600);
-  const first = Math.ceil(from / step);
-  return Array.from({ length: Math.floor(until / step) - first + 1 }, (_, index) => (first + index) * step);
 }
 
 /**
@@ -58,9 +47,6 @@ export function placeMarks(marks, period, widthOf) {
   });
   // In this order, a label passes over the lines of its neighbours.
   const ordered = [...places.filter((each) => each.isFlipped), ...places.filter((each) => !each.isFlipped).reverse()];
-  for (const [index, place] of ordered.entries()) {
-    const below = ordered.slice(0, index).filter((other) => other.left < place.right && place.left < other.right);
-    place.lane = Math.max(0, ...below.map(({ lane }) => lane + 1));
-  }
+  assignLanes(ordered);
   return places;
 }

@@ -3,10 +3,10 @@
 
 /** @import { Mark, Period } from "./experiment_types.js" */
 
+import { percentOf, timeTicks } from "../shared/chart_geometry.js";
 import { make } from "../shared/dom.js";
 import { clock } from "../shared/words.js";
-import { placeMarks, timeTicks } from "./chart_layout.js";
-import { percentOf } from "./chart_steps.js";
+import { placeMarks } from "./chart_layout.js";
 import { markDescription } from "./chart_text.js";
 
 const TICK_LETTERS = 6;

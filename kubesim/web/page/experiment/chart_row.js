@@ -3,8 +3,9 @@
 
 /** @import { Experiment, Layer, Steps } from "./experiment_types.js" */
 
+import { percentOf } from "../shared/chart_geometry.js";
 import { isStill, make } from "../shared/dom.js";
-import { barsOf, blend, pathOf, percentOf, phasesOf, polygonOf, stack } from "./chart_steps.js";
+import { barsOf, blend, pathOf, phasesOf, polygonOf, stack } from "./chart_steps.js";
 
 const MOVE_MILLISECONDS = 400; // As --move in experiment.css.
 const SQUARES_MAX = 8;

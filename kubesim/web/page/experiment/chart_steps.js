@@ -3,22 +3,13 @@
 
 /** @import { Layer, Period, Steps } from "./experiment_types.js" */
 
+import { cornersOf, percentOf, segmentsOf } from "../shared/chart_geometry.js";
+
 const BAR_GAP = 0.08; // On each side, as a share of the bar's width.
 const BAR_HEIGHT_MIN = 0.025; // A single failed request must be visible.
 
 /** @param {Steps} steps @param {number} seconds */
 export const valueAt = (steps, seconds) => steps.findLast(([time]) => time <= seconds)?.[1] ?? 0;
-
-/** @param {Steps} steps */
-export const peakOf = (steps) => steps.reduce((peak, [, value]) => Math.max(peak, value), 0);
-
-/** @param {Period} period @param {number} seconds */
-export const percentOf = ({ from, until }, seconds) => (100 * (Math.min(seconds, until) - from)) / (until - from);
-
-/** @param {Steps} steps @param {Period} period */
-export function segmentsOf(steps, { until }) {
-  return steps.map(([begin, value], index) => ({ begin, end: steps[index + 1]?.[0] ?? until, value }));
-}
 
 /** The times at which any of the functions changes. @param {Steps[]} functions */
 const timesOf = (functions) => [...new Set(functions.flat().map(([time]) => time))].sort((a, b) => a - b);
@@ -78,9 +69,7 @@ const yOf = (value) => 100 - 100 * Math.min(1, value);
 
 /** The area below steps, for `clip-path`. @param {Steps} steps Values from 0 to 1. @param {Period} period */
 export function polygonOf(steps, period) {
-  const corners = segmentsOf(steps, period).flatMap(({ begin, end, value }) =>
-    [begin, end].map((time) => `${percentOf(period, time)}% ${yOf(value)}%`),
-  );
+  const corners = cornersOf(steps, period).map(([time, value]) => `${percentOf(period, time)}% ${yOf(value)}%`);
   const start = `${percentOf(period, steps[0]?.[0] ?? period.from)}% 100%`;
   return `polygon(${[start, ...corners, "100% 100%"].join(",")})`;
 }

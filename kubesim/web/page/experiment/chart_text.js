@@ -3,14 +3,11 @@
 
 /** @import { Chart, Layer, Mark, Period, Rows, Steps } from "./experiment_types.js" */
 
+import { numberText, peakOf, segmentsOf } from "../shared/chart_geometry.js";
 import { clock } from "../shared/words.js";
-import { peakOf, segmentsOf } from "./chart_steps.js";
 
 const LISTED_MAX = 6;
 const ROWS_MAX = 12;
-
-/** @param {number} value */
-export const numberText = (value) => String(value >= 100 ? Math.round(value) : Number(value.toPrecision(3)));
 
 /** @param {Mark} mark */
 export function markText({ label, times, until }) {

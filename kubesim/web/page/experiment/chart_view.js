@@ -3,10 +3,11 @@
 
 /** @import { Chart, Experiment, Rows } from "./experiment_types.js" */
 
+import { numberText, valueTicks } from "../shared/chart_geometry.js";
 import { make } from "../shared/dom.js";
 import { highestIn, LABELLED_ROWS_MAX } from "./chart_layout.js";
 import { ChartRow } from "./chart_row.js";
-import { chartText, numberText } from "./chart_text.js";
+import { chartText } from "./chart_text.js";
 
 const ROWS_MAX = 36;
 const COUNTABLE_MAX = 12; // Up to this top, a line separates the counted objects.
@@ -67,7 +68,7 @@ const nameLabel = (name) => make("span", { class: "row-name", title: name }, mak
 
 /** @param {number} top @param {string} topText @param {boolean} isCount */
 function axisLabels(top, topText, isCount) {
-  const texts = isCount && top % 2 ? [topText, "0"] : [topText, numberText(top / 2), "0"];
+  const texts = [topText, ...valueTicks(top, isCount).slice(1).map(numberText)];
   return texts.map((text, index) =>
     make("p", { class: "axis-value", style: `top: ${(100 * index) / (texts.length - 1)}%` }, make("span", {}, text)),
   );

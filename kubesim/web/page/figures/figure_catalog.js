@@ -1,6 +1,7 @@
 // @ts-check
 // All figures, by the names in kubesim/presentation/figures/catalog.py.
 
+import { drawChart } from "./figure_chart.js";
 import { clusterSlowdown, drawCluster } from "./figure_cluster.js";
 import { drawControlLoop } from "./figure_control_loop.js";
 import { drawListAndWatch } from "./figure_list_and_watch.js";
@@ -17,6 +18,7 @@ import { drawRollingUpdate } from "./figure_rolling_update.js";
  * @type {Record<string, {draw: import("./figure_types.js").Figure, hasClock?: boolean, slowdown?: (state: any) => number}>}
  */
 export const FIGURES = {
+  chart: { draw: drawChart, hasClock: true },
   cluster: { draw: drawCluster, hasClock: true, slowdown: clusterSlowdown },
   "control-loop": { draw: drawControlLoop },
   "list-and-watch": { draw: drawListAndWatch },

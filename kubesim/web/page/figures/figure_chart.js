@@ -19,7 +19,8 @@ const ARROW_LANE = 26; // On a phone, beside the cards of a quota.
 export function drawChart(chart, scene) {
   const { layout = "time", plots = [], cards = [], key } = chart;
   const width = scene.isNarrow ? NARROW_WIDTH : WIDE.width;
-  const { area, places, height } = layout === "quota" && !scene.isNarrow ? besideCards(chart) : aboveCards(chart, scene);
+  const { area, places, height } =
+    layout === "quota" && !scene.isNarrow ? besideCards(chart) : aboveCards(chart, scene);
   const size = scene.isNarrow ? 16 : 20;
   const titleWidth = Math.min(area.width, widthOf(chart.title, size) + 12);
   const heading = [

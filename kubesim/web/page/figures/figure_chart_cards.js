@@ -35,7 +35,10 @@ export function drawCard(card, area, { now, isNarrow }) {
     drawPods(card, row, inner - timerWidth, isNarrow),
     wait && [
       text(width - PADDING - 2 * radius - 10, row, wait.label, { size, colour: "waiting", bold: true, ...END }),
-      timer("timer", width - PADDING - radius, row, wait.due - now, wait.due - wait.began, { radius, size: Math.min(size, 16) }),
+      timer("timer", width - PADDING - radius, row, wait.due - now, wait.due - wait.began, {
+        radius,
+        size: Math.min(size, 16),
+      }),
     ],
   ];
   return group(`card ${key}`, x, y, shapes);
@@ -56,7 +59,8 @@ function drawPods({ pods = [], hiddenPods = 0, missingPods = 0 }, y, room, isNar
   const cut = overflows ? existing.splice(capacity - 1) : [];
   const shown = overflows || pods.length > capacity ? existing : pods;
   const free = Array.from({ length: overflows ? 0 : capacity }, (_, index) => index).filter((index) => !shown[index]);
-  const square = (/** @type {number} */ index) => /** @type {const} */ ([xOf(index) - size / 2, y - size / 2, size, size]);
+  const square = (/** @type {number} */ index) =>
+    /** @type {const} */ ([xOf(index) - size / 2, y - size / 2, size, size]);
   return [
     free.slice(0, missingPods).map((index) => box(`missing ${index}`, ...square(index), { ...OFF, dash: "3 4" })),
     shown.map((view, index) => view && pod(view.key, xOf(index), y, view, { size })),

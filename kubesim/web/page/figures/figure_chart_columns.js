@@ -35,7 +35,12 @@ export function drawQuota({ plots = [], cards = [], refusal }, area, scene, plac
       drawAxes(axes, plot.unit),
       drawBlocks(column, left, width, axes, true),
       drawLimit(plot, axes),
-      tag("limit", left + width + 6, limit - size, plot.limitLabel ?? "", { size, colour: "failed", part: "limit", room }),
+      tag("limit", left + width + 6, limit - size, plot.limitLabel ?? "", {
+        size,
+        colour: "failed",
+        part: "limit",
+        room,
+      }),
       drawRoom(plot, column, left + width + size, axes.right, axes),
       text(middle, axes.bottom + 18, plot.title, { size: size + 1, bold: true, fit: axes.width, ...MIDDLE }),
       label(middle, axes.bottom + 39, column.caption, { size, fit: axes.width, ...MIDDLE }),
@@ -50,7 +55,13 @@ export function drawQuota({ plots = [], cards = [], refusal }, area, scene, plac
   const level = sender.y + sender.height / 2;
   const lane = Math.min(level, y - ARROW_HEIGHT);
   /** @type {Point[]} */
-  const detour = lane < level ? [[edge + 24, level], [edge + 24, lane]] : [];
+  const detour =
+    lane < level
+      ? [
+          [edge + 24, level],
+          [edge + 24, lane],
+        ]
+      : [];
   const sent = travelling(scene) ?? errorOf(refusal.label);
   return [shapes, drawMessage(sent, [[edge + 2, level], ...detour, [x, lane], [x, y - 4]], [x, lane], area, scene)];
 }
@@ -77,7 +88,11 @@ export function drawBudget({ plots = [], client, refusal }, area, scene) {
   const lane = area.y + 22;
   const target = middleOf(last);
   /** @type {Point[]} */
-  const route = [[right + 22, lane], [target, lane], [target, topOf(columns[last], axes) - 6]];
+  const route = [
+    [right + 22, lane],
+    [target, lane],
+    [target, topOf(columns[last], axes) - 6],
+  ];
   return [
     label(6, lane - 8, plot.title, { size, bold: true }),
     path("protected", `M${x} ${limit}H${right}V${bottom}H${x}z`, { fill: "panel", stroke: "none" }),
@@ -88,7 +103,12 @@ export function drawBudget({ plots = [], client, refusal }, area, scene) {
       label(middleOf(index), bottom + 39, clock(column.seconds ?? 0), { size, fit: pitch - 2, ...MIDDLE }),
     ]),
     drawLimit(plot, axes),
-    tag("limit", right + 6, limit + 6, plot.limitLabel ?? "", { size, colour: "failed", part: "limit", room: gutter - 6 }),
+    tag("limit", right + 6, limit + 6, plot.limitLabel ?? "", {
+      size,
+      colour: "failed",
+      part: "limit",
+      room: gutter - 6,
+    }),
     drawRoom(plot, columns[last], target + width / 2 + size, area.width, axes),
     (client || moving) && [
       card("client", right + 24, lane - 20, gutter - 24, 40),
@@ -136,7 +156,14 @@ function drawBlocks({ blocks }, x, width, axes, isPresent) {
       region("halo", -5, -2, width + 10, height + 4, { part }),
       box("body", 0, gap, width, height - 2 * gap, { radius: 8, ...look }),
       height > size + 3 &&
-        text(width / 2, height / 2, block.label, { key: "label", size, bold: true, colour: isAbsent ? colour : ink, fit: width - 4, ...MIDDLE }),
+        text(width / 2, height / 2, block.label, {
+          key: "label",
+          size,
+          bold: true,
+          colour: isAbsent ? colour : ink,
+          fit: width - 4,
+          ...MIDDLE,
+        }),
       verdict && badge("verdict", width - 2, gap + 2, isRefused ? "cross" : "tick", axes.size / 15),
     ];
     const meaning = key && isPresent ? { object: key, name: `Pod ${block.label}` } : {};

@@ -5,7 +5,18 @@
 /** @import { Area, Axes, Band, Chart, Cross, Plot, Series } from "./figure_chart_types.js" */
 /** @import { Scene } from "./figure_types.js" */
 
-import { assignLanes, clip, cornersOf, heightAt, peakOf, percentOf, roundTop, segmentsOf, spread, timeTicks } from "../shared/chart_geometry.js";
+import {
+  assignLanes,
+  clip,
+  cornersOf,
+  heightAt,
+  peakOf,
+  percentOf,
+  roundTop,
+  segmentsOf,
+  spread,
+  timeTicks,
+} from "../shared/chart_geometry.js";
 import { clock } from "../shared/words.js";
 import { axesIn, drawAxes, STROKES, tag, tagWidth } from "./figure_chart_axes.js";
 import { group, label, MIDDLE, path, text, widthOf } from "./figure_shapes.js";
@@ -61,7 +72,8 @@ export function curvesOf({ series = [] }, period) {
     const { points, slope, style } = each;
     const [since, last] = points[points.length - 1];
     const until = Math.max(since, each.end ?? period.until);
-    const whole = slope === undefined ? cornersOf(points, { until }) : [...points, [until, last + slope * (until - since)]];
+    const whole =
+      slope === undefined ? cornersOf(points, { until }) : [...points, [until, last + slope * (until - since)]];
     const line = clip(whole, period);
     if (!line.length) return [];
     const ground = [line[0], line[line.length - 1]].map(([time]) => [time, 0]);
@@ -81,7 +93,9 @@ function topOf(plot, curves) {
 /** @param {Plot} plot @param {Curve[]} curves @param {TimeAxes} axes */
 function drawPlot({ bands = [], crosses = [], unit = "", isMinor }, curves, axes) {
   const { period, xOf } = axes;
-  const periods = bands.map((band) => ({ ...band, ...periodOf(band, period) })).filter((each) => each.from <= each.until);
+  const periods = bands
+    .map((band) => ({ ...band, ...periodOf(band, period) }))
+    .filter((each) => each.from <= each.until);
   const failures = crosses.filter(({ point }) => point[0] >= period.from);
   return [
     periods.map(({ from, until }, index) => {
@@ -94,7 +108,9 @@ function drawPlot({ bands = [], crosses = [], unit = "", isMinor }, curves, axes
     drawLetters(curves, axes),
     drawEndLabels(curves, axes, unit),
     failures.map(({ point: [seconds, value] }, index) =>
-      group(`cross ${index}`, xOf(seconds), axes.yOf(value), badge("badge", 0, 0, "cross", axes.size / 17), { motion: "" }),
+      group(`cross ${index}`, xOf(seconds), axes.yOf(value), badge("badge", 0, 0, "cross", axes.size / 17), {
+        motion: "",
+      }),
     ),
     !isMinor && drawTopLabels(periods, failures, curves, axes),
   ];
@@ -114,7 +130,11 @@ function drawCurve(key, { line, floor, style, colour, slope }, axes) {
   const alpha = style === "stacked" && slope !== undefined ? 0.5 : 0.2;
   return [
     (style === "area" || style === "stacked") &&
-      path(`${key} area`, `${pathThrough([...line, ...floor.toReversed()], axes)}z`, { fill: colour, alpha, stroke: "none" }),
+      path(`${key} area`, `${pathThrough([...line, ...floor.toReversed()], axes)}z`, {
+        fill: colour,
+        alpha,
+        stroke: "none",
+      }),
     path(key, pathThrough(line, axes), { stroke: colour, ...STROKES[style] }),
   ];
 }
@@ -152,8 +172,9 @@ function drawLetters(curves, { xOf, yOf, size }) {
     return [{ letter, index, y: base - LETTER_ROOM / 2, left: xOf(time) - size, right: xOf(time) + size, lane: 0 }];
   });
   assignLanes(places);
-  return places.map(({ letter, index, left, y, lane }) =>
-    !lane && text(left + size, y, letter, { key: `letter ${index}`, size: size + 3, bold: true, ...MIDDLE }),
+  return places.map(
+    ({ letter, index, left, y, lane }) =>
+      !lane && text(left + size, y, letter, { key: `letter ${index}`, size: size + 3, bold: true, ...MIDDLE }),
   );
 }
 
@@ -171,7 +192,11 @@ function drawEndLabels(curves, { period, yOf, right, bottom, height, end, size }
       return { ...curve, y, label: `${curve.label}: ${Math.round(value - below)}${unit}` };
     })
     .sort((a, b) => a.y - b.y);
-  const places = spread(labels.map(({ y }) => y), gap, bottom);
+  const places = spread(
+    labels.map(({ y }) => y),
+    gap,
+    bottom,
+  );
   const x = right + size * 0.8;
   return labels.map(({ label: words, colour, part, y }, index) => [
     path(`leader ${index}`, `M${right} ${y}L${x} ${places[index]}`, { stroke: colour, weight: 1 }),
@@ -202,7 +227,8 @@ function drawTopLabels(periods, failures, curves, { xOf, x, y, end, size }) {
     return { ...each, left, right: left + each.width, lane: 0 };
   });
   assignLanes(places);
-  return places.map(({ words, left, lane, colour, part }, index) =>
-    !lane && tag(`top ${index}`, left, y - 22, words, { size, colour, part, isCentred: true }),
+  return places.map(
+    ({ words, left, lane, colour, part }, index) =>
+      !lane && tag(`top ${index}`, left, y - 22, words, { size, colour, part, isCentred: true }),
   );
 }

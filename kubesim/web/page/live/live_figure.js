@@ -33,6 +33,12 @@ const FIGURE_OF_COMPONENT = {
  */
 const FIGURES = {
   cluster: { title: "Select a component to see how it works." },
+  chart: {
+    title: "Replicas, memory, quotas and budgets",
+    tables: "controller-manager",
+    isEmpty: (state) => !state.plots?.length,
+    advice: ["Create a workload to see its memory over time:", CREATE],
+  },
   request: {
     title: "The API server handles a request",
     tables: "apiserver",
