@@ -16,6 +16,7 @@ from __future__ import annotations
 import asyncio
 from bisect import bisect_left
 from collections.abc import Sequence
+from functools import partial
 
 from kubesim.kubelet.node_config import KubeletConfiguration, NodeConfig, PriorityGrace
 from kubesim.kubelet.node_status import NodeReporter
@@ -23,6 +24,7 @@ from kubesim.kubelet.pod_state import DEFAULT_GRACE_SECONDS, PodState, Rejection
 from kubesim.kubelet.pod_status import TERMINATED
 from kubesim.kubelet.pod_usage import SYSTEM_CRITICAL
 from kubesim.kubelet.pod_workers import PodWorkers
+from kubesim.runtime.records import SHUTDOWN_PERIOD
 from kubesim.sim import Effect, Rule, Simulation, because
 
 MESSAGE = "Pod was terminated in response to imminent node shutdown."
@@ -39,6 +41,8 @@ class NodeShutdown:
         self._node = node
         self._workers = workers
         self._reporter = reporter
+        if node.configuration.shuts_down_gracefully:
+            sim.trace.snapshots[f"shutdown/{node.name}"] = partial(_publish_period, sim, node)
 
     def admit(self, _: PodState) -> Rejection | None:
         """Rejects every Pod while the node is shutting down."""
@@ -91,6 +95,12 @@ def group_by_priority(
             index -= 1  # Use the next lower entry.
         found[index][1].append(pod)
     return found
+
+
+def _publish_period(sim: Simulation, node: NodeConfig) -> None:
+    if SHUTDOWN_PERIOD in sim.trace.details:
+        seconds = sum(period for period, _ in group_by_priority(node.configuration, ()))
+        sim.trace.publish(SHUTDOWN_PERIOD, node=node.name, seconds=seconds)
 
 
 TERMINATE_FOR_SHUTDOWN = Rule(

@@ -28,6 +28,7 @@ from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState, Stage
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container, ContainerState, Deferred, ExecProbeResult, Sandbox
+from kubesim.runtime.records import CONTAINER_PROBED
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Simulation, because
 
 STARTUP = "startup"
@@ -248,6 +249,8 @@ class ProbeManager:
     def _count_result(self, worker: ProbeWorker, *, failed: bool, timed_out: bool) -> None:
         with because(f"timer kubelet/{worker.kind}-probe {worker.pod.stored.key}"):
             result = worker.count(succeeded=not (failed or timed_out))
+            if CONTAINER_PROBED in self._sim.trace.details:
+                self._publish_result(worker, result)
             if failed or timed_out:
                 self._explain_failure(worker, self._record_unhealthy(worker, timed_out=timed_out).strip())
             elif worker.is_explained or result is None:
@@ -373,6 +376,20 @@ class ProbeManager:
         if worker.pod.stage is Stage.SYNC and not worker.pod.kill_cause(worker.container):
             worker.is_explained = True
             self._decisions.record(worker.pod, decision)
+
+    def _publish_result(self, worker: ProbeWorker, result: bool | None) -> None:
+        """Publishes a probe for the figures. A readiness probe that keeps passing would only fill the recording."""
+        is_repeated = worker.kind == READINESS and worker.successes > (worker.probe.success_threshold or 1)
+        if is_repeated or worker.pod.stored.namespace == "kube-system":
+            return
+        self._sim.trace.publish(
+            CONTAINER_PROBED,
+            pod_uid=worker.pod.uid,
+            container=worker.container.name,
+            probe=worker.kind,
+            passed=not worker.failures,
+            reaches_threshold=result is not None,
+        )
 
     def _explain_delay(self, worker: ProbeWorker, early_ns: int) -> None:
         if worker.kind == READINESS and not self._runtime.always_ready:

@@ -36,6 +36,7 @@ from kubesim.runtime.cri import (
     RuntimePod,
     Sandbox,
 )
+from kubesim.runtime.records import CONTAINER_EXITED, CONTAINER_STARTED, NODE_POWERED_OFF
 from kubesim.runtime.request_queue import Handling, RequestQueue
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, Simulation
 
@@ -89,6 +90,7 @@ class Processes:
         container.state = ContainerState.RUNNING
         container.started_at = clock.timestamp()
         container.started_ns = clock.now_ns()
+        self._publish(CONTAINER_STARTED, container, ready_after=behaviour.ready_after_seconds)
         if behaviour.exits_by_itself(container.attempt):
             if not behaviour.run_seconds:
                 self._exit_by_itself(container)  # It exits immediately and is never reported as running.
@@ -97,6 +99,11 @@ class Processes:
             self._processes[container.id] = Process(timer)
         self.limits_changed(container)
         self._tell(container)
+
+    def _publish(self, event: str, container: Container, **fields: object) -> None:
+        trace = self._sim.trace
+        if event in trace.details:
+            trace.publish(event, pod_uid=container.pod_uid, container=container.name, run=container.attempt, **fields)
 
     def limits_changed(self, container: Container) -> None:
         """Applies the CPU limit, and schedules the OOM kill for the memory limit unless the container exits first."""
@@ -188,6 +195,7 @@ class Processes:
         if container.state is not ContainerState.RUNNING:
             return
         end(container, self._sim.clock, code, reason or ("Completed" if code == 0 else "Error"), message)
+        self._publish(CONTAINER_EXITED, container, code=code, reason=container.reason)
         self.forget(container)
         self._tell(container)
 
@@ -209,6 +217,8 @@ class Processes:
 
     def drop_all(self) -> None:
         """Cancels all timers when the node is powered off."""
+        if NODE_POWERED_OFF in self._sim.trace.details:
+            self._sim.trace.publish(NODE_POWERED_OFF, node=self._node)
         for queue in self._queues.values():
             queue.close()
         self._queues.clear()

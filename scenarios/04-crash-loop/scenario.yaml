@@ -20,19 +20,25 @@ spec:
       stops:
         - see: kubelet.container.started
           after: 1s
-          show: [deployment/app, pod/app-*]
+          figure: kubelet
+          show: [pod/app-*, api]
+          mark: run
           title: The container starts
           say: >-
             The **kubelet**, the agent on each node, starts the container of Pod {pod}. Its application needs an
             environment variable that is missing.
           note: With `kubectl`, the command-line tool, you created a **Deployment**, which manages this Pod.
         - see: pod_restarted pod
+          after: 1s
+          mark: exit
           title: A crash and a restart
           say: >-
             The application exits with **exit code** 1; any code except 0 means an error. The kubelet restarts the
             container at once, in the same Pod.
           note: The Pod's last state shows how the previous run ended. Start debugging there.
         - see: pod_waits pod
+          after: 4s
+          mark: back-off
           title: CrashLoopBackOff
           say: >-
             After the second crash, the kubelet waits {timer:duration} before it restarts the container. This delay is a
@@ -41,6 +47,8 @@ spec:
             This status is not the error itself: it only says that the kubelet is waiting. The Pod's phase, a rough
             summary, stays Running.
         - see: pod_waits pod
+          after: 4s
+          mark: back-off
           title: A longer delay
           say: The container has crashed again. This time, the kubelet waits {timer:duration}.
           ask:
@@ -55,35 +63,39 @@ spec:
                 say: The kubelet has no limit on the number of restarts.
         - see: pod_waits pod
           where: {back_off: 1m20s}
+          after: 20s
+          mark: back-off
           title: The delay doubles
-          say: Each crash doubles the delay. After {restarts:#restart}, it is {timer:duration}.
-          note: In a browser, the ring counts down the seconds that are left.
+          say: Each crash doubles the delay. After {restarts:#restart}, it is {timer} s.
         - see: pod_waits pod
           all: true
+          after: 20s
+          mark: back-off
           title: The longest delay
-          say: The delay stops growing at {timer:duration}, but the kubelet never stops retrying.
+          say: The delay stops growing at {timer} s, or five minutes, but the kubelet never stops retrying.
           note: The delay is reset once the container has run for ten minutes.
           ask:
             question: Which kubectl command shows what the application printed before it exited?
             accept: [logs]
             answer: kubectl logs POD --previous shows the output of the container's previous run.
-        - after: 30s
-          mark: deployment/app
+        - after: 100s
+          mark: api
           title: The Pod is not replaced
           say: >-
-            The Deployment only ensures that {replicas:#Pod} of the application exists. It does not replace this Pod,
-            although the Pod is not **ready** to serve requests.
+            Pod {pod} has never been **ready** to serve requests, but it is still the only Pod. The Deployment only
+            ensures that {replicas:#Pod} exists, so it does not replace it.
     - at: 8m
       kubectl: set env deployment/app PORT=8080
       stops:
         - see: pod_bound pod
-          after: 0s
+          after: 500ms
+          show: [deployment/app, api]
           title: You add the variable
           say: >-
             You add the missing variable to the Deployment. Such a change creates a new Pod, {pod}, which has no
             restarts and no back-off.
         - see: deployment.complete
-          after: 5s
+          after: 2m
           mark: pod/app-*
           title: The cause is fixed
           say: >-

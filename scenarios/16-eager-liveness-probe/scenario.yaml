@@ -20,25 +20,38 @@ spec:
       open: node/node-1
       kubectl: apply -f manifests/dictionary.yaml
       stops:
-        - see: pod_ready pod
-          after: 3s
-          show: [deployment/dictionary, pod/dictionary-*]
+        - see: kubelet.container.started
+          after: 100ms
+          figure: kubelet
+          show: [pod/dictionary-*, api]
+          mark: kubelet
+          title: The kubelet
+          say: >-
+            Every node runs an agent, the **kubelet**. It sees in the API that Pod {pod} is bound to its node, has the
+            **container runtime** start the container, and reports the status.
+          note: The control plane only stores and changes objects. It never starts a container itself.
+        - after: 3s
+          mark: start-time
           title: A slow start
           say: >-
-            The **kubelet**, the agent on the node, starts the container of Pod {pod}. Its application first loads a
-            dictionary, which takes 40 s.
-          note: The Pod shows as Ready, because it has no readiness probe, the check that it can serve requests.
+            The container runs, but its application first loads a dictionary, which takes {start_time:duration}. The
+            kubelet cannot see that, and has already reported the Pod as Ready.
+          note: >-
+            To learn more about an application, the kubelet needs a **probe**: a command or a request that tests it.
         - see: kubelet.probe.liveness-failed
+          where: {failures: 2}
+          after: 1s
+          mark: probes
           title: A liveness probe
           say: >-
-            Every {period:duration}, the kubelet runs a **liveness probe**, a check that the application still works.
-            The check fails, because the application is still loading.
-        - see: kubelet.probe.kill
-          after: 0s
+            Every {period:duration}, the kubelet runs a **liveness probe**, a check that the application still works. It
+            fails, because the application is still loading.
+        - see: kubelet.stop.sigkill
+          mark: exit
           title: The third failure
           say: >-
-            After {threshold} failures in a row, the kubelet assumes that the application hangs, and kills the
-            container.
+            After three failures in a row, the kubelet kills the container, long before it has loaded. It sends the
+            signal SIGTERM, and then SIGKILL.
           note: "The application's log shows no error. The cause is in the Pod's events: `kubectl describe pod`."
           ask:
             question: Does the application get more time to start after each restart?
@@ -48,19 +61,23 @@ spec:
               - text: "No"
                 right: true
                 say: It needs 40 s, but the probe always allows only three failures, 5 s apart.
-        - see: pod_restarted pod
-          after: 1s
+        - see: kubelet.stop.sigkill
+          all: true
+          within: 20s
+          after: 12s
+          mark: start-time
           title: Back to the start
           say: >-
-            The kubelet restarts the container, and the loading begins again. The application needs 40 s, but never gets
-            that long.
-          note: Exit code 137 means that the process was killed.
+            The kubelet restarts the container in the same Pod, and the loading begins again. The application needs
+            {start_time:duration}, but each run is killed sooner.
+          note: The kubelet decides this alone. No controller is involved.
         - see: pod_waits pod
-          after: 2s
+          after: 6s
+          mark: back-off
           title: CrashLoopBackOff
           say: >-
-            After {restarts:#restart}, the kubelet waits before the next one. The status is **CrashLoopBackOff**,
-            although the application has never crashed.
+            After {restarts:#restart}, the kubelet waits {timer:duration} before the next one. It reports this
+            **back-off** as **CrashLoopBackOff**, although the application has never crashed.
           ask:
             question: Which kind of probe delays the liveness probe until the application has started?
             accept: [startup, startupProbe]
@@ -69,23 +86,35 @@ spec:
       kubectl: apply -f manifests/startup-probe.yaml
       stops:
         - see: kubelet.container.startup-failing
+          show: [deployment/dictionary, api]
+          mark: probes
           title: A startup probe
           say: >-
-            You add a **startup probe**, which creates Pod {pod}. Until this probe succeeds once, the kubelet does not
-            run the liveness probe.
+            You add a **startup probe**, so the Deployment creates Pod {pod}. Until this probe succeeds once, the
+            kubelet runs it instead of the liveness probe.
         - see: kubelet.container.startup-failing
           all: true
+          mark: deadline
           title: Time to load
           say: >-
             The startup probe has failed {failures:#time}, but it allows {threshold} failures. The container keeps
             loading, without a restart.
         - see: deployment.complete
-          after: 5s
-          mark: pod/dictionary-*
+          after: 3s
+          mark: run
           title: Ready without a restart
           say: >-
-            The dictionary is loaded, the startup probe succeeds, and Pod {marked} replaces the old Pod. From now on,
-            the liveness probe can detect a real hang.
+            The dictionary is loaded, and the startup probe succeeds. The kubelet reports Pod {pod} as Ready, and the
+            old Pod is deleted.
+        - after: 45s
+          mark: probes
+          title: The liveness probe passes
+          say: >-
+            Only now does the kubelet run the liveness probe, and it passes every time. It would still detect a real
+            hang.
+          note: >-
+            The third kind, a **readiness probe**, never kills a container. While it fails, Services send the Pod no
+            requests.
   expect:
     - eventually:
         get: events

@@ -24,8 +24,9 @@ spec:
       stops:
         - see: daemonset.in-sync
           after: 5s
-          show: [node/node-1, node/node-2]
-          mark: node/node-1
+          figure: kubelet
+          show: [node/node-1]
+          mark: runtime
           title: Two programs on a node
           say: >-
             A node's agent, the **kubelet**, calls the **container runtime** to start and stop containers. It also
@@ -36,7 +37,8 @@ spec:
         crash: runtime/node-1
       stops:
         - see: fault
-          mark: node/node-1
+          after: 8s
+          mark: runtime
           title: The runtime crashes
           say: The runtime on node-1 crashes. The kubelet keeps running, but can no longer reach it.
           ask:
@@ -57,14 +59,14 @@ spec:
             NotReady.
           note: "Ready=Unknown is different: it means that the kubelet has stopped reporting."
         - see: node_tainted node
-          after: 5s
+          after: 15s
           title: No new Pods
           say: node-1 gets a **taint**, a mark that keeps new Pods away.
         - after: 30s
-          mark: pod/web-*
+          mark: run
           title: The containers keep running
           say: >-
-            Both web servers are still ready. Each Pod runs under a small separate process, a **shim**, which does not
+            The web server is still running. Each Pod runs under a small separate process, a **shim**, which does not
             stop with the runtime.
           ask:
             question: What happens if you delete a Pod on node-1 now?
@@ -80,14 +82,15 @@ spec:
       stops:
         - see: condition_changed node
           where: {status: "True"}
-          after: 2s
+          after: 10s
           title: Ready again
           say: The runtime restarts and reconnects to the shims, and node-1 is Ready again.
-        - mark: pod/web-*
+        - after: 20s
+          mark: run
           title: No restart
           say: >-
-            Pods {marked} have run all the time. A containerd crash blocks changes on its node, but does not stop the
-            containers.
+            The container of Pod {pod} has run all the time. A containerd crash blocks changes on its node, but does not
+            stop the containers.
   expect:
     - eventually:
         get: node/node-1

@@ -25,13 +25,13 @@ spec:
       stops:
         - see: pod_ready pod/together
           after: 1s
+          figure: kubelet
           show: [pod/patient, pod/strict, pod/together]
           mark: pod/*
           title: Three workers
           say: >-
-            Three Pods have the **restart policy** Never: a container that exits is not restarted. The
-            fourth Pod, a web server, is not involved.
-        - mark: pod/patient
+            Three Pods are running. They have the **restart policy** Never: a container that exits is not restarted.
+        - mark: rule
           title: A restart rule
           say: >-
             A **restart rule** overrides the policy for certain **exit codes**, the numbers that a process returns when
@@ -46,23 +46,29 @@ spec:
               - text: In a replacement Pod
                 say: That requires a controller, such as the Job controller.
         - see: pod_ended pod/strict
+          mark: exit
           title: No rule matches
           say: >-
             `strict` exits with code 1. No rule matches, so the policy Never applies, and the Pod has failed
             permanently.
-          note: Its message is what the application wrote to the file `/dev/termination-log`.
+          note: Its status has the message that the application wrote to the file `/dev/termination-log`.
         - see: pod_restarted pod/patient
+          after: 1s
+          mark: run
           title: The rule matches
           say: >-
             `patient` exits with code 42. The **kubelet**, the agent on the node, restarts the container in the same
             Pod.
         - see: pod_waits pod/patient
+          after: 2s
+          mark: back-off
           title: The delay still applies
           say: >-
             `patient` exits again. As after any repeated crash, the kubelet now waits before each restart, and the
             status is **CrashLoopBackOff**.
           note: The delay starts at 10 s and doubles each time.
-        - after: 5s
+        - after: 0s
+          show: [pod/together]
           mark: pod/together
           title: A rule for the whole Pod
           say: >-
@@ -77,6 +83,7 @@ spec:
               - text: "No"
                 say: Init containers are only skipped when a single container is restarted.
         - see: pod_restarted pod/together
+          mark: exit
           title: All containers are stopped
           say: >-
             `work` exits with code 42. The kubelet also kills `helper`, which has not failed, and removes all three
@@ -84,6 +91,7 @@ spec:
           note: It skips their preStop hooks, and does not wait before the restart.
         - see: pod_ready pod/together
           after: 1s
+          mark: run
           title: A restart in place
           say: >-
             `prepare` has run again, and then the other two have started: {restarts:#restart} in total. It is still the

@@ -32,6 +32,7 @@ spec:
       stops:
         - see: pod_ready pod/flaky-*
           after: 1s
+          figure: kubelet
           show: [job/flaky, job/hopeless, job/good]
           mark: job/*
           title: Three Jobs
@@ -50,7 +51,7 @@ spec:
             The Job hopeless fails after its first Pod. Its **podFailurePolicy** says that exit code 42 means invalid
             input, which no retry can fix.
         - after: 2s
-          mark: job/flaky
+          mark: back-off
           title: A delay before the retry
           say: >-
             The first Pod of flaky has failed too, but with an ordinary error. The controller waits 10 seconds, and then
@@ -62,7 +63,8 @@ spec:
           note: "`ttlSecondsAfterFinished` has started a timer that will delete it."
         - see: job.back-off job/flaky
           where: {failures: 3}
-          after: 1s
+          after: 10s
+          mark: back-off
           title: The delay doubles
           say: >-
             {failures:#Pod} of flaky have failed. The delay, called **backoff**, doubles each time: 10, 20, and now 40

@@ -30,13 +30,15 @@ spec:
       stops:
         - see: cronjob.next-run
           after: 1s
+          figure: kubelet
           show: [cronjob/report]
           title: A schedule
           say: >-
             A **CronJob** describes a task that runs on a schedule. `*/5 * * * *` means every five minutes, and it is
             now 9:00.
         - see: created job
-          show: [cronjob/report, job/report-*]
+          after: 15s
+          mark: run
           title: The first run
           say: >-
             At 9:05, the CronJob controller creates a **Job**, an object that runs a Pod to completion. The controller
@@ -61,13 +63,13 @@ spec:
       fault: {crash: controller-manager}
       stops:
         - see: fault
-          after: 1s
-          mark: controller-manager
+          after: 1m
+          mark: outage
           title: The controller is down
           say: >-
-            The timer is gone with the controller. The CronJob is only an object in the API, and cannot start anything.
-        - after: 19m50s
-          mark: cronjob/report
+            The controller manager has crashed. The CronJob is only an object in the API, and cannot start anything.
+        - after: 18m51s
+          mark: outage
           title: Four runs are missed
           say: >-
             It is almost 9:26, and the last run is still that of 9:05. No Job was created at 9:10, 9:15, 9:20 or 9:25.
@@ -75,8 +77,8 @@ spec:
       fault: {restart: controller-manager}
       stops:
         - see: created job
-          after: 2s
-          mark: cronjob/report
+          after: 15s
+          mark: run
           title: One run is made up
           say: >-
             The restarted controller creates one Job, for the most recent missed time. The three earlier runs are
@@ -93,7 +95,7 @@ spec:
                 say: That controls whether Jobs may overlap.
         - see: created job
           after: 30s
-          mark: cronjob/report
+          mark: run
           title: Back on schedule
           say: The run of 9:30 starts on time. A CronJob does not guarantee every run, so its task must cope with gaps.
   expect:

@@ -22,12 +22,13 @@ spec:
           all: true
           within: 5s
           after: 3s
+          figure: kubelet
           show: [pod/polite, pod/deaf, pod/late]
           title: Three Pods
           say: >-
             The Pods `polite` and `late` run a web server, and `deaf` runs a shell script. You will delete all three at
             once.
-        - mark: pod/polite
+        - mark: plan
           title: A preStop hook
           say: >-
             To stop a container, the node's agent, the **kubelet**, first runs its **preStop hook**, an optional
@@ -49,6 +50,7 @@ spec:
           all: true
           within: 2s
           after: 0s
+          mark: deadline
           title: Terminating
           say: >-
             Deleting a Pod only marks it as **Terminating**. Its containers keep running, and get a **grace period**, a
@@ -71,6 +73,7 @@ spec:
                 right: true
                 say: It sends SIGTERM when the grace period ends, and the application gets only two more seconds.
         - see: kubelet.container.stopping pod/late
+          mark: signal
           title: The hook is too slow
           say: >-
             The grace period of `late` ends after {grace:duration}. The kubelet stops waiting for the hook, sends
@@ -80,10 +83,10 @@ spec:
           mark: pod/polite
           title: A useful delay
           say: >-
-            `late` has exited and is gone. The hook of `polite` still sleeps, so its web server can keep answering
-            requests.
+            `late` has exited. The hook of `polite` still sleeps, so its web server can keep answering requests.
           note: Meanwhile, every node learns that it must send no new requests to this Pod.
         - see: pod_ended pod/polite
+          mark: signal
           title: A clean exit
           say: >-
             After {elapsed:duration}, the hook ends and the kubelet sends SIGTERM. The web server exits with code 0,
@@ -95,6 +98,7 @@ spec:
             `deaf` has no hook, so the kubelet sent SIGTERM at once. Its shell ignores the signal and keeps running.
           note: A container's main process, PID 1, only receives SIGTERM if it has a handler for that signal.
         - see: pod_ended pod/deaf
+          mark: signal
           title: SIGKILL
           say: >-
             After {elapsed:duration}, the grace period ends. The kubelet sends **SIGKILL**, which ends the process at

@@ -23,10 +23,11 @@ spec:
       open: node/node-1
       kubectl: delete pod gateway-node-1 --wait=false
       stops:
-        - show: [pod/gateway-node-1]
+        - figure: kubelet
+          show: [pod/gateway-node-1, api]
           mark: pod/gateway-node-1
           title: A Pod without a controller
-          say: "Pod {marked} has no Deployment: its owner is the node. You want to get rid of it with `kubectl delete`."
+          say: Pod {marked} runs on node-1, and has no Deployment. You want to remove it with `kubectl delete`.
           ask:
             question: You delete this Pod. What happens to its container?
             choices:
@@ -38,17 +39,17 @@ spec:
                 right: true
                 say: Only the mirror Pod is deleted, and the kubelet recreates it.
         - see: gone pod
-          mark: pod/gateway-node-1
+          mark: api
           title: It is deleted
           say: The Pod object is removed from the API, as usual.
         - see: pod_ready pod
           after: 1s
           title: It is back at once
           say: >-
-            The **kubelet**, the agent on node-1, creates it again. The object has a new UID, but the container ID is
-            the same: the container never stopped.
+            The **kubelet**, the agent on node-1, creates the Pod again. It is a new object with a new UID, but its
+            container never stopped.
         - after: 10s
-          mark: node/node-1
+          mark: manifest
           title: A static Pod
           say: >-
             This is a **static Pod**: the kubelet runs it from a file on the node. The API has only a copy for you to
@@ -59,6 +60,7 @@ spec:
       stops:
         - see: node_cordoned node
           after: 10s
+          show: [node/node-1, api]
           title: Draining does not help
           say: >-
             `kubectl drain` marks the node as cordoned and removes its Pods. It skips mirror Pods, so this one stays.
@@ -73,7 +75,7 @@ spec:
                 right: true
                 say: The file is usually in /etc/kubernetes/manifests.
         - after: 30s
-          mark: pod/gateway-node-1
+          mark: manifest
           title: The file decides
           say: >-
             The desired state of a static Pod is its file, so no request to the API can change it. To stop it, remove

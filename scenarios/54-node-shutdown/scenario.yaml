@@ -23,8 +23,9 @@ spec:
       stops:
         - see: deployment.complete
           after: 5s
-          show: [deployment/web]
-          mark: node/node-1
+          figure: kubelet
+          show: [node/node-1, node/node-2]
+          mark: plan
           title: Two kinds of node
           say: >-
             On node-1, **graceful node shutdown** is enabled: its kubelet, the node's agent, may delay a shutdown to
@@ -43,16 +44,18 @@ spec:
       stops:
         - see: condition_changed node/node-1
           where: {status: 'False'}
+          after: 50ms
+          show: [node/node-1, deployment/web, api]
           title: The kubelet reports it
           say: node-1 is shutting down. Its kubelet sets the node to NotReady, so that it gets no new Pods.
         - see: pod_ended pod
-          mark: node/node-1
+          mark: exit
           title: The Pod is terminated
           say: >-
             The kubelet stops its containers, and reports that their Pod has ended. The control plane now knows that a
             replica is missing.
         - see: deployment.complete
-          mark: deployment/web
+          mark: start-time
           title: A quick replacement
           say: >-
             A new Pod runs on another node. All {replicas} replicas are ready again, **{elapsed:duration}** after the
@@ -73,20 +76,22 @@ spec:
       stops:
         - see: fault
           after: 15s
+          show: [node/node-2, deployment/web]
           title: node-2 reports nothing
           say: >-
-            {target} just stops. The API still shows it and its Pods as Ready, until a grace period without a report has
-            passed.
+            {target} just stops, and so do its containers. The API still shows it as Ready, until a grace period without
+            a report has passed.
         - see: taint-eviction.countdown
           all: true
           within: 2s
           after: 20s
+          mark: node/node-2
           title: A second wait
           say: >-
             The node is now Unknown, but it might only be unreachable. Kubernetes waits {seconds:duration} before it
             deletes Pods {pods}.
         - see: deployment.complete
-          mark: deployment/web
+          mark: start-time
           title: A slow replacement
           say: >-
             This time, the replicas are ready again after **{elapsed:duration}**. To the control plane, such a shutdown

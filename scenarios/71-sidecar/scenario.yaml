@@ -17,8 +17,10 @@ spec:
       open: node/node-1
       kubectl: apply -f manifests/plain.yaml
       stops:
-        - see: job.create-pods
-          show: [job/plain]
+        - see: kubelet.pod.start
+          after: 300ms
+          figure: kubelet
+          show: [job/plain, pod/plain-*]
           mark: job/plain
           title: A Job
           say: >-
@@ -26,7 +28,7 @@ spec:
             Pod.
         - see: pod_ready pod
           after: 2s
-          show: [job/plain, pod/plain-*]
+          mark: run
           title: Two containers
           say: "Pod {pod} has two regular containers: `work` runs the task, and `proxy` is the helper."
           ask:
@@ -38,6 +40,8 @@ spec:
                 right: true
                 say: The proxy is a server, so it keeps running.
         - see: pod_unready pod
+          after: 4s
+          mark: exit
           title: The task exits
           say: >-
             `work` exits with code 0, which means success. But `proxy` is a server and never exits, so the Pod stays
@@ -49,8 +53,9 @@ spec:
     - at: 1m
       kubectl: apply -f manifests/sidecar.yaml
       stops:
-        - see: created job
-          show: [job/plain, job/with-sidecar]
+        - see: kubelet.pod.start
+          after: 300ms
+          show: [job/with-sidecar, pod/with-sidecar-*]
           title: A sidecar
           say: >-
             In a second Job, the proxy is a **sidecar**: an init container with `restartPolicy: Always`. **Init
@@ -63,14 +68,14 @@ spec:
               - text: When the proxy has started
                 right: true
                 say: The kubelet, the node's agent, waits for a sidecar to start, not to exit.
-        - see: image_present pod
-          all: true
-          within: 2s
-          after: 100ms
-          show: [job/plain, job/with-sidecar, pod/with-sidecar-*]
+        - see: pod_ready pod
+          after: 500ms
+          mark: run
           title: The sidecar starts first
-          say: In Pod {pod}, the sidecar is already running, and `work` is about to start.
+          say: >-
+            In Pod {pod}, the kubelet starts the sidecar first. It then starts `work`, while the sidecar keeps running.
         - see: pod_ended pod
+          mark: signal
           title: The sidecar is stopped
           say: When `work` exits, the node's agent, the **kubelet**, stops the sidecar. The Pod has succeeded.
           note: The sidecar's exit code does not affect that result.
@@ -80,6 +85,7 @@ spec:
         - see: output
           all: true
           within: 2s
+          show: [job/plain, job/with-sidecar, pod/*]
           mark: job/with-sidecar
           title: Complete
           say: >-

@@ -5,6 +5,7 @@ from __future__ import annotations
 from kubesim.presentation.figures.chart.figure import ChartFigure
 from kubesim.presentation.figures.control_loop import ControlLoopFigure
 from kubesim.presentation.figures.figure import Figure
+from kubesim.presentation.figures.kubelet.figure import KubeletFigure
 from kubesim.presentation.figures.list_and_watch import ListAndWatchFigure
 from kubesim.presentation.figures.node_failure import NodeFailureFigure
 from kubesim.presentation.figures.raft import RaftFigure
@@ -21,6 +22,7 @@ FIGURES: dict[str, type[Figure]] = {
         ChartFigure,
         ControlLoopFigure,
         ListAndWatchFigure,
+        KubeletFigure,
         NodeFailureFigure,
         SchedulerFigure,
         RaftFigure,

@@ -79,6 +79,10 @@ class Figure(ABC):
         """Returns the last frames of a stop. With them, several stops can show the stages of one moment in turn."""
         return ()
 
+    def with_common_scale(self, frames: list[Frame]) -> list[Frame]:
+        """Returns the frames of one stop, scaled so that an axis does not change while the stop moves."""
+        return frames
+
     def with_common_layout(self, states: Sequence[Any]) -> Sequence[View]:
         """Returns all states of this figure in a lesson, laid out so that things keep their places between them."""
         return states

@@ -296,7 +296,7 @@ class Storyboard:
         recorder = FrameRecorder(figure, focus)
         self._observe(moments[drawn:], recorder)
         self._cluster.now = seconds
-        return recorder.finish(seconds)
+        return figure.with_common_scale(recorder.finish(seconds))
 
     def _with_refusal(self, cue: Cue, frames: list[Frame]) -> list[Frame]:
         """An automatic stop that explains a refusal repeats the response if the stop of the command has shown it."""

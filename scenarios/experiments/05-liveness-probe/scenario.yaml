@@ -49,6 +49,7 @@ spec:
   steps:
     - {at: 0s, kubectl: apply -f web.yaml, stops: []}
     - at: 1m50s
+      figure: kubelet
       say: >-
         The kubelet sends a **liveness probe** every ${period} s, and waits up to ${timeout} s for the response. After
         ${threshold} failures in a row, it kills the container.

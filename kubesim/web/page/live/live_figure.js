@@ -64,6 +64,11 @@ const FIGURES = {
     isEmpty: (state) => !state.sets?.length,
     advice: ["There is no Deployment yet. Create one:", CREATE],
   },
+  kubelet: {
+    title: "The kubelet runs containers",
+    isEmpty: (state) => !state.groups.length,
+    advice: ["Create a Pod to see a kubelet start its container:", "kubectl run example --image=nginx"],
+  },
   "node-failure": { title: "Heartbeats of the nodes", tables: "controller-manager" },
   service: {
     title: "From a Service to its Pods",

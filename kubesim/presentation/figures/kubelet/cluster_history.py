@@ -1,0 +1,294 @@
+"""Follows a recording, and keeps the recent history of each Pod, Job and node."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict, deque
+
+import msgspec
+
+from kubesim.api.conditions import condition
+from kubesim.api.services import MIRROR_POD
+from kubesim.api.stored import Object
+from kubesim.api.wire import DELETED
+from kubesim.history.decision_text import format_seconds
+from kubesim.history.moment_order import Moment
+from kubesim.history.recording.moments import Write
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, key_of, node_of
+from kubesim.presentation.figures.kubelet.container_history import (
+    ContainerHistory,
+    append,
+    back_off,
+    change,
+    close,
+    due_of,
+)
+from kubesim.presentation.figures.kubelet.views import Exit, Span, SpanKind
+from kubesim.presentation.figures.node_views import POWERED_OFF, status_of, taint_of
+from kubesim.presentation.picture.entries import is_of_system, owner_of, short
+from kubesim.runtime import records
+from kubesim.sim import DecisionRecord, Record
+
+DELETED_MAX = 100  # The histories of this many deleted objects are kept.
+SHUTTING_DOWN = "shutting down"
+SHUTDOWN_RULES = ("kubelet.node.shutting-down", "kubelet.termination.node-shutdown")
+POD_KINDS: dict[str, SpanKind] = {"ready": "good", "stopped": "failed", "notReady": "unknown"}
+NODE_KINDS: dict[str, SpanKind] = {"Ready": "good", "NotReady": "failed", "Unknown": "unknown"}
+
+
+class PodHistory(msgspec.Struct, eq=False):
+    """A Pod's containers, and its status in the API. A static Pod keeps it when its mirror Pod is replaced."""
+
+    view: PodView
+    object: Object
+    owners: tuple[str, str]  # Its controller and its workload.
+    created: float
+    containers: dict[str, ContainerHistory]
+    is_static: bool
+    letter: str  # That of its first object.
+    statuses: list[Span] = []
+    deletions: list[float] = []
+    finished: float | None = None  # When its phase became Succeeded or Failed.
+    is_gone: bool = False
+    is_terminated: bool = False  # By a deletion or a shutdown.
+
+    @property
+    def node(self) -> str:
+        """The key of its Node, or ""."""
+        return node_of(self.object)
+
+
+class JobHistory(msgspec.Struct, eq=False):
+    """A Job's Pods and the waits between them."""
+
+    object: Object
+    created: float
+    pods: list[PodHistory] = []
+    waits: list[Span] = []
+    result: Exit | None = None
+    deleted: float | None = None
+
+
+class NodeHistory(msgspec.Struct):
+    """What the API has said about a node."""
+
+    statuses: list[Span] = []
+    blocks: list[Span] = []  # While it accepts no new Pods.
+    grace: Span | None = None
+    toleration: Span | None = None
+    shutdown_seconds: float = 0
+    pods: dict[str, PodHistory] = {}
+
+
+class ClusterHistory:
+    """The histories of all objects outside the system namespaces."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        self.cluster = cluster
+        self.pods: dict[str, PodHistory] = {}  # By the UID that the kubelet uses, oldest first.
+        self.by_key: dict[str, PodHistory] = {}
+        self.jobs: dict[str, JobHistory] = {}
+        self.nodes: defaultdict[str, NodeHistory] = defaultdict(NodeHistory)
+        self.schedules: dict[str, DecisionRecord] = {}  # The first decision about each CronJob's present schedule.
+        self.outages: dict[str, list[Span]] = {}  # By host or process.
+        self._stopped: set[str] = set()
+        self._deleted: deque[str] = deque()
+        self._has_records = False
+
+    @property
+    def now(self) -> float:
+        """The present time, as precise as it is drawn."""
+        return round(self.cluster.now, 2)
+
+    def observe(self, moment: Moment) -> None:
+        """Processes the next moment."""
+        source = moment.source
+        if self._stopped != self.cluster.stopped:
+            self._follow_faults()
+        if isinstance(source, Write):
+            self._follow_write(source)
+        elif isinstance(source, DecisionRecord):
+            self._follow_decision(source)
+        elif isinstance(source, Record) and source.event in records.NODE_RECORDS:
+            self._follow_record(source)
+
+    def outage(self, target: str) -> str:
+        """Returns the label of the present outage of a host or process, or ""."""
+        spans = self.outages.get(target)
+        return spans[-1].label if spans and spans[-1].ended is None else ""
+
+    def _follow_faults(self) -> None:
+        for target in sorted(self._stopped - self.cluster.stopped):
+            close(self.outages[target], self.now)
+        for target in sorted(self.cluster.stopped - self._stopped):
+            process, _, node = target.partition("/")
+            is_node = f"Node {target}" in self.nodes
+            if not self.outage(target):
+                self._begin_outage(target, POWERED_OFF if is_node else f"{process} is down")
+            if is_node and not self._has_records:
+                self._interrupt(target, ends_runs=True)
+            elif process == "kubelet":
+                self._interrupt(node, ends_runs=False)
+        self._stopped = set(self.cluster.stopped)
+
+    def _begin_outage(self, target: str, label: str) -> None:
+        change(self.outages.setdefault(target, []), Span("off", self.now, label=label))
+
+    def _interrupt(self, node: str, *, ends_runs: bool) -> None:
+        """A kubelet keeps its timers only in memory."""
+        for pod in self.nodes[f"Node {node}"].pods.values():
+            for container in pod.containers.values():
+                close(container.waits, self.now)
+                close(container.hooks, self.now)
+                if ends_runs:
+                    container.end(self.now)
+
+    def _follow_record(self, record: Record) -> None:
+        self._has_records = True
+        fields = record.fields
+        if record.event == records.SHUTDOWN_PERIOD:
+            self.nodes[f"Node {fields['node']}"].shutdown_seconds = fields["seconds"]
+        elif record.event == records.NODE_POWERED_OFF:
+            self._interrupt(fields["node"], ends_runs=True)
+            if self.outage(fields["node"]):
+                self._begin_outage(fields["node"], POWERED_OFF)
+        elif (pod := self.pods.get(fields["pod_uid"])) and (container := pod.containers.get(fields["container"])):
+            if record.event == records.CONTAINER_STARTED:
+                container.start(self.now, fields["run"], fields["ready_after"])
+            elif record.event == records.CONTAINER_EXITED:
+                container.end(self.now, fields["code"], fields["reason"])
+            else:
+                outages = (self.outages.get(f"{each}/{short(pod.node)}") for each in ("kubelet", "runtime"))
+                container.add_probe(self.now, fields, max((each[-1].began for each in outages if each), default=0))
+
+    def _follow_decision(self, record: DecisionRecord) -> None:
+        rule = record.rule.id
+        values = record.values
+        if pod := self.pods.get(record.uid) or self.by_key.get(record.subject):
+            pod.is_terminated |= rule in SHUTDOWN_RULES
+            if container := pod.containers.get(record.decision.part):
+                container.follow_decision(self.now, record)
+        elif job := self.jobs.get(record.subject):
+            self._follow_job_wait(job, record)
+        if rule in SHUTDOWN_RULES and self.outage(node := record.by.partition("/")[2]) and self._has_records:
+            self._begin_outage(node, SHUTTING_DOWN)
+        elif rule == "node.heartbeat.overdue":
+            self.nodes[record.subject].grace = _timer(record, "grace period", values["grace_seconds"])
+        elif rule == "taint-eviction.countdown":
+            self.nodes[f"Node {values['node']}"].toleration = _timer(record, "toleration", values["seconds"])
+        elif rule == "cronjob.next-run":
+            known = self.schedules.get(record.subject)
+            if known is None or any(known.values[each] != values[each] for each in ("schedule", "time_zone")):
+                self.schedules[record.subject] = record
+
+    def _follow_job_wait(self, job: JobHistory, record: DecisionRecord) -> None:
+        due = due_of(record)
+        if job.waits and job.waits[-1].ended == due:
+            return
+        if record.rule.id == "job.back-off":
+            began = max((pod.finished for pod in job.pods if pod.finished is not None), default=self.now)
+            close(job.waits, began)
+            # The controller counts from the failure's timestamp, which has whole seconds.
+            append(job.waits, back_off(began, due, math.ceil(due - began)))
+        elif record.rule.id == "ttl-after-finished.waiting":
+            close(job.waits, self.now)
+            seconds = format_seconds(record.values["ttl_seconds"])
+            append(job.waits, Span("wait", self.now, due, f"deleted after {seconds}", seconds, is_minor=True))
+
+    def _follow_write(self, write: Write) -> None:
+        kind = write.change.kind
+        if kind not in ("Pod", "Job", "Node", "CronJob") or is_of_system(key := key_of(write)):
+            return
+        is_deleted = write.change.verb == DELETED
+        if kind == "Pod":
+            self._follow_pod(key, write.change.object, is_deleted=is_deleted)
+        elif kind == "Job":
+            self._follow_job(key, write.change.object, is_deleted=is_deleted)
+        elif is_deleted:
+            self.nodes.pop(key, None)
+            self.schedules.pop(key, None)
+        elif kind == "Node":
+            self._follow_node(key, write.change.object)
+
+    def _follow_pod(self, key: str, obj: Object, *, is_deleted: bool) -> None:
+        metadata = obj["metadata"]
+        static_uid = (metadata.get("annotations") or {}).get(MIRROR_POD)
+        uid = static_uid or metadata.get("uid", key)
+        view = self.cluster.pod_view(key, obj)
+        if uid not in self.pods:
+            owners = (owner_of(obj), self.cluster.workload_of(key))
+            self.pods[uid] = PodHistory(view, obj, owners, self.now, _containers_of(obj), bool(static_uid), view.letter)
+            if job := self.jobs.get(owners[0]):
+                append(job.pods, self.pods[uid])
+        pod = self.by_key[key] = self.pods[uid]
+        pod.view, pod.object, pod.is_gone = view, obj, is_deleted
+        pod.is_terminated |= view.state == "terminating" and not pod.is_static
+        if pod.node:
+            self.nodes[pod.node].pods[uid] = pod
+        status = obj.get("status") or {}
+        for each in (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())):
+            if container := pod.containers.get(each.get("name")):
+                container.follow_status(self.now, each)
+        if pod.finished is None and status.get("phase") in ("Succeeded", "Failed"):
+            pod.finished = self.now
+        change(pod.statuses, Span(POD_KINDS.get(view.state, "neutral"), self.now, label=view.caption))
+        if is_deleted:
+            close(pod.statuses, self.now)
+            append(pod.deletions, self.now)
+            for container in () if self._has_records or pod.is_static else pod.containers.values():
+                container.end(self.now)
+            self._forget_later(uid)
+
+    def _follow_job(self, key: str, obj: Object, *, is_deleted: bool) -> None:
+        if key not in self.jobs or self.jobs[key].deleted is not None:
+            self.jobs[key] = JobHistory(obj, self.now)
+        job = self.jobs[key]
+        job.object = obj
+        if job.result is None and condition(obj, "Complete").get("status") == "True":
+            job.result = Exit(self.now, "Complete")
+        elif job.result is None and (failed := condition(obj, "Failed")).get("status") == "True":
+            job.result = Exit(self.now, "", is_failure=True, outcome=f"Failed: {failed.get('reason', '')}")
+            close(job.waits, self.now)
+        if is_deleted:
+            job.deleted = self.now
+            close(job.waits, self.now)
+            self._forget_later(key)
+
+    def _follow_node(self, key: str, obj: Object) -> None:
+        node = self.nodes[key]
+        status = status_of(self.cluster, key)
+        change(node.statuses, Span(NODE_KINDS[status], self.now, label=status))
+        if (obj.get("spec") or {}).get("unschedulable"):
+            change(node.blocks, Span("unknown", self.now, label="cordoned: no new Pods", brief="cordoned"))
+        elif taint_of(self.cluster, key, "NoSchedule"):
+            change(node.blocks, Span("unknown", self.now, label="taint: no new Pods", brief="taint"))
+        else:
+            close(node.blocks, self.now)
+        if status == "Ready":
+            node.grace = node.toleration = None
+
+    def _forget_later(self, name: str) -> None:
+        self._deleted.append(name)
+        if len(self._deleted) <= DELETED_MAX:
+            return
+        oldest = self._deleted.popleft()
+        if (job := self.jobs.get(oldest)) and job.deleted is not None:
+            del self.jobs[oldest]
+        elif (pod := self.pods.get(oldest)) and pod.is_gone:
+            del self.pods[oldest]
+            if pod.node in self.nodes:
+                self.nodes[pod.node].pods.pop(oldest, None)
+            if self.by_key.get(pod.view.key) is pod:
+                del self.by_key[pod.view.key]
+
+
+def _timer(record: DecisionRecord, name: str, seconds: float) -> Span:
+    return Span("wait", due_of(record) - seconds, due_of(record), f"{name} {format_seconds(seconds)}")
+
+
+def _containers_of(pod: Object) -> dict[str, ContainerHistory]:
+    return {
+        each["name"]: ContainerHistory(each, is_init=field == "initContainers")
+        for field in ("initContainers", "containers")
+        for each in (pod.get("spec") or {}).get(field) or ()
+    }

@@ -1,0 +1,156 @@
+"""The groups of the Job controller and the CronJob controller: a bar for each Pod of a Job, or Job of a CronJob."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime, timedelta
+
+from msgspec.structs import replace
+
+from kubesim.api.cron import parse_schedule
+from kubesim.controllers.cron_job_schedule import CRON_JOB_SCHEDULED_TIMESTAMP, format_rfc3339
+from kubesim.history.decision_text import format_seconds
+from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, JobHistory, PodHistory
+from kubesim.presentation.figures.kubelet.container_history import due_of
+from kubesim.presentation.figures.kubelet.subject import Subject
+from kubesim.presentation.figures.kubelet.views import Action, Bracket, Check, Exit, Group, Lane, Result, Span
+from kubesim.presentation.picture.entries import owner_of, short
+from kubesim.sim import DecisionRecord
+
+HOSTS = ("controller-manager", "control-plane")
+PARALLEL_MAX = 3
+TALLY_MAX = 7
+TIMES_MAX = 8  # Of a schedule, before the present and after it.
+LATE_SECONDS = 2
+
+
+def job_groups(history: ClusterHistory, subject: Subject) -> Iterator[Group]:
+    """Yields a group for each controller that the subject needs."""
+    schedules = [lane for key in subject.jobs if key in history.schedules for lane in _cron_job_lanes(history, key)]
+    jobs = [lane for key in subject.jobs if key in history.jobs for lane in _job_lanes(key, history.jobs[key])]
+    outages = [span for host in HOSTS for span in history.outages.get(host, ())]
+    down = ["actor"] if any(map(history.outage, HOSTS)) else []
+    for actor, lanes in (("CronJob controller", schedules), ("Job controller", jobs)):
+        if lanes:
+            yield Group(actor, "in the controller manager", lanes, actor, outages=outages, down=down)
+
+
+def time_of_day(history: ClusterHistory, subject: Subject) -> float | None:
+    """Returns the seconds since midnight at time 0, if the subject has a schedule."""
+    for record in filter(None, map(history.schedules.get, subject.jobs)):
+        origin = _origin(record)
+        return (origin - origin.replace(hour=0, minute=0, second=0, microsecond=0)).total_seconds()
+    return None
+
+
+def _job_lanes(key: str, job: JobHistory) -> list[Lane]:
+    colour = job.pods[0].view.colour if job.pods else 0
+    first, *others = _pack(Lane(key, key, colour=colour, is_gone=job.deleted is not None), map(_attempt, job.pods))
+    exits = [*first.exits, *filter(None, [job.result])]
+    if job.deleted is not None:
+        exits.append(Exit(job.deleted, "deleted", is_failure=True))
+    letters: dict[float, list[str]] = {}
+    for pod in job.pods:
+        letters.setdefault(pod.created, []).append(pod.view.letter)
+    actions = [
+        Action("start", at, f"Pod {each[0]}" if len(each) == 1 else f"{len(each)} Pods") for at, each in letters.items()
+    ]
+    detail, tally = _tally(job)
+    spans = [*first.spans, *job.waits]
+    first = replace(first, name=short(key), detail=detail, tally=tally, spans=spans, exits=exits, actions=actions)
+    return [first, *others]
+
+
+def _attempt(pod: PodHistory) -> tuple[Span, Exit | None]:
+    ended = next(iter(pod.deletions), None) if pod.finished is None else pod.finished
+    span = Span("running", pod.created, ended, f"Pod {pod.view.letter}", pod.view.letter)
+    if pod.finished is None:
+        has_started = any(each.runs for each in pod.containers.values())
+        return span if has_started else replace(span, kind="starting"), None
+    if pod.object["status"]["phase"] == "Succeeded":
+        return span, Exit(pod.finished, "")
+    code = next((run.code for each in pod.containers.values() for run in each.runs[-1:] if run.code), None)
+    return span, Exit(pod.finished, f"exit {code}" if code else "failed", is_failure=True)
+
+
+def _tally(job: JobHistory) -> tuple[str, Sequence[Result]]:
+    """Counts the failures towards the Job's limit if there are any, and otherwise its completions."""
+    spec = job.object.get("spec") or {}
+    status = job.object.get("status") or {}
+    result: Result = "passed"
+    count, total, word = status.get("succeeded", 0), spec.get("completions") or 1, "succeeded"
+    if status.get("failed") and not count and "backoffLimitPerIndex" not in spec:
+        result = "failed"
+        count, total, word = status["failed"], spec.get("backoffLimit", 6) + 1, "tries failed"
+    places = range(total if total <= TALLY_MAX else 0)
+    return f"{count} of {max(count, total)} {word}", [result if place < count else "due" for place in places]
+
+
+def _pack(blank: Lane, bars: Iterable[tuple[Span, Exit | None]]) -> list[Lane]:
+    """Puts each bar in the first lane that is free."""
+    rows: list[list[tuple[Span, Exit | None]]] = [[]]
+    for span, end in bars:
+        free = (row for row in rows if not row or (row[-1][0].ended or math.inf) <= span.began)
+        if (row := next(free, None)) is None:
+            rows.append(row := [])
+        row.append((span, end))
+    lanes = [
+        replace(blank, key=f"{blank.key} {place}", spans=[bar for bar, _ in row], exits=[end for _, end in row if end])
+        for place, row in enumerate(rows[:PARALLEL_MAX])
+    ]
+    if len(rows) > PARALLEL_MAX:
+        lanes[-1] = replace(lanes[-1], detail="and more in parallel")
+    return lanes
+
+
+def _cron_job_lanes(history: ClusterHistory, key: str) -> list[Lane]:
+    record = history.schedules[key]
+    times = _scheduled_times(record, history.now)
+    jobs = [job for job in history.jobs.values() if owner_of(job.object) == key][-2 * TIMES_MAX :]
+    actions = []
+    for job in jobs:
+        stamp = (job.object["metadata"].get("annotations") or {}).get(CRON_JOB_SCHEDULED_TIMESTAMP)
+        due = next((at for at, time in times.items() if format_rfc3339(time) == stamp), None)
+        if due is not None:
+            actions.append(Action("start", job.created, due=due))
+    started = {action.due for action in actions}
+    checks = [Check("passed" if at in started else "due", at, f"{time.hour}:{time:%M}") for at, time in times.items()]
+    late = [
+        Bracket("deadline", each.due, each.at, f"{format_seconds(round(each.at - each.due))} late")
+        for each in actions
+        if each.due is not None and each.at - each.due > LATE_SECONDS
+    ]
+    recent = [job for job in jobs if job.result is None or job.result.at >= min(times, default=0)]
+    first, *others = _pack(Lane(key, key, colour=1), map(_job_bar, recent))
+    waiting = [Span("neutral", record.time_ns / 1e9, record.time_ns / 1e9)] if due_of(record) in times else []
+    first = replace(first, spans=[*waiting, *first.spans], actions=actions, checks=checks, brackets=late[-1:])
+    return [replace(first, name=short(key), detail=record.values["schedule"]), *others]
+
+
+def _job_bar(job: JobHistory) -> tuple[Span, Exit | None]:
+    if job.result is None:
+        return Span("running", job.created, job.deleted, "Job"), None
+    label = "Job failed" if job.result.is_failure else "Job done"
+    return Span("running", job.created, job.result.at, "Job"), replace(job.result, label=label, outcome="")
+
+
+def _origin(record: DecisionRecord) -> datetime:
+    """Returns the date and time at which the run began, in the time zone of a schedule."""
+    return datetime.fromisoformat(record.values["next_run"]) - timedelta(seconds=due_of(record))
+
+
+def _scheduled_times(record: DecisionRecord, now: float) -> dict[float, datetime]:
+    """Returns the times of a schedule around the present, by their seconds since the start of the run."""
+    zone = record.values["time_zone"]
+    schedule = parse_schedule(record.values["schedule"], "" if "TZ=" in record.values["schedule"] else zone)
+    origin = _origin(record)
+    first = datetime.fromisoformat(record.values["next_run"])
+    interval = (schedule.next(first) or first) - first
+    skipped = (origin + timedelta(seconds=now) - first) // interval - TIMES_MAX if interval else 0
+    time = schedule.next(first + skipped * interval) if skipped > 0 else first
+    times: dict[float, datetime] = {}
+    while time is not None and len(times) < 2 * TIMES_MAX:
+        times[round((time - origin).total_seconds(), 2)] = time.astimezone(first.tzinfo)
+        time = schedule.next(time)
+    return times
