@@ -15,6 +15,7 @@ outcomes:
   - "**kube-proxy** turns a Service's endpoints into forwarding rules on every node."
   - "**etcd** commits a write only when a quorum of its members has stored it."
   - A **HorizontalPodAutoscaler** changes the desired number of replicas, but only after the load has changed.
+  - The **kubelet** starts the containers of its node, probes them, and restarts them with a growing back-off.
 chapters:
   - title: Desired and actual state
     subtitle: The control loop
@@ -74,3 +75,9 @@ chapters:
     steps:
       - lesson/scale-up-and-down
       - experiment/autoscaling
+  - title: The kubelet
+    subtitle: Containers, probes and restarts
+    minutes: 20
+    steps:
+      - lesson/eager-liveness-probe
+      - experiment/liveness-probe

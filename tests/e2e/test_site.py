@@ -107,7 +107,7 @@ def test_the_home_page_is_small_needs_no_worker_and_continues_the_course(site: P
         student.sees("Play")
         browser.before_every_page("Object.defineProperty(navigator, 'connection', { value: { saveData: true } })")
         browser.open(f"{home}?lesson=informer-cache&course=control-plane&stop=3")
-        student.sees("Chapter 3 of 9")
+        student.sees("Chapter 3 of 10")
         browser.prefer_reduced_motion()
         browser.resize(390, 844)
         student.click("kubesim")

@@ -29,11 +29,11 @@ def test_every_stop_of_every_lesson_resolves(name, seed):
     assert 2 <= sum(stop.words.ask is not None for stop in stops.values()) <= 3
 
 
-def test_the_first_eight_lessons_of_the_course_introduce_a_figure_each():
-    """The ninth returns to the control loop."""
+def test_the_lessons_of_the_course_introduce_a_figure_each():
+    """Only the chapter on scaling returns to the control loop."""
     figures = [{stop.figure for stop in lesson_stops(name, seed=1)[0].values()} - {"cluster"} for name in COURSE]
     assert all(figures)
-    assert len(set().union(*figures[:8])) == len(COURSE) - 1 == 8
+    assert len(set().union(*figures)) == len(COURSE) - 1 == 9
 
 
 @pytest.mark.parametrize("name", library())

@@ -99,6 +99,12 @@ function logEntry(term, index) {
   ];
 }
 
+/** @param {number} x */
+const killedRun = (x) => [
+  box(`run ${x}`, x, 9, 34, 26, { fill: "running", stroke: "none", radius: 3 }),
+  path(`kill ${x}`, `M${x + 35} 4v36`, { stroke: "failed", weight: 4 }),
+];
+
 /** @type {Record<string, Shapes>} By the first step of the chapter. */
 // biome-ignore format: A table.
 const PICTURES = {
@@ -111,6 +117,7 @@ const PICTURES = {
   "lesson/path-of-a-packet": [smallPod(20, "X", "ready", 0), rightArrow(44, 166, { stroke: "text" }), token("packet", 100, 22, "packet", "packet"), smallPod(190, "A")],
   "lesson/etcd-leader-dies": [1, 1, 1, 2, 2].map(logEntry),
   "lesson/scale-up-and-down": [smallPod(20, "A"), rightArrow(46, 78), smallPod(104, "A"), smallPod(146, "B", "starting"), smallPod(188, "C", "starting")],
+  "lesson/eager-liveness-probe": [smallPod(20, "A", "starting"), path("back-off", "M50 22H200", { stroke: "waiting", dash: "3 5" }), [48, 96, 168].map(killedRun)],
 };
 
 /** @param {string} step */
