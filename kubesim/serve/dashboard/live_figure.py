@@ -9,9 +9,7 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.catalog import FIGURES
-from kubesim.presentation.figures.cluster_state import ClusterState
-from kubesim.presentation.figures.figure import Focus, Frame
+from kubesim.presentation.figures.figure import Figure, Focus, Frame
 from kubesim.presentation.figures.request import MARKS, RequestState
 from kubesim.sim import Record
 
@@ -19,39 +17,37 @@ FRAMES_KEPT = 40
 UNDRAWN_KINDS = ("Event", "Lease")
 
 
+def is_needed_by(builder: Figure, moment: Moment) -> bool:
+    """Whether a figure observes a moment."""
+    return not isinstance(moment.source, Record) or moment.source.event in builder.events
+
+
 class LiveFigure:
-    """A figure that observes every moment, and computes frames while it has readers.
+    """Computes the frames of one subject while it has readers. Other subjects share its builder.
 
     `subject` is an object's key, such as `Node node-7`, or a stop's `show` joined by commas.
     """
 
-    def __init__(self, cluster: ClusterState, name: str, subject: str = "") -> None:
-        self.name = name
+    def __init__(self, builder: Figure, subject: str = "") -> None:
+        self.name = builder.name
         self.subject = subject
         self.readers = 0
         self.count = 0  # Of all frames so far.
-        self.builder = FIGURES[name](cluster)
-        self._cluster = cluster
+        self.builder = builder
+        self._cluster = builder.cluster
         if " " in subject:
             self._focus = Focus((subject,), is_live=True)
         else:
             self._focus = Focus(shown=tuple(filter(None, subject.split(","))), is_live=True)
         self._frames: deque[Frame] = deque(maxlen=FRAMES_KEPT)
         self._description = ""
-
-    def observes(self, moment: Moment) -> bool:
-        """Whether the builder needs a moment."""
-        return not isinstance(moment.source, Record) or moment.source.event in self.builder.events
+        self._add(Frame(self._cluster.now, builder.state(self._focus)))
 
     def may_change_at(self, moment: Moment) -> bool:
         """Whether a moment can change the drawing. Most moments of a large cluster are heartbeats."""
         source = moment.source
-        return self.observes(moment) and not (isinstance(source, Write) and source.change.kind in UNDRAWN_KINDS)
-
-    def restart(self) -> None:
-        """Replaces the frames with one of the present."""
-        self._frames.clear()
-        self._add(Frame(self._cluster.now, self.builder.state(self._focus)))
+        is_undrawn = isinstance(source, Write) and source.change.kind in UNDRAWN_KINDS
+        return is_needed_by(self.builder, moment) and not is_undrawn
 
     def draw(self, moment: Moment, *, is_jump: bool) -> None:
         """Adds the frames of the moment that was observed last. `is_jump` means that earlier ones were left out."""

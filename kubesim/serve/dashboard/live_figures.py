@@ -14,19 +14,20 @@ from kubesim.history.recording import Change, moments
 from kubesim.history.recording.moments import FAULT, Write, follow, with_origin
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of
+from kubesim.presentation.figures.figure import Figure
 from kubesim.presentation.picture.actors import CONTROLLER_MANAGER
 from kubesim.presentation.picture.entries import owner_of
 from kubesim.presentation.picture.heartbeats import HEARTBEAT, is_heartbeat
 from kubesim.presentation.picture.layout import FIGURE
 from kubesim.presentation.picture.view_model import position_of
 from kubesim.scheduler import attempt_recorder
-from kubesim.serve.dashboard.live_figure import LiveFigure
+from kubesim.serve.dashboard.live_figure import LiveFigure, is_needed_by
 from kubesim.sim import Clock, DecisionRecord, Record
 
 PENDING_MAX = 2000  # With more unread moments, the older ones are processed without frames.
 DRAWN_OBJECTS_MAX = 2000  # Moments times Pods and nodes, for each update.
-# They show the latest request and scheduling attempt, so they observe the cluster before a page opens them.
-ALWAYS_OBSERVING = ("request", "scheduler")
+# They show what has happened earlier, so they observe the cluster before a page opens them.
+ALWAYS_OBSERVING = ("request", "scheduler", "chart", "kubelet", "request-path", "dependencies")
 
 
 class LiveFigures:
@@ -42,15 +43,17 @@ class LiveFigures:
         self._state = ClusterState()
         self._state.stopped.update(off)
         self._state.flags = cluster.extra_config
-        self._figures: dict[tuple[str, str], LiveFigure] = {}  # By name and subject.
-        self._withdraw_details: dict[LiveFigure, Callable[[], None]] = {}
+        self._figures: dict[tuple[str, str], LiveFigure] = {}  # Those with readers, by name and subject.
+        self._builders: dict[str, Figure] = {}
+        self._withdraw_details: dict[str, Callable[[], None]] = {}
         self._pending: list[tuple[tuple[int, int, int], Moment]] = []
-        for moment in present_of(cluster):
+        present = present_of(cluster)
+        for moment in present:
             self._state.observe(moment)
         trace = cluster.sim.trace
         self._unsubscribe = [follow(cluster.observer, self._on_event), trace.decisions.subscribe(self._on_event)]
-        for name in ALWAYS_OBSERVING:
-            self._start(name, "")
+        for name in filter(FIGURES.__contains__, ALWAYS_OBSERVING):
+            self._start(name, present)
 
     def resolve(self, name: str) -> str:
         """Returns the figure for a choice: a figure, the controller manager, or anything else for the default."""
@@ -63,20 +66,24 @@ class LiveFigures:
     def open(self, name: str, subject: str) -> LiveFigure:
         """Adds a reader to a figure."""
         self.process()
-        figure = self._figures.get((name, subject)) or self._start(name, subject)
-        self.process()  # The snapshots that it has requested are part of its first frame.
-        if not figure.readers:
+        if name not in self._builders:
+            self._start(name, present_of(self._cluster))
+            self.process()  # The snapshots that it has requested are part of its first frame.
+        if (name, subject) not in self._figures:
             self._state.now = self._cluster.sim.clock.now()
-            figure.restart()
+            self._figures[name, subject] = LiveFigure(self._builders[name], subject)
+        figure = self._figures[name, subject]
         figure.readers += 1
         return figure
 
     def close(self, figure: LiveFigure) -> None:
         """Removes a reader from a figure."""
         figure.readers -= 1
-        is_needed = figure.readers or (figure.name in ALWAYS_OBSERVING and not figure.subject)
-        if not is_needed and self._figures.pop((figure.name, figure.subject), None) is not None:
-            self._withdraw_details.pop(figure)()
+        if figure.readers or self._figures.pop((figure.name, figure.subject), None) is None:
+            return
+        if figure.name not in ALWAYS_OBSERVING and all(name != figure.name for name, _ in self._figures):
+            del self._builders[figure.name]
+            self._withdraw_details.pop(figure.name)()
 
     def process(self) -> None:
         """Computes the frames of what has happened since the last call."""
@@ -88,23 +95,22 @@ class LiveFigures:
     def stop(self) -> None:
         """Stops following the cluster."""
         self._figures.clear()
+        self._builders.clear()
         while self._withdraw_details:
             self._withdraw_details.popitem()[1]()
         while self._unsubscribe:
             self._unsubscribe.pop()()
 
-    def _start(self, name: str, subject: str) -> LiveFigure:
-        figure = LiveFigure(self._state, name, subject)
-        self._figures[name, subject] = figure
-        for moment in filter(figure.observes, present_of(self._cluster)):
-            figure.builder.observe(moment)
+    def _start(self, name: str, present: Iterable[Moment]) -> None:
+        builder = self._builders[name] = FIGURES[name](self._state)
+        for moment in present:
+            if is_needed_by(builder, moment):
+                builder.observe(moment)
         events = {
-            attempt_recorder.SAMPLED_DETAIL if event == attempt_recorder.DETAIL else event
-            for event in figure.builder.events
+            attempt_recorder.SAMPLED_DETAIL if event == attempt_recorder.DETAIL else event for event in builder.events
         }
         events |= {KUBECTL_READS} if name == "list-and-watch" else set()
-        self._withdraw_details[figure] = self._cluster.sim.trace.enable_details(events)
-        return figure
+        self._withdraw_details[name] = self._cluster.sim.trace.enable_details(events)
 
     def _on_event(self, event: moments.Moment | DecisionRecord) -> None:
         source: Source
@@ -114,7 +120,7 @@ class LiveFigures:
             return
         elif event.event == FAULT:
             source = fault_line(event)
-        elif any(event.event in figure.builder.events for figure in self._figures.values()):
+        elif any(event.event in builder.events for builder in self._builders.values()):
             source = event
         else:
             self.default = event.fields["name"] if event.event == FIGURE else self.default
@@ -131,16 +137,16 @@ class LiveFigures:
         changing = {
             figure: [index for index, moment in enumerate(pending) if figure.may_change_at(moment)]
             for figure in self._figures.values()
-            if figure.readers
         }
         first = {figure: indexes[-drawn:][0] for figure, indexes in changing.items() if indexes}
         for index, moment in enumerate(pending):
             self._state.observe(moment)
-            for figure in self._figures.values():
-                if figure.observes(moment):
-                    figure.builder.observe(moment)
-                if figure in first and index >= first[figure] and figure.may_change_at(moment):
-                    figure.draw(moment, is_jump=index == first[figure] and len(changing[figure]) > drawn)
+            for builder in self._builders.values():
+                if is_needed_by(builder, moment):
+                    builder.observe(moment)
+            for figure, start in first.items():
+                if index >= start and figure.may_change_at(moment):
+                    figure.draw(moment, is_jump=index == start and len(changing[figure]) > drawn)
 
 
 class FigureReader:

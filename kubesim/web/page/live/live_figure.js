@@ -18,6 +18,22 @@ const ONE_MEMBER = [
   "the practice “Lose and restore quorum”.",
 ];
 
+const MENU = {
+  cluster: "Whole cluster",
+  kubelet: "Containers",
+  dependencies: "Dependencies",
+  "request-path": "Request path",
+  chart: "Chart",
+  request: "API server",
+  scheduler: "Scheduler",
+  "control-loop": "Control loop",
+  "rolling-update": "Rollout",
+  "list-and-watch": "Cache",
+  "node-failure": "Heartbeats",
+  service: "kube-proxy",
+  raft: "etcd",
+};
+
 /** @type {Record<string, string>} The server chooses among the controller manager's figures. */
 const FIGURE_OF_COMPONENT = {
   clients: "request",
@@ -98,6 +114,7 @@ export class LiveFigure {
   #movedAt = 0;
   #selected = ""; // The component that gets the focus back.
   #handlers;
+  #menu = /** @type {HTMLSelectElement} */ ($("figure-menu"));
 
   /** @param {Handlers} handlers */
   constructor(handlers) {
@@ -106,6 +123,8 @@ export class LiveFigure {
     $("figure-button").onclick = () =>
       this.#isShown ? handlers.openDetails(FIGURES[this.#update?.figure ?? ""]?.tables) : handlers.closeDetails();
     $("figure-back").onclick = () => this.back();
+    this.#menu.append(...Object.entries(MENU).map(([value, name]) => make("option", { value }, name)));
+    this.#menu.onchange = () => this.choose(this.#menu.value);
     $("figure-skip").onclick = () => this.#skip();
     $("live-figure").append($("figure"), $("figure-legend"));
   }
@@ -127,6 +146,7 @@ export class LiveFigure {
     if (!update) return;
     this.#update = update;
     if (update.isFirst) {
+      this.#menu.value = update.figure;
       this.#frames = update.frames;
       this.#isDrawn = false;
     } else {
@@ -170,7 +190,7 @@ export class LiveFigure {
   /** @param {Update} update */
   #play(update) {
     const isAnimated = this.#isDrawn && !isStill();
-    const hadFocus = $("live-figure").contains(document.activeElement);
+    const hadFocus = $("live-figure").contains(document.activeElement) && document.activeElement !== this.#menu;
     const [shown, ...queued] = this.#frames;
     const added = queued.splice(0, isAnimated ? Math.max(PLAYED_MIN, queued.length / 2) : queued.length);
     // The wait until the first change has already passed on the screen.
