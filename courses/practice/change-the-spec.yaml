@@ -10,8 +10,7 @@ spec:
   question: |
     ## Scale the ReplicaSet
 
-    An object's `spec` is its desired state. The Deployment `web` owns a ReplicaSet, which owns three Pods. In a browser,
-    the figure shows the controller of that ReplicaSet.
+    An object's `spec` is its desired state. The Deployment `web` owns a ReplicaSet, which owns three Pods.
 
     Pause the cluster, so that no controller can write, and scale the ReplicaSet to 1:
 

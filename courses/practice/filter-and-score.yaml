@@ -26,7 +26,7 @@ spec:
     ```
 
     **Watch:** To node-3. node-1 fails a filter, because it has only 0.5 CPU left. The other nodes are scored, and
-    node-3 wins because it has more free resources. In a browser, the figure shows the scores as blue bars.
+    node-3 wins with the highest score, because it has more free resources.
 
     ## Add affinity rules
 
@@ -47,7 +47,7 @@ spec:
     ```
 
     **Watch:** Two. For the third Pod, every node fails a filter, so there is nothing to score. `kubesim why cache`
-    lists the reasons. In a browser, the figure shows one beside each node.
+    lists the reasons.
 
     ## Make room for the third replica
 

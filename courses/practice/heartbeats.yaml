@@ -31,8 +31,7 @@ spec:
     kubectl get nodes
     ```
 
-    **Watch:** It still shows as Ready. Its grace period of 50 seconds has not ended. In a browser, the ring of node-2
-    shows the time that is left.
+    **Watch:** It still shows as Ready. Its grace period of 50 seconds has not ended.
 
     ## Wait for the grace period
 

@@ -47,8 +47,8 @@ spec:
     ## Edit the live object
 
     If you have no file, `kubectl edit` opens the live object in an editor. Scroll past the annotations to
-    `containers:`, and change `image: nginx:1.27` to `image: nginx:1.28` there. Then save and close the editor. If a
-    terminal opens vi, press `i` to type, then Escape and `:wq` to save.
+    `containers:`, and change `image: nginx:1.27` to `image: nginx:1.28` there. Then save and close the editor. If the
+    editor is vi, press `i` to type, then Escape and `:wq` to save.
 
         kubectl edit deployment greeter
   expect:

@@ -28,8 +28,8 @@ spec:
     ```
 
     **Watch:** The Deployment controller. It only scales the ReplicaSet, so the third Pod is requested but does not
-    exist yet. In a browser, **Details** shows this reconcile above the **work queues**: the **trigger** is the watch
-    event, and the **values** lead to the **decision**. **Back to the figure** closes the details there.
+    exist yet. The watch event was only the **trigger** of this reconcile. The controller made its **decision** from
+    the objects in its cache.
 
     ## Roll out a missing image
 

@@ -10,7 +10,7 @@ spec:
   question: |
     ## Stop one member
 
-    This etcd cluster has three members. In a browser, the figure shows each member's role and the end of its Raft log.
+    This etcd cluster has three members. One is the leader, and each has a copy of the Raft log.
     A write is *committed* when a *quorum*, two of the three members, has stored it.
 
     **Predict:** Does a write succeed with one member stopped?

@@ -38,7 +38,7 @@ spec:
     kubesim trace-packet node-1 web
     ```
 
-    **Watch:** No, it only passes the rules in the kernel of node-1, which the terminal lists. One rule picks an endpoint
+    **Watch:** No, it only passes the rules in the kernel of node-1, which the command lists. One rule picks an endpoint
     at random, and a DNAT rule replaces the Service's address with the Pod's.
 
     ## Add an endpoint

@@ -11,7 +11,7 @@ spec:
     ## List the Pods
 
     Every write gives an object a new `resourceVersion`. Each component has *informers*, which list objects into a local
-    cache and then watch for newer versions. In a browser, the figure shows such a cache. Do the same with kubectl.
+    cache and then watch for newer versions. Do the same with kubectl.
     First, list the Pods and keep the list's version:
 
     ```sh
@@ -22,14 +22,14 @@ spec:
 
     ## Change a Pod
 
-    In a browser, the figure now shows what kubectl received. Change the Pod `shop`:
+    Your list is now a copy of what the API server stores. Change the Pod `shop`:
 
     ```sh
     kubectl label pod shop seen=yes
     ```
 
     **Watch:** The API server stores a new version of `shop`, and adds it to its recent changes. Your list still has the
-    old version. In a browser, the figure marks that Pod with ≠.
+    old version, so it is out of date.
 
     ## Start a watch
 

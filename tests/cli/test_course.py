@@ -170,6 +170,11 @@ def test_printed_commands_include_the_profile_flag_where_needed() -> None:
     assert with_profile_flag(text, "b") == "kubesim exercise check -p b; kubesim ssh -p b node-1 ls; kubesim run drain"
 
 
+def test_a_page_leaves_out_the_profile_flag_for_the_commands_of_its_shell() -> None:
+    text = with_profile_flag("kubesim why web; kubesim addons list", "exercise", is_on_page=True)
+    assert text == "kubesim why web; kubesim addons list -p exercise"
+
+
 def test_every_step_has_tags() -> None:
     items = [item for topic in overview(CourseProgress())["topics"] for item in topic["items"]]
     assert [item["id"] for item in items if len(item["tags"]) < 3] == []

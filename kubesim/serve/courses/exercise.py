@@ -154,7 +154,7 @@ class ServedExercise:
         else:  # The sheet's own texts have lost their line breaks, and so their lists.
             spec = self._exercise.spec
             written = [spec.question, spec.because if sheet["solved"] else "", *spec.hints[: len(sheet["hints"])]]
-            texts = [with_profile_flag(text, self._profile.name) for text in written]
+            texts = list(map(self._page_text, written))
         question, because, *hints = map(render, texts)
         goals = [render_inline(goal["say"]) for goal in sheet["goals"]]
         prose: dict[str, Any] = {"question": question, "because": because, "hints": hints, "goals": goals}
@@ -163,8 +163,11 @@ class ServedExercise:
             sheet["position"] = msgspec.to_builtins(self._position)
         return sheet | {"prose": prose, "ask": [render_question(each) for each in sheet["ask"]]}
 
+    def _page_text(self, text: str) -> str:
+        return with_profile_flag(text, self._profile.name, is_on_page=True)
+
     def _rendered(self, part: Part) -> dict[str, Any]:
-        before, after = (render(with_profile_flag(text, self._profile.name)) for text in (part.before, part.after))
+        before, after = (render(self._page_text(text)) for text in (part.before, part.after))
         prediction = part.prediction and render_question(part.prediction.as_data())
         return {"title": part.title, "before": before, "prediction": prediction, "after": after}
 

@@ -12,17 +12,24 @@ from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile
 PROFILE = "exercise"  # The default profile of `kubesim exercise` and `kubesim course`.
 COMMAND = re.compile(
     r"\bkubesim\s+(?:(?P<own>exercise\s+(?:check|hint|solution|reset|question)|course\s+(?:next|open))"
-    r"|(?:node|component)\s+(?:stop|start)|compose\s+up|etcd\s+get|addons\s+(?:list|enable|disable)"
-    r"|dashboard|why|ssh|pause|resume|step|speed|trace-packet)\b"
+    r"|(?P<simulated>(?:node|component)\s+(?:stop|start)|compose\s+up|etcd\s+get|why|ssh|pause|resume|step|speed"
+    r"|trace-packet)|addons\s+(?:list|enable|disable)|dashboard)\b"
 )
 
 
-def with_profile_flag(text: str, profile: str) -> str:
-    """Adds `-p PROFILE` to every kubesim command in the text that would otherwise use another cluster."""
-    return COMMAND.sub(
-        lambda found: found[0] + ("" if profile == (PROFILE if found["own"] else DEFAULT_NAME) else f" -p {profile}"),
-        text,
-    )
+def with_profile_flag(text: str, profile: str, *, is_on_page: bool = False) -> str:
+    """Adds `-p PROFILE` to every kubesim command in the text that would otherwise use another cluster.
+
+    The simulated shell of a page always uses the page's cluster, so its commands need no flag there.
+    """
+
+    def add_flag(found: re.Match[str]) -> str:
+        default = PROFILE if found["own"] else DEFAULT_NAME
+        if profile == default or (is_on_page and found["simulated"]):
+            return found[0]
+        return f"{found[0]} -p {profile}"
+
+    return COMMAND.sub(add_flag, text)
 
 
 def hints_given(profile: Profile) -> int:
