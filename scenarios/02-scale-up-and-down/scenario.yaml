@@ -38,8 +38,7 @@ spec:
     - at: 30s
       kubectl: scale deployment/web --replicas=${replicas}
       stops:
-        - see: command
-          mark: spec
+        - see: scaled deployment
           title: More traffic
           say: You need more Pods, so you **scale** the Deployment with `kubectl scale`.
           ask:
@@ -84,7 +83,6 @@ spec:
       stops:
         - see: scaled deployment
           figure: control-loop
-          mark: pods
           title: Less traffic
           say: You scale the Deployment down to {new:#replica}, but there are still {actual:#Pod}.
           ask:

@@ -28,8 +28,7 @@ spec:
           mark: filter
           title: Requests
           say: >-
-            Pod {pod} **requests** {request}, which a browser draws as its width. The requests of a node's Pods must fit
-            within the node's CPU.
+            Pod {pod} **requests** (reserves) {request}. The requests of a node's Pods must fit within the node's CPU.
           note: In a manifest, CPU is often written in thousandths, so 500m is 0.5 CPU.
           ask:
             question: Five such Pods request 4 CPUs in total, which is what the two nodes have. Do they all get a node?

@@ -33,8 +33,8 @@ spec:
           mark: nodes
           title: Full nodes
           say: >-
-            Each of these {pods:#Pod} **requests** (reserves) {request}, which a browser draws as its width. A node's
-            **allocatable** CPU is the most that its Pods can request together.
+            Each of these {pods:#Pod} **requests** (reserves) {request}. A node's **allocatable** CPU is the most
+            that its Pods can request together.
           note: These Pods create reports. They have a low **priority**, a number that says how important a Pod is.
     - at: 30s
       kubectl: apply -f manifests/checkout.yaml

@@ -34,8 +34,8 @@ spec:
           mark: queue
           title: Small Pods
           say: >-
-            Six Pods will each **request** {request}, which a browser draws as their width. The **scheduler** chooses a
-            node for each, which must have that much CPU left.
+            Six Pods will each **request** {request}. The **scheduler** chooses a node for each, which must
+            have that much CPU left.
           ask:
             question: How does the default scheduler place the six Pods?
             choices:

@@ -28,7 +28,7 @@ spec:
           mark: nodes
           title: Requests
           say: >-
-            Each Pod **requests** an amount of CPU, which a browser draws as its width. What a node offers to Pods
+            Each Pod **requests** an amount of CPU, which its node reserves for it. What a node offers to Pods
             is its **allocatable** CPU.
     - at: 20s
       kubectl: apply -f manifests/web.yaml

@@ -38,7 +38,7 @@ spec:
           mark: rules
           title: Forwarding rules
           say: On every node, **kube-proxy** watches both objects, and writes forwarding rules into the kernel.
-          note: The figure shows the rules of {client_node} only.
+          note: The client runs on {client_node}, so the rules of that node matter here.
     - at: 30s
       packet: {from: client, to: web, answered: 1}
       stops:

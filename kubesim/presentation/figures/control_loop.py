@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from msgspec.structs import replace
 from typing_extensions import override
 
 from kubesim.api.stored import Object
@@ -50,6 +51,14 @@ class Reconcile(View, frozen=True):
     action: str  # `create 1 Pod`; "" if there is nothing to do, or if the stop does not show it yet.
 
 
+class Owner(View, frozen=True):
+    """The Deployment of the ReplicaSet."""
+
+    key: str
+    replicas: int | None
+    is_matched: bool  # Its ReplicaSets have that many replicas together, or a rollout is in progress.
+
+
 class ControlLoop(View, frozen=True):
     """The state of the figure."""
 
@@ -57,6 +66,8 @@ class ControlLoop(View, frozen=True):
     cached: Objects
     reconcile: Reconcile | None
     status: str  # `running`, `stopped`, or `starting` until its cache is filled.
+    owner: Owner | None = None
+    shows_owner: bool = False  # A lesson leaves it out unless one of its stops highlights it.
 
 
 class ControlLoopFigure(Figure):
@@ -146,6 +157,7 @@ class ControlLoopFigure(Figure):
         key = self._replica_set(focus)
         stored = owned_by(key, cluster.all("Pod"))
         cached = owned_by(key, self._pods.objects)
+        owner = self._owner(key)
         unready = [each for each, pod in stored.items() if state_of(pod)[0] != "ready"]
         places = self._places.assign(list(stored | cached), [*focus.objects, *unready])
 
@@ -160,7 +172,21 @@ class ControlLoopFigure(Figure):
             objects(self._sets.objects.get(key), cached),
             self._reconcile(key, hides_action=focus.mark == "compare" or focus.is_asking),
             "running" if self._pods.is_synced else "starting" if self._pods.is_running else "stopped",
+            owner,
+            owner is not None and (focus.is_live or owner.key in self.highlighted(focus)),
         )
+
+    def _owner(self, replica_set: str) -> Owner | None:
+        key = self.cluster.workload_of(replica_set)
+        if kind_of(key) != "Deployment" or (deployment := self.cluster.get(key)) is None:
+            return None
+        sizes = list(filter(None, map(replicas_of, owned_by(key, self.cluster.all("ReplicaSet")).values())))
+        return Owner(key, replicas_of(deployment), len(sizes) > 1 or sum(sizes) == replicas_of(deployment))
+
+    @override
+    def with_common_layout(self, states: Sequence[ControlLoop]) -> Sequence[ControlLoop]:
+        shows_owner = any(state.shows_owner for state in states)
+        return [replace(state, shows_owner=shows_owner) for state in states]
 
     def _reconcile(self, key: str, *, hides_action: bool) -> Reconcile | None:
         decision = self._reconciles.get(key)
@@ -173,8 +199,8 @@ class ControlLoopFigure(Figure):
 
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
-        pods = [key for key in focus.objects if kind_of(key) == "Pod" and self.cluster.get(key)]
-        return (focus.mark,) if focus.mark else pods or ("controller",)
+        drawn = [key for key in focus.objects if kind_of(key) in ("Pod", "Deployment") and self.cluster.get(key)]
+        return (focus.mark,) if focus.mark else drawn or ("controller",)
 
     @override
     def values(self, focus: Focus) -> dict[str, Any]:
@@ -199,8 +225,10 @@ class ControlLoopFigure(Figure):
             f"The API server stores a ReplicaSet with {pluralize(stored.replicas, 'replica')}, and "
             f"{describe_pods(stored.pods, stored.hidden)}."
         ]
+        if state.owner and state.shows_owner:
+            sentences.append(f"Its Deployment specifies {pluralize(state.owner.replicas or 0, 'replica')}.")
         if state.status != "running":
-            return f"{sentences[0]} The ReplicaSet controller is {state.status}."
+            return f"{' '.join(sentences)} The ReplicaSet controller is {state.status}."
         sentences.append(f"The ReplicaSet controller has observed {describe_pods(cached.pods, cached.hidden)}.")
         if reconcile is not None:
             sentences.append(f"Its last comparison: {reconcile.desired} desired, {reconcile.actual} actual.")

@@ -50,6 +50,7 @@ class Request(View, frozen=True):
 
     pod: PodView
     share: float
+    priority: int = 0
 
 
 class NodeRow(View, frozen=True):
@@ -81,6 +82,7 @@ class Scheduling(View, frozen=True):
     plugins: list[str]
     best_score: int
     footnote: str
+    reach: float = 0  # The share up to which the rows need room for a Pod that does not fit.
 
 
 class Result(NamedTuple):
@@ -132,6 +134,7 @@ class SchedulerFigure(Figure):
         self._has_scheduled = False
         self._attempts: dict[str, Attempt] = {}  # The latest one of each Pod.
         self._active: dict[str, Object] = {}  # The Pods whose requests count, including system Pods.
+        self._queued: set[str] = set()  # Those of them that have passed the queue. The others are drawn in grey.
         self._freed: dict[str, int] = {}  # When a Pod last left each node, which makes earlier rejections obsolete.
         self._message: Message | None = None
         self._message_pod = ""
@@ -158,6 +161,7 @@ class SchedulerFigure(Figure):
         node = node_of(pod)
         if write.change.verb == DELETED or has_terminated(pod):
             self._active.pop(key, None)
+            self._queued.discard(key)
             self._attempts.pop(key, None)
             if old is not None and node:
                 self._freed[node] = self._moments
@@ -167,9 +171,10 @@ class SchedulerFigure(Figure):
         if pod["metadata"].get("deletionTimestamp"):
             self._attempts.pop(key, None)
             self._current = "" if key == self._current else self._current
-            return None
+            return Message("request", "request", f"delete Pod {letter}") if write.origin.by == "scheduler" else None
         if write.change.verb == ADDED and letter and not node:
             self._current = key
+            self._queued.add(key)
             self._has_scheduled = True
             return Message("watch", "watch", f"ADDED Pod {letter}")
         if old is not None and node and not node_of(old):
@@ -186,7 +191,8 @@ class SchedulerFigure(Figure):
     @override
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
         key = self._message_pod
-        is_shown = key == self._subject(focus) or (key in focus.objects and key not in self._active)
+        is_leaving = key not in self._active or "deletionTimestamp" in self._active[key]["metadata"]
+        is_shown = key == self._subject(focus) or (key in focus.objects and is_leaving)
         return (self._message,) if self._message and is_shown and focus.mark != "nodes" else ()
 
     @override
@@ -268,7 +274,7 @@ class SchedulerFigure(Figure):
         request = self._request(subject, resource) if subject else 0
         return Scheduling(
             "Bind" if node_of(pod) else "Score" if plugins else "Filter" if attempt.number else "Queue" if pod else "",
-            Request(self.cluster.pod_view(subject), round(request / (largest or 1), 4)) if subject else None,
+            self._request_view(subject, resource, largest or 1) if subject else None,
             bool(node_of(pod)),
             describe_needs(self.cluster.letter_of(subject), request, resource, pod["spec"]) if subject else [],
             "CPU" if resource == CPU else "Memory",
@@ -279,16 +285,27 @@ class SchedulerFigure(Figure):
             self._footnote(attempt, len(shown), has_scores=bool(plugins)),
         )
 
+    @override
+    def with_common_layout(self, states: Sequence[Scheduling]) -> Sequence[Scheduling]:
+        reaches = (
+            sum(each.share for each in node.pods) + node.small_share + state.subject.share
+            for state in states
+            for node in state.nodes
+            if state.subject and not state.is_bound and node.verdict
+        )
+        reach = round(max(reaches, default=0), 4)
+        return [replace(state, reach=reach) for state in states]
+
+    def _request_view(self, key: str, resource: str, largest: int) -> Request:
+        view = self.cluster.pod_view(key)
+        if key not in self._queued:
+            view = replace(view, colour=OTHER_WORKLOAD)
+        share = round(self._request(key, resource) / largest, 4)
+        return Request(view, share, self._active[key]["spec"].get("priority") or 0)
+
     def _row(self, key: str, pods: Sequence[str], subject: str, resource: str, largest: int) -> NodeRow:
-        cluster = self.cluster
-        node = cluster.get(key) or {}
-        workload = cluster.workload_of(subject) if subject else cluster.latest_workload
-        requests = []
-        for each in pods:
-            view = cluster.pod_view(each)
-            if cluster.workload_of(each) != workload:
-                view = replace(view, colour=OTHER_WORKLOAD)
-            requests.append(Request(view, round(self._request(each, resource) / largest, 4)))
+        node = self.cluster.get(key) or {}
+        requests = [self._request_view(each, resource, largest) for each in pods]
         wide = [each for each in requests if each.share >= LETTER_SHARE_MIN and each.pod.letter]
         small = [each for each in requests if each not in wide]
         labels = node["metadata"].get("labels") or {}

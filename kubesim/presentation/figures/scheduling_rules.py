@@ -91,6 +91,7 @@ def describe_needs(letter: str, request: int, resource: str, spec: Object) -> li
     lines += [f"{'Node selector' if spec.get('nodeSelector') else 'Node affinity'}: {labels}"] if labels else []
     for field, words in (("podAntiAffinity", "Anti-affinity: no"), ("podAffinity", "Affinity: needs")):
         lines += [f"{words} {each} Pod on the {domain}" for each, domain in pod_terms(spec, field)[:1]]
+    lines += [f"Priority: {spec['priority']}"] if spec.get("priority") else []
     return lines
 
 

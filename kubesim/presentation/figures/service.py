@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any
 
 from msgspec.structs import replace
@@ -48,6 +48,7 @@ class Backend(View, frozen=True):
     pod: PodView
     result: str
     is_failed: bool
+    is_unselected: bool = False
 
 
 class Host(View, frozen=True):
@@ -230,8 +231,10 @@ class ServiceFigure(Figure):
         stale |= {ip for ip, key in targets.items() if self._is_gone(key)}
         ready = self._ready_endpoints(service)
         backends = self._backends(service, targets)
-        hosts = self._hosts(backends, f"Node {node}", packet.get("endpoint", ""), results)
         client, client_name = self._client(node, backends)
+        others = self._unselected(service, backends, client) if focus.is_live else {}
+        backends |= others
+        hosts = self._hosts(backends, others, f"Node {node}", packet.get("endpoint", ""), results)
         return Forwarding(
             service,
             short(service),
@@ -297,8 +300,24 @@ class ServiceFigure(Figure):
                 found.setdefault(key, (ip, node_of(pod)))
         return found
 
+    def _unselected(
+        self, service: str, backends: Collection[str], client: PodView | None
+    ) -> dict[str, tuple[str, str]]:
+        """Returns the address and node of the namespace's other Pods, which a student may want to add."""
+        return {
+            key: (ip_of(pod), node_of(pod))
+            for key, pod in self.cluster.all("Pod").items()
+            if key not in backends and (not service or key == pod_key(service, short(key)))
+            if node_of(pod) and not has_terminated(pod) and not (client and key == client.key)
+        }
+
     def _hosts(
-        self, backends: dict[str, tuple[str, str]], home: str, chosen: str, results: Counter[tuple[str, str]]
+        self,
+        backends: dict[str, tuple[str, str]],
+        unselected: Collection[str],
+        home: str,
+        chosen: str,
+        results: Counter[tuple[str, str]],
     ) -> list[Host]:
         """Returns the client's node, and then the other nodes of the Pods that there is room for."""
 
@@ -307,7 +326,9 @@ class ServiceFigure(Figure):
             view = self._colours.pod_view(key, self.cluster.get(key) or self._deleted[key])
             view = view if self.cluster.get(key) else replace(view, state="stopped", caption="deleted")
             own = Counter({each: count for each, count in results.items() if ip and each[0] == ip})
-            return Backend(ip, view, ", ".join(describe_results(own)), any(failure for _, failure in own))
+            return Backend(
+                ip, view, ", ".join(describe_results(own)), any(failure for _, failure in own), key in unselected
+            )
 
         important = [key for key, (ip, _) in backends.items() if ip and ip == chosen]
         important += [key for key in backends if self.cluster.get(key)][: REMOTE_PODS_MAX - 1]
@@ -397,7 +418,8 @@ class ServiceFigure(Figure):
         ]
         for host in (state.home, *state.hosts):
             for each in filter(None, host.pods):
-                facts = ", ".join(filter(None, (each.ip, each.pod.caption, each.result)))
+                result = "not selected" if each.is_unselected else each.result
+                facts = ", ".join(filter(None, (each.ip, each.pod.caption, result)))
                 sentences.append(f"Pod {each.pod.letter} on {host.name}: {facts}")
         return f"{'. '.join(sentences)}."
 

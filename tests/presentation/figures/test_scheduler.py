@@ -130,10 +130,10 @@ def test_memory_is_drawn_if_pods_request_only_memory(memory_stops):
     assert (without_requests.resource, without_requests.lines) == ("Memory", ["Pod C requests no memory"])
 
 
-def test_a_pod_has_the_colour_that_other_figures_give_it_unless_it_is_of_another_workload(memory_stops):
+def test_a_pod_keeps_the_colour_that_other_figures_give_it(memory_stops):
     _, bound, later = map(final_state, memory_stops)
     assert (bound.subject.pod.colour, later.subject.pod.colour) == (3, 1)
-    assert [state.nodes[0].pods[0].pod.colour for state in (bound, later)] == [3, 0]
+    assert [state.nodes[0].pods[0].pod.colour for state in (bound, later)] == [3, 3]
 
 
 def test_a_range_of_amounts_repeats_its_unit_only_if_the_units_differ():
@@ -161,3 +161,11 @@ def test_a_recording_without_attempts_still_shows_the_bindings():
     stops = {stop.words.title: stop for stop in stops_of(rows)[0]}
     assert labels_of(stops["Bind"]) == ["bind F to node-4"]
     assert verdicts(stops["Bind"]) == ["", "", "", ""]
+
+
+def test_a_preemption_shows_the_priorities_and_has_room_for_the_whole_pod():
+    stops, _ = lesson_stops("preemption", seed=1)
+    state = final_state(stops["Preemption"])
+    assert [each.priority for each in (state.subject, *state.nodes[0].pods)] == [10000, 100, 100]
+    assert labels_of(stops["Preemption"])[-1] == "delete Pod D"
+    assert {frame.state.reach for stop in stops.values() for frame in stop.frames} == {1.4}

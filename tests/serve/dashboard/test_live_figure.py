@@ -175,3 +175,28 @@ async def test_the_figure_shows_the_objects_and_the_panel_of_a_stop(cluster: Sim
     state = Viewer(cluster, "cluster", subject="configmap/settings,requests").state
     assert [(card["kind"], card["name"]) for card in state["objects"]] == [("ConfigMap in team", "settings")]
     assert state["panel"] == "requests"
+
+
+async def test_the_control_loop_shows_a_deployment_that_differs_from_its_replica_set(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
+    viewer = Viewer(cluster, "control-loop")
+    await viewer.labels(10)
+    await cluster.kubectl.run("scale replicaset -l app=web --replicas=1")
+    await viewer.labels()
+    assert viewer.added[0]["state"]["owner"] == {"key": "Deployment default/web", "replicas": 3, "isMatched": False}
+    assert viewer.state["showsOwner"]
+    assert viewer.state["owner"]["isMatched"]
+
+
+async def test_the_figure_of_a_service_shows_a_pod_that_it_does_not_select(cluster: SimCluster) -> None:
+    viewer = Viewer(cluster, "service")
+
+    async def unselected_after(*commands: str) -> list[bool]:
+        for command in commands:
+            await cluster.kubectl.run(command)
+        await viewer.labels(10)
+        return [pod.get("isUnselected", False) for host in viewer.state["hosts"] for pod in host["pods"]]
+
+    created = ("cordon node-1", "create service clusterip web --tcp=80", "run canary --image=nginx")
+    assert await unselected_after(*created) == [True]
+    assert await unselected_after("label pod canary app=web") == [False]

@@ -3,7 +3,20 @@
 
 /** @import { Pod, Point, Scene } from "./figure_types.js" */
 
-import { arrow, box, card, END, label, MIDDLE, NARROW_WIDTH, OFF, text, title, WIDE } from "./figure_shapes.js";
+import {
+  arrow,
+  box,
+  card,
+  END,
+  label,
+  MIDDLE,
+  NARROW_WIDTH,
+  OFF,
+  pointAlong,
+  text,
+  title,
+  WIDE,
+} from "./figure_shapes.js";
 import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
 
 /** @typedef {{replicas: number | null, pods: (Pod | null)[], hidden: number}} Objects */
@@ -13,6 +26,8 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
  * @property {Objects} cached
  * @property {{desired: number, actual: number, action: string} | null} reconcile
  * @property {"running" | "starting" | "stopped"} status
+ * @property {{key: string, replicas: number, isMatched: boolean}} [owner]
+ * @property {boolean} [showsOwner]
  */
 /** @typedef {[x: number, y: number, width: number, height: number]} Area */
 /**
@@ -24,6 +39,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
  * @property {Record<"controller" | "observe" | "compare" | "act" | "api" | "spec" | "pods" | "user", Area>} areas
  * @property {Record<"watch" | "compare" | "decide" | "act" | "user", Point[]>} wires
  * @property {Record<string, Point>} rests
+ * @property {{area: Area, wire: Point[]}} [owner]
  */
 
 const LARGE_PODS_MAX = 4;
@@ -57,10 +73,29 @@ const NARROW_LAYOUT = {
   },
   rests: { watch: [112, 252], act: [290, 244], user: [224, 460] },
 };
+/** @type {Layout} */
+// biome-ignore format: A table.
+const WIDE_OWNER_LAYOUT = {
+  ...WIDE_LAYOUT,
+  areas: { ...WIDE_LAYOUT.areas, api: [130, 324, 680, 174], spec: [366, 370, 160, 114], pods: [540, 370, 254, 114] },
+  wires: { ...WIDE_LAYOUT.wires, watch: [[130, 406], [90, 406], [90, 232]], act: [[860, 232], [860, 406], [810, 406]] },
+  rests: { ...WIDE_LAYOUT.rests, watch: [90, 286], act: [860, 286] },
+  owner: { area: [146, 370, 160, 114], wire: [[306, 442], [366, 442]] },
+};
+/** @type {Layout} */
+// biome-ignore format: A table.
+const NARROW_OWNER_LAYOUT = {
+  ...NARROW_LAYOUT, height: 520,
+  areas: { ...NARROW_LAYOUT.areas, api: [0, 274, 374, 186], spec: [8, 398, 150, 54], pods: [166, 306, 200, 146], user: [8, 488, 100, 32] },
+  wires: { ...NARROW_LAYOUT.wires, user: [[108, 504], [340, 504], [340, 460]] },
+  rests: { ...NARROW_LAYOUT.rests, user: [224, 504] },
+  owner: { area: [8, 306, 150, 54], wire: [[83, 360], [83, 398]] },
+};
 
 /** @param {State} state @param {Scene} scene */
 export function drawControlLoop(state, scene) {
-  const layout = scene.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT;
+  const [plain, withOwner] = scene.isNarrow ? [NARROW_LAYOUT, NARROW_OWNER_LAYOUT] : [WIDE_LAYOUT, WIDE_OWNER_LAYOUT];
+  const layout = state.showsOwner ? withOwner : plain;
   const { width, height, areas, wires, rests, font } = layout;
   const isRunning = state.status === "running";
   const wire = { weight: 3, stroke: isRunning ? "wire" : "line" };
@@ -85,7 +120,7 @@ export function drawControlLoop(state, scene) {
           !isUsed("watch") && label(98, 252, "watch events", { size: font, ...END }),
           !isUsed("act") && label(300, 252, "requests", { size: font }),
         ]
-      : [label(136, 372, "watch events", END), label(824, 372, "requests")],
+      : [label(wires.watch[0][0] - 10, 428, "watch events", END), label(wires.act[2][0] + 14, 428, "requests")],
     state.status === "stopped" && badge("no watch", ...rests.watch, "cross"),
     messages(sent, routeOf, width, scene.isNarrow ? NARROW_TOKEN_SCALE : 1),
   ];
@@ -148,32 +183,48 @@ function comparison(desired, actual, { areas, scale, font }) {
 }
 
 /** @param {State} state @param {Layout} layout */
-function apiServer({ stored }, layout) {
+function apiServer({ stored, owner }, layout) {
   const { areas, scale, font } = layout;
-  const [x, y, width, height] = areas.pods;
-  /** @type {Area} */
-  const contents = [x, y + 30 * scale, width, height - 30 * scale];
-  const caption = (/** @type {"spec" | "pods"} */ part, /** @type {string} */ name) => [
-    card(part, ...areas[part], { part }),
-    label(areas[part][0] + 12 * scale, y + 19 * scale, name, { size: font }),
-  ];
-  const none = (/** @type {number} */ left) =>
-    label(left + 12 * scale, centreOf(contents)[1], "none", { size: font + 3 });
+  const [x, y, width] = areas.pods;
   return [
     box("api", ...areas.api, { part: "api" }),
     title(areas.api[0] + 20 * scale, areas.api[1] + 26 * scale, "API server", { size: font + 3 }),
-    caption("spec", "ReplicaSet"),
-    stored.replicas === null
-      ? none(areas.spec[0])
-      : text(areas.spec[0] + 12 * scale, centreOf(contents)[1], `replicas: ${stored.replicas}`, {
-          size: font + (stored.replicas < 100 ? 4 : 0),
-          bold: true,
-          key: "replicas",
-        }),
-    caption("pods", "Pods"),
-    !stored.pods.length && none(x),
-    pods(stored, "", contents, layout),
+    deployment(owner, layout),
+    card("spec", ...areas.spec, { part: "spec" }),
+    replicasText("ReplicaSet", stored.replicas, areas.spec, layout),
+    card("pods", ...areas.pods, { part: "pods" }),
+    label(x + 12 * scale, y + 19 * scale, "Pods", { size: font }),
+    !stored.pods.length &&
+      label(x + 12 * scale, centreOf(belowCaption(areas.pods, scale))[1], "none", { size: font + 3 }),
+    pods(stored, "", belowCaption(areas.pods, scale), layout),
     stored.hidden > 0 && label(x + width - 12, y + 19 * scale, `+${stored.hidden} more`, { size: font, ...END }),
+  ];
+}
+
+/** @param {Area} area @param {number} scale @returns {Area} */
+const belowCaption = ([x, y, width, height], scale) => [x, y + 30 * scale, width, height - 30 * scale];
+
+/** @param {State["owner"]} owner @param {Layout} layout */
+function deployment(owner, layout) {
+  if (!layout.owner) return [];
+  const { area, wire } = layout.owner;
+  return [
+    card("deployment", ...area, owner && { part: owner.key, object: owner.key, name: owner.key }),
+    replicasText("Deployment", owner?.replicas ?? null, area, layout),
+    owner && arrow("owns", wire, { weight: 3 }),
+    owner && !owner.isMatched && badge("differs", ...pointAlong(wire, 0.4), "stale"),
+  ];
+}
+
+/** @param {string} kind @param {number | null} replicas @param {Area} area @param {Layout} layout */
+function replicasText(kind, replicas, area, { scale, font }) {
+  const x = area[0] + 12 * scale;
+  const y = centreOf(belowCaption(area, scale))[1];
+  return [
+    label(x, area[1] + 19 * scale, kind, { size: font }),
+    replicas === null
+      ? label(x, y, "none", { size: font + 3 })
+      : text(x, y, `replicas: ${replicas}`, { size: font + (replicas < 100 ? 4 : 0), bold: true, key: kind }),
   ];
 }
 

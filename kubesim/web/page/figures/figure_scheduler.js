@@ -21,7 +21,7 @@ import {
 } from "./figure_shapes.js";
 import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
 
-/** @typedef {{pod: Pod, share: number}} Request */
+/** @typedef {{pod: Pod, share: number, priority?: number}} Request */
 /**
  * @typedef {object} Row
  * @property {string} key
@@ -48,11 +48,14 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
  * @property {string[]} plugins
  * @property {number} bestScore
  * @property {string} footnote
+ * @property {number} [reach]
  */
 
 const STAGES = ["Queue", "Filter", "Score", "Bind"];
 const SCORE_ALPHAS = [1, 0.4, 0.16];
-const OVERFLOW = 1.24; // A Pod that does not fit is cut off at this share.
+// A row has room up to this share of a node. A lesson can shorten the bars for more; beyond that, a Pod is cut off.
+const REACH = 1.24;
+const REACH_MAX = 1.5;
 
 const WIDE_LAYOUT = {
   ...WIDE,
@@ -61,10 +64,10 @@ const WIDE_LAYOUT = {
   heading: 20,
   scheduler: { x: 0, y: 0, width: 600, height: 124 },
   stages: { x: 306, step: 84 },
-  queue: { x: 20, y: 82, width: 150, line: 22 },
+  queue: { x: 20, y: 82, width: 190, line: 22 },
   api: { x: 810, y: 0, width: 150, height: 124 },
   rows: { y: 174, step: 98, height: 392, width: 924 },
-  bar: { x: 140, y: 0, width: 370, pod: 52 },
+  bar: { x: 140, y: 0, width: 370, pod: 52, reach: REACH },
   result: { x: 612, y: 0, width: 300 },
 };
 const NARROW_LAYOUT = {
@@ -78,14 +81,14 @@ const NARROW_LAYOUT = {
   queue: { x: 10, y: 123, width: 32, line: 17 },
   api: { x: 0, y: 0, width: NARROW_WIDTH, height: 24 },
   rows: { y: 180, step: 82, height: 410, width: 358 },
-  bar: { x: 10, y: -1, width: 276, pod: 29 },
+  bar: { x: 10, y: -1, width: 276, pod: 29, reach: REACH },
   result: { x: 10, y: 27, width: 340 },
 };
 /** @typedef {typeof WIDE_LAYOUT} Layout */
 
 /** @param {State} state @param {Scene} scene */
 export function drawScheduler(state, scene) {
-  const layout = scene.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT;
+  const layout = withReach(scene.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT, state.reach);
   const { width, api, rows, isNarrow } = layout;
   const step = Math.min(rows.step, rows.height / state.nodes.length);
   const height = step - (isNarrow ? 4 : 10);
@@ -99,7 +102,7 @@ export function drawScheduler(state, scene) {
     state.nodes.map((node, index) =>
       group(node.key, 0, middle(index), [nodeRow(node, state, height, layout), result(node, state, layout)]),
     ),
-    state.nodes.map((node, index) => pods(node, middle(index), layout)),
+    state.nodes.map((node, index) => pods(node, middle(index), state, layout)),
     queued(state, layout),
     state.nodes.map((node, index) => limitLine(node, middle(index), layout)),
     footer(state, bottom, layout),
@@ -112,6 +115,12 @@ export function drawScheduler(state, scene) {
   ];
   const legendLines = isLegendStacked(state.plugins, layout) ? state.plugins.length : 1;
   return { width, height: layout.height || bottom + 20 + 18 * legendLines, shapes };
+}
+
+/** @param {Layout} layout @returns {Layout} */
+function withReach(layout, wanted = REACH) {
+  const reach = Math.min(REACH_MAX, Math.max(REACH, wanted));
+  return { ...layout, bar: { ...layout.bar, reach, width: (layout.bar.width * REACH) / reach } };
 }
 
 /** The last message, and the binding that caused it. @param {SentMessage[]} sent @param {boolean} isNarrow */
@@ -154,11 +163,15 @@ function queued(state, layout) {
   const { pod: view } = state.subject;
   const width = queuedWidth(state, layout);
   // With another key than on its node, the Pod fades in there. A movement would suggest that the scheduler sends it.
-  return pod(`queued ${view.key}`, layout.queue.x + width / 2, layout.queue.y, view, {
-    size: layout.bar.pod,
-    width,
-    part: view.key,
-  });
+  const { queue, bar, isNarrow } = layout;
+  const x = queue.x + width / 2;
+  return [
+    pod(`queued ${view.key}`, x, queue.y, view, { size: bar.pod, width, part: view.key }),
+    !isNarrow && [
+      state.subject.share * bar.width - 6 > width && cut("queued cut", queue.x + width, queue.y, bar.pod),
+      priorityTag("queued priority", state.subject, [x, queue.y], width, state, layout),
+    ],
+  ];
 }
 
 /** @param {State} state @param {number} bottom @param {Layout} layout */
@@ -166,7 +179,10 @@ function headings(state, bottom, { rows, bar, result: column, font, isNarrow }) 
   const y = rows.y - font - (isNarrow ? 0 : 2);
   const hasResults = state.nodes.some((node) => node.verdict);
   const isUnschedulable = hasResults && !state.isBound && state.nodes.every((node) => node.heading);
-  const [requests, allocatable] = [`${state.resource} requests`, `${state.allocatable} allocatable`];
+  const [requests, allocatable] = [
+    isNarrow ? `${state.resource} requests` : `width = ${state.resource} request`,
+    `${state.allocatable} allocatable`,
+  ];
   const end = Math.min(rows.width, bar.x + Math.max(bar.width + 2, widthOf(`${requests} ${allocatable}`, font)));
   return [
     region("nodes", -3, y - font, rows.width + 7, bottom - y + font - 3, { part: ["nodes", "filter"] }),
@@ -199,7 +215,7 @@ function nodeRow(node, state, height, layout) {
   };
   const meaning = { part, object: node.key, name: `Node ${node.name}` };
   const margin = bar.pod / 10;
-  const smallWidth = Math.min(OVERFLOW, node.smallShare) * bar.width - 2;
+  const smallWidth = Math.min(bar.reach, node.smallShare) * bar.width - 2;
   return [
     box("row", 0, -height / 2, rows.width, height, { fill: node.heading ? "ground" : "panel", ...meaning }),
     isNarrow
@@ -232,7 +248,7 @@ function trial(node, { subject, isBound }, { bar, heading }) {
   if (!subject || isBound || !node.verdict) return [];
   const used = node.pods.reduce((sum, { share }) => sum + share, node.smallShare);
   const x = bar.x + used * bar.width + 3;
-  const width = Math.min(subject.share, OVERFLOW - used) * bar.width - 6;
+  const width = Math.min(subject.share, bar.reach - used) * bar.width - 6;
   if (width < 2) return [];
   const colour = node.heading ? "failed" : "accent";
   const words = `${subject.pod.letter}?`;
@@ -247,21 +263,62 @@ function trial(node, { subject, isBound }, { bar, heading }) {
       weight: 2,
       radius: bar.pod / 4,
     }),
+    used + subject.share > bar.reach + 0.001 && cut("cut", x + width, bar.y, bar.pod),
     room > widthOf(words, heading) &&
       title(from + room / 2, bar.y, words, { size: heading, colour, key: "letter", ...MIDDLE }),
   ];
 }
 
-/** @param {Row} node @param {number} y @param {Layout} layout */
-function pods(node, y, { bar }) {
+/** @param {Row} node @param {number} y @param {State} state @param {Layout} layout */
+function pods(node, y, state, layout) {
+  const { bar } = layout;
   let used = node.smallShare;
-  return node.pods.map(({ pod: view, share }) => {
-    const x = bar.x + used * bar.width;
-    const width = Math.min(share, OVERFLOW - used) * bar.width;
+  return node.pods.map((request) => {
+    const { pod: view, share } = request;
+    const width = Math.min(share, bar.reach - used) * bar.width;
+    const x = bar.x + used * bar.width + width / 2;
     used += share;
     const options = { size: bar.pod, width: width - bar.pod / 8, motion: /** @type {const} */ ("travels") };
-    return width > bar.pod / 2 && pod(view.key, x + width / 2, y + bar.y, view, options);
+    return (
+      width > bar.pod / 2 && [
+        pod(view.key, x, y + bar.y, view, options),
+        priorityTag(`priority ${view.key}`, request, [x, y + bar.y], width, state, layout),
+      ]
+    );
   });
+}
+
+/**
+ * A break near the right edge of a Pod that is wider than it is drawn.
+ * @param {string} key @param {number} right @param {number} y @param {number} height
+ */
+function cut(key, right, y, height) {
+  const slash = (/** @type {number} */ x) => `M${x + 3} ${-height / 2 - 4}l-6 ${height + 8}`;
+  return group(key, right - height / 3, y, [
+    path("gap", slash(0), { stroke: "ground", weight: 6 }),
+    path("edges", slash(-3) + slash(3), { stroke: "text", weight: 1.5 }),
+  ]);
+}
+
+/**
+ * Shown if any Pod has a priority. The tags of the highest priority are filled, and a narrow Pod has only an arrow.
+ * @param {string} key @param {Request} request @param {Point} centre @param {number} room @param {State} state
+ * @param {Layout} layout
+ */
+function priorityTag(key, { priority = 0 }, [x, y], room, { subject, nodes }, { bar, font, isNarrow }) {
+  const all = [...nodes.flatMap((node) => node.pods), ...(subject ? [subject] : [])].map((each) => each.priority ?? 0);
+  const isHighest = priority === Math.max(...all) && priority > Math.min(...all);
+  const sign = isHighest ? "↑" : "";
+  const choices = [`${sign} priority ${priority}`.trim(), `${sign}${priority}`, sign];
+  const words = choices.find((each) => widthOf(each, font) * 0.9 <= (isNarrow ? room / 2 - 14 : room - 8));
+  if (!words || !all.some(Boolean)) return [];
+  const width = widthOf(words, font) * 0.9 + (isNarrow ? 8 : 16);
+  const [left, top] = isNarrow ? [x + (room - width) / 2 - 4, y] : [x, y + bar.pod / 2];
+  const shapes = [
+    box("tag", -width / 2, -10, width, 20, { fill: isHighest ? "text" : "ground", stroke: "wire", radius: 5 }),
+    text(0, 0, words, { size: font, colour: isHighest ? "ground" : "text", ...MIDDLE }),
+  ];
+  return group(key, left, top, shapes, { motion: "travels" });
 }
 
 /** @param {Row} node @param {number} y @param {Layout} layout */

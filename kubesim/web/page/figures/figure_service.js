@@ -23,7 +23,7 @@ import {
 import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
 
 /** @typedef {{ip: string, pod: Pod | null, isStale?: boolean}} Endpoint */
-/** @typedef {{ip: string, pod: Pod, result: string, isFailed: boolean}} Backend */
+/** @typedef {{ip: string, pod: Pod, result: string, isFailed: boolean, isUnselected?: boolean}} Backend */
 /** @typedef {{key: string, name: string, pods: (Backend | null)[]}} Host */
 /**
  * @typedef {object} State
@@ -320,11 +320,15 @@ function client({ client: view, clientName, results }, { client: { x, y, size },
 }
 
 /** The address is on the side from which no packet arrives. @param {Placed} placed @param {Layout} layout */
-function backend({ backend: { ip, pod: view, result, isFailed }, x, y, isLocal }, { podSize, font, isNarrow }) {
+function backend(
+  { backend: { ip, pod: view, result, isFailed, isUnselected }, x, y, isLocal },
+  { podSize, font, isNarrow },
+) {
   const side = isLocal || isNarrow ? -1 : 1;
   const options = { size: font, fit: isNarrow ? 190 : 122, ...(side < 0 && END) };
   const left = side * (podSize / 2 + 8);
-  const second = result || (view.state === "ready" || !ip ? "" : view.caption);
+  const caption = view.state === "ready" || !ip ? "" : view.caption;
+  const second = isUnselected ? "not selected" : result || caption;
   const colour = result ? (isFailed ? "failed" : "running") : "quiet";
   return [
     pod(view.key, x, y, view, { size: podSize, part: [view.key, `target ${ip}`] }),
