@@ -141,15 +141,29 @@ test("a token stays inside the figure, and a message without a route is not draw
   assert.match(token.style ?? "", new RegExp(`translate\\(${-pill.attributes.x}px,50px\\)`));
 });
 
-/** @param {string[]} names @param {any[]} sent */
-function clusterWords(names, sent, now = 0) {
-  const node = { status: "Ready", machine: "running", remark: "", pods: [], hiddenPods: 0, problem: "", details: {} };
-  const nodes = names.map((name) => ({ ...node, key: name, name }));
-  const state = { stopped: [], objects: [], hiddenWorkloads: 0, unscheduled: [], unscheduledCount: 0, otherNodes: [] };
-  return wordsOf(
-    drawCluster({ ...state, nodes }, /** @type {any} */ ({ now, messages: sent, isNarrow: false })).shapes,
-  );
+/** A live cluster. Its first node has a Pod for each letter. @param {string[]} names @param {any[]} sent */
+function clusterShapes(names, sent, now = 0, letters = "", isNarrow = false) {
+  const state = /** @type {const} */ ("ready");
+  const pods = [...letters].map((letter) => ({ key: letter, letter, suffix: "", caption: "", colour: 1, state }));
+  const details = Object.fromEntries([...letters].map((name) => [name, { name }]));
+  const node = { status: "Ready", machine: "running", details, link: {} };
+  const nodes = names.map((name, place) => ({ ...node, key: name, name, place, pods: place ? [] : pods }));
+  const components = { "controller-manager": { link: {} }, apiserver: { link: {} }, etcd: { link: {} } };
+  const plan = { components: Object.keys(components), zones: names.map(() => ""), pods: 9, isLive: true };
+  return drawCluster({ components, objects: [], nodes, plan }, { now, messages: sent, isNarrow }).shapes;
 }
+
+/** @param {string[]} names @param {any[]} sent */
+const clusterWords = (names, sent, now = 0) => wordsOf(clusterShapes(names, sent, now));
+
+test("the Pods of a live cluster keep their places and sizes when more arrive", () => {
+  for (const isNarrow of [false, true]) {
+    const [few, many] = ["ABC", "ABCDEFGHI"].map((letters) =>
+      flatten(clusterShapes(["a", "b"], [], 0, letters, isNarrow)).filter((shape) => shape.pod),
+    );
+    assert.deepEqual([few, many.length], [many.slice(0, 3), 9]);
+  }
+});
 
 test("the cluster shows a request with its controller, but not for long", () => {
   const sent = [{ ...request("create", "controller-manager"), progress: 1, sent: 10, by: "job-controller" }];

@@ -23,6 +23,7 @@ class Focus(msgspec.Struct, frozen=True):
     is_asking: bool = False  # The stop has a question, so the figure must not show what happens next.
     shown: tuple[str, ...] = ()  # Its `show`: objects as KIND/NAME, and panels.
     is_live: bool = False  # It is no stop: the reader explores a running cluster.
+    actor: str = ""  # What acts at its moment, such as `scheduler` or `kubelet/node-1`.
 
 
 class Message(View, frozen=True):

@@ -2,27 +2,19 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Literal
 
 from kubesim.api.conditions import condition
 from kubesim.api.quantity import milli
 from kubesim.api.stored import Object
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, kind_of, node_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, kind_of
 from kubesim.presentation.picture.entries import counts, short, slice_of
 
 PODS_MAX = 5  # In one fact. The number of further Pods takes the place of one.
 LABELS_MAX = 2
-MIRROR = "kubernetes.io/config.mirror"
 POD_SECURITY = "pod-security.kubernetes.io/"
-# The words of a container runtime's long pull error that give its cause.
-PULL_ERROR = re.compile("toomanyrequests|access denied|no basic auth|unauthorized|manifest unknown|not found", re.I)
-FAILING_PROBES = {
-    "kubelet.container.startup-failing": "startup",
-    "kubelet.probe.liveness-failed": "liveness",
-    "kubelet.probe.kill": "liveness",
-}
+REPLICATED_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController")
 
 Tone = Literal["text", "waiting", "failed", "running"]
 
@@ -35,6 +27,8 @@ class Fact(View, frozen=True):
     tone: Tone = "text"
     share: float | None = None
     pods: list[PodView] | None = None
+    gate: Literal["open", "closed"] | None = None  # For requests.
+    is_detail: bool = False  # A lesson shows it only if it changes.
 
 
 class Subject:
@@ -74,6 +68,14 @@ def facts_of(cluster: ClusterState, key: str, obj: Object) -> list[Fact]:
     return facts
 
 
+def pod_label_facts(workload: Object) -> list[Fact]:
+    """Returns the labels of a workload's Pod template."""
+    template = (workload.get("spec") or {}).get("template") or {}
+    labels = (template.get("metadata") or {}).get("labels") or {}
+    names = [name for name in labels if name != "pod-template-hash"][:LABELS_MAX]
+    return [Fact("" if index else "Pod labels", f"{name}={labels[name]}") for index, name in enumerate(names)]
+
+
 def _mapping(value: Any) -> Object:
     return value if isinstance(value, dict) else {}  # A custom resource can have any content.
 
@@ -94,21 +96,13 @@ def _meter(label: str, done: int, desired: int) -> Fact:
 
 
 def _workload(subject: Subject) -> Iterator[Fact]:
-    cluster = subject.cluster
-    ready, desired = counts(subject.kind, subject.obj)
-    if pods := cluster.pods_of(subject.key):  # The status lags behind the Pods that are drawn beside it.
-        ready = sum(cluster.pod_state(key) == "ready" for key in pods)
-    yield _meter("ready", ready, desired)
-    template = subject.spec.get("template") or {}
-    for container in ((template.get("spec") or {}).get("containers") or ())[:1]:
-        yield Fact("image", container.get("image", "").rpartition("/")[2])
-    labels = (template.get("metadata") or {}).get("labels") or {}
-    for index, name in enumerate([name for name in labels if name != "pod-template-hash"][:LABELS_MAX]):
-        yield Fact("" if index else "Pod labels", f"{name}={labels[name]}")
     if condition(subject.obj, "ReplicaFailure").get("status") == "True":
         yield Fact("condition", "ReplicaFailure", "failed")
     elif (progressing := condition(subject.obj, "Progressing")).get("status") == "False":
         yield Fact("", progressing.get("reason", ""), "failed")
+    template = subject.spec.get("template") or {}
+    for container in ((template.get("spec") or {}).get("containers") or ())[:1]:
+        yield Fact("image", container.get("image", "").rpartition("/")[2], is_detail=True)
 
 
 def _job(subject: Subject) -> Iterator[Fact]:
@@ -132,10 +126,6 @@ def _cron_job(subject: Subject) -> Iterator[Fact]:
 def _pod(subject: Subject) -> Iterator[Fact]:
     statuses = (*(subject.status.get("initContainerStatuses") or ()), *(subject.status.get("containerStatuses") or ()))
     yield Fact("phase", subject.status.get("phase", "Pending"))
-    if MIRROR in (subject.obj["metadata"].get("annotations") or {}):
-        yield Fact("owner", f"Node {short(node_of(subject.obj))}")
-        yield Fact("UID", subject.obj["metadata"].get("uid", "")[:8])
-        yield from (Fact("container ID", each.get("containerID", "").rpartition("/")[2][:8]) for each in statuses[:1])
     init_containers = subject.spec.get("initContainers") or ()
     sidecars = {each["name"] for each in init_containers if each.get("restartPolicy") == "Always"}
     for status in statuses:
@@ -149,7 +139,6 @@ def _pod(subject: Subject) -> Iterator[Fact]:
             yield Fact(name, "running" if is_ready else "not ready", "running" if is_ready else "waiting")
         else:
             yield Fact(name, (state.get("waiting") or {}).get("reason", "waiting"), "waiting")
-    yield from _kubelet_progress(subject)
     if restarts := sum(each.get("restartCount", 0) for each in statuses):
         yield Fact("restarts", str(restarts))
     for last in filter(None, ((each.get("lastState") or {}).get("terminated") for each in statuses)):
@@ -157,47 +146,6 @@ def _pod(subject: Subject) -> Iterator[Fact]:
     for ended in filter(None, ((each.get("state") or {}).get("terminated") for each in statuses)):
         if ended.get("reason") == "Error" and ended.get("message"):
             yield Fact("message", " ".join(ended["message"][:60].split()))
-    yield from _pod_settings(subject)
-
-
-def _kubelet_progress(subject: Subject) -> Iterator[Fact]:
-    """Yields what a Pod's status lacks: why its kubelet waits, the failures of a probe, and the steps of a stop."""
-    restart = subject.cluster.decision(subject.key, "kubelet.restart")
-    grace = subject.obj["metadata"].get("deletionGracePeriodSeconds")
-    if grace:
-        yield Fact("grace period", f"{grace} s")
-    for record in subject.cluster.decisions(subject.key):
-        rule = record.rule.id
-        values = record.values
-        if rule in FAILING_PROBES and not (restart and restart.number > record.number):
-            failures = values.get("failures", values["threshold"])
-            label = f"{values.get('probe', FAILING_PROBES[rule])} failures"
-            yield Fact(label, f"{failures} of {values['threshold']}", "failed", failures / values["threshold"])
-        elif rule in ("kubelet.container.image-pull-back-off", "kubelet.container.pull-secret-missing"):
-            yield from (Fact("pull error", words, "failed") for words in PULL_ERROR.findall(values["error"])[:1])
-        elif rule in ("kubelet.container.missing-config", "kubelet.volume.missing-source"):
-            key = re.search(r"find key (\S+)", values["error"])
-            for source in record.decision.waits_for[:1]:
-                yield Fact("needs key", key[1], "failed") if key else Fact("needs", short(source), "failed")
-        elif grace and rule == "kubelet.container.pre-stop":
-            yield Fact("preStop hook", "running", "waiting")
-        elif grace and rule == "kubelet.container.stopping":
-            yield Fact("signal", "SIGTERM", "waiting")
-        elif grace and rule == "kubelet.stop.sigkill":
-            yield Fact("signal", "SIGKILL", "failed")
-
-
-def _pod_settings(subject: Subject) -> Iterator[Fact]:
-    yield from (Fact("pull Secret", each.get("name", "")) for each in subject.spec.get("imagePullSecrets") or ())
-    for container in subject.spec.get("containers") or ():
-        for rule in container.get("restartPolicyRules") or ():
-            codes = rule.get("exitCodes") or {}
-            label = "exit" if codes.get("operator") == "In" else "exit not"
-            yield Fact(f"{label} {', '.join(map(str, codes.get('values') or ()))}", f"→ {rule.get('action', '')}")
-        if hook := (container.get("lifecycle") or {}).get("preStop"):
-            action = f"sleep {hook['sleep'].get('seconds', 0)}" if hook.get("sleep") else "HTTP request"
-            command = " ".join((hook.get("exec") or {}).get("command") or ()).removeprefix("sh -c ")
-            yield Fact("preStop hook", command[:60] or action)
 
 
 def _node(subject: Subject) -> Iterator[Fact]:
@@ -270,19 +218,9 @@ def _phase(status: Object) -> Fact:
 
 
 def _claim(subject: Subject) -> Iterator[Fact]:
-    name = short(subject.key)
-    users = (
-        key
-        for key, pod in subject.neighbours("Pod").items()
-        if any(
-            (each.get("persistentVolumeClaim") or {}).get("claimName") == name
-            for each in pod["spec"].get("volumes") or ()
-        )
-    )
     yield _phase(subject.status)
     yield Fact("volume", _volume_name(subject.spec.get("volumeName", "")) or "none")
     yield Fact("access", ", ".join(subject.spec.get("accessModes") or ()))
-    yield subject.pods_fact("used by", users)
 
 
 def _volume_name(name: str) -> str:
@@ -353,7 +291,31 @@ def _webhooks(subject: Subject) -> Iterator[Fact]:
 
 def _definition(subject: Subject) -> Iterator[Fact]:
     yield Fact("kind", subject.spec["names"]["kind"])
-    yield Fact("group", subject.spec["group"])
+    yield Fact("group", subject.spec["group"], is_detail=True)
+    for version in (each for each in subject.spec.get("versions") or () if each.get("storage")):
+        schema = (version.get("schema") or {}).get("openAPIV3Schema") or {}
+        fields = ((schema.get("properties") or {}).get("spec") or {}).get("properties") or {}
+        for name, field in fields.items():
+            if "maximum" in field:
+                yield Fact(name, f"{'<' if field.get('exclusiveMaximum') else '≤'} {field['maximum']}")
+
+
+def _admission_policy(subject: Subject) -> Iterator[Fact]:
+    for rule in (subject.spec.get("matchConstraints") or {}).get("resourceRules") or ():
+        yield Fact("checks", ", ".join(rule.get("resources") or ()))
+    for validation in subject.spec.get("validations") or ():
+        yield Fact("rule", (validation.get("message") or validation.get("expression", ""))[:60])
+    bindings = (each["spec"] for each in subject.cluster.all("ValidatingAdmissionPolicyBinding").values())
+    bound = (each for each in bindings if each.get("policyName") == short(subject.key))
+    if any("Deny" in (each.get("validationActions") or ()) for each in bound):
+        yield Fact("violation", "denied", "failed", gate="closed")
+    else:
+        yield Fact("violation", "allowed", gate="open")
+
+
+def _admission_binding(subject: Subject) -> Iterator[Fact]:
+    yield Fact("policy", subject.spec.get("policyName", ""))
+    yield Fact("validationActions", ", ".join(subject.spec.get("validationActions") or ()))
 
 
 def _any_object(subject: Subject) -> Iterator[Fact]:
@@ -363,7 +325,7 @@ def _any_object(subject: Subject) -> Iterator[Fact]:
 
 
 BY_KIND: dict[str, Callable[[Subject], Iterator[Fact]]] = {
-    **dict.fromkeys(("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController"), _workload),
+    **dict.fromkeys(REPLICATED_KINDS, _workload),
     **dict.fromkeys(("Role", "ClusterRole"), _role),
     **dict.fromkeys(("RoleBinding", "ClusterRoleBinding"), _role_binding),
     **dict.fromkeys(("ValidatingWebhookConfiguration", "MutatingWebhookConfiguration"), _webhooks),
@@ -384,4 +346,6 @@ BY_KIND: dict[str, Callable[[Subject], Iterator[Fact]]] = {
     "Secret": _secret,
     "Service": _service,
     "StorageClass": _storage_class,
+    "ValidatingAdmissionPolicy": _admission_policy,
+    "ValidatingAdmissionPolicyBinding": _admission_binding,
 }

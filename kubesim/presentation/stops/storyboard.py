@@ -315,7 +315,8 @@ class Storyboard:
 
     def _focus_of(self, cue: Cue, moments: Sequence[Moment]) -> Focus:
         spec = cue.spec
-        focus = Focus((), spec.mark, spec.ask is not None, spec.show or ())
+        actor = cue.selected[-1].by if cue.selected else ""
+        focus = Focus((), spec.mark, spec.ask is not None, spec.show or (), actor=actor)
         if is_target(spec.mark):
             exists = dict.fromkeys(self._cluster.keys(), True)
             writes = (each.source for each in moments if isinstance(each.source, Write))

@@ -1,70 +1,167 @@
-"""The whole-cluster figure: its cards, timers and panels, in the lessons that show them."""
+"""The whole-cluster figure: its layout, cards, links and messages."""
+
+import json
+from itertools import pairwise
 
 import pytest
 
+from kubesim.lessons.scenario import library
 from kubesim.presentation.figures.cluster_state import NAMED_COLOURS
+from kubesim.presentation.figures.control_plane import Link, Server
 from kubesim.presentation.figures.targets import find_target
 from kubesim.presentation.stops.storyboard import stops_of
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
+
+CREATE = "create deployment web --image=nginx"
+
+
+@pytest.fixture
+def stops(tmp_path):
+    """Runs a step every 5 s. Each is commands or a fault, with the fields of its stop."""
+
+    def run(*steps, **cluster):
+        timed = [
+            {
+                "at": f"{5 * number}s",
+                "fault" if isinstance(action, dict) else "kubectl": action,
+                "stops": [{"after": "3s", "title": "x", "say": "x"} | stop],
+            }
+            for number, (action, stop) in enumerate(steps)
+        ]
+        spec = {"title": "x", "until": f"{5 * len(steps)}s", "cluster": {"nodes": 1} | cluster, "steps": timed}
+        head = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "x"}}
+        path = tmp_path / "scenario.yaml"
+        path.write_text(json.dumps(head | {"spec": spec}), encoding="utf-8")
+        return stops_of(rows_of(path))[0]
+
+    return run
 
 
 def state_at(lesson, title):
     return final_state(lesson_stops(lesson, seed=1)[0][title])
 
 
-def card_of(state, kind):
-    return next(card for card in state.objects if card and card.kind.startswith(kind))
-
-
 def facts_of(card):
     return {fact.label: fact.value for fact in card.facts}
 
 
-def test_a_card_shows_the_usage_of_a_quota():
-    quota = card_of(state_at("quota", "The API server refuses"), "ResourceQuota")
-    assert facts_of(quota) == {"pods": "3 of 3", "requests.cpu": "300m of 1"}
+def letters_of(card):
+    return "".join(pod.letter if pod else "-" for pod in card.replicas.slots)
 
 
-def test_an_eviction_is_not_labelled_as_a_deletion():
-    assert labels_of(lesson_stops("drain", seed=1)[0]["The first eviction"])[-1].startswith("evict Pod ")
+def assert_nothing_jumps(stops):
+    def places(state):
+        pods = {(node.key, pod.letter): index for node in state.nodes for index, pod in enumerate(node.pods) if pod}
+        return pods | {(type(each), each.key): each.place for each in (*state.nodes, *state.objects)}
+
+    states = [frame.state for stop in stops if stop.figure == "cluster" for frame in stop.frames]
+    for before, after in pairwise(states):
+        assert before.plan == after.plan
+        assert places(before) | places(after) == places(after) | places(before)
 
 
-def test_an_object_that_does_not_exist_yet_has_a_card():
-    cards = state_at("statefulset-identity", "The first Pod").objects
-    assert [(card.name, card.is_missing) for card in cards] == [
-        ("db", False),
-        ("data-db-0", False),
-        ("data-db-1", True),
-    ]
+@pytest.mark.full("library")
+@pytest.mark.parametrize("lesson", library())
+def test_pods_nodes_and_cards_keep_their_places_in_a_lesson(lesson):
+    assert_nothing_jumps(lesson_stops(lesson, seed=1)[0].values())
 
 
-def test_a_timer_ends_with_its_component():
-    assert card_of(state_at("cronjob-catch-up", "The report is done"), "CronJob").timer.label == "next run"
-    assert card_of(state_at("cronjob-catch-up", "The controller is down"), "CronJob").timer is None
+def test_the_first_stop_has_room_for_later_pods_cards_and_panels(stops):
+    found = stops(
+        (CREATE, {"show": ["deployment/web"]}),
+        ("scale deployment web --replicas=4", {"show": ["configmap/a", "deployment/web", "requests"]}),
+        ("create configmap a", {"show": ["configmap/a"], "mark": "scheduler"}),
+    )
+    assert_nothing_jumps(found)
+    plan = final_state(found[0]).plan
+    assert (plan.pods, plan.card_lines, plan.clients, plan.components) == (4, [2, 1], 1, ["clients", "scheduler"])
+    config_maps = [final_state(stop).objects[0] for stop in found[1:]]
+    assert [(card.is_missing, card.place) for card in config_maps] == [(True, 1), (False, 1)]
+
+
+def test_a_stop_shows_only_the_requests_of_the_user_and_of_its_component(stops):
+    first, second = stops((CREATE, {"mark": "scheduler"}), ("drain node-1", {}))
+    assert labels_of(first) == ["create Deployment", "bind A to node-1"]
+    assert labels_of(second) == ["cordon node-1", "evict Pod A"]
+
+
+def test_a_card_highlights_the_fact_that_has_changed_or_failed(stops):
+    shown = {"show": ["configmap/a", "quota/q"]}
+    _, stop = stops(
+        (["create configmap a --from-literal=x=1 --from-literal=y=1", "create quota q --hard=pods=1"], shown),
+        (["""patch configmap a -p '{"data": {"y": "2"}}'""", CREATE], {}),
+    )
+    facts = [card.facts[card.main_fact] for card in final_state(stop).objects]
+    assert [(fact.label, fact.value) for fact in facts] == [("y", "2"), ("pods", "1 of 1")]
+
+
+def test_an_owner_leads_to_what_it_owns_and_has_an_empty_slot_for_a_missing_pod(stops):
+    *_, stop = stops(
+        (CREATE, {"show": ["deployment/web", "replicaset/*"]}),
+        ({"stop": "controller-manager"}, {}),
+        ("scale deployment web --replicas=3", {}),
+    )
+    deployment, replica_set = final_state(stop).objects
+    assert (letters_of(deployment), letters_of(replica_set), deployment.leads_to) == ("A--", "A", [replica_set.key])
+
+
+def test_a_pod_that_has_left_its_replica_set_keeps_its_name(stops):
+    _, stop = stops((CREATE, {}), ("label pods -l app=web app=other --overwrite", {}))
+    (node,) = final_state(stop).nodes
+    orphan, replacement = node.pods
+    assert [each.name for each in node.details.values()] == [orphan.key.split("/")[1], f"web-…{replacement.suffix}"]
+
+
+def test_a_request_of_a_pod_and_its_refusal_belong_to_that_pod(stops):
+    token = "$(cat /var/run/secrets/kubernetes.io/serviceaccount/token)"
+    curl = f'curl -sk -H "Authorization: Bearer {token}" https://kubernetes.default.svc/api/v1/pods'
+    _, stop = stops(("run a --image=nginx", {}), (f"exec a -- sh -c '{curl}'", {}))
+    calls = [(each.label, each.target) for frame in stop.frames for each in frame.messages]
+    assert calls == [("list pods", "Pod default/a"), ("403 Forbidden", "Pod default/a")]
+
+
+def test_a_timer_is_hidden_at_a_question_and_ends_with_its_component(stops):
+    found = stops(
+        ("create cronjob a --image=busybox --schedule='30 * * * *'", {"show": ["cronjob/a"]}),
+        ("get cronjobs", {"ask": {"question": "When?", "answer": "Later."}}),
+        ({"stop": "controller-manager"}, {}),
+    )
+    first, *later = (final_state(stop).objects[0].timer for stop in found)
+    assert (first.label, later) == ("next run", [None, None])
+
+
+def test_a_restarted_scheduler_waits_for_its_lease(stops):
+    found = stops(({"crash": "scheduler"}, {}), ({"restart": "scheduler"}, {}))
+    crashed, restarted = (final_state(stop).components["scheduler"] for stop in found)
+    assert (crashed.link.state, restarted.link.state, restarted.timer.due) == ("broken", "open", 20)
 
 
 def test_each_node_of_a_failed_zone_has_a_separate_eviction_timer():
-    nodes = state_at("zone-outage", "One node at a time").nodes
-    first, second = sorted(pod.timer.due for node in nodes for pod in node.details.values() if pod.timer)
+    state = state_at("zone-outage", "One node at a time")
+    first, second = sorted(pod.timer.due for node in state.nodes for pod in node.details.values() if pod.timer)
     assert second - first == pytest.approx(10, abs=0.5)
+    assert state.plan.zones == list("aabbcc")
 
 
-def test_a_node_is_shutting_down_until_its_kubelet_has_terminated_the_pods():
-    titles = ("The kubelet reports it", "A quick replacement")
-    assert [state_at("node-shutdown", title).nodes[0].machine for title in titles] == ["shutting down", "powered off"]
+def test_a_node_is_shutting_down_until_its_kubelet_has_terminated_the_pods(stops):
+    found = stops(
+        ("run a --image=busybox -- sleep 1000", {}),
+        ({"stop": "node-1"}, {"show": ["node/node-1"]}),
+        ("get nodes", {}),
+        kubelet={"shutdownGracePeriod": "5s"},
+    )
+    assert [final_state(stop).nodes[0].machine for stop in found] == ["running", "shutting down", "powered off"]
+    assert facts_of(final_state(found[1]).objects[0]) == {"Ready": "False", "": "node is shutting down"}
 
 
-def test_a_mirror_pod_changes_its_uid_and_keeps_its_container():
-    titles = ("A Pod without a controller", "It is back at once")
-    before, after = (facts_of(card_of(state_at("static-pod", title), "Pod")) for title in titles)
-    assert before["owner"] == "Node node-1"
-    assert before["UID"] != after["UID"]
-    assert before["container ID"] == after["container ID"] != ""
-
-
-def test_a_disk_is_drawn_on_the_node_that_it_is_attached_to():
-    for title, disks in (("The other node must wait", ["data", ""]), ("The disk moves", ["", "data"])):
-        assert [node.disks for node in state_at("one-disk-two-nodes", title).nodes] == disks
+def test_a_pod_card_has_only_what_the_api_stores_and_names_its_sidecar(stops):
+    sidecar = {"name": "proxy", "image": "nginx", "restartPolicy": "Always"}
+    overrides = json.dumps({"spec": {"initContainers": [sidecar]}})
+    _, stop = stops(
+        (f"run a --image=busybox --overrides='{overrides}' -- sleep 1000", {"show": ["pod/a"]}),
+        ("delete pod a --wait=false", {}),
+    )
+    assert list(facts_of(final_state(stop).objects[0])) == ["status", "phase", "proxy (sidecar)", "a"]
 
 
 @pytest.mark.parametrize(
@@ -81,49 +178,28 @@ def test_a_target_prefers_the_users_objects(target, found):
 
 
 def test_the_clients_of_a_crashed_api_server_move_to_the_other_one():
-    crashed, _ = state_at("apiserver-dies", "A process crashes").servers
-    assert (crashed.is_stopped, crashed.clients) == (True, ["controller-manager", "kubelet/node-2"])
-    crashed, other = state_at("apiserver-dies", "Failover").servers
-    assert crashed.clients == []
-    assert {"controller-manager", "kubelet/node-2", "scheduler"} <= set(other.clients)
+    states = [state_at("apiserver-dies", title) for title in ("A process crashes", "Failover", "A machine fails")]
+    links = [Link("broken", "apiserver-0"), Link("open", "apiserver-1"), Link("waiting", "apiserver-1")]
+    assert states[0].servers == [Server("apiserver-0", "stopped"), Server("apiserver-1")]
+    assert [state.components["controller-manager"].link for state in states] == links
+    assert [state.nodes[1].link for state in states] == links
 
 
 def test_etcd_is_full_until_its_alarm_is_disarmed():
     titles = ("The database", "The NOSPACE alarm", "A delete still works", "Freeing space")
-    assert [state_at("etcd-full", title).is_etcd_full for title in titles] == [False, True, True, False]
+    assert [state_at("etcd-full", title).components["etcd"].problem for title in titles] == ["", "full", "full", ""]
 
 
-def test_a_pod_card_names_its_sidecar():
-    facts = facts_of(card_of(state_at("sidecar", "The sidecar starts first"), "Pod"))
-    assert (facts["proxy (sidecar)"], facts["work"]) == ("running", "PodInitializing")
-
-
-def test_a_node_card_shows_its_abnormal_conditions():
-    down = card_of(state_at("container-runtime-crash", "Ready=False"), "Node")
-    assert facts_of(down) == {"Ready": "False", "": "container runtime is down"}
-    full = card_of(state_at("memory-pressure", "A waiting period"), "Node")
-    assert (facts_of(full), full.timer) == ({"Ready": "True", "MemoryPressure": "True"}, None)
-
-
-def test_a_workload_that_is_named_after_a_colour_is_drawn_in_it():
-    cards = state_at("blue-green", "The switch").objects
-    assert {card.name: card.colour for card in cards if card.kind == "Deployment"} == NAMED_COLOURS
+def test_a_workload_that_is_named_after_a_colour_is_drawn_in_it(stops):
+    (stop,) = stops(([f"create deployment {name} --image=nginx" for name in ("blue", "green")], {}))
+    assert {card.name: card.replicas.slots[0].colour for card in final_state(stop).objects} == NAMED_COLOURS
 
 
 @pytest.mark.parametrize(
     ("cluster", "also_stopped"),
-    [("", ["apiserver", "etcd"]), ("etcdMembers: 3", ["apiserver"]), ("etcdMembers: 3, apiservers: 2", [])],
+    [({}, ["apiserver", "etcd"]), ({"etcdMembers": 3}, ["apiserver"]), ({"etcdMembers": 3, "apiservers": 2}, [])],
 )
-def test_components_on_other_hosts_do_not_stop_with_the_control_plane_host(tmp_path, cluster, also_stopped):
-    stop = "{after: 1s, figure: cluster, title: Crash, say: Look.}"
-    (path := tmp_path / "scenario.yaml").write_text(f"""
-        apiVersion: kubesim.dev/v1alpha1
-        kind: Scenario
-        metadata: {{name: crash}}
-        spec:
-          title: A crash
-          until: 5s
-          cluster: {{nodes: 1, {cluster}}}
-          steps: [{{at: 1s, fault: {{crash: control-plane}}, stops: [{stop}]}}]""")
-    stops, _ = stops_of(rows_of(path))
-    assert final_state(stops[0]).stopped == ["scheduler", "controller-manager", *also_stopped]
+def test_components_on_other_hosts_do_not_stop_with_the_control_plane_host(stops, cluster, also_stopped):
+    (stop,) = stops(({"crash": "control-plane"}, {}), **cluster)
+    stopped = [name for name, each in final_state(stop).components.items() if each.problem == "stopped"]
+    assert stopped == ["scheduler", "controller-manager", *also_stopped]

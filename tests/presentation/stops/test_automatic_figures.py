@@ -86,4 +86,4 @@ def test_a_drain_prints_each_refusal_at_its_own_stop_and_uncordon_shows_at_once(
     assert (labels_of(refused)[-1], refused.output[-1][:19]) == ("429 TooManyRequests", "error when evicting")
     assert not granted.output
     (uncordon,) = titled(found, "kubectl uncordon")
-    assert [final_state(each).nodes[0].remark for each in (refused, uncordon)] == ["cordoned", ""]
+    assert [final_state(each).nodes[0].barrier for each in (refused, uncordon)] == ["cordoned", ""]

@@ -129,6 +129,21 @@ async def test_a_cluster_opens_with_the_whole_cluster_figure(cluster: SimCluster
     assert Viewer(cluster, name).update["figure"] == "cluster"
 
 
+async def test_what_a_user_creates_is_drawn_or_counted_in_the_same_layout(cluster: SimCluster) -> None:
+    viewer = Viewer(cluster, "cluster")
+    empty = viewer.state
+    assert empty["objects"] == []
+    await cluster.kubectl.run("create configmap settings")
+    await viewer.labels()
+    assert [card["name"] for card in viewer.state["objects"]] == ["settings"]
+    for name in "abc":
+        await cluster.kubectl.run(f"create deployment {name} --image=nginx")
+        await cluster.kubectl.run(f"expose deployment {name} --port=80")
+    await viewer.labels()
+    assert viewer.state["otherObjects"] == "3 Services, 1 ConfigMap"
+    assert viewer.state["plan"] == empty["plan"]
+
+
 async def test_two_pages_show_different_figures_with_the_same_letters(cluster: SimCluster) -> None:
     whole = Viewer(cluster, "")
     for command in ("run first --image=nginx", "delete pod first", "run second --image=nginx"):
@@ -174,7 +189,7 @@ async def test_the_figure_shows_the_objects_and_the_panel_of_a_stop(cluster: Sim
     await cluster.run_for(1)
     state = Viewer(cluster, "cluster", subject="configmap/settings,requests").state
     assert [(card["kind"], card["name"]) for card in state["objects"]] == [("ConfigMap in team", "settings")]
-    assert state["panel"] == "requests"
+    assert state["clients"] == []
 
 
 async def test_the_control_loop_shows_a_deployment_that_differs_from_its_replica_set(cluster: SimCluster) -> None:

@@ -1,170 +1,203 @@
 // @ts-check
-// The state of the whole-cluster figure, and the places of its parts. See kubesim/presentation/figures/whole_cluster.py.
+// The places of the whole-cluster figure's parts. They depend only on the plan, which all stops of a lesson share.
 
-/** @import { Pod } from "./figure_types.js" */
+/** @import { Area, Grid, Layout, Plan, Sizes } from "./figure_cluster_types.js" */
 
 import { NARROW_WIDTH, WIDE } from "./figure_shapes.js";
 
-/** @typedef {{label: string, began: number, due: number}} Timer */
-/** @typedef {{name: string, status: string, restarts?: number, timer?: Timer}} PodDetail */
-/** @typedef {{key: string, name: string, status: string, machine: string, remark: string, pods: (Pod | null)[], hiddenPods: number, problem: string, details: Record<string, PodDetail>, zone?: string, disks?: string, timer?: Timer}} Node */
-/** @typedef {{label: string, value: string, tone?: string, share?: number, pods?: Pod[]}} Fact */
-/** @typedef {{key: string, kind: string, name: string, facts: Fact[], colour?: number, timer?: Timer, isMissing?: boolean, isSubject?: boolean}} ObjectCard */
-/** @typedef {{route: string, results: {letter?: string, colour?: number, failure?: string}[], failure: string}} Client */
-/** @typedef {{name: string, clients: string[], isStopped?: boolean}} Server */
-/**
- * @typedef {object} State
- * @property {string[]} stopped
- * @property {(ObjectCard | null)[]} objects
- * @property {number} hiddenWorkloads
- * @property {(Pod | null)[]} unscheduled
- * @property {number} unscheduledCount
- * @property {Node[]} nodes
- * @property {string[]} otherNodes
- * @property {string[]} [stoppedReplicas]
- * @property {string} [panel]
- * @property {Client[]} [clients]
- * @property {Server[]} [servers]
- * @property {boolean} [isEtcdFull]
- */
-/** @typedef {{x: number, y: number, width: number, height: number}} Area */
-/**
- * @typedef {object} Layout
- * @property {boolean} isNarrow
- * @property {number} width
- * @property {number} height
- * @property {number} font
- * @property {number} heading
- * @property {number} padding
- * @property {number} line The height of a fact.
- * @property {number} smallPod The size of a Pod outside a node.
- * @property {number} factsMax Of an object that the stop does not highlight.
- * @property {boolean} listsPods Each Pod has a row with its name and state.
- * @property {boolean} hasSmallNodes They are in two rows, and each has one row of Pods.
- * @property {Area[]} components kubectl, the scheduler, the controller manager and etcd.
- * @property {Area} api
- * @property {Area} unscheduled
- * @property {Area[]} objects
- * @property {Area[]} nodes The last one may be the summary of the other nodes.
- * @property {Area} panel
- */
-
-const GAP = 12;
-const COLUMNS_MAX = 4;
-const LISTED_PODS_MAX = 3;
-const LIST_WIDTH_MIN = 290;
-const NARROW_HEIGHT_MAX = 560;
-const PANEL_WIDTH = 348;
-export const NARROW_ROW = 48;
+/** @type {Sizes} */
+const WIDE_SIZES = {
+  isNarrow: false,
+  width: WIDE.width,
+  font: 16,
+  heading: 20,
+  padding: 12,
+  line: 22,
+  smallPod: 35,
+  component: 54,
+  link: 52,
+  cardHeading: 48,
+  barrier: 26,
+  client: 46,
+};
+/** @type {Sizes} */
+const NARROW_SIZES = {
+  isNarrow: true,
+  width: NARROW_WIDTH,
+  font: 13,
+  heading: 14,
+  padding: 6,
+  line: 18,
+  smallPod: 29,
+  component: 42,
+  link: 44,
+  cardHeading: 25,
+  barrier: 20,
+  client: 56,
+};
+/** The shares of the top row. @type {Record<string, number>} */
+const COMPONENT_WIDTHS = { clients: 62, scheduler: 80, "controller-manager": 150, etcd: 70 };
+const COMPONENT_WIDTH_MAX = 290;
+const CARD_WIDTH_MAX = 520;
+const CARD_GAP = 28; // It has room for an arrow.
+const NODE_WIDTH_MAX = 640;
+const NODE_HEIGHT_MAX = 300;
+const POD_SIZE_MAX = 68;
+const CLIENT_GAP = 26;
+const NARROW_HEIGHT_MAX = 600;
+const NARROW_COLUMNS_MAX = 3;
+const CARD_LINES = [5, 4, 3, 2];
+export const LIST_ROWS = 3;
+export const NOTES_MAX = 2;
 
 /** @type {(x: number, y: number, width: number, height: number) => Area} */
 const area = (x, y, width, height) => ({ x, y, width, height });
-/** @param {Node} node */
-const placesUsed = (node) => node.pods.findLastIndex(Boolean) + 1;
-/** @param {State} state */
-const columnsOf = (state) => Math.max(1, state.nodes.length + (state.otherNodes.length ? 1 : 0));
-/** @param {State} state */
-const hasFewPods = (state) => state.nodes.every((node) => placesUsed(node) <= LISTED_PODS_MAX);
+/** @param {Area} area */
+export const middleOf = ({ x, width }) => x + width / 2;
+/** @param {Area} area */
+export const bottomOf = ({ y, height }) => y + height;
+/** Whether a node's status needs a separate line. @param {number} width @param {Sizes} sizes */
+export const isSlim = (width, { font }) => width < font * 13;
 
-/** The API server that a component is connected to, if there are several. @param {State} state @param {string} client */
-export const serverOf = (state, client) => state.servers?.find(({ clients }) => clients.includes(client));
-
-/** @param {ObjectCard} card @param {number} factsMax */
-export const shownFacts = (card, factsMax) => (card.isSubject ? card.facts : card.facts.slice(0, factsMax));
-
-/** @param {State} state @returns {Layout} */
-export function wideLayout(state) {
-  const hasSmallNodes = columnsOf(state) > COLUMNS_MAX;
-  const count = hasSmallNodes ? 3 : columnsOf(state);
-  const room = WIDE.width - (state.panel ? PANEL_WIDTH + GAP : 0);
-  const width = Math.min(474, (room - GAP * (count - 1)) / count);
-  const left = state.panel ? 0 : (room - count * width - (count - 1) * GAP) / 2;
-  const panelLeft = count * (width + GAP);
-  return {
-    isNarrow: false,
-    ...WIDE,
-    font: 16,
-    heading: 20,
-    padding: 12,
-    line: 22,
-    smallPod: 35,
-    factsMax: Infinity,
-    listsPods: hasFewPods(state) && width >= LIST_WIDTH_MIN && !hasSmallNodes,
-    hasSmallNodes,
-    components: [area(0, 0, 250, 48), area(270, 0, 250, 48), area(540, 0, 290, 48), area(850, 0, 110, 48)],
-    api: area(0, 96, WIDE.width, 220),
-    unscheduled: area(520, 100, 430, 43),
-    objects: [0, 1, 2].map((index) => area(10 + index * 317, 146, 306, 162)),
-    nodes: Array.from({ length: columnsOf(state) }, (_, index) =>
-      hasSmallNodes
-        ? area(Math.floor(index / 2) * (width + GAP), 364 + (index % 2) * 132, width, 124)
-        : area(left + index * (width + GAP), 364, width, 256),
-    ),
-    panel: area(panelLeft, 364, WIDE.width - panelLeft, 256),
-  };
-}
-
-/** Leaves out details until the figure leaves room for the sentence below it. @param {State} state @returns {Layout} */
-export function narrowLayout(state) {
-  const canList = hasFewPods(state) && columnsOf(state) <= 2;
-  const layouts = [
-    stacked(state, canList, Infinity),
-    stacked(state, canList, 1),
-    stacked(state, false, Infinity),
-    stacked(state, false, 1),
-  ];
+/** A phone leaves out facts until there is room for the sentence below. @param {Plan} plan @param {boolean} isNarrow */
+export function layoutOf(plan, isNarrow) {
+  if (!isNarrow) return stacked(plan, WIDE_SIZES, CARD_LINES[0]);
+  const layouts = CARD_LINES.map((lines) => stacked(plan, NARROW_SIZES, lines));
   return layouts.find(({ height }) => height <= NARROW_HEIGHT_MAX) ?? layouts[layouts.length - 1];
 }
 
-/** @param {Node} node @param {boolean} listsPods */
-function narrowNodeHeight(node, listsPods) {
-  const hasTimer = node.timer || (!listsPods && Object.values(node.details).some((each) => each.timer));
-  const footer = [hasTimer, node.disks || node.hiddenPods || (!listsPods && node.problem)].filter(Boolean).length;
-  const places = Math.max(1, placesUsed(node));
-  return listsPods ? 44 + places * NARROW_ROW + (footer && 18) : 44 + Math.ceil(places / 5) * 34 + footer * 17;
+/** @param {Plan} plan @param {Sizes} sizes @param {number} linesMax @returns {Layout} */
+function stacked(plan, sizes, linesMax) {
+  const link = sizes.link * (plan.servers && !plan.isLive ? 1.5 : 1);
+  const components = topRow(plan, sizes);
+  const middle = storeAreas(plan, sizes, Object.keys(components).length ? sizes.component + link : 0, linesMax);
+  const top = bottomOf(middle.store) + link;
+  const clientsHeight = (plan.clients ?? 0) * sizes.client;
+  const below = clientsHeight && clientsHeight + CLIENT_GAP;
+  const { nodes, zones } = nodeAreas(plan, sizes, top, WIDE.height - top - below);
+  const bottom = Math.max(...[...nodes, ...zones].map(bottomOf));
+  return {
+    ...sizes,
+    ...middle,
+    height: Math.max(bottom + below, sizes.isNarrow ? 0 : WIDE.height),
+    components,
+    nodes,
+    zones,
+    grid: gridOf(plan, nodes[0], sizes),
+    clients: area(0, bottom + CLIENT_GAP, sizes.width, clientsHeight),
+  };
 }
 
-/** Each part is as high as its content. @param {State} state @param {boolean} listsPods @param {number} factsMax @returns {Layout} */
-function stacked(state, listsPods, factsMax) {
-  const line = 18;
-  let y = 114 + (state.unscheduledCount ? 44 : 0);
-  /** @param {number} x @param {number} height */
-  const next = (x, height) => {
-    y += height && height + 5;
-    return area(x, y - height - 5, NARROW_WIDTH - 2 * x, height);
+/** Equal columns in the middle of an area. @param {Area} room @param {number} count @param {number} gap */
+function columns(room, count, gap, widthMax = Infinity) {
+  const width = Math.min(widthMax, (room.width - gap * (count - 1)) / count);
+  const left = middleOf(room) - (count * (width + gap) - gap) / 2;
+  return Array.from({ length: count }, (_, index) => ({ ...room, x: left + index * (width + gap), width }));
+}
+
+/** @param {Plan} plan @param {Sizes} sizes @returns {Record<string, Area>} */
+function topRow({ components = [], servers }, { isNarrow, width, component }) {
+  const names = components.filter((name) => name in COMPONENT_WIDTHS && !(servers && name === "etcd"));
+  if (!isNarrow) {
+    const areas = columns(area(0, 0, width, component), names.length, 14, COMPONENT_WIDTH_MAX);
+    return Object.fromEntries(names.map((name, index) => [name, areas[index]]));
+  }
+  /** @param {string[]} some */
+  const sum = (some) => some.reduce((total, name) => total + COMPONENT_WIDTHS[name] + 4, 0);
+  const spare = (width + 4 - sum(names)) / names.length;
+  return Object.fromEntries(
+    names.map((name, index) => [
+      name,
+      area(sum(names.slice(0, index)) + index * spare, 0, COMPONENT_WIDTHS[name] + spare, component),
+    ]),
+  );
+}
+
+/** The box with the cards, between the API servers if there are several. @param {Plan} plan @param {Sizes} sizes @param {number} top @param {number} linesMax */
+function storeAreas({ servers = 0, cardLines = [], hasUnscheduled, hasOtherObjects }, sizes, top, linesMax) {
+  const { isNarrow, padding, line } = sizes;
+  const [side, link] = isNarrow ? [20 + Math.ceil(servers / 2) * 14, 12] : [160, 40];
+  const x = servers && side + link;
+  const width = sizes.width - 2 * x;
+  const inner = area(x + padding, top + (isNarrow ? 30 : 50), width - 2 * padding, 0);
+  const heights = cardLines.map((lines) => sizes.cardHeading + Math.min(lines, linesMax) * line + 6);
+  let y = inner.y;
+  /** @param {number} height */
+  const next = (height) => {
+    y += height && height + 8;
+    return { ...inner, y: y - height - 8, height };
   };
-  /** @param {ObjectCard} card */
-  const linesOf = (card) =>
-    shownFacts(card, factsMax).reduce((sum, { pods }) => sum + (pods ? 2 : 1), card.timer ? 1 : 0);
-  const objects = state.objects.map((card) => next(6, card ? 29 + linesOf(card) * line : 0));
-  const api = area(0, 86, NARROW_WIDTH, y - 84);
-  y += 46;
-  const heights = state.nodes.map((node) => narrowNodeHeight(node, listsPods));
-  const count = columnsOf(state);
-  const tallest = Math.max(state.otherNodes.length ? 100 : 0, ...heights);
-  const rows = listsPods
-    ? heights.map((height) => next(0, height))
-    : Array.from({ length: Math.ceil(count / 2) }, () => next(0, tallest));
+  const trayWidth = Math.min(440, width - 150);
+  const objects = isNarrow
+    ? heights.map(next)
+    : columns(next(Math.max(0, ...heights)), heights.length, CARD_GAP, CARD_WIDTH_MAX);
+  const trayHeight = hasUnscheduled ? 37 : 0;
+  const unscheduled = isNarrow ? next(trayHeight) : area(x + width - padding - trayWidth, top + 4, trayWidth, 42);
+  const height = Math.max(servers && 100, y - top + (hasOtherObjects ? line : 0));
+  const left = columns(area(0, top, side, height), Math.ceil(servers / 2), 2);
+  const right = columns(area(sizes.width - side, top, side, height), Math.floor(servers / 2), 2);
+  return { store: area(x, top, width, height), servers: [...left, ...right], unscheduled, objects };
+}
+
+/** The height of a node's name, status and notes. @param {number} width @param {Sizes} sizes */
+const footerHeight = (width, sizes) => (NOTES_MAX + (isSlim(width, sizes) ? 2 : 1)) * (sizes.line - 2) + sizes.padding;
+
+/** One row of nodes; on a phone, two if there are many. @param {Plan} plan @param {Sizes} sizes @param {number} top @param {number} room */
+function nodeAreas({ zones = [], hasOtherNodes, pods = 1 }, sizes, top, room) {
+  const { isNarrow, line } = sizes;
+  const count = Math.max(1, zones.length + (hasOtherNodes ? 1 : 0));
+  const rows = isNarrow && count > NARROW_COLUMNS_MAX ? 2 : 1;
+  const margin = zones.some(Boolean) ? sizes.padding / 2 : 0;
+  const row = area(margin, top, sizes.width - 2 * margin, 0);
+  const areas = columns(row, Math.ceil(count / rows), sizes.padding + margin, NODE_WIDTH_MAX);
+  const { width } = areas[0];
+  const cell = sizes.smallPod + 7;
+  const needed = sizes.barrier + Math.ceil(pods / Math.floor((width - 6) / cell)) * cell + footerHeight(width, sizes);
+  const zoneName = margin && line + margin;
+  const height = isNarrow ? needed : Math.max(needed, Math.min(NODE_HEIGHT_MAX, room - zoneName));
+  const nodes = Array.from({ length: count }, (_, index) =>
+    area(areas[Math.floor(index / rows)].x, top + (index % rows) * (height + (zoneName || 6)), width, height),
+  );
   /** @param {number} index */
-  const half = (index) => ({ ...rows[Math.floor(index / 2)], x: (index % 2) * 190, width: 184 });
-  const panel = next(0, state.panel ? 36 + Math.max(1, state.clients?.length ?? 0) * 66 : 0);
-  return {
-    isNarrow: true,
-    width: NARROW_WIDTH,
-    height: y - 5,
-    font: 13,
-    heading: 14,
-    padding: 8,
-    line,
-    smallPod: 29,
-    factsMax,
-    listsPods,
-    hasSmallNodes: false,
-    components: [area(0, 0, 68, 40), area(72, 0, 86, 40), area(162, 0, 160, 40), area(326, 0, 48, 40)],
-    api,
-    unscheduled: area(6, 114, 362, 39),
-    objects,
-    nodes: listsPods ? rows : Array.from({ length: count }, (_, index) => half(index)),
-    panel,
-  };
+  const beginsGroup = (index) => zones[index] !== zones[index - 1] || (rows > 1 && index % rows === 0);
+  const groups = zones.flatMap((name, index) => {
+    if (!name || !beginsGroup(index)) return [];
+    let end = index;
+    while (!beginsGroup(end + 1)) end++;
+    const { x, y } = nodes[index];
+    return {
+      name,
+      ...area(
+        x - margin,
+        y - margin,
+        nodes[end].x + width - x + 2 * margin,
+        bottomOf(nodes[end]) - y + margin + zoneName,
+      ),
+    };
+  });
+  return { nodes, zones: groups };
+}
+
+/** The largest Pods that fit. A live cluster fills its first column first, which leaves room for names. @param {Plan} plan @param {Area} node @param {Sizes} sizes @returns {Grid} */
+function gridOf({ pods = 1, isLive }, node, sizes) {
+  const room = area(3, sizes.barrier, node.width - 6, node.height - sizes.barrier - footerHeight(node.width, sizes));
+  const places = Array.from({ length: pods }, (_, index) => index);
+  if (isLive && !sizes.isNarrow && room.height / LIST_ROWS >= sizes.smallPod + 4) {
+    const height = room.height / LIST_ROWS;
+    const width = Math.min(height * 1.4, room.width / Math.ceil(pods / LIST_ROWS));
+    const cells = places.map((index) =>
+      area(room.x + Math.floor(index / LIST_ROWS) * width, room.y + (index % LIST_ROWS) * height, width, height),
+    );
+    return { size: Math.max(sizes.smallPod, Math.min(width, height) - 8), cells, hasCaptions: false, isList: true };
+  }
+  /** @param {number} perRow */
+  const fit = (perRow) => Math.min(POD_SIZE_MAX * 1.4, room.width / perRow, room.height / Math.ceil(pods / perRow));
+  const perRow = places.map((index) => pods - index).reduce((best, count) => (fit(count) > fit(best) ? count : best));
+  const width = room.width / perRow;
+  const height = room.height / Math.ceil(pods / perRow);
+  const size = Math.max(sizes.smallPod, fit(perRow) / 1.4);
+  const cells = places.map((index) =>
+    area(room.x + (index % perRow) * width, room.y + Math.floor(index / perRow) * height, width, height),
+  );
+  return { size, cells, hasCaptions: height >= size + 2 * sizes.line, isList: false };
 }

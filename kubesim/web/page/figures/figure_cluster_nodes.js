@@ -1,18 +1,131 @@
 // @ts-check
-// The nodes of the whole-cluster figure. A few Pods are listed with their names and timers; more form a grid.
+// The nodes of the whole-cluster figure, in their zones. A cordon or a taint is a barrier above a node's Pods.
 
-/** @import { Area, Layout, Node, State } from "./figure_cluster_layout.js" */
-/** @import { Pod } from "./figure_types.js" */
+/** @import { Area, Layout, Node, State } from "./figure_cluster_types.js" */
 
-import { NARROW_ROW, serverOf } from "./figure_cluster_layout.js";
-import { running, timerLine } from "./figure_cluster_objects.js";
-import { STATUS_COLOURS } from "./figure_nodes.js";
-import { box, END, label, OFF, text, title } from "./figure_shapes.js";
-import { badge, pod, timer as timerRing } from "./figure_symbols.js";
+import { bottomOf, isSlim, middleOf, NOTES_MAX } from "./figure_cluster_layout.js";
+import { failureNote, noteLine, restartNote, running, timerNote } from "./figure_cluster_notes.js";
+import { listsPods } from "./figure_cluster_pods.js";
+import { otherNodes, STATUS_COLOURS } from "./figure_nodes.js";
+import { box, END, label, MIDDLE, OFF, path, text, title, widthOf } from "./figure_shapes.js";
+import { badge, timer as timerRing } from "./figure_symbols.js";
 
 const BOLD_CHARACTER_WIDTH = 0.7; // Of a wide font, in font sizes.
-/** @type {Record<string, string>} */
-const CAPTION_COLOURS = { stopped: "failed", starting: "waiting", notReady: "unknown" };
+const STRIPE_WIDTH = 11;
+
+/** @param {Layout} layout */
+export function zoneFrames({ zones, font, line }) {
+  return zones.map((zone, index) => [
+    box(`zone ${index}`, zone.x, zone.y, zone.width, zone.height, {
+      fill: "line",
+      alpha: 0.6,
+      stroke: "wire",
+      radius: 16,
+    }),
+    title(middleOf(zone), bottomOf(zone) - line * 0.62, `zone ${zone.name}`, {
+      size: font,
+      fit: zone.width - 12,
+      ...MIDDLE,
+    }),
+  ]);
+}
+
+/** The nodes, those that are booting, and the summary of the others. @param {State} state @param {Layout} layout */
+export function nodeBoxes({ nodes, plan, bootingNodes = 0, otherNodes: summary }, layout) {
+  const places = layout.nodes.slice(0, plan.zones?.length);
+  const free = places.filter((_, index) => nodes.every(({ place = 0 }) => place !== index));
+  const last = layout.nodes[layout.nodes.length - 1];
+  return [
+    nodes.map(({ key, name, machine, place = 0 }) => {
+      const { x, y, width, height } = layout.nodes[place];
+      const off = machine === "powered off" && { ...OFF, stroke: "failed" };
+      return box(key, x, y, width, height, { ...off, part: key, object: key, name: `Node ${name}` });
+    }),
+    free
+      .slice(0, bootingNodes)
+      .map(({ x, y, width, height }) => [
+        box(`booting ${x} ${y}`, x, y, width, height, { ...OFF, stroke: "waiting" }),
+        label(x + width / 2, y + height / 2, "booting", { size: layout.heading, colour: "waiting", ...MIDDLE }),
+      ]),
+    summary && otherNodes(summary, last.x, last.y, last.width, last.height, layout.font),
+  ];
+}
+
+/** All of a node but its box and its Pods. @param {Node} node @param {State} state @param {Layout} layout @param {number} now */
+export function nodeContents(node, state, layout, now) {
+  const { key, status, place = 0 } = node;
+  const { padding, font, heading } = layout;
+  const area = layout.nodes[place];
+  const x = area.x + padding;
+  const inner = area.width - 2 * padding;
+  const line = layout.line - 2;
+  const hasStatusLine = isSlim(area.width, layout);
+  const bottom = bottomOf(area) - (padding + line) / 2;
+  const nameY = hasStatusLine ? bottom - line : bottom;
+  const fit = hasStatusLine ? inner : inner - font * 5.2;
+  const isStale = node.machine === "powered off" && status === "Ready";
+  const timer = !node.pods.length && !layout.isNarrow && running(node.timer, now);
+  return [
+    node.barrier && barrier(key, node.barrier, area, layout),
+    timer &&
+      timerRing(`timer ${key}`, middleOf(area), (area.y + nameY) / 2, timer.due - now, timer.due - timer.began, {
+        radius: 36,
+      }),
+    notesOf(node, layout, now).map((note, index) =>
+      noteLine(`${key} ${index}`, note, x, nameY - (index + 1) * line - 3, { size: font, fit: inner + padding / 2 }),
+    ),
+    title(x, nameY, distinctName(node.name, state.nodes, fit / (heading * BOLD_CHARACTER_WIDTH)), {
+      size: heading,
+      fit,
+    }),
+    text(hasStatusLine ? x : x + inner, bottom, status, {
+      size: font,
+      bold: true,
+      colour: STATUS_COLOURS[status],
+      ...(!hasStatusLine && END),
+    }),
+    isStale &&
+      badge(`stale ${key}`, hasStatusLine ? x + font * 4.5 : x + inner - font * 4.5, bottom, "stale", font / 16),
+  ];
+}
+
+/** The most important notes, from the bottom up. @param {Node} node @param {Layout} layout @param {number} now */
+function notesOf(node, layout, now) {
+  const isListed = listsPods(node, layout);
+  const podTimers = isListed ? [] : Object.values(node.details).map((each) => each.timer);
+  const notes = [
+    node.machine !== "running" && failureNote(node.machine),
+    node.hiddenPods && { words: `+${node.hiddenPods} more`, colour: "quiet" },
+    !isListed && node.problem && { words: node.problem, colour: "failed" },
+    timerNote(
+      [node.timer, ...podTimers].find((each) => running(each, now)),
+      now,
+    ),
+    node.isRestarted && restartNote("kubelet restarted"),
+  ];
+  return notes.flatMap((note) => note || []).slice(0, NOTES_MAX);
+}
+
+/** @param {string} key @param {string} words @param {Area} area @param {Layout} layout */
+function barrier(key, words, area, { barrier: room, font }) {
+  const colour = words === "cordoned" ? "waiting" : "unknown";
+  const { x, width } = area;
+  const y = area.y - 4;
+  const shown = widthOf(words, font) < width - 20 ? words : words.split(":")[0];
+  const plate = widthOf(shown, font) + 10;
+  const count = Math.floor(width / (2 * STRIPE_WIDTH));
+  const stripe = `h${STRIPE_WIDTH}l${-STRIPE_WIDTH} ${room}h${-STRIPE_WIDTH}z`;
+  const stripes = Array.from(
+    { length: count },
+    (_, index) => `M${x + STRIPE_WIDTH + (index * width) / count} ${y}${stripe}`,
+  );
+  return [
+    box(`barrier ${key}`, x, y, width, room, { fill: "ground", stroke: colour, radius: 3 }),
+    path(`stripes ${key}`, stripes.join(""), { fill: colour, stroke: "none" }),
+    box(`plate ${key}`, middleOf(area) - plate / 2, y, plate, room, { fill: colour, stroke: colour, radius: 0 }),
+    title(middleOf(area), y + room / 2, shown, { size: font, colour: "ground", fit: plate, ...MIDDLE }),
+  ];
+}
 
 /**
  * Keeps the end of a name that has no room, if its start is also that of another node.
@@ -22,110 +135,4 @@ function distinctName(name, nodes, room) {
   const kept = Math.max(1, Math.floor(room) - 1);
   const isAmbiguous = nodes.some((other) => other.name !== name && other.name.startsWith(name.slice(0, kept)));
   return name.length > room && isAmbiguous ? `…${name.slice(-kept)}` : name;
-}
-
-/** @param {Node} node @param {State} state @param {Area} area @param {Layout} layout @param {number} now */
-export function nodeCard(node, state, area, layout, now) {
-  const { x, y, width, height } = area;
-  const { padding, font, heading } = layout;
-  const { key, machine, status } = node;
-  const inner = width - 2 * padding;
-  const isStale = machine === "powered off" && status === "Ready";
-  const server = machine === "running" ? serverOf(state, `kubelet/${node.name}`) : undefined;
-  const remarks = [machine === "running" ? "" : machine, node.remark, server && `via ${server.name}`].filter(Boolean);
-  // A narrow node has room for only one remark.
-  const remark = (width < 290 ? remarks[0] : remarks.join(", ")) || (node.zone ? `zone ${node.zone}` : "");
-  const top = y + heading;
-  const fit = inner - font * 5;
-  const name = distinctName(node.name, state.nodes, fit / (heading * BOLD_CHARACTER_WIDTH));
-  const meaning = { part: key, object: key, name: `Node ${node.name}` };
-  return [
-    box(key, x, y, width, height, { ...(machine === "powered off" && OFF), ...meaning }),
-    title(x + padding, top, name, { size: heading, fit }),
-    text(x + width - padding, top, status, { size: font, bold: true, colour: STATUS_COLOURS[status], ...END }),
-    isStale && badge(`stale ${key}`, x + width - 10, y - 2, "stale"),
-    text(x + padding, top + font * 1.35, remark, {
-      size: font,
-      colour: machine === "running" && !server?.isStopped ? "quiet" : "failed",
-      fit: inner,
-    }),
-    footer(node, area, layout, now),
-  ];
-}
-
-/** Up to two lines below a grid of Pods, and otherwise one. @param {Node} node @param {Area} area @param {Layout} layout @param {number} now */
-function footer(node, { x, y, width, height }, { padding, font, listsPods, hasSmallNodes }, now) {
-  const options = { size: font, fit: width - 2 * padding };
-  const podTimers = listsPods ? [] : Object.values(node.details).map((each) => each.timer);
-  const timer = [node.timer, ...podTimers].find((each) => running(each, now));
-  const problem = listsPods ? "" : node.problem;
-  const words = [problem, node.hiddenPods && `+${node.hiddenPods} more`, node.disks && `attached disk: ${node.disks}`];
-  const bottom = y + height - font * 0.9;
-  return [
-    timer && timerLine(node.key, x + padding, bottom, timer, now, options),
-    !(timer && (listsPods || hasSmallNodes)) &&
-      text(x + padding, timer ? bottom - font * 1.25 : bottom, words.filter(Boolean).join(", "), {
-        ...options,
-        colour: problem ? "failed" : "quiet",
-      }),
-  ];
-}
-
-/** The size of the Pods, how many fit in a row, the middle of the first row, and the distance between rows. @param {Layout} layout */
-function podGrid({ isNarrow, listsPods, hasSmallNodes }) {
-  if (listsPods && isNarrow) return { size: 36, perRow: 1, top: 66, step: NARROW_ROW };
-  if (listsPods) return { size: 44, perRow: 1, top: 82, step: 58 };
-  if (isNarrow) return { size: 29, perRow: 5, top: 58, step: 34 };
-  return hasSmallNodes ? { size: 38, perRow: 6, top: 77, step: 0 } : { size: 44, perRow: 3, top: 82, step: 52 };
-}
-
-/** @param {Node} node @param {Area} area @param {Layout} layout @param {number} now */
-export function podsOf(node, area, layout, now) {
-  const { isNarrow, listsPods, padding } = layout;
-  const { size, perRow, top, step } = podGrid(layout);
-  const distance = Math.min(size * 1.7, (area.width - (isNarrow ? 6 : 20)) / perRow);
-  return node.pods.map((view, index) => {
-    if (!view) return null;
-    const x = listsPods
-      ? area.x + padding + size / 2 + 4
-      : area.x + area.width / 2 + ((index % perRow) - (perRow - 1) / 2) * distance;
-    const y = area.y + top + Math.floor(index / perRow) * step;
-    const row = { x: x + size / 2 + 14, y, width: area.x + area.width - padding - x - size / 2 - 14 };
-    return [pod(view.key, x, y, view, { size, motion: "travels" }), listsPods && podRow(view, node, row, layout, now)];
-  });
-}
-
-/** @param {Pod} view @param {Node} node @param {{x: number, y: number, width: number}} row @param {Layout} layout @param {number} now */
-function podRow({ key, letter, state, caption }, node, { x, y, width }, { font, isNarrow }, now) {
-  const { name, status, restarts, timer: latest } = node.details[letter];
-  const timer = running(latest, now);
-  const radius = isNarrow ? 23 : 27;
-  const counted = restarts ? `${restarts} restart${restarts === 1 ? "" : "s"}` : "";
-  const isRoomy = width > font * 21;
-  const timerWidth = timer ? 2 * radius + 8 : 0;
-  const options = { size: font, fit: width - timerWidth };
-  const lines = [
-    { words: [name, isRoomy && counted].filter(Boolean).join(", "), colour: "text" },
-    { words: status || caption, colour: CAPTION_COLOURS[state] ?? "quiet" },
-    { words: !isRoomy && (timer?.label ?? counted), colour: timer ? "waiting" : "quiet" },
-  ].filter(({ words }) => words);
-  const lineY = (/** @type {number} */ index) => y + (index - (lines.length - 1) / 2) * font * 1.12;
-  return [
-    lines.map(({ words, colour }, index) =>
-      text(x, lineY(index), String(words), { ...options, colour, key: `${index} ${key}` }),
-    ),
-    timer && [
-      isRoomy &&
-        label(x + width - timerWidth, lineY(1), timer.label, {
-          size: font,
-          colour: "waiting",
-          key: `event ${key}`,
-          ...END,
-        }),
-      timerRing(`timer ${key}`, x + width - radius, y, timer.due - now, timer.due - timer.began, {
-        radius,
-        size: isNarrow ? font : font - 2,
-      }),
-    ],
-  ];
 }

@@ -1,73 +1,120 @@
 // @ts-check
-// The cards of objects in the whole-cluster figure, with their facts, bars and timers.
+// The cards of objects in the whole-cluster figure, with their facts, and their desired and actual Pods.
 
-/** @import { Area, Fact, Layout, ObjectCard, Timer } from "./figure_cluster_layout.js" */
+/** @import { Area, Fact, Layout, ObjectCard, Replicas } from "./figure_cluster_types.js" */
 
-import { shownFacts } from "./figure_cluster_layout.js";
-import { box, card, END, group, label, OFF, text, widthOf } from "./figure_shapes.js";
-import { countdown, pod, ring } from "./figure_symbols.js";
+import { bottomOf } from "./figure_cluster_layout.js";
+import { noteLine, timerNote } from "./figure_cluster_notes.js";
+import { arrow, box, card, END, label, OFF, path, region, text, widthOf } from "./figure_shapes.js";
+import { badge, pod } from "./figure_symbols.js";
 
-/** @param {Timer | undefined} timer @param {number} now */
-export const running = (timer, now) => (timer && timer.due > now ? timer : undefined);
+const SLOT_GAP = 7;
 
-/**
- * A timer in one line: a small ring, and what happens when it has drained.
- * @param {string} key @param {number} x @param {number} y @param {Timer} timer @param {number} now
- * @param {{size: number, fit: number}} options
- */
-export function timerLine(key, x, y, { label: event, began, due }, now, { size, fit }) {
-  return [
-    group(`timer ${key}`, x + size / 2, y, ring("ring", size / 2 - 1, (due - now) / (due - began), "waiting", 4)),
-    text(x + size + 6, y, `${event}: ${countdown(due - now)}`, {
-      size,
-      bold: true,
-      colour: "waiting",
-      fit: fit - size - 6,
-    }),
-  ];
-}
-
-/** @param {ObjectCard} object @param {Area} area @param {Layout} layout @param {number} now */
-export function objectCard(object, { x, y, width, height }, layout, now) {
-  const { key, kind, name, isMissing } = object;
-  const { padding, font, line, isNarrow } = layout;
-  const inner = { x: x + padding, width: width - 2 * padding };
-  const timer = running(object.timer, now);
-  let top = y + (isNarrow ? 25 : 47);
-  const facts = shownFacts(object, layout.factsMax).map((fact, index) => {
-    const factHeight = fact.pods ? 2 * line : line;
-    top += factHeight;
-    return factLine(`${key} ${index}`, fact, { ...inner, y: top - factHeight, height: factHeight }, layout);
-  });
+/** @param {ObjectCard} object @param {Layout} layout @param {number} now */
+export function objectCard(object, layout, now) {
+  const { key, kind, name, isMissing, replicas, mainFact, place = 0 } = object;
+  const area = layout.objects[place];
+  const rows = factRows(object, layout);
+  const last = lastRow(object, layout);
+  const main = rows.find(({ index }) => index === mainFact)?.row ?? (replicas && last);
+  const note = isMissing ? { words: "does not exist", colour: "quiet" } : timerNote(object.timer, now);
+  const noteY = last.y - layout.line / 2;
   const meaning = isMissing ? OFF : { object: key, name: `${kind} ${name}` };
   return [
-    card(`card ${key}`, x, y, width, height, { part: key, ...meaning }),
-    heading(object, inner.x, y, inner.width, layout),
-    facts,
-    timer && timerLine(key, inner.x, top + line / 2, timer, now, { size: font, fit: inner.width }),
+    card(`card ${key}`, area.x, area.y, area.width, area.height, { part: main ? undefined : key, ...meaning }),
+    main && region(`main ${key}`, main.x - 5, main.y, main.width + 10, main.height, { part: key, radius: 7 }),
+    heading(object, { ...last, y: area.y }, layout),
+    rows.map(({ fact, index, row }) => factLine(`${key} ${index}`, fact, row, layout)),
+    note &&
+      noteY > area.y + layout.cardHeading &&
+      noteLine(`card ${key}`, note, last.x, noteY, { size: layout.font, fit: last.width }),
+    replicas && replicaRow(object, replicas, last, layout),
   ];
 }
 
-/** @param {ObjectCard} object @param {number} x @param {number} y @param {number} width @param {Layout} layout */
-function heading({ key, kind, name, colour, isMissing }, x, y, width, { font, isNarrow }) {
-  const kindWidth = Math.min(width * 0.62, widthOf(kind, font) * 0.95);
+/** The row of the replicas. Without replicas, it has no height. @param {ObjectCard} object @param {Layout} layout @returns {Area} */
+function lastRow({ replicas, place = 0 }, { objects, padding, line }) {
+  const area = objects[place];
+  const height = replicas ? 2 * line : 0;
+  return { x: area.x + padding + 2, y: bottomOf(area) - height - 5, width: area.width - 2 * padding - 4, height };
+}
+
+/** The facts that fit. @param {ObjectCard} object @param {Layout} layout */
+function factRows(object, layout) {
+  const last = lastRow(object, layout);
+  let y = layout.objects[object.place ?? 0].y + layout.cardHeading;
+  const rows = object.facts.map((fact, index) => {
+    const row = { ...last, y, height: layout.line * (fact.pods || fact.gate ? 2 : 1) };
+    y += row.height;
+    return { fact, index, row };
+  });
+  return rows.filter(({ row }) => bottomOf(row) <= last.y - (object.timer ? layout.line : 0));
+}
+
+/** @param {ObjectCard} object @param {Area} area @param {Layout} layout */
+function heading({ kind, name, replicas, isMissing }, { x, y, width }, { font, isNarrow }) {
+  const kindWidth = Math.min(width * (replicas ? 0.4 : 0.66), widthOf(kind, font) * 0.95);
   const [left, middle] = isNarrow ? [x + kindWidth + 8, y + 14] : [x, y + 35];
-  const indent = colour ? font + 6 : 0;
-  const swatch = { fill: `pod-${colour}`, stroke: "none", radius: 4 };
+  const count = replicas ? `${replicas.ready}/${replicas.desired} ready` : "";
+  const fit = x + width - left - widthOf(count, font);
   return [
-    label(x, y + 15, kind, { size: font, fit: isNarrow ? kindWidth + 4 : width }),
-    colour && box(`colour ${key}`, left, middle - font / 2, font, font, swatch),
-    text(left + indent, middle, name, {
-      size: font + (isNarrow ? 0 : 1),
+    label(x, y + 14, kind, { size: font, fit: isNarrow ? kindWidth + 4 : width }),
+    text(left, middle, name, {
+      size: font + (isNarrow ? 0 : 2),
       bold: true,
       colour: isMissing ? "quiet" : "text",
-      fit: x + width - left - indent,
+      fit,
     }),
+    replicas &&
+      text(x + width, middle, count, {
+        size: font,
+        colour: replicas.ready < replicas.desired ? "waiting" : "quiet",
+        ...END,
+      }),
+  ];
+}
+
+/** The centre and the size of each slot, with its Pod. @param {ObjectCard} object @param {Layout} layout */
+function slotsOf(object, layout) {
+  const slots = object.replicas?.slots ?? [];
+  const { x, y, width, height } = lastRow(object, layout);
+  const step = Math.min(layout.smallPod + SLOT_GAP, width / slots.length);
+  const size = Math.min(layout.smallPod, step - 3);
+  return slots.map((view, index) => ({
+    view,
+    x: x + index * step + size / 2,
+    y: y + height / 2,
+    size,
+    end: x + (index + 0.5) * step + size / 2,
+  }));
+}
+
+/** A slot for each desired Pod, up to a line; for many Pods, a bar. @param {ObjectCard} object @param {Replicas} replicas @param {Area} row @param {Layout} layout */
+function replicaRow(object, { desired, ready }, row, layout) {
+  const { key } = object;
+  const slots = slotsOf(object, layout);
+  if (desired && !slots.length)
+    return factLine(key, { label: "Pods", value: "", share: Math.min(1, ready / desired) }, row, layout);
+  const limit = desired ? slots[desired - 1].end : row.x - 2;
+  const hasRoom = slots.length === desired && row.x + row.width - limit > layout.font * 6;
+  return [
+    slots.map(({ view, x, y, size }, index) =>
+      view
+        ? pod(`${key} ${view.key}`, x, y, view, { size, hasLetter: size === layout.smallPod })
+        : box(`slot ${key} ${index}`, x - size / 2, y - size / 2, size, size, {
+            stroke: "quiet",
+            dash: "2 4",
+            radius: size / 4,
+          }),
+    ),
+    path(`desired ${key}`, `M${limit} ${row.y + 4}v${row.height - 8}`, { stroke: "text" }),
+    hasRoom &&
+      label(limit + 8, row.y + row.height / 2, `${desired} desired`, { size: layout.font, key: `desired ${key}` }),
   ];
 }
 
 /** @param {string} key @param {Fact} fact @param {Area} area @param {Layout} layout */
-function factLine(key, { label: name, value, tone = "text", share, pods = [] }, { x, y, width, height }, layout) {
+function factLine(key, { label: name, value, tone = "text", share, gate, pods = [] }, { x, y, width, height }, layout) {
   const { font, smallPod } = layout;
   const middle = y + height / 2;
   const nameWidth = Math.min(
@@ -81,6 +128,7 @@ function factLine(key, { label: name, value, tone = "text", share, pods = [] }, 
   const bar = { stroke: "none", radius: 4 };
   return [
     label(x, middle, name, { size: font, fit: nameWidth + 4 }),
+    gate && gateSymbol(key, gate, barLeft, middle, barWidth),
     share !== undefined &&
       barWidth > font && [
         box(`track ${key}`, barLeft, middle - 5, barWidth, 10, { ...bar, fill: "line" }),
@@ -100,5 +148,24 @@ function factLine(key, { label: name, value, tone = "text", share, pods = [] }, 
         fit: width - nameWidth - 8,
         ...END,
       }),
+  ];
+}
+
+/** A request that passes a gate, or ends at it. @param {string} key @param {string} gate @param {number} x @param {number} y @param {number} width */
+function gateSymbol(key, gate, x, y, width) {
+  const isClosed = gate === "closed";
+  const middle = x + width * 0.6;
+  const stroke = isClosed ? "failed" : "quiet";
+  return [
+    arrow(
+      `request ${key}`,
+      [
+        [x, y],
+        [isClosed ? middle - 12 : x + width, y],
+      ],
+      { stroke, weight: 3 },
+    ),
+    path(`gate ${key}`, `M${middle} ${y - 15}${isClosed ? "v30" : "v5m0 20v5"}`, { stroke, weight: 7 }),
+    isClosed && badge(`denied ${key}`, middle, y, "cross", 0.8),
   ];
 }

@@ -1,0 +1,102 @@
+"""The messages of the whole-cluster figure: requests to the API server, and their errors."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from kubesim.history.moment_order import Moment
+from kubesim.history.narration.events import REFUSED, Line
+from kubesim.history.recording.moments import Write
+from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of
+from kubesim.presentation.figures.control_plane import COMPONENTS
+from kubesim.presentation.figures.figure import Focus, Message, MessageKind
+from kubesim.presentation.figures.write_labels import label_of
+from kubesim.presentation.picture.actors import CLIENTS, CONTROLLER_MANAGER, SCHEDULER, component_of
+from kubesim.sim import Record
+
+REQUEST = "api_request"
+NODE = "node"  # The route from a kubelet or a Pod.
+SERVICE_ACCOUNT = "system:serviceaccount:"
+# These programs also run in Pods. Only the record of a request names the user, so it is drawn instead of the write.
+HTTP_CLIENTS = ("curl/", "Wget")
+REJECTION = re.compile("forbidden|invalid|webhook", re.I)  # Its record is drawn, and its text may quote another error.
+# The labels for errors of kubectl that have no record, or one that is not drawn.
+KUBECTL_ERRORS = {
+    "no matches for kind": "unknown kind",
+    '" not found': "404 NotFound",
+    "connection refused": "connection refused",
+}
+
+
+class Call(Message, frozen=True):
+    """A request or its response. The page removes its arrow soon after the time at which it was sent."""
+
+    sent: float = 0.0
+    by: str = ""
+
+
+def calls_at(moment: Moment, cluster: ClusterState) -> list[Call]:
+    """Returns the messages of the moment that the cluster has observed last."""
+    source = moment.source
+    if isinstance(source, Record) and source.event == REQUEST:
+        return _calls_of_request(source.fields, cluster)
+    if isinstance(source, Write) and not source.origin.by.startswith(HTTP_CLIENTS):
+        return _routed("request", label_of(source, cluster), source.origin.by, cluster)
+    if isinstance(source, Line) and source.text.startswith(REFUSED) and not REJECTION.search(source.text):
+        labels = (label for words, label in KUBECTL_ERRORS.items() if words in source.text)
+        return _routed("error", next(labels, ""), "kubectl", cluster)
+    return []
+
+
+def named_component(focus: Focus) -> str:
+    """Returns the component that a stop marks, or else the one that acts at its moment. Any kubelet is `node`."""
+    return focus.mark if focus.mark in COMPONENTS else component_of(focus.actor).partition("/")[0]
+
+
+def is_named(call: Call, moment: Moment, focus: Focus) -> bool:
+    """Whether a stop shows a message: an error, or a request of a user, of a Pod or of the component that it names."""
+    if focus.is_live or call.kind == "error" or call.route == CLIENTS or call.target.startswith("Pod "):
+        return True
+    is_about_node = isinstance(moment.source, Write) and moment.source.change.kind == "Node"
+    is_related = not focus.objects or any((kind_of(key) == "Node") == is_about_node for key in focus.objects)
+    is_of_kubelet = call.route == NODE and focus.actor.startswith("kubelet")  # No mark names a kubelet.
+    return is_related and (is_of_kubelet or call.route == named_component(focus))
+
+
+def _calls_of_request(fields: Mapping[str, Any], cluster: ClusterState) -> list[Call]:
+    by = fields.get("by", "")
+    request = f"{fields['verb']} {fields.get('resource', '')}".strip()
+    status = f"{fields.get('code', '')} {fields.get('reason', '')}".strip()
+    is_refused = bool(fields.get("refused_at"))
+    is_http_client = by.startswith(HTTP_CLIENTS)
+    if (is_refused or is_http_client) and (pod := _sender(fields.get("user", ""), cluster)):
+        response = Call(NODE, "error" if is_refused else "response", status, pod, cluster.now, by)
+        return [Call(NODE, "request", request, pod, cluster.now, by), response]
+    if not is_refused:
+        return _routed("request", request, by, cluster) if is_http_client else []
+    if fields["verb"] == "get" or fields["code"] in (404, 409):
+        return []  # Clients expect these, and continue.
+    return _routed("error", status, by, cluster)
+
+
+def _sender(user: str, cluster: ClusterState) -> str:
+    """Returns the only Pod that runs with a user's ServiceAccount; "" if there are none or several."""
+    namespace, _, name = user.removeprefix(SERVICE_ACCOUNT).partition(":")
+    if not user.startswith(SERVICE_ACCOUNT) or namespace == "kube-system":
+        return ""
+    pods = [
+        key
+        for key, pod in cluster.all("Pod").items()
+        if node_of(pod)
+        and (pod["metadata"].get("namespace"), pod["spec"].get("serviceAccountName")) == (namespace, name)
+    ]
+    return pods[0] if len(pods) == 1 else ""
+
+
+def _routed(kind: MessageKind, label: str, by: str, cluster: ClusterState) -> list[Call]:
+    route, _, node = component_of(by).partition("/")
+    if not label or route not in (CLIENTS, SCHEDULER, CONTROLLER_MANAGER, NODE):
+        return []
+    return [Call(route, kind, label, f"Node {node}" if node else "", cluster.now, by)]

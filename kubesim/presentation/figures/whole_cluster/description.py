@@ -1,0 +1,50 @@
+"""The text alternative of the whole-cluster figure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubesim.presentation.figures.node_views import POWERED_OFF, RUNNING, describe_pods
+from kubesim.presentation.figures.whole_cluster.views import NodeCard, ObjectCard, WholeCluster
+
+
+def describe_cluster(state: WholeCluster) -> Iterator[str]:
+    """Yields a sentence for each part of the figure, apart from the clients."""
+    for name, component in state.components.items():
+        if component.problem:
+            yield f"{name}: {component.problem}."
+        yield from (f"{each.name}: {each.problem}." for each in component.members if each.problem)
+    links = {name: each.link for name, each in state.components.items()} | {
+        each.name: each.link for each in state.nodes
+    }
+    for server in state.servers:
+        clients = ", ".join(name for name, link in links.items() if link.server == server.name)
+        yield f"Connected to {server.name} ({server.problem or RUNNING}): {clients or 'none'}."
+    yield from map(_describe_card, state.objects)
+    if state.unscheduled_count:
+        hidden = state.unscheduled_count - sum(map(bool, state.unscheduled))
+        yield f"Without a node: {describe_pods(state.unscheduled, hidden)}."
+    yield from map(_describe_node, state.nodes)
+    if others := ", ".join(filter(None, (*state.other_nodes, state.other_objects))):
+        yield f"Not shown: {others}."
+
+
+def _describe_card(card: ObjectCard) -> str:
+    words = ((each.label, *(pod.letter for pod in each.pods or ()), each.value) for each in card.facts)
+    facts = [" ".join(filter(None, each)) for each in words]
+    if card.replicas:
+        facts.insert(0, f"ready {card.replicas.ready} of {card.replicas.desired}")
+    existence = "does not exist" if card.is_missing else "exists"
+    return f"{card.kind} {card.name}: {', '.join(facts) or existence}."
+
+
+def _describe_node(node: NodeCard) -> str:
+    facts = [node.status, node.barrier, node.zone and f"zone {node.zone}"]
+    if node.machine != RUNNING:
+        facts.append(node.machine)
+    elif node.link.state != "open":
+        facts.append("no heartbeats")
+    if node.is_restarted:
+        facts.append("kubelet restarted")
+    verb = "is assigned" if node.machine == POWERED_OFF else "has"
+    return f"{node.name} ({', '.join(filter(None, facts))}) {verb} {describe_pods(node.pods, node.hidden_pods)}."

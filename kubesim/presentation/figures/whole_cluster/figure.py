@@ -1,0 +1,128 @@
+"""Combines the parts of the whole-cluster figure into its state."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from msgspec.structs import replace
+from typing_extensions import override
+
+from kubesim.api.traffic import CLIENT_REQUEST
+from kubesim.history.moment_order import Moment
+from kubesim.presentation.figures.client_requests import ClientRequests
+from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of
+from kubesim.presentation.figures.control_plane import COMPONENTS, CONTROL_PLANE_EVENTS, ControlPlane
+from kubesim.presentation.figures.figure import Figure, Focus, Message
+from kubesim.presentation.figures.node_views import PodPlaces
+from kubesim.presentation.figures.targets import PANELS
+from kubesim.presentation.figures.timers import timer_of
+from kubesim.presentation.figures.whole_cluster.calls import REQUEST, calls_at, is_named, named_component
+from kubesim.presentation.figures.whole_cluster.cards import ObjectCards
+from kubesim.presentation.figures.whole_cluster.description import describe_cluster
+from kubesim.presentation.figures.whole_cluster.nodes import NodeCards, detail_of, without_free_end
+from kubesim.presentation.figures.whole_cluster.plan import live_plan, plan_for, with_common_plan
+from kubesim.presentation.figures.whole_cluster.views import Plan, WholeCluster
+from kubesim.presentation.picture.actors import APISERVER
+from kubesim.presentation.picture.entries import counts, short
+from kubesim.sim import Record
+
+UNSCHEDULED_MAX = 6
+
+
+class ClusterFigure(Figure):
+    """The default figure, for everything that no other figure draws."""
+
+    name = "cluster"
+    events = (REQUEST, CLIENT_REQUEST, *CONTROL_PLANE_EVENTS)
+    marks = (*COMPONENTS, "unscheduled", *PANELS)
+
+    def __init__(self, cluster: ClusterState) -> None:
+        super().__init__(cluster)
+        self._control_plane = ControlPlane(cluster)
+        self._cards = ObjectCards(cluster)
+        self._nodes = NodeCards(cluster, self._control_plane)
+        self._unscheduled = PodPlaces(UNSCHEDULED_MAX)
+        self._requests = ClientRequests(cluster)
+        self._senders: set[str] = set()  # The routes of all messages so far.
+
+    @override
+    def observe(self, moment: Moment) -> None:
+        self._control_plane.observe(moment)
+        self._cards.observe(moment)
+        self._nodes.observe(moment)
+        self._requests.observe(moment)
+
+    @override
+    def is_routine(self, moment: Moment) -> bool:
+        return isinstance(moment.source, Record) and moment.source.event != REQUEST
+
+    @override
+    def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
+        calls = tuple(call for call in calls_at(moment, self.cluster) if is_named(call, moment, focus))
+        self._senders.update(call.route for call in calls)
+        return calls
+
+    @override
+    def state(self, focus: Focus) -> WholeCluster:
+        by_node: dict[str, list[str]] = {}
+        for key, pod in self.cluster.all("Pod").items():
+            by_node.setdefault(node_of(pod), []).append(key)
+        unscheduled = list(map(self.cluster.pod_view, by_node.get("", [])))
+        nodes, other_nodes = self._nodes.choose(by_node, focus)
+        cards, other_objects = self._cards.choose(focus)
+        state = WholeCluster(
+            self._control_plane.components(focus),
+            cards,
+            nodes,
+            Plan(),
+            self._control_plane.servers() or (),
+            other_objects,
+            other_nodes or (),
+            self._nodes.booting if unscheduled else 0,
+            without_free_end(self._unscheduled.assign("", unscheduled, focus.objects)) or (),
+            len(unscheduled),
+            self._requests.clients() if "requests" in focus.shown else None,
+        )
+        plan = live_plan(state) if focus.is_live else plan_for([state], self._named_components(state, focus))
+        return replace(state, plan=plan)
+
+    def _named_components(self, state: WholeCluster, focus: Focus) -> Sequence[str]:
+        """The API server matters through its links to all others."""
+        faulty = [name for name, each in state.components.items() if each.has_fault]
+        if APISERVER in (focus.mark, *faulty):
+            return COMPONENTS
+        is_about_object = any(map(self.cluster.get, focus.objects))
+        return [focus.mark if is_about_object else named_component(focus), *faulty]
+
+    @override
+    def with_common_layout(self, states: Sequence[WholeCluster]) -> Sequence[WholeCluster]:
+        return with_common_plan(states, self._senders)
+
+    @override
+    def highlighted(self, focus: Focus) -> Sequence[str]:
+        return (focus.mark,) if focus.mark else self._cards.subjects(focus)
+
+    @override
+    def values(self, focus: Focus) -> dict[str, Any]:
+        cluster = self.cluster
+        pods = [key for key in focus.objects if cluster.letter_of(key) and cluster.get(key)]
+        values: dict[str, Any] = {
+            "nodes": len(cluster.node_keys()),
+            "unscheduled": [key for key, pod in cluster.all("Pod").items() if not node_of(pod)],
+            **self._requests.values(),
+        }
+        workload = cluster.main_workload([*self._cards.targets(focus), *focus.objects])
+        if (obj := cluster.get(workload)) is not None:
+            values["ready"] = sum(cluster.pod_state(key) == "ready" for key in cluster.pods_of(workload))
+            values["replicas"] = counts(kind_of(workload), obj)[1]
+        for key in pods[-1:]:
+            values["node"] = short(node_of(cluster.get(key) or {}))
+            values["restarts"] = detail_of(cluster, key, focus).restarts
+        for timer in filter(None, (timer_of(cluster, key) for key in focus.objects[-1:])):
+            values["timer"] = timer.due - timer.began
+        return values
+
+    @override
+    def describe(self, state: WholeCluster, focus: Focus) -> str:
+        return " ".join([*describe_cluster(state), *(self._requests.describe() if state.clients else ())])

@@ -1,0 +1,94 @@
+"""What the whole-cluster figure sends to the page. See web/page/figures/figure_cluster_types.js."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubesim.presentation.figures.client_requests import Client
+from kubesim.presentation.figures.cluster_state import PodView, View
+from kubesim.presentation.figures.control_plane import Component, Link, Server
+from kubesim.presentation.figures.object_facts import Fact
+from kubesim.presentation.figures.timers import Timer
+
+
+class PodDetail(View, frozen=True):
+    """What is shown beside a Pod, if its node has room for that."""
+
+    name: str
+    status: str = ""  # As in `kubectl get pods`, if that says more than its caption.
+    restarts: int = 0
+    timer: Timer | None = None
+
+
+class NodeCard(View, frozen=True):
+    """A node with its Pods."""
+
+    key: str
+    name: str
+    status: str
+    machine: str
+    pods: list[PodView | None]
+    details: dict[str, PodDetail]  # By the letter of the Pod.
+    link: Link
+    hidden_pods: int = 0
+    barrier: str = ""  # `cordoned`, or its taint.
+    problem: str = ""  # The most frequent problem of its Pods: `B, C: CrashLoopBackOff`.
+    zone: str = ""
+    timer: Timer | None = None
+    is_restarted: bool = False  # Its kubelet.
+    place: int = 0
+
+
+class Replicas(View, frozen=True):
+    """A slot for each desired Pod, followed by the surplus Pods. A large workload has no slots."""
+
+    desired: int
+    ready: int
+    slots: Sequence[PodView | None] = ()
+
+
+class ObjectCard(View, frozen=True):
+    """A workload, or another object that a stop is about."""
+
+    key: str
+    kind: str
+    name: str
+    facts: list[Fact]
+    replicas: Replicas | None = None
+    timer: Timer | None = None
+    leads_to: Sequence[str] = ()  # The other cards whose objects it owns, defines or binds.
+    is_missing: bool = False
+    is_subject: bool = False
+    main_fact: int | None = None  # It is highlighted instead of the replicas or the card.
+    place: int = 0
+
+
+class Plan(View, frozen=True):
+    """What the figure has room for. The page computes all positions from it, and from nothing else."""
+
+    components: Sequence[str] = ()
+    servers: int = 0
+    card_lines: Sequence[int] = ()  # For each place of a card.
+    zones: Sequence[str] = ()  # For each place of a node.
+    pods: int = 0  # On each node.
+    clients: int = 0
+    has_unscheduled: bool = False
+    has_other_objects: bool = False
+    has_other_nodes: bool = False
+    is_live: bool = False
+
+
+class WholeCluster(View, frozen=True):
+    """The state of the figure."""
+
+    components: dict[str, Component]
+    objects: list[ObjectCard]
+    nodes: list[NodeCard]
+    plan: Plan
+    servers: Sequence[Server] = ()
+    other_objects: str = ""  # `2 Services, 1 ConfigMap`.
+    other_nodes: Sequence[str] = ()
+    booting_nodes: int = 0  # The Cluster Autoscaler has requested them.
+    unscheduled: Sequence[PodView | None] = ()
+    unscheduled_count: int = 0
+    clients: Sequence[Client] | None = None  # None without the panel `requests`.

@@ -1,0 +1,50 @@
+// @ts-check
+// The notes of the whole-cluster figure: one line with a small symbol, such as a timer.
+
+/** @import { Timer } from "./figure_cluster_types.js" */
+/** @import { Shapes } from "./figure_types.js" */
+
+import { circle, group, path, text, widthOf } from "./figure_shapes.js";
+import { badge, countdown, ring } from "./figure_symbols.js";
+
+/** @typedef {{words: string, colour: string, brief?: string, symbol?: Shapes}} Note `brief` is for little room. */
+
+const SYMBOL_SIZE = 20;
+
+/** @param {Timer | undefined} timer @param {number} now */
+export const running = (timer, now) => (timer && timer.due > now ? timer : undefined);
+/** @param {Timer} timer @param {number} now */
+export const shareLeft = ({ began, due }, now) => (due - now) / (due - began);
+
+/** @param {Timer | undefined} timer @param {number} now @returns {Note | undefined} */
+export function timerNote(timer, now) {
+  if (!timer || !running(timer, now)) return undefined;
+  const brief = countdown(timer.due - now);
+  const symbol = ring("ring", 9, shareLeft(timer, now), "waiting", 5);
+  return { words: `${timer.label}: ${brief}`, brief, colour: "waiting", symbol };
+}
+
+/** @param {string} words @returns {Note} */
+export const failureNote = (words) => ({ words, colour: "failed", symbol: badge("cross", 0, 0, "cross") });
+
+/** @param {string} words @returns {Note} */
+export function restartNote(words) {
+  const symbol = [
+    circle("disc", 0, 0, 12, { fill: "running", stroke: "none" }),
+    path("turn", "M6 2a6.3 6.3 0 1 1-1-6m1-3v4h-4", { stroke: "ground" }),
+  ];
+  return { words, brief: "restarted", colour: "running", symbol };
+}
+
+/** @param {string} key @param {Note} note @param {number} x @param {number} y @param {{size: number, fit: number, isCentred?: boolean}} options */
+export function noteLine(key, { words, brief = words, colour, symbol }, x, y, { size, fit, isCentred }) {
+  /** @param {string} some */
+  const lengthOf = (some) => widthOf(some, size) * 0.9;
+  const shown = lengthOf(words) + size * 1.5 <= fit ? words : brief;
+  const indent = symbol && lengthOf(shown) + size * 1.5 <= fit ? size * 1.5 : 0;
+  const left = isCentred ? x - Math.min(fit, lengthOf(shown) + indent) / 2 : x;
+  return [
+    indent && group(`symbol ${key}`, left + size * 0.55, y, symbol, { scale: size / SYMBOL_SIZE, motion: "" }),
+    text(left + indent, y, shown, { size, colour, fit: fit - indent, key: `note ${key}` }),
+  ];
+}
