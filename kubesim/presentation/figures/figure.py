@@ -22,6 +22,7 @@ class Focus(msgspec.Struct, frozen=True):
     mark: str = ""  # One of the figure's `marks`, or "" for the objects.
     is_asking: bool = False  # The stop has a question, so the figure must not show what happens next.
     shown: tuple[str, ...] = ()  # Its `show`: objects as KIND/NAME, and panels.
+    is_refusal: bool = False  # It is an automatic stop about a refused request.
     is_live: bool = False  # It is no stop: the reader explores a running cluster.
     actor: str = ""  # What acts at its moment, such as `scheduler` or `kubelet/node-1`.
 

@@ -87,7 +87,10 @@ class RequestFigure(Figure):
     def _selected(self, focus: Focus) -> tuple[int, Fields]:
         if not focus.mark and not focus.objects and self._latest_of_user:
             return self._latest_of_user
-        named = (each for each in reversed(self._requests) if _key_of(each[1]) in focus.objects)
+        if focus.is_refusal:  # Its object can be the owner of a Pod that was never created.
+            named = (each for each in reversed(self._requests) if "refused_at" in each[1])
+        else:
+            named = (each for each in reversed(self._requests) if _key_of(each[1]) in focus.objects)
         return next(named, self._requests[-1] if self._requests else (0, {}))
 
     @override

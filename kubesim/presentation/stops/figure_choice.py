@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from kubesim.presentation.figures.catalog import DEFAULT_FIGURE
+from collections.abc import Set as AbstractSet
+
+from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
 from kubesim.presentation.figures.chart.figure import ChartFigure
 from kubesim.presentation.figures.figure import Focus
 
@@ -13,14 +15,34 @@ FIGURE_OF_NEWS: dict[str, tuple[str, ...]] = {
         "admission.quota-exceeded", "admission.quota-unspecified", "resourcequota.", "eviction.granted-by-budget",
         "eviction.refused", "cluster-autoscaler.scale-", "kubelet.container.crash-loop-oom",
     ),
-    "raft": ("raft.elected",),
+    "raft": ("raft.",),
+    "scheduler": (
+        "preemption.", "scheduler.cordoned", "scheduler.exceeds-allocatable", "scheduler.host-port",
+        "scheduler.insufficient-resources", "scheduler.node-affinity", "scheduler.pod-", "scheduler.preempting",
+        "scheduler.taint", "scheduler.too-many-pods", "scheduler.topology-spread",
+    ),
+    "rolling-update": (
+        "deployment.progress.", "deployment.recreate-", "deployment.revision.", "deployment.rolling-update-waits",
+        "deployment.scale-down-", "deployment.scale-up-new",
+    ),
+    "node-failure": (
+        "node.heartbeat.", "node.no-execute.add", "node.pod-readiness.", "taint-eviction.countdown",
+        "taint-eviction.toleration-expired", "heartbeat_",
+    ),
+    "request": (
+        "admission.invalid", "admission.limit-range", "admission.pod-security", "admission.policy-denied",
+        "admission.webhook-",
+    ),
 }  # fmt: skip
+# They draw nothing without their trace records, which not every recording has.
+NEED_RECORDS = ("raft", "scheduler", "node-failure", "request")
 
 
-def figure_for(type_: str) -> str:
-    """Returns the name of the figure for a type of news."""
+def figure_for(type_: str, recorded: AbstractSet[str]) -> str:
+    """Returns the name of the figure for a type of news. `recorded` are the types of the trace records so far."""
     matches = [(len(each), name) for name, types in FIGURE_OF_NEWS.items() for each in types if type_.startswith(each)]
-    return max(matches)[1] if matches else DEFAULT_FIGURE
+    name = max(matches)[1] if matches else DEFAULT_FIGURE
+    return DEFAULT_FIGURE if name in NEED_RECORDS and recorded.isdisjoint(FIGURES[name].events) else name
 
 
 def figure_that_draws(name: str, focus: Focus) -> str:

@@ -31,7 +31,7 @@ from kubesim.presentation.stops.frames import FrameRecorder
 from kubesim.presentation.stops.news import is_command_output, is_refusal
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, Omission, StopSpec, WrittenStops
 from kubesim.presentation.stops.sentences import SentenceError, Words, fill_words
-from kubesim.sim import DecisionRecord
+from kubesim.sim import DecisionRecord, Record
 
 # Computing a figure takes time in proportion to the cluster, so only the last moments before a stop become frames.
 DRAWN_MOMENTS_MAX = 1500
@@ -97,6 +97,7 @@ class Storyboard:
         self._last_stop: StopSpec | None = None  # The conclusion of a counterexample.
         self._has_stop = self._has_lines = False
         self._keys: set[str] = set()  # Of all objects so far. Only used for membership tests.
+        self._recorded: set[str] = set()  # The types of the trace records so far.
         self._targets: dict[str, Omission] = {}  # What the stops show or mark, with the warning if it never exists.
 
     @property
@@ -142,6 +143,8 @@ class Storyboard:
                 self._printed.append((self._count, line))
             elif isinstance(write := moment.source, Write) and write.change.kind != "Event":
                 self._keys.add(key_of(write))
+            elif isinstance(moment.source, Record):
+                self._recorded.add(moment.source.event)
             self._chooser.add(self._count, moment)
             self._unobserved.append(moment)
             self._count += 1
@@ -163,9 +166,10 @@ class Storyboard:
             spec = StopSpec("The end", f"The run ends after {format_seconds(self._seconds)}.")
             stops += self._stops_of([Cue(spec, self._count - 1, self._seconds)])
         self.lines += [each.source for each in self._moments_before(self._count) if isinstance(each.source, Line)]
-        return self._with_common_layouts(stops) if self._draws else stops
+        return stops
 
-    def _with_common_layouts(self, stops: Sequence[Stop]) -> list[Stop]:
+    def with_common_layouts(self, stops: Sequence[Stop]) -> list[Stop]:
+        """Gives each figure one layout for all drawn stops of the lesson."""
         states = {}
         for name in dict.fromkeys(stop.figure for stop in stops):
             drawn = [frame.state for stop in stops if stop.figure == name for frame in stop.frames]
@@ -226,7 +230,7 @@ class Storyboard:
         spec = cue.spec
         name = spec.figure if spec.figure in FIGURES else DEFAULT_FIGURE
         if cue.place is None and cue.selected and not spec.figure:
-            name = figure_for(cue.selected[0].type)
+            name = figure_for(cue.selected[0].type, self._recorded)
         moments = self._moments_before(cue.index + 1)
         focus = self._focus_of(cue, moments)
         source_of_values = self._figures.get(name)
@@ -316,7 +320,8 @@ class Storyboard:
     def _focus_of(self, cue: Cue, moments: Sequence[Moment]) -> Focus:
         spec = cue.spec
         actor = cue.selected[-1].by if cue.selected else ""
-        focus = Focus((), spec.mark, spec.ask is not None, spec.show or (), actor=actor)
+        explains_refusal = cue.place is None and any(is_refusal(each.type) for each in cue.selected[:1])
+        focus = Focus((), spec.mark, spec.ask is not None, spec.show or (), explains_refusal, actor=actor)
         if is_target(spec.mark):
             exists = dict.fromkeys(self._cluster.keys(), True)
             writes = (each.source for each in moments if isinstance(each.source, Write))
@@ -337,7 +342,7 @@ class Storyboard:
         actors = [*_fault_targets(cue), *(each.by.partition("/")[0] for each in cue.selected if each.by)]
         if "traffic" in actors:
             return ["requests"] if "requests" in focus.shown and "requests" in figure.marks else []
-        return [each for each in map(component_of, actors) if each in figure.marks][:1]
+        return [each for each in map(component_of, actors) if each in figure.marks][:1] or figure.highlighted(focus)
 
     def _words(self, cue: Cue, figure: Figure | None, focus: Focus) -> tuple[Words, Words, Words | None]:
         cluster = self._cluster
@@ -428,4 +433,5 @@ def stops_of(rows: Iterable[Mapping[str, Any]], *, draws: bool = True) -> tuple[
     storyboard = Storyboard(draws=draws)
     for row in with_typed_lines(list(rows)):
         storyboard.add(row)
-    return storyboard.take(is_complete=True), storyboard.warnings
+    stops = storyboard.take(is_complete=True)
+    return storyboard.with_common_layouts(stops) if draws else stops, storyboard.warnings

@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from kubesim.presentation.stops.figure_choice import figure_for
 from kubesim.presentation.stops.storyboard import stops_of
 from tests.presentation.stops.lessons import final_state, labels_of, rows_of
 from tests.presentation.stops.rows import decision, end, line, record, step
@@ -87,3 +88,14 @@ def test_a_drain_prints_each_refusal_at_its_own_stop_and_uncordon_shows_at_once(
     assert not granted.output
     (uncordon,) = titled(found, "kubectl uncordon")
     assert [final_state(each).nodes[0].barrier for each in (refused, uncordon)] == ["cordoned", ""]
+
+
+def test_a_refused_pod_of_a_controller_is_drawn_at_its_stage_of_the_request(stops):
+    found = stops("label namespace default pod-security.kubernetes.io/enforce=restricted", CREATE % 1, until="12s")
+    stop = titled(found, "Request rejected")[0]
+    assert (stop.figure, final_state(stop).outcome, stop.highlighted) == ("request", "refused", ("validating",))
+
+
+def test_a_figure_is_not_chosen_for_a_recording_without_its_records():
+    assert figure_for("scheduler.taint", {"scheduling_attempt"}) == "scheduler"
+    assert figure_for("scheduler.taint", set()) == "cluster"

@@ -82,8 +82,8 @@ def test_due_says_when_the_next_stop_becomes_certain_without_further_rows():
 @pytest.mark.parametrize("name", ["node-failure", "drain"])
 def test_a_live_run_has_the_same_stops_and_frames_as_its_recording(name):
     rows = rows_of(find_scenario(name))
-    found, _ = streamed(rows, draws=True)
-    assert [each for _, each in found] == stops_of(rows)[0]
+    found, storyboard = streamed(rows, draws=True)
+    assert storyboard.with_common_layouts([each for _, each in found]) == stops_of(rows)[0]
 
 
 SCENARIO = """\
