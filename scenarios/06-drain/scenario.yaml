@@ -36,7 +36,9 @@ spec:
       stops:
         - see: created pdb
           after: 1s
-          show: [deployment/web, daemonset/agent, pdb/web]
+          figure: chart
+          show: [pdb/web]
+          mark: limit
           title: A disruption budget
           say: >-
             A **PodDisruptionBudget** (PDB) limits **disruptions**, such as Pods removed by a drain. Here, only one Pod
@@ -68,10 +70,10 @@ spec:
         - see: request pod
           where: {code: 429}
           after: 0s
-          mark: pdb/web
+          mark: refused
           title: The budget is used up
           say: The PDB now allows no disruption, so the API server refuses the next eviction with status 429.
-          note: kubectl tries again every 5 seconds. The SIGKILL timer shows how long the evicted Pod may take to stop.
+          note: kubectl tries again every 5 seconds.
         - see: pod_ready pod
           after: 2s
           title: The replacement is ready
@@ -83,6 +85,8 @@ spec:
           title: The next eviction
           say: The next attempt succeeds, and Pod {pod} is evicted. Again, only one replica is missing.
         - after: 20s
+          figure: cluster
+          show: [deployment/web, daemonset/agent]
           mark: node/node-2
           title: The node is drained
           say: >-

@@ -24,7 +24,9 @@ spec:
       stops:
         - see: created resourcequota
           after: 1s
+          figure: chart
           show: [resourcequota/team]
+          mark: limit
           title: A quota
           say: >-
             A **ResourceQuota** limits what all Pods of a namespace, a named group of objects, may use together. This
@@ -57,8 +59,7 @@ spec:
               - text: In the scheduler's log
                 say: The Pods do not exist, so they never reached the scheduler.
         - after: 5.5s  # It selects no request, because on a live cluster the next retry may come after this step.
-          show: [resourcequota/team, deployment/web, replicaset/web-*]
-          mark: resourcequota/team
+          mark: refused
           title: The API server refuses
           say: The quota is used up. The API server refuses each further Pod with 403 Forbidden, before it is stored.
         - after: 3s
@@ -74,7 +75,7 @@ spec:
       stops:
         - see: request pod/bare
           where: {code: 403}
-          mark: resourcequota/team
+          mark: refused
           output: true
           title: A Pod without a request
           say: >-
@@ -92,7 +93,7 @@ spec:
       kubectl: patch resourcequota team -n team -p '{"spec":{"hard":{"pods":"10"}}}'
       stops:
         - after: 1s
-          mark: resourcequota/team
+          mark: limit
           title: The quota is raised
           say: You allow ten Pods. There is room now, but no Pod is created.
         - after: 12s

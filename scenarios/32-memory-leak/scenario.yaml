@@ -41,13 +41,14 @@ spec:
       stops:
         - see: pod_ready pod
           after: 10s
-          show: [deployment/cache, pod/cache-*, memory]
-          mark: memory
+          figure: chart
+          show: [deployment/cache, memory]
+          mark: limit
           title: A memory limit
           say: >-
-            The chart shows the memory that the container of Pod {pod} uses. The line at the top is its **memory
-            limit**, the most that it may use.
-          note: 1Mi is a mebibyte, about one megabyte.
+            The container of Pod {pod} has a **memory limit**, the most memory that it may use. So far, it uses less
+            than half of that.
+          note: 1Mi is a mebibyte, about one megabyte. The **request** is the memory that is reserved for it.
         - after: 45s
           mark: memory
           title: A memory leak
@@ -63,6 +64,7 @@ spec:
                 right: true
                 say: The kernel sends SIGKILL, a signal that a process cannot handle.
         - see: pod_unready pod
+          mark: memory
           title: OOMKilled
           say: >-
             At the limit, the **kernel**, the core of Linux, kills the process. The reason is **OOMKilled**, where OOM
@@ -80,7 +82,8 @@ spec:
           note: The Pod's last state shows how the previous run ended.
         - see: pod_waits pod
           all: true
-          after: 3s
+          after: 12s
+          mark: period
           title: A slow crash loop
           say: >-
             The container is killed again and again. The kubelet now waits before each restart, and the status is
@@ -98,11 +101,11 @@ spec:
       kubectl: set image deployment/cache cache=example.com/cache:2
       stops:
         - see: deployment.complete
-          after: 5s
+          after: 20s
           mark: pod/cache-*
           title: A fixed version
           say: You change the image to a version without the leak. Pod {marked} replaces the old Pod.
-        - after: 100s
+        - after: 85s
           mark: memory
           title: The memory stays flat
           say: >-

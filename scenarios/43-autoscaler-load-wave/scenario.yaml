@@ -25,17 +25,18 @@ spec:
         - apply -f manifests/queue-60.yaml
         - apply -f manifests/worker.yaml
       stops:
-        - see: deployment.complete
-          after: 1s
-          show: [configmap/external-metrics, hpa/worker, deployment/worker, replicas]
-          mark: configmap/external-metrics
+        - see: hpa.tolerance hpa
+          after: 25s
+          figure: chart
+          show: [hpa/worker]
+          mark: load
           title: Workers and a queue
           say: >-
             {replicas:#worker} process a queue of 60 messages. That number is an **external metric**, because it does
             not come from the Pods.
           note: Here it is read from a ConfigMap. A real cluster would query Prometheus or a cloud provider.
-        - see: hpa.tolerance hpa
-          after: 1m
+        - after: 35s
+          mark: metric
           title: The autoscaler
           say: >-
             A **HorizontalPodAutoscaler** (HPA) sets the number of replicas. Every 15 seconds it compares the messages
@@ -48,7 +49,8 @@ spec:
       kubectl: apply -f manifests/queue-300.yaml
       stops:
         - see: hpa.scale-limited hpa
-          after: 5s
+          after: 12s
+          mark: needed
           title: The load rises
           say: >-
             Each worker has {usage} messages, so {recommended} workers are needed. The HPA scales only to {replicas} at
@@ -69,7 +71,7 @@ spec:
           mark: replicas
           title: The load drops
           say: >-
-            The queue is short again, and {recommended} workers would be enough. But the solid line stays at {replicas}.
+            The queue is short again, and {recommended} workers would be enough. But {replicas} keep running.
           ask:
             question: The queue is short again, but ten workers are still running. Why?
             choices:
@@ -81,7 +83,7 @@ spec:
               - text: The metric is five minutes old
                 say: The HPA reads the metric every 15 s.
         - after: 2m
-          mark: hpa/worker
+          mark: period
           title: The stabilization window
           say: >-
             The HPA uses the highest number that was needed in the last {window_seconds:duration}. This **stabilization

@@ -48,10 +48,10 @@ spec:
         - see: cluster-autoscaler.scale-up.add-nodes
           all: true
           within: 2s
-          after: 5s
-          figure: cluster
-          show: [deployment/web]
-          mark: unscheduled
+          after: 20s
+          figure: chart
+          show: [deployment/web, nodes]
+          mark: needed
           title: Nodes are ordered
           say: >-
             The Cluster Autoscaler finds Pods {pods} without a node. It calculates that they need {nodes:#node}, and
@@ -65,7 +65,7 @@ spec:
         - see: pod_ready pod
           all: true
           within: 2s
-          after: 1s
+          after: 25s
           title: The Pods are scheduled
           say: The scheduler assigns Pods {pods} to the new nodes. All {replicas} replicas are ready.
     - at: 6m
@@ -74,7 +74,7 @@ spec:
         - see: gone pod
           all: true
           within: 2s
-          after: 2s
+          after: 8s
           mark: node/pool-*
           title: The nodes are empty
           say: You scale to zero for the night. The new nodes are empty, but they are still there.
@@ -90,6 +90,7 @@ spec:
           all: true
           within: 2s
           after: 3m
+          mark: period
           title: Unneeded nodes
           say: >-
             A node is **unneeded** if its Pods request less than half of it and fit elsewhere. It is removed after
@@ -98,8 +99,8 @@ spec:
         - see: gone node
           all: true
           within: 2s
-          after: 2s
-          mark: node/node-1
+          after: 1m
+          mark: nodes
           title: The cluster shrinks
           say: The autoscaler has removed {names}. It keeps node-1, which is not one of the nodes that it manages.
   expect:

@@ -29,8 +29,9 @@ spec:
       stops:
         - see: deployment.complete
           after: 20s
+          figure: chart
           show: [deployment/shop, memory]
-          mark: memory
+          mark: limit
           title: Requests and limits
           say: >-
             A shop runs {replicas:#Pod}. Each has a memory **request**, which is reserved for it, and a **limit**, which
@@ -41,8 +42,7 @@ spec:
       stops:
         - see: pod_ready pod
           after: 40s
-          show: [deployment/report, deployment/shop, memory]
-          mark: memory
+          show: [node/node-1, deployment/shop, memory]
           title: A memory leak
           say: >-
             You add Pod {pod}, a report generator with no request and no limit. It has a **memory leak**: it uses more
@@ -59,7 +59,7 @@ spec:
                 say: They stay within their requests.
         - see: condition_changed node
           where: {type: MemoryPressure, status: "True"}
-          show: [deployment/report, deployment/shop, node/node-1, memory]
+          mark: threshold
           title: Memory pressure
           say: >-
             Less than 100Mi is left on the node. Its agent, the **kubelet**, reports the condition **MemoryPressure**.
@@ -72,20 +72,19 @@ spec:
           note: >-
             Pods that exceed their requests are evicted first: by lowest priority, and then by how far they exceed them.
         - see: scheduler.taint
-          after: 2s
+          after: 20s
           mark: unscheduled
           title: The replacement waits
           say: The replacement, Pod {pod}, gets no node. node-1 has a **taint**, a mark that keeps Pods away.
           note: This taint keeps away every new Pod that does not tolerate it. The Pods of a DaemonSet do.
-        - after: 2m
-          mark: node/node-1
+        - after: 3m
+          mark: period
           title: A waiting period
           say: >-
             The memory is free, but the kubelet keeps the condition for five minutes, so that it does not switch on and
             off.
         - see: pod_ready pod
           after: 1m
-          mark: memory
           title: The leak returns
           say: The condition and the taint are removed. Pod {pod} starts, and has the same leak.
           ask:
@@ -99,8 +98,7 @@ spec:
                 right: true
                 say: It is OOMKilled and restarts in the same Pod. The node never runs low on memory.
         - see: pod_ended pod
-          after: 5s
-          mark: memory
+          after: 20s
           title: The cycle repeats
           say: >-
             Pod {pod} is evicted, too. Set a memory limit, so that a leak restarts one container and does not fill the

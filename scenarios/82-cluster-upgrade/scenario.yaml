@@ -96,8 +96,9 @@ spec:
       stops:
         - see: eviction.refused
           after: 0s
-          show: [deployment/web, pdb/web, requests]
-          mark: pdb/web
+          figure: chart
+          show: [pdb/web]
+          mark: refused
           title: One Pod at a time
           say: >-
             A **PodDisruptionBudget** requires {desired:#available Pod}. One Pod is evicted, but the eviction of Pod
@@ -111,6 +112,8 @@ spec:
       stops:
         - see: fault
           after: 2s
+          figure: cluster
+          show: [deployment/web, requests]
           mark: node/node-2
           title: The second kubelet
           say: node-2 is empty, and you upgrade its kubelet.

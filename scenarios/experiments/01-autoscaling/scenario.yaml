@@ -34,7 +34,7 @@ spec:
       example.com/web:1: {readyAfter: "${startup}", requestCpu: 50ms, http: [{body: ok}]}
   until: 16m
   steps:
-    - {at: 0s, kubectl: apply -f web.yaml, stops: []}
+    - {at: 0s, kubectl: apply -f web.yaml, figure: chart, stops: []}
     - {at: 2m, say: The load begins to rise from 2 to 16 requests a second. A Pod answers 4 of them.}
     - {at: 5m40s, say: The first wave is over. The load is back at 2 requests a second.}
     - {at: 8m, say: The second wave begins. The load rises to 16 requests a second within 10 s.}

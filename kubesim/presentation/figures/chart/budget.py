@@ -17,7 +17,7 @@ from kubesim.sim import DecisionRecord
 
 PDB = "PodDisruptionBudget"
 TOO_MANY_REQUESTS = "429 refused"
-COLUMNS_MAX = 6
+COLUMNS_MAX = 5
 PODS_MAX = 12  # More Pods are one block.
 
 
@@ -124,7 +124,8 @@ class Budgets:
         """Returns the request for the eviction that has just been granted or refused."""
         if key not in self.evicted:
             return ()
-        return (Message("budget", "request", f"evict Pod {self._cluster.letter_of(self.evicted[key])}"),)
+        label = f"evict Pod {self._cluster.letter_of(self.evicted[key])}"
+        return (Message("budget", "request", label, self._beside(key)[key].client),)
 
     def chart(self, key: str, focus: Focus) -> Chart:
         """Returns the chart of an existing PDB."""

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 
+from msgspec.structs import replace
+
 from kubesim.api.quantity import milli
 from kubesim.api.quota.amounts import pod_requests, texts
 from kubesim.api.services import TERMINAL_PHASES
@@ -74,8 +76,9 @@ class Capacity:
 
     def chart(self, focus: Focus) -> Chart:
         """Returns the chart, for the resource that has been the scarcest."""
+        ordered = f"+{self._booting} ordered" if self._booting else ""
         series = [
-            self._target.series("ordered" if self._booting else "", "dashed", "waiting", "needed"),
+            replace(self._target.series("", "dashed", "waiting", "needed"), label=ordered),
             self._nodes.series("nodes", "line", "text", "nodes"),
         ]
         bands = [*self._boots.bands, *(() if focus.is_asking else self._waits.bands)]
@@ -100,10 +103,11 @@ class Capacity:
         title, unit, _ = RESOURCES[resource]
         scheduled = self._steps[resource, "scheduled"]
         requested = self._steps[resource, "requested"]
-        pending = "with Pending" if requested.value > scheduled.value else ""
+        missing = round(requested.value - scheduled.value, 2)
+        pending = f"Pending: {missing:g}{unit}" if missing else ""
         series = [
             scheduled.series("scheduled", "stacked", "running", "request", unit),
-            requested.series(pending, "stacked", "failed", "unscheduled", unit),
+            replace(requested.series("", "stacked", "failed", "unscheduled"), label=pending),
             self._steps[resource, "allocatable"].series("allocatable", "limit", "text", "limit", unit),
         ]
         return plot_of(f"{title} requests of all Pods", series, unit)

@@ -63,7 +63,7 @@ class Memory:
         runs = self.runs.all()
         nodes = [key for key in keys if kind_of(key) == "Node"][:PLOTS_MAX]
         workloads = [key for key in keys if kind_of(key) != "Node"][:PLOTS_MAX]
-        plots = [plot for key in nodes for plot in self._node_plots(key, runs, focus)]
+        plots = [plot for key in nodes for plot in self._node_plots(key, runs, workloads, focus)]
         plots += [plot for key in workloads for plot in self._container_plots(key, runs, focus)]
         plots = plots or [Plot(f"{title_of(keys[0])}: no data", 0, "Mi")]
         plots[1:] = [replace(plot, is_minor=True) for plot in plots[1:PLOTS_MAX]]
@@ -108,7 +108,8 @@ class Memory:
         capacity = value((status.get("capacity") or {}).get("memory", 0)) // MEBIBYTE
         return Series(f"node: {capacity}Mi", [(since, capacity)], "limit", "quiet")
 
-    def _node_plots(self, node: str, all_runs: Sequence[Run], focus: Focus) -> Iterator[Plot]:
+    def _node_plots(self, node: str, all_runs: Sequence[Run], plotted: Sequence[str], focus: Focus) -> Iterator[Plot]:
+        """Yields the plot of a node. The Pods of the `plotted` workloads have their labels in other plots."""
         runs = [run for run in all_runs if run.node == node]
         if not runs or node not in self._pressure:
             return
@@ -125,14 +126,15 @@ class Memory:
             below += own
             points, slope = sum_of(below, start)
             layer = replace(_series_of(own[-1]), points=points, slope=slope, style="stacked", end=None)
-            series.append(layer if any(run.end is None for run in own) else replace(layer, label=""))
+            has_label = any(run.end is None and run.workload not in plotted for run in own)
+            series.append(layer if has_label else replace(layer, label=""))
             for run in own:
                 ends = [point for point in points if run.failure and point[0] == round(run.points[-1][0], 3)]
                 crosses += [Cross(f"{run.letter} {run.failure}", point) for point in ends[:1]]
         series.append(self._capacity(node, start[0]))
         if threshold := recorded.get("threshold"):
             line = rounded([(start[0], threshold / MEBIBYTE)])
-            series.append(Series("eviction threshold", line, "limit", "failed", "threshold"))
+            series.append(Series(f"evict at {line[0][1]:.0f}Mi", line, "limit", "failed", "threshold"))
         plot = plot_of(f"All Pods on {short(node)}", series, "Mi", self._pressure[node].bands)
         yield replace(plot, top=self._capacity(node, 0).points[0][1], crosses=crosses)
 

@@ -108,7 +108,8 @@ class Quotas:
         blocks = []
         for key, amounts in usage.items():
             if 0 < (amount := milli(amounts.get(name, 0))) <= left:
-                blocks.append(Block(cluster.letter_of(key), _scaled(name, amount), cluster.colour_of(key), key))
+                pod = cluster.pod_view(key)
+                blocks.append(Block(pod.letter, _scaled(name, amount), pod.colour, key, "", pod.state != "ready"))
                 left -= amount
         blocks += [Block("", _scaled(name, left))] if left else []
         blocks += [refused] if refused else []

@@ -56,8 +56,8 @@ class Metric:
         if with_total and self._total.points:
             total = replace(self._total.series("total", "area", "pod-3", "load", unit), end=self._lost)
             yield plot_of(self._name, [total], unit, is_minor=True)
-        current = replace(self._current.series("measured", "line", "pod-3", "metric", unit), end=self._lost)
-        target = self._target.series("target", "limit", "text", "metric", unit)
+        current = replace(self._current.series("measured", "area", "pod-3", "", unit), end=self._lost)
+        target = self._target.series("target", "dashed", "text", "metric", unit)
         title = self._name if self._field == "value" else f"{self._name} per Pod"
         yield plot_of(title, [current, target], unit, is_minor=True)
 
@@ -145,7 +145,7 @@ class Replicas:
         colour = f"pod-{next((pod.colour for pod in card.pods if pod), 1)}"
         is_ready = steps["ready"].value == steps["replicas"].value
         series = [
-            steps["ready"].series("" if is_ready else "ready", "stacked", colour),
+            steps["ready"].series("" if is_ready else "ready", "thin", colour),
             steps["max"].series("max", "limit", "quiet", "limit"),
             steps["replicas"].series("replicas", "line", colour, "replicas"),
             steps["needed"].series("needed", "dashed", "text", "needed"),

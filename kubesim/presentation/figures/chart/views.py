@@ -9,7 +9,7 @@ from kubesim.presentation.figures.cluster_state import PodView, View
 from kubesim.presentation.figures.timers import Timer
 
 Point = tuple[float, float]  # Seconds and a value.
-Style = Literal["line", "dashed", "limit", "area", "stacked"]
+Style = Literal["line", "thin", "dashed", "limit", "area", "stacked"]
 Verdict = Literal["", "granted", "refused"]
 
 
@@ -51,6 +51,7 @@ class Block(View, frozen=True):
     colour: int = 0
     key: str = ""
     verdict: Verdict = ""
+    is_unready: bool = False
 
 
 class Column(View, frozen=True):

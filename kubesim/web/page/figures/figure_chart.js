@@ -11,8 +11,10 @@ import { group, NARROW_WIDTH, region, title, WIDE, widthOf } from "./figure_shap
 
 const GAP = 12;
 const TITLE_HEIGHT = 34;
-const NARROW_PLOTS_HEIGHT = 380;
-const SIDE_CARD = { width: 280, height: 150 };
+const NARROW_HEIGHT = 500;
+const CLIENT = "client";
+const NARROW_CLIENT = { x: 0, y: 34, width: 90, height: 36 };
+const SIDE_CARD = { width: 280, height: 130 };
 const ARROW_LANE = 26; // On a phone, beside the cards of a quota.
 
 /** @param {Chart} chart @param {Scene} scene @returns {Drawing} */
@@ -38,22 +40,23 @@ export function drawChart(chart, scene) {
 
 /** @param {Chart} chart @param {Scene} scene @returns {{area: Area, places: Area[], height: number}} */
 function aboveCards({ cards = [], places = 0, layout }, { isNarrow }) {
-  const count = Math.max(1, places, cards.length);
+  const count = layout === "quota" ? 2 : Math.max(1, places, cards.length);
   const width = isNarrow ? NARROW_WIDTH : WIDE.width;
-  const narrowColumns = count > 2 && layout !== "quota" ? 2 : 1;
+  const narrowColumns = count > 2 ? 2 : 1;
   const columns = isNarrow ? narrowColumns : count;
-  const cardHeight = isNarrow ? 82 : 102;
+  const cardHeight = isNarrow ? 70 : 98;
   const cardsHeight = Math.ceil(count / columns) * (cardHeight + GAP);
-  const height = isNarrow ? TITLE_HEIGHT + NARROW_PLOTS_HEIGHT + cardsHeight : WIDE.height;
+  const height = isNarrow ? NARROW_HEIGHT : WIDE.height;
   const pitch = (width + GAP - (layout === "quota" ? ARROW_LANE : 0)) / columns;
   return {
     height,
     area: { x: 0, y: TITLE_HEIGHT, width, height: height - cardsHeight - TITLE_HEIGHT },
-    places: cards.map((_, index) => ({
+    places: cards.map(({ key }, index) => ({
       x: (index % columns) * pitch,
       y: height - cardsHeight + GAP + Math.floor(index / columns) * (cardHeight + GAP),
       width: pitch - GAP,
       height: cardHeight,
+      ...(key === CLIENT && NARROW_CLIENT),
     })),
   };
 }
@@ -67,8 +70,8 @@ function besideCards({ cards = [] }) {
     places: cards.map(({ key }, index) => ({
       ...SIDE_CARD,
       x: 0,
-      y: 240 + index * (SIDE_CARD.height + 2 * GAP),
-      ...(key === "client" && { y: 150, height: 44 }),
+      y: 442 - index * (SIDE_CARD.height + 4 * GAP),
+      ...(key === CLIENT && { y: 172, height: 44 }),
     })),
   };
 }

@@ -4,8 +4,9 @@
 /** @import { Area, Card } from "./figure_chart_types.js" */
 /** @import { Scene } from "./figure_types.js" */
 
-import { box, END, group, label, MIDDLE, OFF, path, region, text, widthOf } from "./figure_shapes.js";
-import { pod, timer } from "./figure_symbols.js";
+import { tagWidth } from "./figure_chart_axes.js";
+import { box, END, group, label, MIDDLE, OFF, path, region, text } from "./figure_shapes.js";
+import { countdown, pod, ring } from "./figure_symbols.js";
 
 const PADDING = 12;
 const TALL_HEIGHT_MIN = 130; // A tall card has a separate line for its remark.
@@ -18,12 +19,12 @@ export function drawCard(card, area, { now, isNarrow }) {
   const size = isNarrow ? 13 : 17;
   const inner = width - 2 * PADDING;
   const isTall = height >= TALL_HEIGHT_MIN;
-  const remarkWidth = isTall ? 0 : Math.min(inner * 0.62, widthOf(remark, size));
+  const remarkWidth = isTall ? 0 : Math.min(inner * 0.62, tagWidth(remark, size));
   const remarkStyle = { key: "remark", size, bold: true, colour: REMARK_COLOURS[state ?? "absent"] };
-  const radius = isNarrow ? 23 : 29;
-  const row = height - radius - (isTall ? 20 : 7);
+  const radius = isNarrow ? 14 : 20;
+  const row = height - radius - (isNarrow ? 9 : 14);
   const wait = card.timer && card.timer.due > now ? card.timer : undefined;
-  const timerWidth = wait ? 2 * radius + 10 + widthOf(wait.label, size) : 0;
+  const timerWidth = wait ? 2 * radius + 4 + tagWidth(wait.label, size) : 0;
   const meaning = key.includes(" ") ? { object: key, name: title } : {};
   const shapes = [
     box("card", 0, 0, width, height, { ...(state === "absent" && OFF), part: key, ...meaning }),
@@ -33,13 +34,12 @@ export function drawCard(card, area, { now, isNarrow }) {
       ? text(PADDING, 3 * size, remark, { ...remarkStyle, fit: inner })
       : text(width - PADDING, size + 5, remark, { ...remarkStyle, fit: remarkWidth, ...END }),
     drawPods(card, row, inner - timerWidth, isNarrow),
-    wait && [
-      text(width - PADDING - 2 * radius - 10, row, wait.label, { size, colour: "waiting", bold: true, ...END }),
-      timer("timer", width - PADDING - radius, row, wait.due - now, wait.due - wait.began, {
-        radius,
-        size: Math.min(size, 16),
-      }),
-    ],
+    wait &&
+      group("timer", width - PADDING - radius, row, [
+        ring("ring", radius, (wait.due - now) / (wait.due - wait.began), "waiting"),
+        text(-radius - 10, -0.6 * size, wait.label, { size, colour: "waiting", ...END }),
+        text(-radius - 10, 0.6 * size, countdown(wait.due - now), { size, colour: "waiting", bold: true, ...END }),
+      ]),
   ];
   return group(`card ${key}`, x, y, shapes);
 }

@@ -5,7 +5,7 @@
 /** @import { Point, Scene, SentMessage } from "./figure_types.js" */
 
 import { clock } from "../shared/words.js";
-import { axesIn, drawAxes, tag } from "./figure_chart_axes.js";
+import { axesIn, drawAxes, tag, tagWidth } from "./figure_chart_axes.js";
 import { box, card, group, label, MIDDLE, path, region, text } from "./figure_shapes.js";
 import { badge, messages, NARROW_TOKEN_SCALE } from "./figure_symbols.js";
 
@@ -18,8 +18,8 @@ export function drawQuota({ plots = [], cards = [], refusal }, area, scene, plac
   const { isNarrow } = scene;
   const pitch = area.width / plots.length;
   const margin = isNarrow ? 44 : 56;
-  const width = isNarrow ? 76 : 130;
-  const headroom = isNarrow ? 84 : 66;
+  const width = isNarrow ? 84 : 130;
+  const headroom = isNarrow ? 52 : 66;
   const drawn = plots.map((plot, index) => {
     const height = area.height - headroom - CAPTIONS_HEIGHT;
     const inner = { x: area.x + index * pitch + margin, y: area.y + headroom, width: pitch - margin - 4, height };
@@ -29,18 +29,18 @@ export function drawQuota({ plots = [], cards = [], refusal }, area, scene, plac
     const left = axes.x + size / 2;
     const limit = yOf(plot.limit ?? 0);
     const middle = axes.x + axes.width / 2;
-    const room = axes.right - left - width;
+    const words = plot.limitLabel ?? "";
+    const labelLeft = axes.right + 6 - Math.min(axes.width, tagWidth(words, size));
+    const isCovered = labelLeft < left + width && topOf(column, axes) < limit - 1;
+    const colour = column.blocks.at(-1)?.verdict ? "failed" : "text";
     const shapes = [
       path("allowed", `M${axes.x} ${limit}H${axes.right}V${axes.bottom}H${axes.x}z`, { fill: "panel", stroke: "none" }),
-      drawAxes(axes, plot.unit),
+      drawAxes(axes, plot.unit, false),
+      drawLimit(plot, axes, colour),
       drawBlocks(column, left, width, axes, true),
-      drawLimit(plot, axes),
-      tag("limit", left + width + 6, limit - size, plot.limitLabel ?? "", {
-        size,
-        colour: "failed",
-        part: "limit",
-        room,
-      }),
+      isCovered
+        ? tag("limit", left + width + 2, limit + size, words.split(" ")[0], { size, colour, part: "limit" })
+        : tag("limit", labelLeft, limit - size, words, { size, colour, part: "limit", room: axes.width }),
       drawRoom(plot, column, left + width + size, axes.right, axes),
       text(middle, axes.bottom + 18, plot.title, { size: size + 1, bold: true, fit: axes.width, ...MIDDLE }),
       label(middle, axes.bottom + 39, column.caption, { size, fit: axes.width, ...MIDDLE }),
@@ -70,10 +70,10 @@ export function drawQuota({ plots = [], cards = [], refusal }, area, scene, plac
 export function drawBudget({ plots = [], client, refusal }, area, scene) {
   const { isNarrow } = scene;
   const [plot] = plots;
-  const count = isNarrow ? 3 : 6;
+  const count = isNarrow ? 3 : 5;
   const columns = (plot.columns ?? []).slice(-count);
   const x = isNarrow ? 34 : 50;
-  const gutter = isNarrow ? 104 : 160;
+  const gutter = isNarrow ? 108 : 160;
   const inner = { x, y: area.y + 62, width: area.width - x - gutter, height: area.height - 62 - CAPTIONS_HEIGHT };
   const axes = axesIn(inner, plot.top || 1, isNarrow);
   const { size, right, bottom } = axes;
@@ -81,11 +81,12 @@ export function drawBudget({ plots = [], client, refusal }, area, scene) {
   const width = pitch * 0.7;
   const middleOf = (/** @type {number} */ index) => x + (index + 0.5) * pitch;
   const limit = axes.yOf(plot.limit ?? 0);
+  const colour = refusal ? "failed" : "text";
   const last = columns.length - 1;
   const moving = travelling(scene);
   const granted = columns[last].blocks.at(-1)?.verdict === "granted" ? scene.messages.at(-1) : undefined;
   const sent = moving ?? (refusal ? errorOf(refusal.label) : granted);
-  const lane = area.y + 22;
+  const lane = area.y + 26;
   const target = middleOf(last);
   /** @type {Point[]} */
   const route = [
@@ -94,25 +95,25 @@ export function drawBudget({ plots = [], client, refusal }, area, scene) {
     [target, topOf(columns[last], axes) - 6],
   ];
   return [
-    label(6, lane - 8, plot.title, { size, bold: true }),
+    label(6, lane - 18, plot.title, { size, bold: true }),
     path("protected", `M${x} ${limit}H${right}V${bottom}H${x}z`, { fill: "panel", stroke: "none" }),
-    drawAxes(axes),
+    drawAxes(axes, "", false),
+    drawLimit(plot, axes, colour),
     columns.map((column, index) => [
       group(`column ${index}`, 0, 0, drawBlocks(column, middleOf(index) - width / 2, width, axes, index === last)),
       text(middleOf(index), bottom + 18, column.caption, { size, bold: index === last, fit: pitch - 2, ...MIDDLE }),
       label(middleOf(index), bottom + 39, clock(column.seconds ?? 0), { size, fit: pitch - 2, ...MIDDLE }),
     ]),
-    drawLimit(plot, axes),
     tag("limit", right + 6, limit + 6, plot.limitLabel ?? "", {
       size,
-      colour: "failed",
+      colour,
       part: "limit",
       room: gutter - 6,
     }),
     drawRoom(plot, columns[last], target + width / 2 + size, area.width, axes),
     (client || moving) && [
       card("client", right + 24, lane - 20, gutter - 24, 40),
-      text(right + 12 + gutter / 2, lane, client ?? "client", { size, bold: true, fit: gutter - 32, ...MIDDLE }),
+      text(right + 12 + gutter / 2, lane, moving?.target ?? client ?? "", { size, bold: true, fit: gutter - 32, ...MIDDLE }),
     ],
     sent && drawMessage(sent, route, [Math.min(right - 3.5 * size, (target + right) / 2), lane], area, scene),
   ];
@@ -136,7 +137,7 @@ const heightOf = ({ amount }, axes) => (amount ? axes.bottom - axes.yOf(amount) 
 /** @param {Column} column @param {Axes} axes */
 const topOf = ({ blocks }, axes) => blocks.reduce((y, block) => y - heightOf(block, axes), axes.bottom);
 
-/** Earlier columns are pale. @param {Column} column @param {number} x @param {number} width @param {Axes} axes @param {boolean} isPresent */
+/** Earlier columns and unready Pods are pale. @param {Column} column @param {number} x @param {number} width @param {Axes} axes @param {boolean} isPresent */
 function drawBlocks({ blocks }, x, width, axes, isPresent) {
   let y = axes.bottom;
   return blocks.map((block) => {
@@ -147,9 +148,10 @@ function drawBlocks({ blocks }, x, width, axes, isPresent) {
     const isRefused = verdict === "refused";
     const colour = isRefused && !key ? "failed" : `pod-${block.colour ?? 0}`;
     const isAbsent = verdict === "granted" || (isRefused && !key);
-    const solid = { fill: colour, stroke: "none", alpha: isPresent ? 1 : 0.25 };
+    const isStrong = isPresent && !block.isUnready;
+    const solid = { fill: colour, stroke: "none", alpha: isStrong ? 1 : 0.25 };
     const look = isAbsent ? { fill: "ground", stroke: colour, dash: "6 5", weight: 2.5 } : solid;
-    const ink = isPresent ? "ground" : "text";
+    const ink = isStrong ? "ground" : "text";
     const size = key && height > 34 ? axes.size + 5 : axes.size;
     const part = isPresent ? [key ?? "", verdict ?? ""] : [];
     const shapes = [
@@ -164,16 +166,16 @@ function drawBlocks({ blocks }, x, width, axes, isPresent) {
           fit: width - 4,
           ...MIDDLE,
         }),
-      verdict && badge("verdict", width - 2, gap + 2, isRefused ? "cross" : "tick", axes.size / 15),
+      verdict && badge("verdict", width + 2, gap, isRefused ? "cross" : "tick", axes.size / 15),
     ];
     const meaning = key && isPresent ? { object: key, name: `Pod ${block.label}` } : {};
     return group(`block ${key ?? verdict}`, x, y, shapes, meaning);
   });
 }
 
-/** @param {Plot} plot @param {Axes} axes */
-function drawLimit({ limit = 0 }, { x, width, yOf }) {
-  return group("limit", x, yOf(limit), path("line", `M0 0h${width}`, { stroke: "failed", weight: 3 }));
+/** @param {Plot} plot @param {Axes} axes @param {string} stroke */
+function drawLimit({ limit = 0 }, { x, width, yOf }, stroke) {
+  return group("limit", x, yOf(limit), path("line", `M0 0h${width}`, { stroke, weight: 3 }));
 }
 
 /** A bracket between a column and the limit. @param {Plot} plot @param {Column} column @param {number} x @param {number} end @param {Axes} axes */
@@ -181,7 +183,7 @@ function drawRoom({ limit = 0, roomLabel }, { blocks }, x, end, { yOf, size }) {
   const used = blocks.reduce((sum, { amount, verdict }) => sum + (verdict ? 0 : amount), 0);
   const [top, bottom] = [yOf(used), yOf(limit)].sort((a, b) => a - b);
   if (!roomLabel || bottom - top < size + 6) return [];
-  const words = end - x < roomLabel.length * size * 0.6 ? roomLabel.replace(/ .* /, " ") : roomLabel;
+  const words = end - x < tagWidth(roomLabel, size) ? roomLabel.replace(/ .* /, " ") : roomLabel;
   return [
     path("room", `M${x - 6} ${top + 5}h6V${bottom - 5}h-6`, { stroke: "running", weight: 2.5 }),
     tag("room", x + 3, (top + bottom) / 2, words, { size, colour: "running", room: end - x }),

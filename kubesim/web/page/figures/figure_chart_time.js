@@ -26,7 +26,8 @@ const SECONDS_MIN = 5;
 const SECONDS_MAX = 1800;
 const ROUNDING_SECONDS = 0.001; // The times of points are rounded.
 const MINOR_SHARE = 0.5;
-const TIME_AXIS_HEIGHT = 16;
+const TIME_AXIS_HEIGHT = 20;
+const BAND_WIDTH_MIN = 4;
 const LETTER_ROOM = 30;
 
 /** @typedef {Axes & {period: Period, end: number, xOf: (seconds: number) => number}} TimeAxes Labels reach to `end`. */
@@ -37,14 +38,14 @@ export function drawTimePlots({ plots = [] }, area, { now, isNarrow }) {
   const until = now + ROUNDING_SECONDS;
   const first = Math.min(...plots.flatMap(({ series = [] }) => series.map(({ points }) => points[0][0])));
   const period = { from: Math.max(now - SECONDS_MAX, Math.min(first, now - SECONDS_MIN)), until };
-  const x = isNarrow ? 48 : 66;
-  const width = area.width - x - (isNarrow ? 128 : 190);
+  const x = isNarrow ? 50 : 66;
+  const width = area.width - x - (isNarrow ? 136 : 184);
   const xOf = (/** @type {number} */ seconds) => x + (width * percentOf(period, seconds)) / 100;
   const shares = plots.map(({ isMinor }) => (isMinor ? MINOR_SHARE : 1));
   const unit = (area.height - TIME_AXIS_HEIGHT) / shares.reduce((sum, share) => sum + share);
   let y = area.y;
   const drawn = plots.map((plot, index) => {
-    const heading = plot.isMinor ? 32 : 54;
+    const heading = plot.isMinor ? 32 : 58;
     const curves = curvesOf(plot, period);
     const inner = { x, y: y + heading, width, height: shares[index] * unit - heading - 12 };
     const axes = { ...axesIn(inner, topOf(plot, curves), isNarrow), period, xOf, end: area.width };
@@ -54,8 +55,8 @@ export function drawTimePlots({ plots = [] }, area, { now, isNarrow }) {
   });
   const size = isNarrow ? 13 : 17;
   const tickWidth = widthOf(clock(now), size);
-  const ticks = timeTicks(period, width / tickWidth / 1.6).filter(
-    (time) => time >= 0 && xOf(time) < x + width - tickWidth / 2 - 1.5 * size,
+  const ticks = timeTicks(period, width / tickWidth / (isNarrow ? 1.5 : 2.4)).filter(
+    (time) => time >= 0 && xOf(time) < x + width - tickWidth / 2 - 2 * size,
   );
   return [
     drawn,
@@ -96,15 +97,17 @@ function drawPlot({ bands = [], crosses = [], unit = "", isMinor }, curves, axes
   const periods = bands
     .map((band) => ({ ...band, ...periodOf(band, period) }))
     .filter((each) => each.from <= each.until);
+  const limits = curves.filter(({ style }) => style === "limit");
   const failures = crosses.filter(({ point }) => point[0] >= period.from);
   return [
     periods.map(({ from, until }, index) => {
-      const outline = `M${Math.min(xOf(from), xOf(until) - 4)} ${axes.y - 8}H${xOf(until)}V${axes.bottom}H${Math.min(xOf(from), xOf(until) - 4)}z`;
-      return path(`band ${index}`, outline, { fill: "waiting", alpha: 0.2, stroke: "none" });
+      const left = Math.min(xOf(from), xOf(until) - BAND_WIDTH_MIN);
+      const outline = `M${left} ${axes.y - 8}H${xOf(until)}V${axes.bottom}H${left}z`;
+      return path(`band ${index}`, outline, { fill: "waiting", alpha: 0.14, stroke: "none" });
     }),
     drawAxes(axes, unit),
     periods.map((band) => drawPeak(band, curves, axes)),
-    curves.map((curve, index) => drawCurve(`curve ${index}`, curve, axes)),
+    [...limits, ...curves.filter((curve) => !limits.includes(curve))].map((curve, index) => drawCurve(`curve ${index}`, curve, axes)),
     drawLetters(curves, axes),
     drawEndLabels(curves, axes, unit),
     failures.map(({ point: [seconds, value] }, index) =>
@@ -135,7 +138,7 @@ function drawCurve(key, { line, floor, style, colour, slope }, axes) {
         alpha,
         stroke: "none",
       }),
-    path(key, pathThrough(line, axes), { stroke: colour, ...STROKES[style] }),
+    path(key, pathThrough(line, axes), { stroke: style === "limit" && colour === "quiet" ? "wire" : colour, ...STROKES[style] }),
   ];
 }
 
@@ -148,7 +151,7 @@ function drawPeak(band, curves, axes) {
   const highest = segmentsOf(line, band).filter(({ value }) => value === peak);
   if (!highest.length) return [];
   const y = axes.yOf(peak);
-  const words = `highest need: ${peak}`;
+  const words = `highest: ${peak}`;
   const x = Math.min(axes.xOf(highest[0].begin), axes.right - tagWidth(words, axes.size));
   const outline = highest.map(({ begin, end }) => `M${axes.xOf(begin)} ${y}H${axes.xOf(end)}`).join("");
   return [
@@ -197,10 +200,10 @@ function drawEndLabels(curves, { period, yOf, right, bottom, height, end, size }
     gap,
     bottom,
   );
-  const x = right + size * 0.8;
+  const x = right + size - 4;
   return labels.map(({ label: words, colour, part, y }, index) => [
     path(`leader ${index}`, `M${right} ${y}L${x} ${places[index]}`, { stroke: colour, weight: 1 }),
-    tag(`label ${index}`, x, places[index], words, { size, colour, part, room: end - x + 2 }),
+    tag(`label ${index}`, x, places[index], words, { size, colour, part, room: end - x + 4 }),
   ]);
 }
 
@@ -229,6 +232,6 @@ function drawTopLabels(periods, failures, curves, { xOf, x, y, end, size }) {
   assignLanes(places);
   return places.map(
     ({ words, left, lane, colour, part }, index) =>
-      !lane && tag(`top ${index}`, left, y - 22, words, { size, colour, part, isCentred: true }),
+      !lane && tag(`top ${index}`, left, y - 24, words, { size, colour, part, isCentred: true }),
   );
 }
