@@ -70,7 +70,7 @@ spec:
             At the limit, the **kernel**, the core of Linux, kills the process. The reason is **OOMKilled**, where OOM
             means out of memory.
           note: >-
-            Exit code 137 is 128 + 9: signal 9, SIGKILL, has ended the process at once. The application's log shows no
+            Its exit code is 137, or 128 + 9: signal 9, SIGKILL, has ended the process at once. The application's log shows no
             error.
         - see: pod_restarted pod
           after: 25s

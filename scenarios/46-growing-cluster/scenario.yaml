@@ -74,7 +74,7 @@ spec:
         - see: gone pod
           all: true
           within: 2s
-          after: 8s
+          after: 2s
           mark: node/pool-*
           title: The nodes are empty
           say: You scale to zero for the night. The new nodes are empty, but they are still there.

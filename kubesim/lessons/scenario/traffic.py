@@ -243,7 +243,7 @@ class Load:
         self._note_recovery()
 
     def _record(self, failure: str, reply: Reply | None) -> None:
-        """Adds a sample of the results to the recording."""
+        """Adds a sample of the results to the recording, with the counts of all."""
         trace = self._cluster.sim.trace
         if CLIENT_REQUEST not in trace.details or self._now() < self._next_sample:
             return
@@ -251,7 +251,12 @@ class Load:
         self._next_sample = self._now() + (SAMPLE_SECONDS if self._samples < SAMPLES_MAX else LATE_SAMPLE_SECONDS)
         client = (self.traffic.source or "client").rpartition("/")[2]
         pod = f"Pod {reply.namespace}/{reply.pod}" if reply and reply.outcome == ANSWERED and reply.pod else ""
-        trace.emit(CLIENT_REQUEST, client=client, to=short_url(self.traffic.to), pod=pod, failure=failure)
+        counts = {
+            "traffic": self.traffic.name,
+            "results": self.report.answered + self.report.failed + 1,
+            "failures": self.report.failed + (1 if failure else 0),
+        }
+        trace.emit(CLIENT_REQUEST, client=client, to=short_url(self.traffic.to), pod=pod, failure=failure, **counts)
 
     async def _exchange(self) -> tuple[str, Reply | None]:
         node, source, namespace = self._sender()

@@ -131,13 +131,14 @@ class Budgets:
         """Returns the chart of an existing PDB."""
         budget = self._beside(key)[key]
         minimum = budget.settings[1]
-        allowed = len(budget.healthy) - minimum
+        status = (self._cluster.get(key) or {}).get("status") or {}
+        allowed = min(len(budget.healthy) - minimum, status.get("disruptionsAllowed", 0))
         plot = Plot(
             "Healthy Pods",
             max(minimum, *(sum(block.amount for block in column.blocks) for column in budget.columns)),
             columns=list(budget.columns),
             limit=minimum,
-            limit_label=f"minimum: {minimum}",
+            limit_label=f"minimum: {minimum}" if status.get("observedGeneration") else "minimum: ?",
             room_label=f"{pluralize(allowed, 'disruption')} allowed" if allowed > 0 else "",
         )
         cards = self._cards.nodes([budget.node], focus)

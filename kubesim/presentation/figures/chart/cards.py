@@ -68,11 +68,11 @@ class Cards:
         if (machine := machine_state(cluster, key)) != RUNNING:
             return replace(card, state="failed", remark=machine)
         if (node.get("spec") or {}).get("unschedulable"):
-            return replace(card, state="closed", remark="cordoned")
+            return replace(card, state="cordoned", remark="cordoned")
         if (status := status_of(cluster, key)) != "Ready":
             return replace(card, state="failed", remark=status)
         if taint := taint_of(cluster, key, "NoSchedule"):
-            return replace(card, state="closed", remark=f"taint: {taint}")
+            return replace(card, state="tainted", remark=f"taint: {taint}")
         return card
 
     def unscheduled(self, focus: Focus) -> Card:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from msgspec.structs import replace
@@ -59,7 +59,7 @@ class ChartFigure(Figure):
         self._budgets = Budgets(cluster, self._cards)
         self._capacity = Capacity(cluster, self._cards)
         self._histories = (self._replicas, self._memory, self._quotas, self._budgets, self._capacity)
-        self._requests = RequestRate()
+        self._rates: dict[str, RequestRate] = {}  # By the name of the traffic.
         self._news: dict[str, Subject] = {}  # The subject of the latest decision about an object, the newest last.
 
     @override
@@ -74,8 +74,10 @@ class ChartFigure(Figure):
                 self._memory.runs.on_curve(source.fields)
             elif source.event == NODE_MEMORY:
                 self._memory.on_thresholds(source.fields)
-            elif source.event == CLIENT_REQUEST:
-                self._requests.add(moment.seconds, has_failed=bool(source.fields["failure"]))
+            elif source.event == CLIENT_REQUEST and "results" in source.fields:
+                name = source.fields["traffic"]
+                sample = (moment.seconds, source.fields["results"], source.fields["failures"])
+                self._rates.setdefault(name, RequestRate(name, *sample)).add(*sample)
         elif isinstance(source, Line) and source.verb in POWER and not POWER[source.verb]:
             self._memory.runs.on_power_off(source.target)
 
@@ -138,8 +140,9 @@ class ChartFigure(Figure):
             return self._budgets.chart(keys[0], focus)
         else:
             chart = self._replicas.chart(keys[0], focus)
-        if "requests" in focus.shown:
-            return replace(chart, plots=[self._requests.plot(self.cluster.now), *chart.plots[1 - PLOTS_MAX :]])
+        if "requests" in focus.shown and self._rates:
+            rate = max(self._rates.values(), key=lambda each: each.failed_at)
+            return replace(chart, plots=[rate.plot(self.cluster.now), *chart.plots[1 - PLOTS_MAX :]])
         return chart
 
     def _targets(self, focus: Focus) -> list[str]:
@@ -232,9 +235,14 @@ def _subject_of_decision(record: DecisionRecord, cluster: ClusterState) -> Subje
         return Subject("nodes")
     if rule == "kubelet.container.crash-loop-oom":
         return Subject("memory", [cluster.workload_of(key)])
-    if rule.startswith("kubelet.") and "memory" in str(values.get("signal", "")).lower():
+    if is_about_node_memory(rule, values):
         return Subject("memory", [f"Node {record.by.partition('/')[2]}"])
     return None
+
+
+def is_about_node_memory(rule: str, values: Mapping[str, Any]) -> bool:
+    """Whether a kubelet has decided something because its node lacks memory. The same rules apply to its disk."""
+    return rule == "kubelet.stop.node-out-of-memory" or str(values.get("signal")).lower().endswith("memory.available")
 
 
 def _strip_of(chart: Chart) -> tuple[str, str]:

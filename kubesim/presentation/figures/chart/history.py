@@ -25,6 +25,10 @@ class Steps:
         """The present value."""
         return self.points[-1][1] if self.points else 0
 
+    def at(self, seconds: float) -> float:
+        """Returns the value at a time; 0 before the first change."""
+        return next((value for since, value in reversed(self.points) if since <= seconds), 0)
+
     def set(self, seconds: float, value: float) -> None:
         """Records the value from a time on."""
         point = (round(seconds, 3), round(value, 3))

@@ -101,7 +101,7 @@ class Memory:
         elif runs and (runs[-1].slope or runs[-1].failure) and self._cluster.get(runs[-1].node):
             yield self._capacity(runs[-1].node, runs[0].points[0][0])
         if requests.value:
-            yield requests.series("request", "dashed", "quiet", "request", "Mi")
+            yield requests.series("request", "reserved", "quiet", "request", "Mi")
 
     def _capacity(self, node: str, since: float) -> Series:
         status = (self._cluster.get(node) or {}).get("status") or {}

@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 
-from msgspec.structs import replace
-
 from kubesim.api.conditions import condition
 from kubesim.api.quantity import milli
 from kubesim.api.quota.amounts import texts
@@ -25,6 +23,7 @@ from kubesim.sim import DecisionRecord
 QUOTA = "ResourceQuota"
 REFUSALS = ("admission.quota-exceeded", "admission.quota-unspecified")
 FORBIDDEN = "403 Forbidden"
+FAILURE = "ReplicaFailure"
 CLIENT = "client"
 RESOURCES_MAX = 2
 PODS_MAX = 12  # In a column.
@@ -72,7 +71,8 @@ class Quotas:
         usage = self._usage_of_pods(key, quota)
         plots = [self._plot(name, hard[name], used.get(name, "0"), usage, refused.get(name)) for name in names]
         cards = self._workload_cards(key, [*([record.subject] if record else []), *targets], focus)
-        title = title_of(key) + (f" ({len(names)} of {len(hard)} limits)" if len(hard) > len(names) else "")
+        title = f"{title_of(key)} in namespace {namespace_of(key)}"
+        title += f" ({len(names)} of {len(hard)} limits)" if len(hard) > len(names) else ""
         if not record or not refused:
             return Chart(title, "quota", key, plots, cards)
         sender = record.subject
@@ -120,24 +120,24 @@ class Quotas:
             "Mi" if BYTES.search(name) else "",
             columns=[Column(f"{used} of {hard} used", blocks)],
             limit=limit,
-            limit_label=f"hard: {hard}",
+            limit_label=f"limit: {hard}",
             room_label="free" if milli(used) < milli(hard) else "",
         )
 
     def _workload_cards(self, quota: str, keys: Sequence[str], focus: Focus) -> list[Card]:
-        """Returns the cards of a workload and of the ReplicaSet that creates its Pods."""
+        """Returns the cards of a workload and of the ReplicaSet that fails to create its Pods."""
         cluster = self._cluster
         workload = cluster.main_workload(filter(cluster.get, [*keys, *focus.objects]))
         if kind_of(workload) not in WORKLOAD_KINDS or namespace_of(workload) != namespace_of(quota):
             return []
         cards = [self._cards.workload(workload, focus)]
+        if focus.is_asking:
+            return cards
         owned = [key for key, each in cluster.all("ReplicaSet").items() if owner_of(each) == workload]
-        cards += [Card(key, title_of(key)) for key in sorted(owned, key=keys.__contains__)[-1:]]
-        creator = cards[-1].key
-        if not focus.is_asking:
-            cards[-1] = replace(cards[-1], timer=timer_of(cluster, creator) if creator != workload else None)
-            if condition(cluster.get(creator) or {}, "ReplicaFailure").get("status") == "True":
-                cards[-1] = replace(cards[-1], state="failed", remark="ReplicaFailure")
+        failing = [key for key in owned if condition(cluster.get(key) or {}, FAILURE).get("status") == "True"]
+        for key in [*failing, *(key for key in owned if key in keys)][-1:]:
+            remark = FAILURE if key in failing else ""
+            cards.append(Card(key, title_of(key), remark=remark, state="failed", timer=timer_of(cluster, key)))
         return cards
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
+from itertools import pairwise
 
 from msgspec.structs import replace
 
@@ -21,6 +22,7 @@ from kubesim.sim import DecisionRecord
 
 HPA = "HorizontalPodAutoscaler"
 METRIC_PLOTS_MAX = 2
+LAG_SECONDS = 4  # The ready Pods get a line if too few have been ready for this long.
 
 
 class Metric:
@@ -143,12 +145,12 @@ class Replicas:
         steps = defaultdict(Steps, {**self._steps.get(workload, {}), **self._steps.get(autoscaler, {})})
         card = self._cards.workload(workload, focus)
         colour = f"pod-{next((pod.colour for pod in card.pods if pod), 1)}"
-        is_ready = steps["ready"].value == steps["replicas"].value
+        ready = steps["ready"] if _has_lagged(steps["ready"], steps["replicas"], self._cluster.now) else Steps()
         series = [
-            steps["ready"].series("" if is_ready else "ready", "thin", colour),
             steps["max"].series("max", "limit", "quiet", "limit"),
             steps["replicas"].series("replicas", "line", colour, "replicas"),
             steps["needed"].series("needed", "dashed", "text", "needed"),
+            ready.series("ready", "thin", colour),
             steps["min"].series("min", "limit", "quiet", "limit"),
         ]
         bands = []
@@ -159,6 +161,11 @@ class Replicas:
         plots = [plot for metric in metrics for plot in metric.plots(with_total=len(metrics) == 1)]
         plots.append(plot_of("Replicas", series, bands=bands))
         return Chart(title_of(autoscaler or workload), key=autoscaler or workload, plots=plots, cards=[card])
+
+
+def _has_lagged(ready: Steps, replicas: Steps, now: float) -> bool:
+    times = [*sorted({seconds for seconds, _ in (*ready.points, *replicas.points)}), now]
+    return any(end - begin >= LAG_SECONDS and ready.at(begin) < replicas.at(begin) for begin, end in pairwise(times))
 
 
 def _source_of(metric: Object) -> Object:

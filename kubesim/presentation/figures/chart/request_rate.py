@@ -1,4 +1,4 @@
-"""The plot of the requests that a scenario's clients send, and of those that fail."""
+"""The plot of the requests that a scenario's `traffic` sends, and of those that fail."""
 
 from __future__ import annotations
 
@@ -10,44 +10,42 @@ from kubesim.presentation.figures.chart.history import Steps, plot_of
 from kubesim.presentation.figures.chart.views import Cross, Plot
 
 INTERVAL_SECONDS = 10
-OUTAGE_GAP_SECONDS = 30  # A failure after this long without one gets a cross.
+GAP_SECONDS = 30  # After this long without a failure, the next gets a cross. Without a sample, the lines end.
 CROSSES_MAX = 8
 
 
 class RequestRate:
-    """Counts requests in intervals. The plot has the complete intervals."""
+    """The rates of one client, averaged over intervals that end at samples of its counters."""
 
-    def __init__(self) -> None:
-        self._rates = {"sent": Steps(), "failed": Steps()}
-        self._counts = dict.fromkeys(self._rates, 0)
-        self._began: float | None = None  # The present interval.
-        self._failed_at = float("-inf")
+    def __init__(self, name: str, now: float, results: int, failures: int) -> None:
+        self.failed_at = float("-inf")
+        self._name = name
+        self._all = Steps()
+        self._failed = Steps()
+        self._start = (now, results, failures)  # Of the present interval.
+        self._sampled_at = now
+        self._failures = 0
         self._crosses: deque[Cross] = deque(maxlen=CROSSES_MAX)
 
-    def add(self, now: float, *, has_failed: bool) -> None:
-        """Counts a request."""
-        self._advance(now)
-        if self._began is None:
-            self._began = now
-        self._counts["sent"] += 1
-        if has_failed:
-            self._counts["failed"] += 1
-            if now - self._failed_at > OUTAGE_GAP_SECONDS:
+    def add(self, now: float, results: int, failures: int) -> None:
+        """Processes a sample, with the numbers of all results and failures so far."""
+        if failures > self._failures:
+            if now - self.failed_at > GAP_SECONDS:
                 self._crosses.append(Cross("", (now, 0)))
-            self._failed_at = now
+            self.failed_at = now
+        self._failures = failures
+        self._sampled_at = now
+        began, earlier_results, earlier_failures = self._start
+        if now - began >= INTERVAL_SECONDS:
+            self._all.set(began, round((results - earlier_results) / (now - began), 1))
+            self._failed.set(began, round((failures - earlier_failures) / (now - began), 1))
+            self._start = (now, results, failures)
 
     def plot(self, now: float) -> Plot:
-        """Returns both rates."""
-        self._advance(now)
-        sent = self._rates["sent"].series("sent", "area", "quiet", "requests")
-        failed = self._rates["failed"].series("failed", "area", "failed", "requests")
-        if self._counts["failed"] and not self._rates["failed"].value:
-            failed = replace(failed, label="first failures")
-        return replace(plot_of("Requests per second", [sent, failed], is_minor=True), crosses=list(self._crosses))
-
-    def _advance(self, now: float) -> None:
-        while self._began is not None and now >= self._began + INTERVAL_SECONDS:
-            for name, steps in self._rates.items():
-                steps.set(self._began, self._counts[name] / INTERVAL_SECONDS)
-            self._began = self._began + INTERVAL_SECONDS if self._counts["sent"] else None
-            self._counts = dict.fromkeys(self._rates, 0)
+        """Returns both rates. Their labels have no values, because the present interval is incomplete."""
+        end = self._sampled_at if now - self._sampled_at > GAP_SECONDS else None
+        series = [replace(self._all.series("", "area", "quiet", "requests"), label="all", end=end)]
+        if self._failures:
+            series.append(replace(self._failed.series("", "area", "failed", "requests"), label="failed", end=end))
+        plot = plot_of(f"Requests per second from {self._name}", series, is_minor=True)
+        return replace(plot, crosses=list(self._crosses))

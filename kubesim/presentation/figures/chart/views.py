@@ -9,7 +9,7 @@ from kubesim.presentation.figures.cluster_state import PodView, View
 from kubesim.presentation.figures.timers import Timer
 
 Point = tuple[float, float]  # Seconds and a value.
-Style = Literal["line", "thin", "dashed", "limit", "area", "stacked"]
+Style = Literal["line", "thin", "dashed", "limit", "reserved", "area", "stacked"]
 Verdict = Literal["", "granted", "refused"]
 
 
@@ -87,7 +87,7 @@ class Card(View, frozen=True):
     hidden_pods: int = 0
     missing_pods: int = 0
     remark: str = ""
-    state: Literal["", "closed", "failed", "absent"] = ""  # A closed node gets no new Pods.
+    state: Literal["", "cordoned", "tainted", "failed", "absent"] = ""
     timer: Timer | None = None
 
 

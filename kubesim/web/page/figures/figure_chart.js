@@ -4,10 +4,11 @@
 /** @import { Area, Chart } from "./figure_chart_types.js" */
 /** @import { Drawing, Scene } from "./figure_types.js" */
 
+import { tagWidth } from "./figure_chart_axes.js";
 import { drawCard } from "./figure_chart_cards.js";
 import { drawBudget, drawQuota } from "./figure_chart_columns.js";
 import { drawTimePlots } from "./figure_chart_time.js";
-import { group, NARROW_WIDTH, region, title, WIDE, widthOf } from "./figure_shapes.js";
+import { group, NARROW_WIDTH, region, title, WIDE } from "./figure_shapes.js";
 
 const GAP = 12;
 const TITLE_HEIGHT = 34;
@@ -23,15 +24,15 @@ export function drawChart(chart, scene) {
   const width = scene.isNarrow ? NARROW_WIDTH : WIDE.width;
   const { area, places, height } =
     layout === "quota" && !scene.isNarrow ? besideCards(chart) : aboveCards(chart, scene);
-  const size = scene.isNarrow ? 16 : 20;
-  const titleWidth = Math.min(area.width, widthOf(chart.title, size) + 12);
+  const size = scene.isNarrow ? 15 : 20;
+  const titleWidth = Math.min(width, tagWidth(chart.title, size));
   const heading = [
     region("title", 0, 0, titleWidth, 28, { part: "title" }),
-    title(6, 14, chart.title, { size, fit: area.width - 12 }),
+    title(6, 14, chart.title, { size, fit: width - 6 }),
   ];
   const draw = { time: drawTimePlots, quota: drawQuota, budget: drawBudget }[layout];
   const shapes = [
-    group("heading", area.x, 0, heading, key ? { object: key, name: chart.title } : {}),
+    group("heading", 0, 0, heading, key ? { object: key, name: chart.title } : {}),
     cards.map((card, index) => drawCard(card, places[index], scene)),
     plots.length > 0 && group(`plots of ${chart.title}`, 0, 0, draw(chart, area, scene, places)),
   ];

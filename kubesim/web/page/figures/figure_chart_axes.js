@@ -14,6 +14,7 @@ export const STROKES = {
   dashed: { weight: 2.5, dash: "7 7" },
   thin: { weight: 1.5 },
   limit: { weight: 2 },
+  reserved: { weight: 2, dash: "7 7" },
   area: { weight: 3 },
   stacked: { weight: 0 },
 };

@@ -5,12 +5,13 @@
 /** @import { Scene } from "./figure_types.js" */
 
 import { tagWidth } from "./figure_chart_axes.js";
-import { box, END, group, label, MIDDLE, OFF, path, region, text } from "./figure_shapes.js";
+import { stripedBar } from "./figure_nodes.js";
+import { box, END, group, label, MIDDLE, OFF, region, text } from "./figure_shapes.js";
 import { countdown, pod, ring } from "./figure_symbols.js";
 
 const PADDING = 12;
 const TALL_HEIGHT_MIN = 130; // A tall card has a separate line for its remark.
-const REMARK_COLOURS = { closed: "waiting", failed: "failed", absent: "quiet" };
+const REMARK_COLOURS = { cordoned: "waiting", tainted: "unknown", failed: "failed", absent: "quiet" };
 
 /** @param {Card} card @param {Area} area @param {Scene} scene */
 export function drawCard(card, area, { now, isNarrow }) {
@@ -28,7 +29,7 @@ export function drawCard(card, area, { now, isNarrow }) {
   const meaning = key.includes(" ") ? { object: key, name: title } : {};
   const shapes = [
     box("card", 0, 0, width, height, { ...(state === "absent" && OFF), part: key, ...meaning }),
-    state === "closed" && drawBarrier(width),
+    (state === "cordoned" || state === "tainted") && stripedBar(key, 0, -7, width, size, REMARK_COLOURS[state]),
     text(PADDING, size + 5, title, { size, bold: true, fit: inner - remarkWidth - 4 }),
     isTall
       ? text(PADDING, 3 * size, remark, { ...remarkStyle, fit: inner })
@@ -43,9 +44,6 @@ export function drawCard(card, area, { now, isNarrow }) {
   ];
   return group(`card ${key}`, x, y, shapes);
 }
-
-/** @param {number} width */
-const drawBarrier = (width) => path("barrier", `M8 0H${width - 8}`, { stroke: "waiting", weight: 8, dash: "10 16" });
 
 /** Pods that are not ready come first if the room is too small for all. @param {Card} card @param {number} y @param {number} room @param {boolean} isNarrow */
 function drawPods({ pods = [], hiddenPods = 0, missingPods = 0 }, y, room, isNarrow) {

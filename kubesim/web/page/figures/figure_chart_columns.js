@@ -10,6 +10,7 @@ import { box, card, group, label, MIDDLE, path, region, text } from "./figure_sh
 import { badge, messages, NARROW_TOKEN_SCALE } from "./figure_symbols.js";
 
 const UNKNOWN_HEIGHT = 36; // Of a block without an amount.
+const BUDGET_TOP_MIN = 3;
 const CAPTIONS_HEIGHT = 48;
 const ARROW_HEIGHT = 44;
 
@@ -18,7 +19,7 @@ export function drawQuota({ plots = [], cards = [], refusal }, area, scene, plac
   const { isNarrow } = scene;
   const pitch = area.width / plots.length;
   const margin = isNarrow ? 44 : 56;
-  const width = isNarrow ? 84 : 130;
+  const width = isNarrow ? 80 : 130;
   const headroom = isNarrow ? 52 : 66;
   const drawn = plots.map((plot, index) => {
     const height = area.height - headroom - CAPTIONS_HEIGHT;
@@ -30,8 +31,8 @@ export function drawQuota({ plots = [], cards = [], refusal }, area, scene, plac
     const limit = yOf(plot.limit ?? 0);
     const middle = axes.x + axes.width / 2;
     const words = plot.limitLabel ?? "";
-    const labelLeft = axes.right + 6 - Math.min(axes.width, tagWidth(words, size));
-    const isCovered = labelLeft < left + width && topOf(column, axes) < limit - 1;
+    const labelLeft = axes.right + 7 - Math.min(axes.width, tagWidth(words, size));
+    const isCovered = labelLeft + size < left + width && topOf(column, axes) < limit - 1;
     const colour = column.blocks.at(-1)?.verdict ? "failed" : "text";
     const shapes = [
       path("allowed", `M${axes.x} ${limit}H${axes.right}V${axes.bottom}H${axes.x}z`, { fill: "panel", stroke: "none" }),
@@ -39,7 +40,7 @@ export function drawQuota({ plots = [], cards = [], refusal }, area, scene, plac
       drawLimit(plot, axes, colour),
       drawBlocks(column, left, width, axes, true),
       isCovered
-        ? tag("limit", left + width + 2, limit + size, words.split(" ")[0], { size, colour, part: "limit" })
+        ? tag("limit", left + width + 2, limit + size, words.split(":")[0], { size, colour, part: "limit" })
         : tag("limit", labelLeft, limit - size, words, { size, colour, part: "limit", room: axes.width }),
       drawRoom(plot, column, left + width + size, axes.right, axes),
       text(middle, axes.bottom + 18, plot.title, { size: size + 1, bold: true, fit: axes.width, ...MIDDLE }),
@@ -75,7 +76,7 @@ export function drawBudget({ plots = [], client, refusal }, area, scene) {
   const x = isNarrow ? 34 : 50;
   const gutter = isNarrow ? 108 : 160;
   const inner = { x, y: area.y + 62, width: area.width - x - gutter, height: area.height - 62 - CAPTIONS_HEIGHT };
-  const axes = axesIn(inner, plot.top || 1, isNarrow);
+  const axes = axesIn(inner, Math.max(plot.top, BUDGET_TOP_MIN), isNarrow);
   const { size, right, bottom } = axes;
   const pitch = axes.width / count;
   const width = pitch * 0.7;
@@ -113,7 +114,12 @@ export function drawBudget({ plots = [], client, refusal }, area, scene) {
     drawRoom(plot, columns[last], target + width / 2 + size, area.width, axes),
     (client || moving) && [
       card("client", right + 24, lane - 20, gutter - 24, 40),
-      text(right + 12 + gutter / 2, lane, moving?.target ?? client ?? "", { size, bold: true, fit: gutter - 32, ...MIDDLE }),
+      text(right + 12 + gutter / 2, lane, moving?.target ?? client ?? "", {
+        size,
+        bold: true,
+        fit: gutter - 32,
+        ...MIDDLE,
+      }),
     ],
     sent && drawMessage(sent, route, [Math.min(right - 3.5 * size, (target + right) / 2), lane], area, scene),
   ];
@@ -163,7 +169,7 @@ function drawBlocks({ blocks }, x, width, axes, isPresent) {
           size,
           bold: true,
           colour: isAbsent ? colour : ink,
-          fit: width - 4,
+          fit: width,
           ...MIDDLE,
         }),
       verdict && badge("verdict", width + 2, gap, isRefused ? "cross" : "tick", axes.size / 15),

@@ -28,6 +28,8 @@ const ROUNDING_SECONDS = 0.001; // The times of points are rounded.
 const MINOR_SHARE = 0.5;
 const TIME_AXIS_HEIGHT = 20;
 const BAND_WIDTH_MIN = 4;
+/** @type {Record<string, number | undefined>} The opacity of the area below a series, by its style. */
+const FILLS = { reserved: 0.08, area: 0.2, stacked: 0.45 };
 const LETTER_ROOM = 30;
 
 /** @typedef {Axes & {period: Period, end: number, xOf: (seconds: number) => number}} TimeAxes Labels reach to `end`. */
@@ -49,13 +51,13 @@ export function drawTimePlots({ plots = [] }, area, { now, isNarrow }) {
     const curves = curvesOf(plot, period);
     const inner = { x, y: y + heading, width, height: shares[index] * unit - heading - 12 };
     const axes = { ...axesIn(inner, topOf(plot, curves), isNarrow), period, xOf, end: area.width };
-    const name = label(x, y + 12, plot.title, { size: axes.size, bold: true, key: "title", fit: width });
+    const name = label(x, y + 12, plot.title, { size: axes.size, bold: true, key: "title", fit: area.width - x });
     y += shares[index] * unit;
     return group(`${index} ${plot.title}`, 0, 0, [name, drawPlot(plot, curves, axes)]);
   });
   const size = isNarrow ? 13 : 17;
   const tickWidth = widthOf(clock(now), size);
-  const ticks = timeTicks(period, width / tickWidth / (isNarrow ? 1.5 : 2.4)).filter(
+  const ticks = timeTicks(period, width / tickWidth / (isNarrow ? 1.5 : 2.1)).filter(
     (time) => time >= 0 && xOf(time) < x + width - tickWidth / 2 - 2 * size,
   );
   return [
@@ -66,7 +68,7 @@ export function drawTimePlots({ plots = [] }, area, { now, isNarrow }) {
 }
 
 /** The visible part of each series, with the lower edge of its area. @param {Plot} plot @param {Period} period @returns {Curve[]} */
-export function curvesOf({ series = [] }, period) {
+function curvesOf({ series = [] }, period) {
   /** @type {Points} */
   let below = [];
   return series.flatMap((each) => {
@@ -107,7 +109,9 @@ function drawPlot({ bands = [], crosses = [], unit = "", isMinor }, curves, axes
     }),
     drawAxes(axes, unit),
     periods.map((band) => drawPeak(band, curves, axes)),
-    [...limits, ...curves.filter((curve) => !limits.includes(curve))].map((curve, index) => drawCurve(`curve ${index}`, curve, axes)),
+    [...limits, ...curves.filter((curve) => !limits.includes(curve))].map((curve, index) =>
+      drawCurve(`curve ${index}`, curve, axes),
+    ),
     drawLetters(curves, axes),
     drawEndLabels(curves, axes, unit),
     failures.map(({ point: [seconds, value] }, index) =>
@@ -129,16 +133,19 @@ function periodOf({ begin, end = Infinity, seconds = 0 }, period) {
 const pathThrough = (line, { xOf, yOf }) => `M${line.map(([time, value]) => `${xOf(time)} ${yOf(value)}`).join("L")}`;
 
 /** @param {string} key @param {Curve} curve @param {TimeAxes} axes */
-function drawCurve(key, { line, floor, style, colour, slope }, axes) {
-  const alpha = style === "stacked" && slope !== undefined ? 0.5 : 0.2;
+function drawCurve(key, { line, floor, style, colour }, axes) {
+  const alpha = FILLS[style];
   return [
-    (style === "area" || style === "stacked") &&
+    alpha &&
       path(`${key} area`, `${pathThrough([...line, ...floor.toReversed()], axes)}z`, {
         fill: colour,
         alpha,
         stroke: "none",
       }),
-    path(key, pathThrough(line, axes), { stroke: style === "limit" && colour === "quiet" ? "wire" : colour, ...STROKES[style] }),
+    path(key, pathThrough(line, axes), {
+      stroke: style === "limit" && colour === "quiet" ? "wire" : colour,
+      ...STROKES[style],
+    }),
   ];
 }
 
@@ -186,12 +193,12 @@ function drawEndLabels(curves, { period, yOf, right, bottom, height, end, size }
   const gap = size * 1.44;
   const labels = curves
     .filter((curve) => curve.label && curve.end === undefined)
-    .slice(-Math.floor((height + 40) / gap))
+    .slice(-Math.floor((height + 32) / gap))
     .map((curve) => {
       const value = heightAt(curve.line, period.until);
       const below = heightAt(curve.floor, period.until);
-      if (curve.slope === undefined) return { ...curve, y: yOf(value) };
       const y = yOf(curve.style === "stacked" ? (value + below) / 2 : value);
+      if (curve.slope === undefined) return { ...curve, y };
       return { ...curve, y, label: `${curve.label}: ${Math.round(value - below)}${unit}` };
     })
     .sort((a, b) => a.y - b.y);

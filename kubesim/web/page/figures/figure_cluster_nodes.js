@@ -6,12 +6,11 @@
 import { bottomOf, isSlim, middleOf, NOTES_MAX } from "./figure_cluster_layout.js";
 import { failureNote, noteLine, restartNote, running, timerNote } from "./figure_cluster_notes.js";
 import { listsPods } from "./figure_cluster_pods.js";
-import { otherNodes, STATUS_COLOURS } from "./figure_nodes.js";
-import { box, END, label, MIDDLE, OFF, path, text, title, widthOf } from "./figure_shapes.js";
+import { otherNodes, STATUS_COLOURS, stripedBar } from "./figure_nodes.js";
+import { box, END, label, MIDDLE, OFF, text, title, widthOf } from "./figure_shapes.js";
 import { badge, timer as timerRing } from "./figure_symbols.js";
 
 const BOLD_CHARACTER_WIDTH = 0.7; // Of a wide font, in font sizes.
-const STRIPE_WIDTH = 11;
 
 /** @param {Layout} layout */
 export function zoneFrames({ zones, font, line }) {
@@ -113,15 +112,8 @@ function barrier(key, words, area, { barrier: room, font }) {
   const y = area.y - 4;
   const shown = widthOf(words, font) < width - 20 ? words : words.split(":")[0];
   const plate = widthOf(shown, font) + 10;
-  const count = Math.floor(width / (2 * STRIPE_WIDTH));
-  const stripe = `h${STRIPE_WIDTH}l${-STRIPE_WIDTH} ${room}h${-STRIPE_WIDTH}z`;
-  const stripes = Array.from(
-    { length: count },
-    (_, index) => `M${x + STRIPE_WIDTH + (index * width) / count} ${y}${stripe}`,
-  );
   return [
-    box(`barrier ${key}`, x, y, width, room, { fill: "ground", stroke: colour, radius: 3 }),
-    path(`stripes ${key}`, stripes.join(""), { fill: colour, stroke: "none" }),
+    stripedBar(key, x, y, width, room, colour),
     box(`plate ${key}`, middleOf(area) - plate / 2, y, plate, room, { fill: colour, stroke: colour, radius: 0 }),
     title(middleOf(area), y + room / 2, shown, { size: font, colour: "ground", fit: plate, ...MIDDLE }),
   ];

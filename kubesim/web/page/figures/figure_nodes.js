@@ -1,7 +1,9 @@
 // @ts-check
 // Parts that the figures with nodes share.
 
-import { card, label, MIDDLE, title } from "./figure_shapes.js";
+import { box, card, label, MIDDLE, path, title } from "./figure_shapes.js";
+
+const STRIPE_WIDTH = 11;
 
 /** @type {Record<string, string>} */
 export const STATUS_COLOURS = { Ready: "running", NotReady: "failed", Unknown: "unknown" };
@@ -18,5 +20,22 @@ export function otherNodes([heading, ...counts], x, y, width, height, size) {
     card("other nodes", x, y, width, height, { fill: "panel", object: "", name: `${heading}: ${counts.join(", ")}` }),
     title(middle, top, heading, { size: size + 2, ...MIDDLE }),
     counts.map((words, index) => label(middle, top + (index + 1) * (size + 6), words, { size, ...MIDDLE })),
+  ];
+}
+
+/**
+ * The barrier of a node that gets no new Pods.
+ * @param {string} key @param {number} x @param {number} y @param {number} width @param {number} height @param {string} colour
+ */
+export function stripedBar(key, x, y, width, height, colour) {
+  const count = Math.floor(width / (2 * STRIPE_WIDTH));
+  const stripe = `h${STRIPE_WIDTH}l${-STRIPE_WIDTH} ${height}h${-STRIPE_WIDTH}z`;
+  const stripes = Array.from(
+    { length: count },
+    (_, index) => `M${x + STRIPE_WIDTH + (index * width) / count} ${y}${stripe}`,
+  );
+  return [
+    box(`barrier ${key}`, x, y, width, height, { fill: "ground", stroke: colour, radius: 3 }),
+    path(`stripes ${key}`, stripes.join(""), { fill: colour, stroke: "none" }),
   ];
 }
