@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from collections.abc import Set as AbstractSet
 
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
-from kubesim.presentation.figures.chart.figure import ChartFigure
+from kubesim.presentation.figures.chart.figure import ChartFigure, is_about_node_memory
+from kubesim.presentation.figures.chart.memory import OOM_BACK_OFF
 from kubesim.presentation.figures.figure import Focus
+from kubesim.runtime.cri import CONTAINER_MEMORY
 
 # By figure: prefixes of rule identifiers and of other types of news. The longest prefix wins.
 FIGURE_OF_NEWS: dict[str, tuple[str, ...]] = {
     "chart": (
         "hpa.scale", "hpa.stabilized", "hpa.rate-limited", "hpa.max-replicas", "hpa.min-replicas", "hpa.out-of-range",
         "admission.quota-exceeded", "admission.quota-unspecified", "resourcequota.", "eviction.granted-by-budget",
-        "eviction.refused", "cluster-autoscaler.scale-", "kubelet.container.crash-loop-oom",
+        "eviction.refused", "cluster-autoscaler.scale-",
     ),
     "raft": ("raft.",),
     "scheduler": (
@@ -38,8 +41,10 @@ FIGURE_OF_NEWS: dict[str, tuple[str, ...]] = {
 NEED_RECORDS = ("raft", "scheduler", "node-failure", "request")
 
 
-def figure_for(type_: str, recorded: AbstractSet[str]) -> str:
+def figure_for(type_: str, recorded: AbstractSet[str], values: Mapping[str, object] | None = None) -> str:
     """Returns the name of the figure for a type of news. `recorded` are the types of the trace records so far."""
+    if is_about_node_memory(type_, values or {}) or type_ == OOM_BACK_OFF:
+        return ChartFigure.name if CONTAINER_MEMORY in recorded else DEFAULT_FIGURE
     matches = [(len(each), name) for name, types in FIGURE_OF_NEWS.items() for each in types if type_.startswith(each)]
     name = max(matches)[1] if matches else DEFAULT_FIGURE
     return DEFAULT_FIGURE if name in NEED_RECORDS and recorded.isdisjoint(FIGURES[name].events) else name

@@ -230,7 +230,7 @@ class Storyboard:
         spec = cue.spec
         name = spec.figure if spec.figure in FIGURES else DEFAULT_FIGURE
         if cue.place is None and cue.selected and not spec.figure:
-            name = figure_for(cue.selected[0].type, self._recorded)
+            name = figure_for(cue.selected[0].type, self._recorded, cue.selected[0].values)
         moments = self._moments_before(cue.index + 1)
         focus = self._focus_of(cue, moments)
         source_of_values = self._figures.get(name)

@@ -139,7 +139,9 @@ async def test_a_live_chart_has_the_containers_that_started_before_it(cluster):
 
 @pytest.mark.parametrize(("signal", "is_chart"), [("memory.available", True), ("nodefs.available", False)])
 def test_only_memory_pressure_gets_a_chart(signal, is_chart):
-    assert (figure_for("kubelet.pressure.threshold-met", {"signal": signal}) == "chart") is is_chart
+    assert (
+        figure_for("kubelet.pressure.threshold-met", {"container_memory"}, {"signal": signal}) == "chart"
+    ) is is_chart
 
 
 def test_a_history_is_bounded_and_keeps_the_last_value_of_an_instant():

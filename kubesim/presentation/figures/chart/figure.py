@@ -16,7 +16,7 @@ from kubesim.presentation.figures.chart.budget import PDB, Budgets
 from kubesim.presentation.figures.chart.capacity import Capacity
 from kubesim.presentation.figures.chart.cards import Cards, namespace_of, sibling_of, title_of
 from kubesim.presentation.figures.chart.description import describe_chart
-from kubesim.presentation.figures.chart.memory import PLOTS_MAX, Memory
+from kubesim.presentation.figures.chart.memory import OOM_BACK_OFF, PLOTS_MAX, Memory
 from kubesim.presentation.figures.chart.quota import QUOTA, REFUSALS, Quotas
 from kubesim.presentation.figures.chart.replicas import HPA, Replicas
 from kubesim.presentation.figures.chart.request_rate import RequestRate
@@ -233,7 +233,7 @@ def _subject_of_decision(record: DecisionRecord, cluster: ClusterState) -> Subje
         return Subject("budget", [sibling_of(key, PDB, values["budget"])])
     if rule.startswith("cluster-autoscaler.scale-"):
         return Subject("nodes")
-    if rule == "kubelet.container.crash-loop-oom":
+    if rule == OOM_BACK_OFF:
         return Subject("memory", [cluster.workload_of(key)])
     if is_about_node_memory(rule, values):
         return Subject("memory", [f"Node {record.by.partition('/')[2]}"])

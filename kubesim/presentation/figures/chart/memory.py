@@ -19,6 +19,7 @@ from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.picture.entries import short
 from kubesim.sim import DecisionRecord
 
+OOM_BACK_OFF = "kubelet.container.crash-loop-oom"
 PLOTS_MAX = 3
 PODS_MAX = 4  # In a plot.
 RUNS_MAX = 24  # In a plot.
@@ -51,7 +52,7 @@ class Memory:
 
     def on_decision(self, record: DecisionRecord) -> None:
         """Processes a decision."""
-        if record.rule.id == "kubelet.container.crash-loop-oom" and record.until_ns:
+        if record.rule.id == OOM_BACK_OFF and record.until_ns:
             self._back_offs.append((record.subject, Band("back-off", self._cluster.now, record.until_ns / 1e9)))
 
     def on_thresholds(self, fields: Object) -> None:
