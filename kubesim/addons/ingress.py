@@ -223,7 +223,7 @@ class IngressController(Controller):
             page = self._page(pod, connection, 503, EXTERNAL_NAME)
             notice = f"kubesim: {EXTERNAL_NAME}."
             return msgspec.structs.replace(page, headers={NOTICE_HEADER: notice}, body=f"{notice}\n".encode())
-        taken = IngressRoute(route.ingress, f"{route.namespace}/{route.service}", path)
+        taken = IngressRoute(route.ingress, f"{route.namespace}/{route.service}", path, rule=route.rule)
         endpoint = self._endpoint(route, connection)
         if endpoint is None:
             page = self._page(pod, connection, 503, f"{taken.service} has no ready endpoint")

@@ -67,6 +67,11 @@ class Route(msgspec.Struct, frozen=True):
     backend_tls: bool = False
     is_pattern: bool = False  # If set, all paths of its host are regular expressions.
 
+    @property
+    def rule(self) -> str:
+        """The host and the path: `shop.example/cart`."""
+        return f"{self.host}{self.path or '/'}"
+
     def path_inside(self, path: str) -> str:
         """The path that the backend sees."""
         if not self.rewrite or self.rewrite == self.path:

@@ -22,6 +22,8 @@ from kubesim.api.traffic import (
 
 NO_ADDRESS = "no address"  # The status of a lookup whose name has only other records.
 MASK = "***"  # Replaces what comes from a Secret.
+NO_PROCESS = "no process listens on port"  # The beginning of the reason for a closed port.
+LISTENS_ON = "; the Pod listens on "  # In that reason, it precedes the open ports.
 STILL_STARTING = " yet, because the program is still starting"  # The end of the reason for a closed port.
 QUEUE_FULL = "the request queue is full"  # The reason for a refusal by an overloaded container.
 TEXT_LENGTH_MAX = 200

@@ -27,6 +27,7 @@ PROXY_RULES = "proxy_rules"
 SERVICE_TRAFFIC = "service_traffic"
 PACKET = "packet"  # One connection to a Service, with the endpoint that the rules chose.
 CLIENT_REQUEST = "client_request"  # The result of a request that a scenario has sent.
+PROGRAM_REQUEST = "program_request"  # The `RequestPath` of any other request or lookup.
 PROXY_STALE = "proxy_stale"  # A node's rules for a Service begin to differ from those of the connected nodes.
 PROXY_CURRENT = "proxy_current"  # They are up to date again.
 ATTEMPT_FAILED = "attempt_failed"  # Its fields are those of `Attempt` in `attempts.py`.
@@ -90,6 +91,30 @@ class HttpCall(msgspec.Struct, frozen=True):
         return self.check(certificates) if self.check is not None else ""
 
 
+class RequestPath(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The hops of a request, or of a lookup, which has no `port`. Objects are "namespace/name"."""
+
+    node: str = ""  # The sender's node, or "outside".
+    source: str = ""  # The sender's address.
+    host: str = ""  # The name that was asked for, or else the address.
+    address: str = ""
+    port: int = 0
+    path: str = ""
+    uses_dns: bool = False
+    entry: str = ""  # The node at which it entered the cluster.
+    ingress: str = ""
+    rule: str = ""
+    service: str = ""
+    target: str = ""  # The address after any translation.
+    target_port: int = 0
+    pod: str = ""  # The Pod that was reached.
+    hop: str = ""  # Where it ended.
+    status: str = ""  # What the sender saw: `HTTP 200`, `refused`, `NXDOMAIN`.
+    has_failed: bool = False
+    reason: str = ""
+    waited_seconds: float = 0.0  # For a scenario's request that has timed out.
+
+
 class Connection(msgspec.Struct, frozen=True):
     """A new connection. `source` is the sender's address: a Pod, a node or an external client.
 
@@ -107,6 +132,7 @@ class Connection(msgspec.Struct, frozen=True):
     trace: bool = False  # Whether each hop is recorded.
     probing: bool = False  # Only a trace, which leaves no state in a kernel and no line in a container's log.
     hidden: bool = False  # Whether the picture and the log of failures omit it, because no user or program sent it.
+    paths: list[RequestPath] | None = None  # Receives its path, for a sender that records the request itself.
 
 
 class Hop(msgspec.Struct, frozen=True):
@@ -126,6 +152,7 @@ class IngressRoute(msgspec.Struct, frozen=True):
     service: str
     path: str  # The path that was sent to the backend.
     reply: Reply | None = None  # The outcome of a connection to the backend that got no response.
+    rule: str = ""  # Its host and path.
 
 
 class Reply(msgspec.Struct, frozen=True):
@@ -167,6 +194,8 @@ class Name(msgspec.Struct, frozen=True):
     searches: tuple[str, ...] | None = None
     dots: int = 5  # `ndots`: a name with at least this many dots is first tried without the search path.
     hidden: bool = False  # As in `Connection`.
+    paths: list[RequestPath] | None = None  # As in `Connection`.
+    is_query: bool = False  # Whether a DNS tool has sent it, so that no connection follows.
 
 
 class Record(msgspec.Struct, frozen=True):

@@ -71,6 +71,7 @@ class Lookup(msgspec.Struct):
     server: str = ""  # Overrides the servers in /etc/resolv.conf.
     searches: tuple[str, ...] | None = None  # The search path; None: that of the Pod's namespace.
     dots: int = 5
+    is_query: bool = False  # Whether a DNS tool has sent it, so that no connection follows.
 
 
 class Dial(msgspec.Struct):

@@ -50,7 +50,7 @@ class Sockets:
             async with asyncio.timeout(min(wanted.seconds or RESOLVER_SECONDS, RESOLVER_SECONDS)):
                 question = Name(
                     wanted.name, wanted.source, wanted.namespace, type=wanted.type, asks_cluster=wanted.asks_cluster,
-                    server=wanted.server, searches=wanted.searches, dots=wanted.dots,
+                    server=wanted.server, searches=wanted.searches, dots=wanted.dots, is_query=wanted.is_query,
                 )  # fmt: skip
                 found: Addresses = await self._network.request(self._node, kernel_of(self._node), question)
                 return found

@@ -15,8 +15,9 @@ from kubesim.api.attempts import Attempt, Failure, failed_connection, failed_loo
 from kubesim.api.conditions import is_ready
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Stored
-from kubesim.api.traffic import ATTEMPT_FAILED, Addresses, Connection, HttpCall, Name, Reply
+from kubesim.api.traffic import ATTEMPT_FAILED, PROGRAM_REQUEST, Addresses, Connection, HttpCall, Name, Reply
 from kubesim.proxy.attempt_masking import Lookup, without_secrets
+from kubesim.proxy.path_log import PathLog
 from kubesim.sim import Record, Simulation
 
 RECORDS_MAX = 400
@@ -34,6 +35,7 @@ class AttemptLog:
         self.pods: Callable[[], Mapping[str, Stored]] = dict  # Returns the cluster's Pods, by key.
         self.get: Lookup = lambda _resource, _key: None  # Returns any object of the cluster.
         self._sim = sim
+        self._paths = PathLog(sim, self._without_secrets)
         self._failing: dict[Key, Attempt] = {}  # The latest failures that no success has followed.
         self._resolved = ("", "", 0)  # The source, the first label and the time of the latest successful lookup.
         self._failed = ("", "", 0)  # The same for the latest failed one.
@@ -41,8 +43,12 @@ class AttemptLog:
         self._recorded: set[tuple[Key, str]] = set()  # In the current window. Only used for membership tests.
         self._counts: Counter[str] = Counter()  # By source address, in the current window.
 
-    def note_connection(self, node: str, connection: Connection, reply: Reply) -> None:
+    def note_connection(
+        self, node: str, connection: Connection, reply: Reply, service: str = "", entry: str = ""
+    ) -> None:
         """Notes the outcome of a connection that a process on `node`, or a client "outside", has opened."""
+        if PROGRAM_REQUEST in self._sim.trace.details:
+            self._paths.note_connection(node, connection, reply, service, entry)
         has_failed = is_failure(reply)
         if not (has_failed or self._failing) or connection.hidden or (connection.probing and not connection.trace):
             return
@@ -66,13 +72,16 @@ class AttemptLog:
         is_query = question.name.endswith(".")
         key = (question.source, label if is_query else question.name, 0, "")
         search = (question.source, label, self._sim.clock.now_ns())
+        is_resolved = is_query and search == self._resolved
+        if PROGRAM_REQUEST in self._sim.trace.details and (found.addresses or not is_resolved):
+            self._paths.note_lookup(node, question, found)
         if found.addresses:
             self._resolved = search
             if key in self._failing and (
                 self._failing[key].host == question.name.rstrip(".") or search == self._failed
             ):
                 self._note_success(key)
-        elif not (is_query and search == self._resolved) and self._has_room(key, found.reason):
+        elif not is_resolved and self._has_room(key, found.reason):
             self._failed = search
             pod = self._pod_at(question.source, question.namespace)
             self._note_failure(key, failed_lookup(node, question, found, pod))
@@ -115,6 +124,13 @@ class AttemptLog:
         if len(trace.attempts) >= RECORDS_MAX:
             trace.attempts = _without_repeats(trace.attempts)[-RECORDS_MAX // 2 :]
         trace.attempts.append(record)
+
+    def _without_secrets(self, attempt: Attempt) -> Attempt:
+        """Masks an attempt whose sender is known only by its address, which host-network Pods share."""
+        for key, pod in self.pods().items():
+            if (pod.object.get("status") or {}).get("podIP") == attempt.source:
+                attempt = without_secrets(msgspec.structs.replace(attempt, pod=key), self.get)
+        return attempt
 
     def _pod_at(self, address: str, host_namespace: str = "") -> str:
         """The key of the Pod with an address. Host-network Pods share one, so only their namespace tells them apart."""

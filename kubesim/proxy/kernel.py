@@ -199,12 +199,14 @@ class Kernel:
             reply = await (self._apply_and_count if is_counted else self._apply)(connection, verdict)
         except asyncio.CancelledError:  # The client has stopped waiting.
             if sender and self._sim.clock.now_ns() - began_ns >= SHORTEST_TIMEOUT_NS:
-                self._shared.attempts.note_connection(sender, connection, self._timed_out(connection, verdict))
+                reply = self._timed_out(connection, verdict)
+                self._shared.attempts.note_connection(sender, connection, reply, entry=self.name)
             raise
-        if verdict.service and not reply.service and is_failure(reply):
-            reply = msgspec.structs.replace(reply, service=verdict.service.partition(":")[0])
+        service = verdict.service.partition(":")[0]
+        if service and not reply.service and is_failure(reply):
+            reply = msgspec.structs.replace(reply, service=service)
         if sender:
-            self._shared.attempts.note_connection(sender, connection, reply)
+            self._shared.attempts.note_connection(sender, connection, reply, service, self.name)
         return reply
 
     def _timed_out(self, connection: Connection, verdict: Verdict) -> Reply:

@@ -12,7 +12,7 @@ from typing import Any
 
 import msgspec
 
-from kubesim.api.attempts import QUEUE_FULL, STILL_STARTING
+from kubesim.api.attempts import LISTENS_ON, NO_PROCESS, QUEUE_FULL, STILL_STARTING
 from kubesim.api.traffic import (
     ANSWERED,
     CONNECTED,
@@ -85,14 +85,14 @@ class PodPorts:
                 if reply is not None:
                     return await self._in_time(connection, container, reply, began)
         if uids and connection.destination != self._address:
-            words = f"no process listens on port {connection.port}"
+            words = f"{NO_PROCESS} {connection.port}"
             running = self._runtime.pod_status(uids[0]).running()
             if any(is_about_to_listen(each, connection.port, self._sim.clock.now_ns()) for each in running):
                 words += STILL_STARTING
             elif ports := self._runtime.open_ports(uids[0], connection.protocol):
-                words += f"; the Pod listens on {describe_ports(ports)}"
+                words += f"{LISTENS_ON}{describe_ports(ports)}"
         else:
-            words = f"no process listens on port {connection.port} of {self._node}"
+            words = f"{NO_PROCESS} {connection.port} of {self._node}"
         return self._without(connection, REFUSED, words, uids[0] if uids else "")
 
     async def _in_time(self, connection: Connection, container: Container, reply: Reply, began: float) -> Reply:

@@ -30,6 +30,7 @@ from kubesim.api.traffic import (
     HttpCall,
     Name,
     Reply,
+    RequestPath,
     kernel_of,
 )
 from kubesim.api.wire import DELETED, Options
@@ -92,7 +93,13 @@ class Target(NamedTuple):
 
 
 async def trace_packet(
-    cluster: ObservedCluster, source: str, target: str, namespace: str = "default", *, hidden: bool = False
+    cluster: ObservedCluster,
+    source: str,
+    target: str,
+    namespace: str = "default",
+    *,
+    hidden: bool = False,
+    paths: list[RequestPath] | None = None,
 ) -> PacketTrace:
     """Sends one request from `source` (a Pod, a node or "outside") to `target`. The picture omits a `hidden` one.
 
@@ -103,7 +110,7 @@ async def trace_packet(
     hops: tuple[Hop, ...] = (Hop("source", sender.node, sender.text),)
     address = wanted.host
     if number_of(address) < 0:
-        _, found = await look_up(cluster, sender, wanted.host, hidden=hidden)
+        _, found = await look_up(cluster, sender, wanted.host, hidden=hidden, paths=paths)
         hops = (*hops, *found.hops)
         if not found.addresses:
             verdict = f'the name "{wanted.host}" does not resolve ({found.reason})'
@@ -111,7 +118,9 @@ async def trace_packet(
         address = found.addresses[0]
     headers = {"host": wanted.host, "user-agent": "kubesim", "accept": "*/*"}
     request = HttpCall(path=wanted.path, headers=headers, tls=wanted.tls, server_name=wanted.host)
-    connection = Connection(sender.address, address, wanted.port, data=request, trace=True, probing=True, hidden=hidden)
+    connection = Connection(
+        sender.address, address, wanted.port, data=request, trace=True, probing=True, hidden=hidden, paths=paths
+    )
     reply = await send(cluster, sender, connection)
     taken = [_with_age(cluster, hop) for hop in reply.hops]
     hops = (*hops, *taken[:-1], *describe_certificate(cluster, reply, wanted.host), *taken[-1:])
@@ -123,13 +132,21 @@ async def trace_packet(
 
 
 async def look_up(
-    cluster: ObservedCluster, sender: Sender, name: str, *, hidden: bool, asks_cluster: bool = True
+    cluster: ObservedCluster,
+    sender: Sender,
+    name: str,
+    *,
+    hidden: bool,
+    asks_cluster: bool = True,
+    paths: list[RequestPath] | None = None,
 ) -> tuple[Name, Addresses]:
     """Resolves a name as a program of the sender would: with a Pod's /etc/hosts and /etc/resolv.conf.
 
     `asks_cluster` applies only to a node.
     """
-    question = Name(name, sender.address, sender.namespace, trace=True, asks_cluster=asks_cluster, hidden=hidden)
+    question = Name(
+        name, sender.address, sender.namespace, trace=True, asks_cluster=asks_cluster, hidden=hidden, paths=paths
+    )
     if sender.node == OUTSIDE:
         hop = Hop("dns", OUTSIDE, f"{name}: cluster DNS names do not resolve outside the cluster")
         return question, Addresses(reason="NXDOMAIN", hops=(hop,))

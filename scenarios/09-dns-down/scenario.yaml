@@ -33,42 +33,41 @@ spec:
       stops:
         - see: deployment.complete
           after: 5s
-          show: [service/web]
+          figure: request-path
+          show: [service/web, pod/customer]
           mark: service/web
           title: A name and an address
           say: >-
             The **Service** `web` forwards requests to its **endpoints**, two web server Pods. It has a name and an
             address, the **cluster IP**.
-        - show: [service/web, deployment/coredns]
+        - show: [service/web, pod/customer, dns]
           mark: deployment/coredns
           title: CoreDNS
           say: >-
             **CoreDNS**, the cluster's DNS server, **resolves** (translates) Service names to cluster IPs. A
             **Deployment** keeps the CoreDNS Pods running.
-          note: >-
-            They are in kube-system, the **namespace** (group of objects) for system components. The figure does not
-            draw them.
-        - show: [service/web, deployment/coredns, service/kube-dns]
-          mark: service/kube-dns
+          note: They are in kube-system, the **namespace** (group of objects) for system components.
+        - mark: service/kube-dns
           title: The DNS Service
           say: Pods send their DNS queries to another Service, `kube-dns`. Its endpoints are the CoreDNS Pods.
         - see: client_request
           after: 6s
-          show: [service/web, deployment/coredns, service/kube-dns, requests]
           mark: requests
           title: Two ways to connect
           say: >-
-            The client Pod `customer` sends requests to the name `web`, and also to its cluster IP. Each letter shows
-            which Pod has responded.
+            The client Pod `customer` sends requests to the name `web`, and also to its cluster IP. Only the name needs
+            a DNS query first.
     - at: 20s
       kubectl: scale deployment coredns -n kube-system --replicas=0
       stops:
-        - see: command
+        - see: deleted pod/coredns-*
+          all: true
+          within: 1s
           mark: deployment/coredns
           title: CoreDNS is scaled to zero
           say: >-
-            An administrator scales CoreDNS to zero **replicas**, or copies of the Pod. This will delete both CoreDNS
-            Pods.
+            An administrator scales CoreDNS to zero **replicas**, or copies of the Pod. Both CoreDNS Pods are
+            terminating.
           ask:
             question: What will kubectl get pods show for the client and the web servers?
             choices:

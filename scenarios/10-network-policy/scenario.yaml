@@ -31,21 +31,20 @@ spec:
       stops:
         - see: deployment.complete
           after: 5s
-          show: [deployment/web]
+          figure: request-path
+          show: [service/web, pod/friend, pod/stranger]
           mark: pod/web-*
           title: Two web servers
           say: Pods {marked} are web servers. Two other Pods, `friend` and `stranger`, are their clients.
         - see: client_request
           after: 6s
-          show: [deployment/web, requests]
           mark: requests
           title: All traffic is allowed
-          say: By default, every Pod can connect to every other Pod. Each letter is a response from that web server.
+          say: By default, every Pod can connect to every other Pod. Both clients get responses from the web servers.
     - at: 20s
       kubectl: apply -f policies/deny.yaml
       stops:
         - see: output
-          show: [deployment/web, networkpolicy/deny-all, requests]
           mark: networkpolicy/deny-all
           title: Default deny
           say: >-
@@ -63,7 +62,7 @@ spec:
                 right: true
                 say: Its packets are dropped without a reply.
         - after: 16s
-          mark: requests
+          mark: failure
           title: Requests time out
           say: The network drops the packets without a reply, so both clients wait until their requests time out.
           note: Most network plugins, which enforce the policies, behave this way.
@@ -75,7 +74,6 @@ spec:
       kubectl: apply -f policies/allow.yaml
       stops:
         - see: output
-          show: [deployment/web, networkpolicy/deny-all, networkpolicy/allow-friends, requests]
           mark: networkpolicy/allow-friends
           title: An allow rule
           say: >-

@@ -21,15 +21,14 @@ spec:
       stops:
         - see: deployment.complete
           after: 5s
-          show: [deployment/shop]
+          figure: request-path
+          show: [deployment/shop, service/shop, pod/customer, without-endpoints]
           mark: pod/shop-*
           title: A shop
           say: >-
             Pods {marked} run a web shop. Their **Deployment**, which keeps them running, reports that both are ready
             for requests.
-          note: The cluster's API server stores these objects. The nodes are the machines that run the Pods.
-        - show: [deployment/shop, pod/customer]
-          mark: pod/customer
+        - mark: pod/customer
           title: A client
           say: >-
             Pod {marked} is a client of the shop. It will connect through a **Service**: one stable address for a group
@@ -41,8 +40,7 @@ spec:
         - see: client_request
           all: true
           within: 2s
-          show: [deployment/shop, pod/customer, requests]
-          mark: requests
+          mark: failure
           title: Connection refused
           say: >-
             The client sends {requests:#request} to the Service. Every connection is refused, although the shop's Pods
@@ -58,11 +56,12 @@ spec:
               - text: kubectl describe service shop
                 right: true
                 say: It shows the selector and an empty list of endpoints.
-        - show: [deployment/shop, service/shop, requests]
+        - show: [deployment/shop, service/shop, pod/customer, without-labels]
           mark: service/shop
           title: No endpoints
           say: A Service forwards connections to its **endpoints**, the ready Pods in its group. This Service has none.
-        - mark: deployment/shop
+        - show: [deployment/shop, service/shop, pod/customer]
+          mark: selector
           title: A typo in a label
           say: >-
             The Service's **selector** finds Pods by their **labels**, which are name=value tags. It looks for
@@ -73,8 +72,7 @@ spec:
       stops:
         - see: endpoints.all-ready
           after: 3s
-          show: [deployment/shop, service/shop]
-          mark: service/shop
+          mark: selector
           title: The selector matches
           say: You change the selector to `{selector}`. The same Pods become endpoints at once, without a restart.
           note: To fix the label instead, you would have to recreate the Deployment.
@@ -84,17 +82,20 @@ spec:
         - see: client_request
           all: true
           within: 2s
-          show: [deployment/shop, service/shop, requests]
           mark: requests
           title: The shop responds
-          say: The client tries again, and all {requests:#request} succeed. Each letter shows which Pod has responded.
+          say: >-
+            The client tries again, and all {requests:#request} succeed. The Service forwards each one to an endpoint.
     - at: 1m
       kubectl: scale deployment/shop --replicas=0
       stops:
-        - see: command
+        - see: deleted pod
+          all: true
+          within: 1s
+          show: [deployment/shop, service/shop, pod/customer, without-endpoints]
           mark: deployment/shop
           title: Scaling to zero
-          say: Now you scale the Deployment to zero **replicas**, or copies of the Pod. This will delete both Pods.
+          say: Now you scale the Deployment to zero **replicas**, or copies of the Pod. Both Pods are terminating.
           ask:
             question: What does the client get when the shop has no Pods?
             choices:
@@ -107,7 +108,7 @@ spec:
                 say: To a client, a wrong selector and missing Pods look the same.
         - see: endpoints.no-pods
           after: 3s
-          show: [deployment/shop, service/shop]
+          show: [deployment/shop, service/shop, pod/customer]
           mark: service/shop
           title: No endpoints again
           say: >-
@@ -118,8 +119,7 @@ spec:
         - see: client_request
           all: true
           within: 2s
-          show: [deployment/shop, service/shop, requests]
-          mark: requests
+          mark: failure
           title: The same error
           say: The connections are refused again. When a Service refuses connections, check its endpoints first.
           note: If it has none, compare its selector with the Pods' labels, and check that the Pods are ready.

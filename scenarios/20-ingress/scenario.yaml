@@ -19,13 +19,15 @@ spec:
       stops:
         - see: deployment.complete
           after: 5s
-          show: [service/shop]
+          figure: request-path
+          show: [service/shop, outside]
           mark: service/shop
           title: An internal Service
           say: >-
             The **Service** `shop` forwards requests to its **endpoints**, the shop's Pods. Its address, the cluster IP,
             only works inside the cluster.
-        - mark: pod/ingress-nginx-controller-*
+        - show: [service/shop, pod/ingress-nginx-controller-*, outside]
+          mark: pod/ingress-nginx-controller-*
           title: The ingress controller
           say: >-
             Pod {marked} on {node} is an **ingress controller**. It accepts HTTP requests from outside the cluster and
@@ -35,8 +37,7 @@ spec:
       stops:
         - see: client_request
           where: {failure: HTTP 404}
-          show: [service/shop, requests]
-          mark: requests
+          mark: failure
           title: No rule matches
           say: >-
             A request from outside reaches the controller. It has no routing rules yet, so it responds with {failure},
@@ -46,7 +47,7 @@ spec:
       stops:
         - see: output
           after: 5s
-          show: [service/shop, ingress/front-door, service/blog]
+          show: [service/shop, ingress/front-door, outside]
           mark: ingress/front-door
           title: An Ingress
           say: >-
@@ -66,18 +67,18 @@ spec:
       packet: {from: outside, to: "http://node-1/"}
       stops:
         - see: client_request
-          show: [service/shop, ingress/front-door, service/blog, requests]
-          mark: requests
+          mark: service/shop
           title: The shop responds
           say: >-
-            The same request now matches the rule for `/`. The controller forwards it directly to one of the shop's
-            endpoints, Pod {pod}.
+            The same request now matches the rule for `/`. The controller forwards it to one of the shop's endpoints,
+            Pod {pod}.
+          note: It uses the Service to find the endpoints, and connects directly to the Pod.
     - after: 0s
       packet: {from: outside, to: "http://node-1/blog"}
       stops:
         - see: client_request
           where: {failure: HTTP 503}
-          mark: requests
+          mark: failure
           title: A rule without endpoints
           say: >-
             A request for `/blog` matches both rules, and the longer path wins. It leads to no Pod, so the controller
@@ -103,7 +104,7 @@ spec:
       packet: {from: outside, to: "http://node-1/blog"}
       stops:
         - see: client_request
-          mark: requests
+          mark: ingress/front-door
           title: One address, two Services
           say: >-
             Pod {pod} responds to `/blog`. Both applications share one address, and the path decides which one gets a

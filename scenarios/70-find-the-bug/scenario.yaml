@@ -19,7 +19,8 @@ spec:
       stops:
         - see: deployment.complete
           after: 5s
-          show: [deployment/shop, service/shop]
+          figure: request-path
+          show: [deployment/shop, service/shop, pod/customer, without-labels]
           mark: pod/shop-*
           title: A shop
           say: >-
@@ -28,23 +29,21 @@ spec:
           note: Their **Deployment** keeps them running, and counts those that are ready for requests.
         - see: client_request
           after: 5s
-          show: [deployment/shop, service/shop, requests]
           mark: requests
           title: Every request succeeds
           say: >-
-            The Pod `customer` keeps sending requests, which the Service forwards to its Pods, the **endpoints**. Each
-            letter shows which Pod has responded.
+            The Pod `customer` keeps sending requests, which the Service forwards to its Pods, the **endpoints**. All of
+            them succeed.
     - at: 1m
       kubectl: apply -f manifests/mailer.yaml
       stops:
         - see: deployment.complete
           after: 3s
-          show: [deployment/shop]
+          show: [deployment/shop, service/shop, pod/customer, deployment/shop-mailer, without-endpoints]
           mark: pod/shop-mailer-*
           title: A second application
           say: A colleague deploys a mailer, which sends the shop's emails. Its Pods, {marked}, are ready too.
         - after: 10s
-          show: [deployment/shop, requests]
           mark: requests
           title: Some requests fail
           say: >-
@@ -61,8 +60,8 @@ spec:
                 right: true
                 say: These are the Pods that it forwards to. Half of them may be wrong.
         - after: 10s
-          show: [deployment/shop, service/shop, requests]
-          mark: service/shop
+          show: [deployment/shop, service/shop, pod/customer, deployment/shop-mailer, without-labels]
+          mark: endpoints
           title: Too many endpoints
           say: >-
             The Service sends each connection to one of its endpoints, chosen at random. The mailer's Pods are among
@@ -73,14 +72,13 @@ spec:
             accept: [selector, label, labels]
             answer: Its selector, app=shop. The mailer's Pods also have that label.
         - after: 10s
-          show: [deployment/shop, service/shop, deployment/shop-mailer]
-          mark: deployment/*
+          show: [deployment/shop, service/shop, pod/customer, deployment/shop-mailer]
+          mark: selector
           title: A shared label
           say: >-
             The Service's **selector** chooses every ready Pod with the **label** (a name=value tag) `app=shop`. The
             Pods of both applications have that label.
-        - show: [deployment/shop, service/shop, deployment/shop-mailer, requests]
-          mark: pod/shop-mailer-*
+        - mark: pod/shop-mailer-*
           title: No web server
           say: Pods {marked} run no web server, so they refuse every connection that the Service sends to them.
           ask:
@@ -95,8 +93,7 @@ spec:
                 say: The Service then selects only the shop's Pods.
     - at: 1m45s
       stops:
-        - show: [deployment/shop, service/shop, deployment/shop-mailer]
-          mark: service/shop
+        - mark: selector
           title: The bug is in the selector
           say: >-
             This selector matches too many Pods. With `app=shop,part=web`, a Pod must have both labels, so only the

@@ -18,11 +18,12 @@ spec:
       stops:
         - see: deployment.complete
           after: 5s
-          show: [service/web]
+          figure: request-path
+          show: [service/web, outside]
           mark: pod/web-*
           title: A web server
           say: Pod {marked} on {node} is a web server. Users outside the cluster need to reach it.
-        - mark: service/web
+        - mark: addresses
           title: ClusterIP
           say: >-
             A **Service** forwards connections to its **endpoints**, here one Pod. With the default type, **ClusterIP**,
@@ -31,8 +32,7 @@ spec:
       packet: {from: outside, to: 10.96.0.80, answered: 0}
       stops:
         - see: client_request
-          show: [service/web, requests]
-          mark: requests
+          mark: failure
           title: Only inside the cluster
           say: >-
             A request from outside to the cluster IP fails. That address exists only in the forwarding rules of the
@@ -42,7 +42,7 @@ spec:
       stops:
         - see: output
           after: 3s
-          mark: service/web
+          mark: node-ports
           title: NodePort
           say: >-
             You change the type to **NodePort**. The Service keeps its cluster IP, and also gets a **node port**: a port
@@ -59,7 +59,7 @@ spec:
       packet: {from: outside, to: "node-2:30080", answered: 1}
       stops:
         - see: client_request
-          mark: requests
+          mark: node-ports
           title: Every node forwards
           say: >-
             The request to `{to}` succeeds. Every node accepts connections on the node port, and forwards them to Pod
@@ -70,7 +70,7 @@ spec:
       stops:
         - see: output
           after: 3s
-          mark: service/web
+          mark: external-ip
           title: LoadBalancer
           say: >-
             You change the type to **LoadBalancer**. The Service gets an **external IP**, which does not depend on any
@@ -88,10 +88,11 @@ spec:
       packet: {from: outside, to: 192.168.49.100, answered: 1}
       stops:
         - see: client_request
-          mark: requests
+          mark: external-ip
           title: The external IP works
           say: A request from outside to `{to}` reaches Pod {pod}. This is the address to give to users.
-        - mark: service/web
+          note: With MetalLB, one of the nodes accepts the packets for this address.
+        - mark: addresses
           title: Each type adds an address
           say: >-
             The types build on each other. This LoadBalancer Service has a cluster IP, a node port and an external IP.

@@ -31,12 +31,12 @@ spec:
       stops:
         - see: deployment.complete
           after: 5s
-          show: [deployment/shop]
+          figure: request-path
+          show: [deployment/shop, service/shop, node/node-1]
           mark: deployment/shop
           title: Version 1
           say: A **Deployment** keeps {replicas:#Pod} of a shop running. They use version 1 of its image.
-        - show: [deployment/shop, service/shop]
-          mark: service/shop
+        - mark: selector
           title: One Service
           say: >-
             A **Service** sends requests to its **endpoints**: the ready Pods whose labels match its **selector**,
@@ -45,7 +45,8 @@ spec:
       kubectl: apply -f manifests/canary.yaml
       stops:
         - see: created deployment
-          show: [deployment/shop, service/shop, deployment/shop-canary]
+          after: 0s
+          show: [deployment/shop, service/shop, deployment/shop-canary, node/node-1]
           mark: deployment/shop-canary
           title: A canary
           say: >-
@@ -61,7 +62,7 @@ spec:
                 say: It is one of five ready endpoints.
         - see: endpoints.all-ready
           after: 3s
-          mark: service/shop
+          mark: endpoints
           title: One more endpoint
           say: >-
             The selector ignores the label `track`, so the canary becomes one of {ready} endpoints. Each is equally
@@ -69,13 +70,12 @@ spec:
         - see: client_request
           where: {failure: HTTP 500}
           all: true
-          show: [deployment/shop, service/shop, deployment/shop-canary, requests]
-          mark: requests
+          mark: failure
           title: Version 2 has a bug
           say: >-
             The canary, Pod {pod}, responds with an error, {failure}. The other requests get normal responses from
             version 1.
-        - mark: deployment/shop-canary
+        - mark: pod/shop-canary-*
           title: Still ready
           say: The canary's Pod still shows as ready. Only the responses to real requests reveal the bug.
     - at: 1m30s
@@ -83,8 +83,7 @@ spec:
       stops:
         - see: gone pod
           after: 3s
-          show: [deployment/shop, service/shop, deployment/shop-canary]
-          mark: service/shop
+          mark: endpoints
           title: The canary is deleted
           say: You notice the errors and delete the canary. Only the Pods of version 1 remain as endpoints.
           ask:
@@ -96,7 +95,6 @@ spec:
                 right: true
                 say: A rollout only checks readiness, and these Pods are ready.
         - after: 15s
-          show: [deployment/shop, service/shop, deployment/shop-canary, requests]
           mark: requests
           title: Recovery
           say: >-

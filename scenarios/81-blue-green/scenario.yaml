@@ -19,21 +19,22 @@ spec:
       stops:
         - see: deployment.complete
           after: 5s
-          show: [deployment/blue]
+          figure: request-path
+          show: [deployment/blue, service/shop, node/node-1]
           mark: deployment/blue
           title: Blue is the old version
           say: >-
             The **Deployment** `blue` keeps {replicas:#Pod} of a shop running. They have two **labels**: `app=shop` and
             `colour=blue`.
-        - show: [deployment/blue, service/shop]
-          mark: service/shop
+        - mark: selector
           title: The Service selects blue
           say: "A **Service** sends requests to its **endpoints**: the ready Pods whose labels match its **selector**."
     - at: 25s
       kubectl: apply -f manifests/green.yaml
       stops:
         - see: created deployment
-          show: [deployment/blue, service/shop, deployment/green]
+          after: 0s
+          show: [deployment/blue, service/shop, deployment/green, node/node-1]
           mark: deployment/green
           title: Green is the new version
           say: You deploy the new version, `green`, next to the old one and at the same size.
@@ -47,8 +48,7 @@ spec:
                 say: A Pod must match all labels in a selector.
         - see: deployment.complete
           after: 10s
-          show: [deployment/blue, service/shop, deployment/green, requests]
-          mark: requests
+          mark: deployment/green
           title: Green gets no requests
           say: >-
             Green is ready, but does not match `colour=blue`. Only the blue Pods respond, so you
@@ -58,7 +58,7 @@ spec:
       stops:
         - see: endpoints.all-ready
           after: 0s
-          mark: service/shop
+          mark: endpoints
           title: The switch
           say: >-
             You change the selector to `colour=green`. The green Pods replace the blue ones as the endpoints, in one

@@ -53,7 +53,7 @@ def query_dns(shell: Shell, name: str, type_: str, server: str, *, search: bool)
     asked = name if search or name.endswith(".") else f"{name}."
     wanted = Lookup(
         asked, environment.pod_ip, environment.namespace, type=type_, asks_cluster=environment.asks_cluster,
-        server=server, searches=environment.resolver.searches, dots=environment.dots,
+        server=server, searches=environment.resolver.searches, dots=environment.dots, is_query=True,
     )  # fmt: skip
     yield wanted
     return wanted.found or Addresses(reason="timeout")

@@ -5,9 +5,10 @@ from __future__ import annotations
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Self
 
+import msgspec
 from pydantic import Field, model_validator
 
-from kubesim.api.traffic import CLIENT_REQUEST, LOST
+from kubesim.api.traffic import CLIENT_REQUEST, LOST, RequestPath
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.lessons.scenario.model import Model
 from kubesim.sim import Trace
@@ -45,8 +46,9 @@ async def send(cluster: SimCluster, step: PacketStep) -> str:
     """
     from kubesim.why.packet import trace_packet  # Most scenarios send none.
 
-    traces = [await trace_packet(cluster, step.from_, step.to, step.namespace) for _ in range(step.times)]
-    _record(cluster.sim.trace, step, traces)
+    paths: list[list[RequestPath]] = [[] for _ in range(step.times)]
+    traces = [await trace_packet(cluster, step.from_, step.to, step.namespace, paths=each) for each in paths]
+    _record(cluster.sim.trace, step, traces, paths)
     said = f"{step.from_} → {step.to}: {summary(traces)}"
     answered = sum(trace.arrived for trace in traces)
     if step.answered is not None and answered != step.answered:
@@ -54,14 +56,25 @@ async def send(cluster: SimCluster, step: PacketStep) -> str:
     return said
 
 
-def _record(trace: Trace, step: PacketStep, packets: list[PacketTrace]) -> None:
+def _record(trace: Trace, step: PacketStep, packets: list[PacketTrace], paths: list[list[RequestPath]]) -> None:
     if CLIENT_REQUEST not in trace.details:
         return
     for number, packet in enumerate(packets[:RECORDED_MAX], 1):
         http_error = f"HTTP {packet.code}" if packet.code >= HTTPStatus.BAD_REQUEST else ""
         failure = http_error if packet.arrived else FAILURES.get(packet.outcome, packet.outcome)
         pod = packet.pod and f"Pod {packet.pod}"
-        trace.emit(CLIENT_REQUEST, client=step.from_, to=short_url(step.to), pod=pod, failure=failure, number=number)
+        hops = hops_field(paths[number - 1])
+        trace.emit(
+            CLIENT_REQUEST, client=step.from_, to=short_url(step.to), pod=pod, failure=failure, number=number, **hops
+        )
+
+
+def hops_field(paths: list[RequestPath], waited_seconds: float = 0.0) -> dict[str, object]:
+    """The field `hops` of a request's record, if the network has reported its path."""
+    if not paths:
+        return {}
+    path = msgspec.structs.replace(paths[-1], waited_seconds=waited_seconds) if waited_seconds else paths[-1]
+    return {"hops": msgspec.to_builtins(path)}
 
 
 def short_url(url: str) -> str:

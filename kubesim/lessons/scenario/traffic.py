@@ -19,10 +19,21 @@ import msgspec
 from kubesim.api.attempts import QUEUE_FULL
 from kubesim.api.resources import PODS
 from kubesim.api.selectors import parse_label_selector
-from kubesim.api.traffic import ANSWERED, CLIENT_REQUEST, LOST, Addresses, Connection, HttpCall, Name, Reply, kernel_of
+from kubesim.api.traffic import (
+    ANSWERED,
+    CLIENT_REQUEST,
+    LOST,
+    Addresses,
+    Connection,
+    HttpCall,
+    Name,
+    Reply,
+    RequestPath,
+    kernel_of,
+)
 from kubesim.cluster import SimCluster
 from kubesim.lessons.scenario.expectations import TrafficExpectation, Verdict
-from kubesim.lessons.scenario.packets import NO_NAME, TIMED_OUT, short_url
+from kubesim.lessons.scenario.packets import NO_NAME, TIMED_OUT, hops_field, short_url
 from kubesim.lessons.scenario.schema import Answers, Count, Traffic
 from kubesim.plurals import pluralize
 from kubesim.sim import Tasks
@@ -219,15 +230,16 @@ class Load:
         """Sends one request, including its DNS lookup, and records the result."""
         self.report.sent += 1
         started = self._now()
+        paths: list[RequestPath] = []
         try:
             async with asyncio.timeout(self.traffic.timeout):
-                failure, reply = await self._exchange()
+                failure, reply = await self._exchange(paths)
                 if failure == LOST:
                     await asyncio.sleep(self.traffic.timeout)  # The sender only notices a lost packet by its timeout.
         except TimeoutError:
             failure = TIMED_OUT
             reply = None
-        self._record(failure, reply)
+        self._record(failure, reply, paths)
         if reply is not None and reply.outcome == ANSWERED and self.traffic.answers:
             self._note_answer(reply)
         if reply is not None and reply.reason == QUEUE_FULL:
@@ -242,7 +254,7 @@ class Load:
         self.report.latencies.append(self._now() - started)
         self._note_recovery()
 
-    def _record(self, failure: str, reply: Reply | None) -> None:
+    def _record(self, failure: str, reply: Reply | None, paths: list[RequestPath]) -> None:
         """Adds a sample of the results to the recording, with the counts of all."""
         trace = self._cluster.sim.trace
         if CLIENT_REQUEST not in trace.details or self._now() < self._next_sample:
@@ -251,19 +263,21 @@ class Load:
         self._next_sample = self._now() + (SAMPLE_SECONDS if self._samples < SAMPLES_MAX else LATE_SAMPLE_SECONDS)
         client = (self.traffic.source or "client").rpartition("/")[2]
         pod = f"Pod {reply.namespace}/{reply.pod}" if reply and reply.outcome == ANSWERED and reply.pod else ""
-        counts = {
+        more = {
             "traffic": self.traffic.name,
             "results": self.report.answered + self.report.failed + 1,
             "failures": self.report.failed + (1 if failure else 0),
+            **hops_field(paths, self.traffic.timeout if failure == TIMED_OUT else 0.0),
         }
-        trace.emit(CLIENT_REQUEST, client=client, to=short_url(self.traffic.to), pod=pod, failure=failure, **counts)
+        trace.emit(CLIENT_REQUEST, client=client, to=short_url(self.traffic.to), pod=pod, failure=failure, **more)
 
-    async def _exchange(self) -> tuple[str, Reply | None]:
+    async def _exchange(self, paths: list[RequestPath]) -> tuple[str, Reply | None]:
         node, source, namespace = self._sender()
         network = self._cluster.sim.network
         address = self._host
         if node != OUTSIDE:
-            found: Addresses = await network.request(node, kernel_of(node), Name(self._host, source, namespace))
+            question = Name(self._host, source, namespace, paths=paths)
+            found: Addresses = await network.request(node, kernel_of(node), question)
             if not found.addresses:
                 return ("no DNS server" if found.reason == "timeout" else NO_NAME), None
             address = found.addresses[0]
@@ -272,7 +286,8 @@ class Load:
         elif self._asks_by_name():
             return NO_NAME_OUTSIDE, None
         call = HttpCall(path=self._path, headers={"host": self._host})
-        reply: Reply = await network.request(node, kernel_of(node), Connection(source, address, self._port, data=call))
+        connection = Connection(source, address, self._port, data=call, paths=paths)
+        reply: Reply = await network.request(node, kernel_of(node), connection)
         if reply.outcome == ANSWERED and reply.code in OK_CODES:
             return "", reply
         return (f"HTTP {reply.code}" if reply.outcome == ANSWERED else reply.outcome), reply

@@ -10,6 +10,7 @@ from kubesim.presentation.figures.list_and_watch import ListAndWatchFigure
 from kubesim.presentation.figures.node_failure import NodeFailureFigure
 from kubesim.presentation.figures.raft import RaftFigure
 from kubesim.presentation.figures.request import RequestFigure
+from kubesim.presentation.figures.request_path.builder import RequestPathFigure
 from kubesim.presentation.figures.rolling_update import RollingUpdateFigure
 from kubesim.presentation.figures.scheduler import SchedulerFigure
 from kubesim.presentation.figures.service import ServiceFigure
@@ -27,6 +28,7 @@ FIGURES: dict[str, type[Figure]] = {
         SchedulerFigure,
         RaftFigure,
         RequestFigure,
+        RequestPathFigure,
         ServiceFigure,
         RollingUpdateFigure,
     )

@@ -36,6 +36,10 @@ FIGURE_OF_NEWS: dict[str, tuple[str, ...]] = {
         "admission.invalid", "admission.limit-range", "admission.pod-security", "admission.policy-denied",
         "admission.webhook-",
     ),
+    "request-path": (
+        "endpoints.no-", "endpoints.similar-labels", "endpoints.none-ready", "endpoints.named-port-missing",
+        "text warning traffic/", "text change traffic/", "text output traffic/",
+    ),
 }  # fmt: skip
 # They draw nothing without their trace records, which not every recording has.
 NEED_RECORDS = ("raft", "scheduler", "node-failure", "request")

@@ -8,6 +8,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.traffic import PROGRAM_REQUEST
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line, What, name_of
 from kubesim.history.narration.meaning import facts_of_change
@@ -107,6 +108,9 @@ def _of_decision(record: DecisionRecord) -> Occurrence:
 
 def _of_record(record: Record) -> Occurrence:
     values = dict(record.fields)
+    hops = values.pop("hops", {})
+    if record.event == PROGRAM_REQUEST:
+        values = {name: hops.get(name, "") for name in ("host", "port", "path", "hop", "status")}
     about = [str(values.pop(field, "")) for field in ("kind", "name", "namespace", "by")]
     if record.event == ATTEMPT:
         namespace, _, name = values.pop("pod").partition("/")

@@ -10,6 +10,7 @@ import { drawNodeFailure } from "./figure_node_failure.js";
 import { drawScheduler } from "./figure_scheduler.js";
 import { drawRaft, raftSlowdown } from "./figure_raft.js";
 import { drawRequest } from "./figure_request.js";
+import { drawRequestPath, requestPathSlowdown } from "./figure_request_path.js";
 import { drawService } from "./figure_service.js";
 import { drawRollingUpdate } from "./figure_rolling_update.js";
 
@@ -28,6 +29,7 @@ export const FIGURES = {
   scheduler: { draw: drawScheduler },
   raft: { draw: drawRaft, hasClock: true, slowdown: raftSlowdown },
   request: { draw: drawRequest },
+  "request-path": { draw: drawRequestPath, hasClock: true, slowdown: requestPathSlowdown },
   service: { draw: drawService },
   "rolling-update": { draw: drawRollingUpdate },
 };

@@ -71,15 +71,13 @@ function frame(place, places, axis) {
         !later.includes(object) &&
           region(`${object}`, 4, first.top + 2, axis.width - 8, last.bottom - first.top - 1, { part: object }),
         first.lane.pod &&
-          own
-            .slice(1)
-            .map(
-              ({ lane, y }) =>
-                !lane.pod &&
-                path(`member ${lane.key}`, `M${x} ${first.y}V${y}h${axis.pod / 2 - 2}`, {
-                  stroke: `pod-${lane.colour ?? 0}`,
-                }),
-            ),
+          own.slice(1).map(
+            ({ lane, y }) =>
+              !lane.pod &&
+              path(`member ${lane.key}`, `M${x} ${first.y}V${y}h${axis.pod / 2 - 2}`, {
+                stroke: `pod-${lane.colour ?? 0}`,
+              }),
+          ),
       ];
     }),
     lanes.map((each) => group(each.lane.key, 0, 0, heading(each, axis))),

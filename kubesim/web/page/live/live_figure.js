@@ -86,6 +86,11 @@ const FIGURES = {
     advice: ["Create a Pod to see a kubelet start its container:", "kubectl run example --image=nginx"],
   },
   "node-failure": { title: "Heartbeats of the nodes", tables: "controller-manager" },
+  "request-path": {
+    title: "The path of a request",
+    isEmpty: (state) => !state.services.length && !state.flows.length,
+    advice: ["There is no Service yet. Create one for a Deployment:", "kubectl expose deployment NAME --port=80"],
+  },
   service: {
     title: "From a Service to its Pods",
     isEmpty: (state) => !state.service,

@@ -1,0 +1,151 @@
+"""Assembles the state of the figure, and the messages of a request that travels."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from msgspec.structs import replace
+from typing_extensions import override
+
+from kubesim.api.traffic import AT_EGRESS_POLICY, CLIENT_REQUEST, PROGRAM_REQUEST
+from kubesim.history.moment_order import Moment
+from kubesim.plurals import pluralize
+from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of
+from kubesim.presentation.figures.figure import Figure, Focus, Message
+from kubesim.presentation.figures.request_path.backends import Backends
+from kubesim.presentation.figures.request_path.concealing import PANELS_WITHOUT_LABELS, concealed
+from kubesim.presentation.figures.request_path.description import sentences_of
+from kubesim.presentation.figures.request_path.entries import dns_of, entry_of
+from kubesim.presentation.figures.request_path.request_log import OUTSIDE, FlowHistory, Request, RequestLog
+from kubesim.presentation.figures.request_path.room import with_room
+from kubesim.presentation.figures.request_path.subject import Subject, subject_of, user_services
+from kubesim.presentation.figures.request_path.trails import trail_of
+from kubesim.presentation.figures.request_path.views import ClientCard, Flow, PathState
+from kubesim.presentation.picture.entries import counts, short
+from kubesim.sim import Record
+
+POLICIES_MAX = 2
+
+
+class RequestPathFigure(Figure):
+    """The hops between clients and Pods. The network has recorded which of them each request passed."""
+
+    name = "request-path"
+    events = (CLIENT_REQUEST, PROGRAM_REQUEST)
+    marks = ("requests", "failure", "dns", "addresses", "external-ip", "node-ports", "selector", "ports", "endpoints")
+    panels = ("requests", *PANELS_WITHOUT_LABELS)
+    objects_max = 6
+
+    def __init__(self, cluster: ClusterState) -> None:
+        super().__init__(cluster)
+        self._log = RequestLog(cluster)
+
+    @override
+    def observe(self, moment: Moment) -> None:
+        self._log.observe(moment)
+
+    @override
+    def is_routine(self, moment: Moment) -> bool:
+        return isinstance(moment.source, Record) and self._log.travelling is None
+
+    @override
+    def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
+        state = self.state_before_messages(focus)
+        trail = next((each.trail for each in state.flows if each.is_sending), None) if state else None
+        if state is None or trail is None:
+            return ()
+        messages = [Message("request", "packet", trail.label)]
+        if state.dns and trail.uses_dns and trail.end not in ("dns", "egress"):
+            messages.insert(0, Message("lookup", "packet", "DNS"))
+        if not trail.is_lost:
+            messages.append(Message("response", "error" if trail.reason else "response", trail.response))
+        return messages
+
+    @override
+    def state_before_messages(self, focus: Focus) -> PathState | None:
+        sending = self._log.travelling
+        if sending is None:
+            return None
+        subject = subject_of(self.cluster, self._log, focus)
+        pairs = zip(subject.flows, subject.drawn, strict=True)
+        drawn = [flow.latest if flow is sending else request for flow, request in pairs]
+        return self._state(subject._replace(drawn=drawn, sending=sending.latest))
+
+    @override
+    def state(self, focus: Focus) -> PathState:
+        return self._state(subject_of(self.cluster, self._log, focus))
+
+    def _state(self, subject: Subject) -> PathState:
+        cluster = self.cluster
+        backends = Backends(cluster, subject)
+        groups = backends.groups()
+        entry = entry_of(cluster, subject)
+        balancer = entry.balancer if entry else ""
+        state = PathState(
+            [self._client(key, subject) for key in subject.clients],
+            [self._flow(*each, subject, balancer) for each in zip(subject.flows, subject.drawn, strict=True)],
+            [backends.service(key, groups) for key in subject.services],
+            groups,
+            (),
+            dns_of(cluster, subject),
+            entry,
+            is_outside=OUTSIDE in subject.clients,
+        )
+        if cluster.of_kind("NetworkPolicy"):
+            from kubesim.presentation.figures.request_path.policies import with_policies  # It imports kube-proxy.
+
+            state = with_policies(cluster, state)
+        policies = sorted(state.policies, key=lambda each: each.key not in subject.named)[:POLICIES_MAX]
+        hidden = {
+            "Service": 0 if subject.is_chosen else len(set(user_services(cluster)).difference(subject.services)),
+            "Pod": backends.hidden_pods,
+            "policy rule": len(state.policies) - len(policies),
+        }
+        omitted = ", ".join(f"+{pluralize(count, noun)}" for noun, count in hidden.items() if count)
+        return with_room([concealed(replace(state, policies=policies, omitted=omitted), subject.focus)])[0]
+
+    def _client(self, key: str, subject: Subject) -> ClientCard:
+        pod = self.cluster.pod_view(key) if kind_of(key) == "Pod" and self.cluster.get(key) else None
+        latest = (each for flow in subject.flows if flow.client == key for each in flow.current()[:1])
+        is_isolated = any(each.path.hop == AT_EGRESS_POLICY for each in latest)
+        return ClientCard(key, self._name_of(key), pod, is_isolated=is_isolated)
+
+    def _name_of(self, client: str) -> str:
+        return short(self.cluster.workload_of(client))
+
+    def _flow(self, history: FlowHistory, drawn: Request | None, subject: Subject, balancer: str) -> Flow:
+        return Flow(
+            history.client,
+            f"{self._name_of(history.client)} → {history.to}",
+            [each.result for each in history.requests if each is not subject.sending],
+            trail_of(drawn, history.to, balancer) if drawn else None,
+            is_sending=history.latest is subject.sending,
+        )
+
+    @override
+    def with_common_layout(self, states: Sequence[PathState]) -> Sequence[PathState]:
+        return with_room(states)
+
+    @override
+    def highlighted(self, focus: Focus) -> Sequence[str]:
+        return super().highlighted(focus) or ("requests",)
+
+    @override
+    def values(self, focus: Focus) -> dict[str, Any]:
+        cluster = self.cluster
+        subject = subject_of(cluster, self._log, focus)
+        failures = [each.result.failure for flow in subject.flows for each in flow.requests]
+        values: dict[str, Any] = {"requests": len(failures), "failed_requests": sum(map(bool, failures))}
+        workload = cluster.main_workload([*focus.objects, *subject.named])
+        if (obj := cluster.get(workload)) is not None:
+            values["ready"] = sum(cluster.pod_state(key) == "ready" for key in cluster.pods_of(workload))
+            values["replicas"] = counts(kind_of(workload), obj)[1]
+        for key in focus.objects[-1:]:
+            if node := node_of(cluster.get(key) or {}):
+                values["node"] = short(node)
+        return values
+
+    @override
+    def describe(self, state: PathState, focus: Focus) -> str:
+        return " ".join(sentences_of(state)) or "There is no Service, and no request has been sent."

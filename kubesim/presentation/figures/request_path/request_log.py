@@ -1,0 +1,217 @@
+"""Keeps the latest requests of each client, with the objects that had their addresses at the time."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from itertools import takewhile
+from typing import Any, NamedTuple
+
+import msgspec
+
+from kubesim.api import meta
+from kubesim.api.services import TERMINAL_PHASES, balancer_addresses, service_of_slice
+from kubesim.api.stored import Object
+from kubesim.api.traffic import AT_API_SERVER, CLIENT_REQUEST, LOST, PROGRAM_REQUEST, RequestPath
+from kubesim.history.moment_order import Moment
+from kubesim.history.recording.moments import Write
+from kubesim.presentation.figures.client_requests import Result
+from kubesim.presentation.figures.cluster_state import ClusterState, key_of, kind_of
+from kubesim.presentation.picture.entries import is_of_system
+from kubesim.sim import Record
+
+OUTSIDE = "outside"
+DNS_SERVICE = "Service kube-system/kube-dns"
+TIMED_OUT = "timed out"
+HISTORIES_MAX = 32
+RESULTS_MAX = 20
+TRAVEL_PERIOD_SECONDS = 5  # Of a steady stream of requests, one travels in this time.
+USUAL_PORTS = (0, 80)
+
+
+class Request(NamedTuple):
+    """A request with the keys of the objects on its path. The path is empty if it was not recorded."""
+
+    path: RequestPath
+    result: Result
+    service: str
+    pod: str
+    node: str  # The node whose port it was sent to.
+
+
+@dataclass
+class FlowHistory:
+    """The latest requests of a client to a destination."""
+
+    client: str
+    to: str
+    number: int
+    requests: deque[Request] = field(default_factory=lambda: deque(maxlen=RESULTS_MAX))
+    current_count: int = 0  # This many were sent since an object on their path has changed.
+    seconds: float = 0.0
+    travelled_seconds: float = 0.0
+
+    @property
+    def latest(self) -> Request:
+        """The newest request."""
+        return self.requests[-1]
+
+    def current(self) -> list[Request]:
+        """Returns the requests whose paths still apply, newest first."""
+        return [each for each in list(reversed(self.requests))[: self.current_count] if each.path.hop]
+
+
+class RequestLog:
+    """Follows the requests of a scenario and of programs in containers."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        self.travelling: FlowHistory | None = None  # Set if the latest moment is a request that is animated.
+        self._cluster = cluster
+        self._histories: dict[tuple[str, str], FlowHistory] = {}
+        self._owners: dict[str, str] = {}  # The Pod, Service or Node with each address.
+        self._count = 0
+        self._rules_changed_seconds = 0.0
+
+    def histories(self) -> list[FlowHistory]:
+        """Returns the flows. The first is the last one that began, resumed or had a new outcome."""
+        return list(reversed(self._histories.values()))
+
+    def observe(self, moment: Moment) -> None:
+        """Processes the next moment."""
+        self.travelling = None
+        source = moment.source
+        if isinstance(source, Write):
+            self._index_addresses(source)
+            self._expire_paths(source)
+        elif isinstance(source, Record) and source.event in (CLIENT_REQUEST, PROGRAM_REQUEST):
+            try:
+                path = msgspec.convert(source.fields.get("hops", {}), RequestPath)
+            except msgspec.ValidationError:  # Another release has written the recording.
+                path = RequestPath()
+            if source.event == CLIENT_REQUEST:
+                self._add_scripted(path, source.fields)
+            elif path.hop not in ("", AT_API_SERVER) and not is_of_system(self._client_of(path)):
+                self._add_of_program(path)
+
+    def _add_scripted(self, path: RequestPath, fields: Mapping[str, Any]) -> None:
+        key = (fields["client"], fields["to"])
+        if not path.hop:
+            path = RequestPath(host=fields["to"].partition("/")[0].partition(":")[0])
+        client = self._client_of(path) if path.hop else self._client_named(fields["client"])
+        if fields.get("number") == 1 and key in self._histories:
+            self._histories[key].requests.clear()
+        self._add(key, client, fields["to"], self._request(path, client, fields["failure"], fields["pod"]))
+
+    def _add_of_program(self, path: RequestPath) -> None:
+        client = self._client_of(path)
+        port = "" if path.port in USUAL_PORTS else f":{path.port}"
+        to = f"{path.host}{port}{path.path.removesuffix('/')}"
+        key = (client, to if path.port else f"lookup of {path.host.partition('.')[0]}")
+        known = self._histories.get(key)
+        if known and not path.port and known.seconds == self._cluster.now and _continues_search(known.latest, path):
+            known.requests.pop()
+            if path.has_failed:
+                to = _common_labels(known.to, to)
+                path = msgspec.structs.replace(path, host=to)
+        status = TIMED_OUT if path.status == LOST else path.status
+        has_responded = path.pod and (not path.has_failed or status.startswith("HTTP"))
+        responder = f"Pod {path.pod}" if has_responded else ""
+        self._add(key, client, to, self._request(path, client, status if path.has_failed else "", responder))
+
+    def _add(self, key: tuple[str, str], client: str, to: str, request: Request) -> None:
+        now = self._cluster.now
+        self._count += 1
+        history = self._histories.setdefault(key, FlowHistory(client, to, self._count))
+        is_new_outcome = all(each.result.failure != request.result.failure for each in history.requests)
+        if is_new_outcome or now - history.seconds >= TRAVEL_PERIOD_SECONDS:
+            self._histories[key] = self._histories.pop(key)
+        if now - request.path.waited_seconds < self._rules_changed_seconds:
+            request = request._replace(path=msgspec.structs.replace(request.path, hop=""))
+        is_due = not history.current_count or now - history.travelled_seconds >= TRAVEL_PERIOD_SECONDS
+        if request.path.hop and (is_new_outcome or is_due):
+            history.travelled_seconds = now
+            self.travelling = history
+        history.client = client
+        history.to = to
+        history.seconds = now
+        history.requests.append(request)
+        history.current_count = history.current_count + 1 if request.path.node else 0
+        if len(self._histories) > HISTORIES_MAX:
+            del self._histories[next(iter(self._histories))]
+
+    def _request(self, path: RequestPath, client: str, failure: str, responder: str) -> Request:
+        cluster = self._cluster
+        result = Result(cluster.letter_of(responder), cluster.colour_of(responder), failure)
+        name, namespace, *_ = (*path.host.split("."), namespace_of(client) or "default")
+        named = f"Service {namespace}/{name}"
+        if not path.port:
+            return Request(path, result, named if cluster.get(named) else "", "", "")
+        service = f"Service {path.service}" if path.service else self._owner(path.address, "Service")
+        pod = f"Pod {path.pod}" if path.pod else self._owner(path.target, "Pod")
+        node = f"Node {path.entry}" if path.entry else self._owner(path.address, "Node")
+        return Request(path, result, service, pod, node)
+
+    def _client_of(self, path: RequestPath) -> str:
+        return OUTSIDE if path.node == OUTSIDE else self._owners.get(path.source, f"Node {path.node}")
+
+    def _client_named(self, name: str) -> str:
+        return next(filter(self._cluster.get, (f"Pod default/{name}", f"Pod {name}", f"Node {name}")), name)
+
+    def _owner(self, address: str, kind: str) -> str:
+        key = self._owners.get(address, "")
+        return key if kind_of(key) == kind else ""
+
+    def _index_addresses(self, write: Write) -> None:
+        change = write.change
+        if change.kind not in ("Pod", "Service", "Node"):
+            return
+        key = key_of(write)
+        for address in _addresses(change.kind, (change.old or change.new).object):
+            if self._owners.get(address) == key:
+                del self._owners[address]
+        if current := self._cluster.get(key):
+            self._owners.update(dict.fromkeys(_addresses(change.kind, current), key))
+
+    def _expire_paths(self, write: Write) -> None:
+        change = write.change
+        if change.kind in ("Ingress", "NetworkPolicy"):
+            current = self._cluster.get(key_of(write))
+            if not (current and change.old and change.old.object.get("spec") == current.get("spec")):
+                self._rules_changed_seconds = self._cluster.now
+                for history in self._histories.values():
+                    history.current_count = 0
+        elif change.kind in ("Service", "EndpointSlice"):
+            service = next((f"Service {each}" for each in service_of_slice(change.new)), key_of(write))
+            for history in self._histories.values():
+                if service == history.latest.service or (service == DNS_SERVICE and history.latest.path.uses_dns):
+                    history.current_count = 0
+
+
+def namespace_of(key: str) -> str:
+    """`default` for `Pod default/web`."""
+    return key.partition(" ")[2].rpartition("/")[0]
+
+
+def _continues_search(previous: Request, path: RequestPath) -> bool:
+    """nslookup sends a query for each domain of the search path. They count as one lookup."""
+    return not previous.path.port and previous.path.has_failed and previous.path.host != path.host
+
+
+def _common_labels(name: str, other: str) -> str:
+    """`web` for `web.svc.cluster.local` and `web.cluster.local`."""
+    pairs = zip(name.split("."), other.split("."), strict=False)
+    return ".".join(label for label, _ in takewhile(lambda pair: pair[0] == pair[1], pairs))
+
+
+def _addresses(kind: str, obj: Object) -> list[str]:
+    spec = obj.get("spec") or {}
+    if kind == "Node":
+        found = [each.get("address") for each in meta.field(obj, "status.addresses") or ()]
+    elif kind == "Service":
+        found = [spec.get("clusterIP"), *balancer_addresses(obj)]
+    elif spec.get("hostNetwork") or meta.field(obj, "status.phase") in TERMINAL_PHASES:
+        found = []
+    else:
+        found = [meta.field(obj, "status.podIP")]
+    return list(filter(None, found))

@@ -1,0 +1,170 @@
+"""Chooses the Services, the clients and the requests that the figure is about."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from kubesim.api.meta import field
+from kubesim.api.services import SERVICE_NAME
+from kubesim.presentation.figures.cluster_state import ClusterState, kind_of
+from kubesim.presentation.figures.figure import Focus
+from kubesim.presentation.figures.request_path.request_log import (
+    DNS_SERVICE,
+    OUTSIDE,
+    FlowHistory,
+    Request,
+    RequestLog,
+    namespace_of,
+)
+from kubesim.presentation.figures.request_path.trails import uses_ingress
+from kubesim.presentation.figures.targets import find_target, is_target
+from kubesim.presentation.picture.entries import short
+from kubesim.sim import Effect
+
+if TYPE_CHECKING:
+    from kubesim.addons.ingress_routes import Route
+
+SERVICES_MAX = 2
+FLOWS_MAX = 2
+API_SERVICE = "Service default/kubernetes"
+CONTROLLER_LABELS = {"app.kubernetes.io/name": "ingress-nginx", "app.kubernetes.io/component": "controller"}
+
+
+class Subject(NamedTuple):
+    """What one state of the figure shows."""
+
+    focus: Focus
+    named: list[str]  # The existing objects in the stop's `show`, or else those that it has selected.
+    services: list[str]
+    clients: list[str]
+    flows: list[FlowHistory]
+    drawn: list[Request | None]  # For each flow, the request whose trail is drawn.
+    sending: Request | None = None  # The request that is still travelling.
+
+    @property
+    def requests(self) -> list[Request]:
+        """The requests whose trails are drawn."""
+        return list(filter(None, self.drawn))
+
+    @property
+    def is_chosen(self) -> bool:
+        """Whether an author has chosen the objects."""
+        return any(map(is_target, self.focus.shown))
+
+
+def subject_of(cluster: ClusterState, log: RequestLog, focus: Focus) -> Subject:
+    """Chooses from the stop's objects; without any, from the latest requests; without any, what is broken or new."""
+    targets = [key for each in filter(is_target, focus.shown) for key in find_target(each, cluster.keys())]
+    named = list(filter(cluster.get, dict.fromkeys(targets or focus.objects)))
+    services = _named_services(cluster, named)[:SERVICES_MAX]
+    flows = _flows(log, services)
+    services = services or list(dict.fromkeys(filter(None, map(_service_of, flows))))
+    is_direct = any(each.latest.pod and not uses_ingress(each.latest.path) for each in flows)
+    if not (services or targets or is_direct):
+        services = sorted(user_services(cluster), key=lambda key: _is_broken(cluster, key))[-1:]
+    clients = [each.client for each in flows]
+    if OUTSIDE in clients or (OUTSIDE in focus.shown and not clients):
+        clients = [OUTSIDE]
+    elif targets:
+        clients += [key for key in named if _is_client(cluster, key, services)]
+    drawn = [_drawn(each, focus) for each in flows]
+    return Subject(focus, named, services, list(dict.fromkeys(clients))[:FLOWS_MAX], flows, drawn)
+
+
+def _named_services(cluster: ClusterState, named: Sequence[str]) -> list[str]:
+    services = [key for key in named if kind_of(key) == "Service" and key != DNS_SERVICE]
+    services += map(backend_of, routes(cluster, [key for key in named if kind_of(key) == "Ingress"]))
+    if services or not named:
+        return list(dict.fromkeys(services))
+    return [each for each in user_services(cluster) if any(selects(cluster, each, key) for key in named)]
+
+
+def _flows(log: RequestLog, services: Sequence[str]) -> list[FlowHistory]:
+    flows = [each for each in log.histories() if not services or _service_of(each) in ("", *services)]
+    on_one_side = [each for each in flows if (each.client == OUTSIDE) == (flows[0].client == OUTSIDE)]
+    return sorted(on_one_side[:FLOWS_MAX], key=lambda each: each.number)
+
+
+def _service_of(flow: FlowHistory) -> str:
+    """A request that matches no Ingress rule has passed only the Service of the controller."""
+    path = flow.latest.path
+    return "" if uses_ingress(path) and not path.ingress else flow.latest.service
+
+
+def _drawn(flow: FlowHistory, focus: Focus) -> Request | None:
+    """Returns the latest request that shows what the stop highlights, or else the latest one."""
+    current = flow.current()
+    marked = [
+        each for each in current if each.pod in focus.objects or (focus.mark == "failure" and each.result.failure)
+    ]
+    return next(iter(marked or current), None)
+
+
+def _is_broken(cluster: ClusterState, service: str) -> bool:
+    return any(each.rule.effect is not Effect.SETTLED for each in cluster.decisions(service))
+
+
+def _is_client(cluster: ClusterState, key: str, services: Sequence[str]) -> bool:
+    if kind_of(key) not in ("Pod", "Node") or is_controller(cluster, key):
+        return False
+    return not any(selects(cluster, each, key) for each in services)
+
+
+def user_services(cluster: ClusterState) -> list[str]:
+    """Returns the Services of applications, oldest first."""
+    return [key for key in cluster.all("Service") if key != API_SERVICE and not is_controller(cluster, key)]
+
+
+def is_controller(cluster: ClusterState, key: str) -> bool:
+    """Whether an object belongs to the ingress controller."""
+    return CONTROLLER_LABELS.items() <= labels_of(cluster, key).items()
+
+
+def labels_of(cluster: ClusterState, key: str) -> Mapping[str, str]:
+    """Returns the labels of an object; for a workload, those of its Pod template."""
+    obj = cluster.get(key) or {}
+    return field(obj, "spec.template.metadata.labels") or field(obj, "metadata.labels") or {}
+
+
+def selector_of(cluster: ClusterState, service: str) -> Mapping[str, str]:
+    """Returns the selector of a Service."""
+    return field(cluster.get(service) or {}, "spec.selector") or {}
+
+
+def selects(cluster: ClusterState, service: str, key: str) -> bool:
+    """Whether the selector of a Service matches a Pod, or the Pods of a workload."""
+    selector = selector_of(cluster, service)
+    is_in_scope = bool(selector) and namespace_of(service) == namespace_of(key)
+    return is_in_scope and selector.items() <= labels_of(cluster, key).items()
+
+
+def endpoints_of(cluster: ClusterState, service: str) -> dict[str, bool]:
+    """Returns for each Pod in the EndpointSlices of a Service whether it is ready."""
+    namespace = namespace_of(service)
+    return {
+        f"Pod {namespace}/{field(endpoint, 'targetRef.name') or ''}": field(endpoint, "conditions.ready") is not False
+        for key, each in cluster.of_kind("EndpointSlice").items()
+        if namespace_of(key) == namespace and labels_of(cluster, key).get(SERVICE_NAME) == short(service)
+        for endpoint in each.get("endpoints") or ()
+    }
+
+
+def routes(cluster: ClusterState, ingresses: Sequence[str]) -> list[Route]:
+    """Returns the rules of Ingresses, ordered by host and path."""
+    if not ingresses:
+        return []
+    from kubesim.addons.ingress_routes import routes_of  # Most clusters have no Ingress.
+
+    return sorted(routes_of(filter(None, map(cluster.get, ingresses))), key=lambda each: each.rule)
+
+
+def backend_of(route: Route) -> str:
+    """Returns the key of the Service to which a rule leads."""
+    return f"Service {route.namespace}/{route.service}"
+
+
+def first_with(keys: Sequence[str], important: Sequence[str], count: int) -> list[str]:
+    """Returns `count` keys in their order: the important ones, and the first of the others."""
+    chosen = list(dict.fromkeys([*(key for key in important if key in keys), *keys[:count]]))[:count]
+    return [key for key in keys if key in chosen]

@@ -1,0 +1,110 @@
+"""Reports the hops of requests and lookups, while a figure needs them.
+
+They are those that `attempt_log.py` records for a failure. Upstream has no counterpart.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+
+import msgspec
+from msgspec.structs import replace
+
+from kubesim.api.attempts import Attempt, failed_connection, failed_lookup, is_failure
+from kubesim.api.traffic import PROGRAM_REQUEST, Addresses, Connection, HttpCall, Name, Reply, RequestPath
+from kubesim.sim import Simulation
+
+NAMES_MAX = 200
+WINDOW_SECONDS = 10
+REPEATS_MAX = 10  # Of one request with one outcome, in one window.
+SOURCE_RECORDS_MAX = 30
+WINDOW_RECORDS_MAX = 100
+
+
+class PathLog:
+    """Passes a path to the sender if that has asked for it, and otherwise publishes a sample as PROGRAM_REQUEST."""
+
+    def __init__(self, sim: Simulation, without_secrets: Callable[[Attempt], Attempt]) -> None:
+        self._sim = sim
+        self._without_secrets = without_secrets
+        self._names: dict[tuple[str, str], str] = {}  # By source and address: the name that was resolved to it.
+        self._window = 0.0
+        self._repeats: Counter[tuple[object, ...]] = Counter()
+        self._counts: Counter[str] = Counter()  # By source address, in the current window.
+
+    def note_connection(self, node: str, connection: Connection, reply: Reply, service: str, entry: str) -> None:
+        """Notes a connection that the rules of the node `entry` have matched with a Service."""
+        if connection.hidden or connection.loopback or (connection.probing and not connection.trace):
+            return
+        ends = (connection.source, connection.destination)
+        is_http = isinstance(connection.data, HttpCall)
+        name = self._names.get(ends, "") if is_http else self._names.pop(ends, "")
+        if connection.paths is None and not self._has_room(*ends, connection.port, reply.outcome, reply.code):
+            return
+        attempt = failed_connection(node, connection, replace(reply, service=service or reply.service, body=b""), "")
+        if name and not is_http:
+            attempt = replace(attempt, host=name)
+        path = replace(
+            self._path_of(attempt, connection),
+            has_failed=is_failure(reply),
+            uses_dns=name == attempt.host,
+            entry=entry if entry != node else "",
+            rule=reply.route.rule if reply.route else "",
+        )
+        self._report(path, connection)
+
+    def note_lookup(self, node: str, question: Name, found: Addresses) -> None:
+        """Notes a lookup. One that succeeds is part of the next connection, unless it is a query of a DNS tool."""
+        address = next(iter(found.addresses), "")
+        if address == question.name:
+            return
+        if address and not question.is_query:
+            self._names[question.source, address] = question.name
+            if len(self._names) > NAMES_MAX:
+                del self._names[next(iter(self._names))]
+        elif question.paths is not None or self._has_room(question.source, question.name, found.reason):
+            path = self._path_of(replace(failed_lookup(node, question, found, ""), address=address), question)
+            status = "resolved" if address else path.status
+            self._report(replace(path, status=status, has_failed=not address, uses_dns=True), question)
+
+    def _path_of(self, attempt: Attempt, message: Connection | Name) -> RequestPath:
+        if message.paths is None:
+            attempt = self._without_secrets(attempt)
+        end = attempt.failure
+        return RequestPath(
+            node=attempt.node,
+            source=attempt.source,
+            host=attempt.host,
+            status=attempt.status,
+            hop=end.hop,
+            reason=end.reason,
+            address=attempt.address,
+            port=attempt.port,
+            path=attempt.path,
+            ingress=attempt.ingress,
+            service=end.service,
+            pod=end.pod,
+            target=end.address,
+            target_port=end.port,
+        )
+
+    def _report(self, path: RequestPath, message: Connection | Name) -> None:
+        if message.paths is None:
+            self._sim.trace.publish(PROGRAM_REQUEST, hops=msgspec.to_builtins(path))
+        else:
+            message.paths.append(path)
+
+    def _has_room(self, source: str, *request: object) -> bool:
+        window = self._sim.clock.now() // WINDOW_SECONDS
+        if window != self._window:
+            self._window = window
+            self._repeats.clear()
+            self._counts.clear()
+        key = (source, *request)
+        is_full = self._counts[source] >= SOURCE_RECORDS_MAX or self._counts.total() >= WINDOW_RECORDS_MAX
+        if is_full or self._repeats[key] >= REPEATS_MAX:
+            return False
+        self._repeats[key] += 1
+        self._counts[source] += 1
+        return True

@@ -1,0 +1,194 @@
+// @ts-check
+// The path of a request: client, DNS, Ingress rule or load balancer, Service, NetworkPolicy and Pod.
+
+/** @import { Layout } from "./figure_request_path_layout.js" */
+/** @import { Entry, Group, Policy, Service, State } from "./figure_request_path_types.js" */
+/** @import { Point, Scene } from "./figure_types.js" */
+
+import {
+  backendShapes,
+  boxAt,
+  clientCard,
+  groupCard,
+  note,
+  policyCard,
+  serviceCard,
+} from "./figure_request_path_cards.js";
+import { backdrop, dnsCard, entryCards } from "./figure_request_path_entries.js";
+import { area, centre, layoutOf, wallOf } from "./figure_request_path_layout.js";
+import { requestShapes, resultRows } from "./figure_request_path_requests.js";
+import {
+  approach,
+  deadEndOf,
+  gateOf,
+  into,
+  lookupRoute,
+  startOf,
+  stepped,
+  throughBalancer,
+} from "./figure_request_path_routes.js";
+import { arrow, circle, END, label, MIDDLE, path } from "./figure_shapes.js";
+import { badge } from "./figure_symbols.js";
+
+const DASHED = { dash: "5 6" };
+
+/** Time passes only while results arrive. @param {State} state */
+export const requestPathSlowdown = ({ flows }) =>
+  flows.some((each) => each.trail && each.results.length > 5) ? 0.6 : 0;
+
+/** @param {State} state @param {Scene} scene */
+export function drawRequestPath(state, scene) {
+  const layout = layoutOf(state, scene.isNarrow);
+  const { width, height, font, isNarrow } = layout;
+  const { clients, services, groups, policies, dns, entry, omitted } = state;
+  const requests = state.flows.map((flow) => requestShapes(flow, state, scene, layout));
+  const isEmpty = !clients.length && !services.length && !groups.length && !entry && !dns;
+  const shapes = [
+    isEmpty && label(width / 2, height / 3, "No Service yet", { size: font, ...MIDDLE }),
+    backdrop(state, layout),
+    groups.map((each) => groupCard(each, layout)),
+    clients.map(({ key }) => clientLines(key, state, layout)),
+    entry && entryLines(entry, state, layout),
+    services.map((each) => endpointLines(each, state, layout)),
+    policies.map((each, index) => policyLines(each, index, layout)),
+    groups.map((each) => each.isIsolated && barrier(each, state, layout)),
+    requests.map((each) => each.lines),
+    dns && dnsCard(dns, state, layout),
+    entry && entryCards(entry, layout),
+    clients.map((each) => clientCard(each, layout)),
+    services.map((each) => serviceCard(each, layout)),
+    policies.map((each, index) => policyCard(each, layout.policies[index], layout)),
+    groups.map(({ backends }) => backends.map((each) => backendShapes(each, layout))),
+    requests.map((each) => each.signs),
+    resultRows(state, layout),
+    omitted && label(width - 12, isNarrow ? height - 8 : layout.resultsTop - 6, omitted, { size: font, ...END }),
+  ];
+  return { width, height, shapes };
+}
+
+/** Where a client can send requests, while none of its requests is drawn. @param {string} key @param {State} state @param {Layout} layout */
+function clientLines(key, state, layout) {
+  const { front, level, moved } = layout;
+  const { entry, services, dns, isOutside } = state;
+  const flows = state.flows.filter(({ client }) => client === key);
+  const hasLookup = flows.some(({ trail }) => trail?.usesDns && trail.end !== "egress");
+  const lookup = dns && !hasLookup && arrow(`lookup ${key}`, lookupRoute(key, state, layout), { dash: "2 7" });
+  const sending = flows.find((each) => each.isSending);
+  if (!sending && flows.some((each) => each.trail)) return lookup;
+  const start = sending ? startOf(sending, state, layout) : layout.back(layout.clients[key]);
+  const edge = level(start, front(layout.cluster));
+  if (isOutside && !entry)
+    return [
+      path("no way in", `M${start}L${edge}`, DASHED),
+      path("edge", `M${moved(edge, 0, -26)}L${moved(edge, 0, 26)}`, { stroke: "text", weight: 8 }),
+    ];
+  let routes = services.map((each) => into(start, each.key, layout));
+  if (entry?.kind === "ingress") routes = [[start, level(start, front(layout.entry))]];
+  else if (entry && hasAddress(entry)) routes = [throughBalancer(start, layout)];
+  else if (entry)
+    routes = Object.values(layout.entrances).map((each) => [
+      start,
+      ...stepped(moved(start, layout.legLength - 30), front(each), layout),
+    ]);
+  return [lookup, routes.map((points, index) => arrow(`line ${key} ${index}`, points))];
+}
+
+/** @param {Entry} entry */
+const hasAddress = ({ balancer }) => Boolean(balancer) && balancer !== "<pending>";
+
+/** @param {Entry} entry @param {State} state @param {Layout} layout */
+function entryLines(entry, state, layout) {
+  const { front, back } = layout;
+  return entry.entrances.map(({ key, service }) => {
+    const place = layout.entrances[key];
+    const target = state.services.find((each) => each.key === service);
+    const look = target?.isMissing ? DASHED : {};
+    return [
+      hasAddress(entry) && arrow(`to ${key}`, stepped(back(layout.balancer), front(place), layout)),
+      target && arrow(`from ${key}`, stepped(back(place), front(layout.services[target.key]), layout), look),
+    ];
+  });
+}
+
+/** A line to each endpoint, with a cross if its latest request has failed. @param {Service} service @param {State} state @param {Layout} layout */
+function endpointLines({ key, endpoints = [], unready = [], hasNoEndpoints }, state, layout) {
+  const { moved, isNarrow } = layout;
+  const start = layout.back(layout.services[key]);
+  const [x, y] = deadEndOf(key, layout);
+  const stub = `M${start}L${x},${y}`;
+  if (state.hidesEndpoints) return [path(`stub ${key}`, stub, DASHED), badge(`unknown ${key}`, x, y, "unknown")];
+  const failed = state.groups.flatMap(({ backends }) =>
+    backends.flatMap((each) => (each.hasFailed ? each.pod.key : [])),
+  );
+  const lines = endpoints.map((pod) => {
+    const points = [start, ...approach(pod, state, layout)];
+    const hasFailed = failed.includes(pod);
+    return [
+      arrow(`${key} ${pod}`, points, { stroke: hasFailed ? "failed" : "wire", weight: 2.5, part: "endpoints" }),
+      hasFailed && badge(`failed ${key} ${pod}`, ...moved(points[points.length - 1], -14), "cross", isNarrow ? 0.8 : 1),
+    ];
+  });
+  const room = 2 * (x - start[0]);
+  const place = isNarrow ? area(x + 14, y - 14, 76, 0) : area(start[0], y + 22, room, 0);
+  return [
+    lines,
+    unready.map((pod) =>
+      path(`${key} ${pod}`, `M${[start, ...approach(pod, state, layout)].join("L")}`, { dash: "1 8" }),
+    ),
+    hasNoEndpoints && [
+      path(`stub ${key}`, stub, { stroke: "failed", ...DASHED }),
+      circle(`end ${key}`, x, y, 9, { stroke: "failed", fill: "ground", part: "endpoints" }),
+      note(`empty ${key}`, place, "no endpoints", layout),
+    ],
+  ];
+}
+
+/** Connects a policy with its barrier, and one that has rules with the opening. @param {Policy} policy @param {number} index @param {Layout} layout */
+function policyLines({ isolates, allows }, index, layout) {
+  const from = centre(layout.policies[index]);
+  return isolates.map((key) => {
+    /** @type {Point[]} */
+    let points;
+    if (key in layout.clients) {
+      const { x, y, width, height } = layout.clients[key];
+      points = layout.isNarrow
+        ? [
+            [0, from[1]],
+            [0, y + height + 6],
+            [x, y + height + 6],
+          ]
+        : [
+            [from[0], 130],
+            [x + width + 6, 130],
+            [x + width + 6, y],
+          ];
+    } else {
+      const { x, y, width, height } = wallOf(key, layout);
+      const [gateX, gateY] = gateOf(key, layout);
+      points = [[Math.min(x + width - 20, Math.max(x + 20, from[0])), layout.isNarrow ? y + height : y]];
+      if (allows.length && !layout.isNarrow)
+        points = [
+          [from[0], 130],
+          [gateX - 40, 130],
+          [gateX - 40, gateY - 22],
+          [gateX, gateY - 22],
+        ];
+    }
+    const stroke = allows.length ? "running" : "waiting";
+    return path(`policy ${index} ${key}`, `M${[from, ...points].join("L")}`, { stroke, weight: 3, dash: "1 7" });
+  });
+}
+
+/** The wall around isolated Pods. It has an opening if a policy allows anything. @param {Group} group @param {State} state @param {Layout} layout */
+function barrier({ key, backends }, { policies, flows }, layout) {
+  const { moved } = layout;
+  const gate = gateOf(key, layout);
+  const isPassed = flows.some(({ trail }) => trail?.end === "pod" && backends.some(({ pod }) => pod.key === trail.pod));
+  const isOpen = isPassed || policies.some(({ isolates, allows }) => allows.length && isolates.includes(key));
+  const posts = [-22, 22].map((side) => `M${moved(gate, -11, side)}L${moved(gate, 11, side)}`);
+  return [
+    boxAt(`wall ${key}`, wallOf(key, layout), { fill: "none", stroke: "waiting", weight: 7, radius: 16 }),
+    isOpen && path(`gap ${key}`, `M${moved(gate, 0, -18)}L${moved(gate, 0, 18)}`, { stroke: "ground", weight: 10 }),
+    isOpen && path(`gate ${key}`, posts.join(""), { stroke: "running", weight: 7 }),
+  ];
+}

@@ -1,0 +1,155 @@
+"""The figure `request-path`, and the records from which it takes the hops."""
+
+import json
+
+import pytest
+
+from kubesim.presentation.figures.request_path.views import Tag
+from kubesim.presentation.stops.storyboard import stops_of
+from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
+
+SETUP = (
+    "create deployment site --image=nginx:1.27 --replicas=8",
+    "expose deployment site --port=80 --target-port=8080",
+    "create secret generic login --from-literal=TOKEN=hunter22",
+    "create deployment shell --image=busybox --replicas=0 -- sleep 3600",
+    "set env deployment/shell --from=secret/login",
+    "scale deployment/shell --replicas=1",
+)
+
+
+def in_shell(script):
+    return {"kubectl": f"exec deploy/shell -- sh -c '{script}; true'"}
+
+
+STEPS = {
+    "idle": {"kubectl": "get services"},
+    "wrong targetPort": in_shell("wget -qO- site"),
+    "fixed": {"kubectl": """patch service site -p '{"spec":{"ports":[{"port":80,"targetPort":80}]}}'"""},
+    "success": in_shell("wget -qO- site"),
+    "wrong port": in_shell("wget -T 1 -qO- site:81"),
+    "lookup": in_shell("nslookup site"),
+    "unknown name": in_shell("nslookup nope"),
+    "secret": in_shell("wget -qO- site/$TOKEN"),
+    "loop": in_shell("for i in $(seq 15); do wget -qO- site/loop; done"),
+    "packet": {"packet": {"from": "node-1", "to": "site", "times": 3}},
+    "typo": {"kubectl": """patch service site -p '{"spec":{"selector":{"app":"sight"}}}'"""},
+}
+
+
+def scenario_of(steps):
+    written = [
+        {
+            "at": f"{20 + 10 * index}s",
+            **step,
+            "stops": [
+                {"after": "3s", "figure": "request-path", "title": title, "say": "{failed_requests} of {requests}."}
+            ],
+        }
+        for index, (title, step) in enumerate(steps.items())
+    ]
+    setup = [{"at": "0s", "kubectl": each, "stops": []} for each in SETUP]
+    spec = {"title": "Paths", "cluster": {"nodes": 1}, "until": f"{20 + 10 * len(steps)}s", "steps": setup + written}
+    return {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "paths"}, "spec": spec}
+
+
+@pytest.fixture(scope="module")
+def rows(tmp_path_factory):
+    path = tmp_path_factory.mktemp("paths") / "scenario.yaml"
+    path.write_text(json.dumps(scenario_of(STEPS)))
+    return rows_of(path, seed=1)
+
+
+@pytest.fixture(scope="module")
+def stops(rows):
+    return {stop.words.title: stop for stop in stops_of(rows)[0]}
+
+
+def outcome_of(stop):
+    trail = final_state(stop).flows[-1].trail
+    return trail.end, trail.reason, trail.response
+
+
+def test_before_any_request_a_service_leads_to_six_pods_and_counts_the_rest(stops):
+    state = final_state(stops["idle"])
+    (service,), (group,) = state.services, state.groups
+    assert service.selector == group.tags == [Tag("app=site", matches=True)]
+    assert (len(service.endpoints), group.hidden, state.flows) == (6, 2, [])
+
+
+def test_a_request_to_a_wrong_target_port_travels_and_fails_beside_the_open_port(stops):
+    stop = stops["wrong targetPort"]
+    state = final_state(stop)
+    assert labels_of(stop) == ["DNS", "site", "refused"]
+    assert outcome_of(stop) == ("pod", "port closed", "refused")
+    assert [(each.port, each.open_port) for each in state.groups[0].backends if each.is_closed] == [(8080, "80")]
+    assert state.services[0].ports == Tag("80 → 8080", matches=False)
+
+
+def test_a_result_appears_only_after_its_request_has_travelled(stops):
+    flows = [flow for frame in stops["wrong targetPort"].frames for flow in frame.state.flows]
+    assert [(each.is_sending, len(each.results)) for each in flows[:2]] == [(True, 0), (False, 1)]
+
+
+def test_a_change_of_the_service_removes_the_trail_and_keeps_the_results(stops):
+    assert final_state(stops["fixed"]).flows[0].trail is None
+    assert outcome_of(stops["success"]) == ("pod", "", "HTTP 200")
+    assert stops["success"].words.say == "1 of 2."
+
+
+def test_a_request_to_a_port_that_the_service_lacks_gets_no_response(stops):
+    assert outcome_of(stops["wrong port"]) == ("service", "no rule for port 81", "timed out")
+    assert labels_of(stops["wrong port"]) == ["DNS", "site:81"]
+
+
+def test_the_queries_of_nslookup_are_one_lookup_that_ends_at_the_dns(stops):
+    assert outcome_of(stops["lookup"]) == ("dns", "", final_state(stops["lookup"]).services[0].address)
+    assert outcome_of(stops["unknown name"]) == ("dns", "unknown name", "NXDOMAIN")
+    flow = final_state(stops["unknown name"]).flows[-1]
+    assert (flow.title, len(flow.results)) == ("shell → nope", 1)
+
+
+def test_the_records_of_programs_are_limited_and_contain_no_secret(rows):
+    hops = [row["fields"]["hops"] for row in rows if row.get("record") == "program_request"]
+    assert [each["path"] for each in hops if each["status"] == "HTTP 404"] == ["***", *["/loop"] * 10]
+    assert "hunter22" not in json.dumps(hops)
+
+
+def test_a_selector_that_matches_nothing_is_compared_with_the_closest_labels(stops):
+    state = final_state(stops["typo"])
+    assert state.services[0].selector == [Tag("app=sight", matches=False)]
+    assert [each.tags for each in state.groups] == [[Tag("app=site", matches=False)]]
+
+
+def test_a_recording_without_hops_has_results_but_no_trail(rows):
+    old = [row | {"fields": row["fields"] | {"hops": {}}} if "record" in row else row for row in rows]
+    (flow,) = final_state(stops_of(old)[0][-2]).flows
+    assert (flow.client, len(flow.results), flow.trail) == ("Node node-1", 3, None)
+
+
+@pytest.mark.full("library")
+@pytest.mark.parametrize(
+    ("lesson", "title", "outcome"),
+    [
+        ("ingress", "No rule matches", ("ingress", "no rule matches", "HTTP 404")),
+        ("ingress", "A rule without endpoints", ("service", "no endpoints", "HTTP 503")),
+        ("network-policy", "One client connects", ("policy", "dropped", "timed out")),
+        ("load-balancer", "Only inside the cluster", ("network", "no route", "timed out")),
+        ("dns-down", "Only names fail", ("dns", "no endpoints", "no DNS server")),
+        ("canary", "Version 2 has a bug", ("pod", "HTTP 500", "HTTP 500")),
+        ("service-without-endpoints", "Connection refused", ("service", "refused", "refused")),
+    ],
+)
+def test_a_request_of_a_lesson_fails_at_its_hop_in_a_layout_that_never_changes(lesson, title, outcome):
+    stops, _ = lesson_stops(lesson, seed=1)
+    assert outcome_of(stops[title]) == outcome
+    room = final_state(stops[title]).room
+    assert all(frame.state.room == room for stop in stops.values() for frame in stop.frames)
+
+
+@pytest.mark.full("library")
+def test_a_policy_is_compared_with_the_labels_of_clients_only_after_the_question():
+    stops, _ = lesson_stops("network-policy", seed=1)
+    asked, answered = (final_state(stops[title]).clients for title in ("An allow rule", "One client connects"))
+    assert [each.tags for each in asked] == [[Tag("role=friend")], [Tag("role=stranger")]]
+    assert [each.tags[0].matches for each in answered] == [True, False]
