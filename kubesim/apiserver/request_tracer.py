@@ -31,6 +31,7 @@ READS = ("get", "list")
 ROUTINE_RESOURCES = (EVENTS.plural, LEASES.plural)
 CREDENTIALS: dict[type, str] = {ClientCertificate: "certificate", BearerToken: "token", Identity: "impersonation"}
 IMPLIED_GROUPS = (AUTHENTICATED, "system:serviceaccounts")
+POD_NAME = "authentication.kubernetes.io/pod-name"  # The Pod that a token is bound to.
 OBSERVER = "observer"  # The client that records the run. It is no part of the cluster.
 # Requests that write nothing are limited, because a client can send any number of them at one instant.
 BURST = 200
@@ -198,6 +199,7 @@ def _describe_request(request: Request, user: User | None) -> Object:
     if user is not None:
         fields["user"] = user.name
         fields["groups"] = [group for group in user.groups if not group.startswith(IMPLIED_GROUPS)]
+        fields["from_pod"] = next((values[0] for name, values in user.extra if name == POD_NAME and values), "")
     return fields
 
 

@@ -19,6 +19,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.apiserver.object_tracer import trace_objects
 from kubesim.api.errors import (
     ApiError,
     ForbiddenError,
@@ -419,6 +420,7 @@ class ApiServer:
 
     async def _start_watch_cache(self, registry: Registry) -> None:
         registry.cache.tracer = self._tracer
+        trace_objects(self.sim.trace, registry.cache)
         await registry.cache.list_and_watch()
         name = registry.resource.qualified
         self._tasks.spawn(registry.cache.run(), f"watch-cache/{name}")

@@ -23,6 +23,7 @@ from typing import Any, Protocol, Self, TypeVar
 
 from msgspec.structs import replace
 
+from kubesim.runtime.registry_tracer import RegistryTracer
 from kubesim.api.conditions import is_ready
 from kubesim.api.extension import METRICS_SERVER
 from kubesim.api.resources import NODES
@@ -141,6 +142,7 @@ class SimCluster(ClusterReader):
         elects = "leader-election" not in without
         self.scheduler_configuration = scheduler or SchedulerConfiguration(leader_elect=elects)
         self.registries = make_registries(behavior)  # The available images and the registry faults.
+        RegistryTracer(self.sim.trace, self.registries)
         self.network_disks: Disks = {}  # For volumes.
         self.enabled_addons: list[str] = []  # Maintained by `Addons`.
         self.gate = Gate()  # All writes of components pass through it.

@@ -13,6 +13,7 @@ from typing import Any
 
 from msgspec import structs
 
+from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.api.durations import go_duration
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import LifecycleHandler
@@ -61,6 +62,7 @@ class ContainerStarter:
     ) -> None:
         self._decisions = decisions
         self._clock = sim.clock
+        self._trace = sim.trace
         self._runtime = runtime
         self._events = events
         self._images = images
@@ -128,9 +130,13 @@ class ContainerStarter:
             return None  # No program on a hollow node reads its environment.
         try:
             verify_run_as_non_root(self._runtime, pod, container)
-            return await self._environments.make_environment_variables(pod.stored, pod.status, container)
+            environment = await self._environments.make_environment_variables(pod.stored, pod.status, container)
         except ConfigError as error:
+            trace_read(self._trace, pod, "environment", container.name, "failed")
             raise self._config_error(pod, container, error) from None
+        if container.env or container.env_from or any(mount.sub_path for mount in container.volume_mounts):
+            trace_read(self._trace, pod, "environment", container.name, "done")
+        return environment
 
     def _config_error(self, pod: PodState, container: ContainerSpec, error: ConfigError) -> StartError:
         self._events.warning(pod, container.name, "Failed", f"Error: {error}")

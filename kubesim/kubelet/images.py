@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 
+from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.api.durations import go_duration
 from kubesim.api.image_names import (
     default_pull_policy,
@@ -58,6 +59,7 @@ class ImageManager:
     ) -> None:
         self._decisions = decisions
         self._clock = sim.clock
+        self._trace = sim.trace
         self._runtime = runtime
         self._events = events
         self._secrets = secrets
@@ -123,6 +125,8 @@ class ImageManager:
             self._events.normal(pod, container.name, "BackOff", message)
             decision = self._back_off_decision(key, part, image, missing, is_present=is_present)
             raise StartError("ImagePullBackOff", f"{message}: {self._messages[key]}", decision, retry_ns=wait_ns)
+        self._runtime.registries.note_request(image)
+        trace_read(self._trace, pod, "image", image, "started", has_credentials=bool(credentials))
         if key in self._messages:
             decision = PULLING_AGAIN(part=part, image=image, error=self._messages[key], is_present=is_present)
             self._decisions.record(pod, decision)
@@ -137,10 +141,12 @@ class ImageManager:
             description = error.description if error.code == "Unknown" else str(error)
             reason, status_message = eval_cri_pull_error(image, description)
             self._messages[key] = f"{reason}: {status_message}"
+            trace_read(self._trace, pod, "image", image, "failed", error=description)
             self._events.warning(pod, container.name, "Failed", f'Failed to pull image "{image}": {description}')
             raise StartError(
                 reason, status_message, self._back_off_decision(key, part, image, missing, is_present=is_present)
             ) from None
+        trace_read(self._trace, pod, "image", image, "done")
         took = format_duration(took_ns)
         waited = format_duration(self._clock.now_ns() - began_ns)
         message = (

@@ -15,6 +15,7 @@ from collections.abc import Sequence
 
 import msgspec
 
+from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.api.stored import Object
 from kubesim.api.views import PodSpec
 from kubesim.kubelet.decisions import KubeletDecisions
@@ -56,6 +57,7 @@ class VolumeManager:
     def __init__(self, sim: Simulation, sources: VolumeSources, events: PodEvents, decisions: KubeletDecisions) -> None:
         self._decisions = decisions
         self._clock = sim.clock
+        self._trace = sim.trace
         self._sources = sources
         self._events = events
         self._pods: dict[str, PodVolumes] = {}
@@ -105,8 +107,10 @@ class VolumeManager:
             self._decisions.record(pod, NOT_ATTACHED(part=name, node=pod.spec.node_name))
             return CLAIM_RETRY_NS
         else:
+            trace_read(self._trace, pod, "volume", name, "done")
             self._decisions.resolve(pod, MOUNTED(part=name))
             return 0
+        trace_read(self._trace, pod, "volume", name, "failed")
         self._decisions.record(pod, decision)
         retry.at_ns = self._clock.now_ns() + backoff_ns
         return backoff_ns

@@ -13,6 +13,7 @@ from kubesim.runtime.cri import DIRECTORY_BITS, WORLD_WRITABLE, WRITE_BITS, Plac
 # The storage that all nodes can reach: network disks by name, and shared file systems by their mount point on a node.
 Disks = dict[str, Folder]
 Mount = tuple[str, Folder, str]  # A mount point, its file store, and the mounted path within that store.
+NAMES_MAX = 2
 TEMPORARY = File(mode=0o1777)
 
 
@@ -30,6 +31,12 @@ class WrittenVolumes:
             return locate(self.machine, self._disks, f"{location}/{sub_path}")
         folder = self._disks.setdefault(location, {}) if location else pod.volumes.setdefault(name, {})
         return folder, sub_path.strip("/")
+
+    def file_names(self, pod: RuntimePod, name: str) -> list[str]:
+        """The names of the newest files in a volume of `pod`."""
+        folder, root = self.find(pod, name)
+        paths = (path for path, file in folder.items() if file is not None and not path.endswith("/"))
+        return [posixpath.basename(path) for path in paths if not root or path.startswith(f"{root}/")][-NAMES_MAX:]
 
     def mounts(self, pod: RuntimePod, container: Container) -> Iterator[Mount]:
         """Yields a container's volume mounts. A host path includes the shared file systems below it."""

@@ -26,6 +26,7 @@ BYTES_PER_SECOND = 80_000_000
 LOOKUP_SECONDS = 0.15
 TIMEOUT_SECONDS = 30.0  # How long a runtime waits for an unresponsive registry.
 LIMIT_WINDOW_SECONDS = 6 * 3600.0  # Docker Hub's rate limit window.
+REQUESTED_MAX = 16
 DOWN_KINDS = ("refused", "timeout", "no-such-host", "unavailable")
 
 
@@ -57,6 +58,8 @@ class Registries:
 
     def __init__(self, missing: Sequence[str] = ()) -> None:
         self._listeners: list[OnChange] = []
+        self.on_request: Callable[[], None] = lambda: None  # Called when a pull begins, and when it is counted.
+        self._requested: dict[str, None] = {}  # The images that were pulled last.
         self.is_strict = False  # Whether well-known repositories have only plausible tags.
         self.is_lifelike = False  # Whether other names are checked too, and nodes have local images preloaded.
         self.refused: dict[str, None] = {}  # The requested images that these checks rejected.
@@ -103,6 +106,19 @@ class Registries:
             + [(name, "slow", f"{speed:.0f} bytes per second") for name, speed in self._speed.items()]
             + [(name, "limited", f"{limit.pulls} pulls in {limit.window_seconds:g}s") for name, limit in limits]
         )
+
+    def summary(self) -> dict[str, Any]:
+        """Whether the requested images exist and are private, the outages, and each limit with its anonymous pulls."""
+        images = {
+            name: {
+                "exists": name in self._published or name in self._digests or self._absence(image) is None,
+                "is_private": self._needed(repository_of(image)) is not None,
+            }
+            for image in self._requested
+            for name in (normalised(image),)
+        }
+        limits = {name: (limit, tuple(self._pulls.get((name, ""), ()))) for name, limit in self._limits.items()}
+        return {"images": images, "down": list(self._down), "limits": limits}
 
     # -- changes ------------------------------------------------------------------------------------------
 
@@ -151,6 +167,13 @@ class Registries:
 
     # -- requests from nodes ------------------------------------------------------------------------------
 
+    def note_request(self, image: str) -> None:
+        """Adds an image that a kubelet is about to pull to the `summary`."""
+        self._requested[image] = None
+        if len(self._requested) > REQUESTED_MAX:
+            del self._requested[next(iter(self._requested))]
+        self.on_request()
+
     def trouble(self, image: str) -> str:
         """The kind of outage of the image's registry; "" if it can be reached."""
         return self._down.get(split_image(image)[0], "")
@@ -168,6 +191,8 @@ class Registries:
         if published is not None:
             return published
         if (absence := self._absence(image)) is not None:
+            if self._deleted(image) is None:
+                self.refused[image] = None
             raise Refusal(absence)
         return library_manifest(image)
 
@@ -195,6 +220,7 @@ class Registries:
                 raise Refusal("limit", user)
         times.append(now_ns)
         del times[:-1000]
+        self.on_request()
 
     def seconds_for(self, image: str, layers: Sequence[Layer]) -> float:
         """The time it takes to download these layers."""
@@ -217,8 +243,6 @@ class Registries:
             absence = realistic_absence(image)
         elif self.is_strict:
             absence = absence_of(image)
-        if absence is not None:
-            self.refused[image] = None
         return absence
 
     def _deleted(self, image: str) -> str | None:

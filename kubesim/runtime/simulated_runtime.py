@@ -13,6 +13,7 @@ from functools import partial
 from typing import NamedTuple
 
 from kubesim import KUBERNETES_MINOR
+from kubesim.api.dependency_records import VOLUME_FILES
 from kubesim.api.session import Session
 from kubesim.api.traffic import ANSWERED, CONNECTED, NO_TLS, TCP, HttpCall
 from kubesim.containers.bind_addresses import is_loopback
@@ -214,6 +215,9 @@ class SimulatedRuntime(RuntimeService):
     ) -> None:  # fmt: skip
         """Runs a program with its input and output on `session`."""
         await self._streaming.exec(container, words, environment, session, stdin=stdin, tty=tty)
+        if VOLUME_FILES in self._sim.trace.details and (pod := self._pods.get(container.pod_uid)) and pod.places:
+            files = {name: self._volumes.file_names(pod, name) for name in pod.places}
+            self._sim.trace.publish(VOLUME_FILES, uid=container.pod_uid, files=files)
 
     async def attach(
         self, container: Container, environment: ContainerEnvironment, session: Session, *, stdin: bool

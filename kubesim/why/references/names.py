@@ -97,12 +97,12 @@ def _check(past: History, stored: Stored, row: Name, found: Field) -> Iterator[U
         return
     namespace = (found.parent.get("namespace") or stored.namespace) if IS_NAMESPACED[kind] else ""
     key = key_of(namespace, found.value)
-    if _is_built_in(kind, namespace, found.value):
+    if is_built_in(kind, namespace, found.value):
         return
     explains = () if found.parent.get("optional") else row.explains
     verb = "has that optional reference" if found.parent.get("optional") else REFERS
     if finding := find_missing(past, kind, namespace, found.value):
-        if kind == "Role" and (past.get("ClusterRole", found.value) or _is_built_in("ClusterRole", "", found.value)):
+        if kind == "Role" and (past.get("ClusterRole", found.value) or is_built_in("ClusterRole", "", found.value)):
             finding = f"{finding.removesuffix('.')}; there is a ClusterRole with that name."
         text = f"{cite(finding, stored, found.path, verb)} {row.effect}".rstrip()
         yield Unresolved(text, explains, f"{kind} {key}", is_notable=bool(row.effect))
@@ -113,7 +113,8 @@ def _check(past: History, stored: Stored, row: Name, found: Field) -> Iterator[U
                 yield Unresolved(cite(finding, stored, entry.path, verb), explains, f"{kind} {key}")
 
 
-def _is_built_in(kind: str, namespace: str, name: str) -> bool:
+def is_built_in(kind: str, namespace: str, name: str) -> bool:
+    """Whether every cluster has an object, even if it is not stored."""
     if kind not in ("Role", "ClusterRole"):
         return name in BUILT_IN.get(kind, ())
     defaults = (obj["metadata"] for row, obj in bootstrap_objects() if row.kind == kind)

@@ -1,0 +1,27 @@
+"""Adds each attempt to pull an image, mount a volume or resolve an environment to the trace, for the figures.
+
+Upstream has no counterpart.
+"""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from kubesim.api.dependency_records import DEPENDENCY_READ
+from kubesim.kubelet.pod_state import PodState
+from kubesim.sim import Trace
+
+TOKEN_VOLUME = "kube-api-access-"  # Nearly every Pod has one.
+
+
+def trace_read(
+    trace: Trace,
+    pod: PodState,
+    what: Literal["image", "volume", "environment"],
+    part: str,
+    result: Literal["started", "done", "failed"],
+    **more: object,
+) -> None:
+    """`part` is the name of the image, the volume or the container."""
+    if DEPENDENCY_READ in trace.details and not part.startswith(TOKEN_VOLUME):
+        trace.publish(DEPENDENCY_READ, pod=pod.stored.key, uid=pod.uid, what=what, part=part, result=result, **more)
