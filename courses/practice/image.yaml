@@ -21,8 +21,8 @@ spec:
     kubectl describe pod hello
     ```
 
-    The Events at the end show each step: Pulling, Pulled, Created, Started. In a browser, the figure draws the Pod as
-    a square with a letter, on its node.
+    The Events at the end show each step: Pulling, Pulled, Created, Started. The node keeps the image, so the next
+    container there starts without a pull.
 
     ## Run images that no registry has
 
@@ -40,6 +40,8 @@ spec:
     `mine` runs although its image is not in any registry. kubesim behaves as if you had built `my-app:1.0` and loaded
     it onto the nodes, as `minikube image load` does. Its event says "already present on machine". With
     `--image-pull-policy=Always`, the node contacts the registry, and the pull fails.
+  steps:
+    - figure: dependencies
   expect:
     - eventually: {get: pod/hello, where: {status.phase: Running}}
       say: The Pod hello is running

@@ -1,7 +1,7 @@
 """Adds summaries of Secrets, PersistentVolumes and RBAC objects to the trace, for the figure of dependencies.
 
-They come from the watch cache, because another watch would change the timing of a run. Of a Secret's data, they have only
-the keys, and which of them have changed. Upstream has no counterpart.
+They come from the watch cache, because another watch would change the timing of a run. Of a Secret's data, they have
+only the keys, and which of them have changed. Upstream has no counterpart.
 """
 
 from __future__ import annotations

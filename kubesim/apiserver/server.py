@@ -19,7 +19,6 @@ from typing import Any
 
 import msgspec
 
-from kubesim.apiserver.object_tracer import trace_objects
 from kubesim.api.errors import (
     ApiError,
     ForbiddenError,
@@ -78,6 +77,7 @@ from kubesim.apiserver.kinds.builtin import kind_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.kubectl_tracer import KubectlTracer
 from kubesim.apiserver.kubelet_client import KubeletClient
+from kubesim.apiserver.object_tracer import trace_objects
 from kubesim.apiserver.omissions.unstored import empty_list_warnings
 from kubesim.apiserver.registry.get import wait_until_fresh
 from kubesim.apiserver.registry.registry import CustomKind, Handler, Registry

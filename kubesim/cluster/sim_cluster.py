@@ -23,7 +23,6 @@ from typing import Any, Protocol, Self, TypeVar
 
 from msgspec.structs import replace
 
-from kubesim.runtime.registry_tracer import RegistryTracer
 from kubesim.api.conditions import is_ready
 from kubesim.api.extension import METRICS_SERVER
 from kubesim.api.resources import NODES
@@ -53,6 +52,7 @@ from kubesim.kubectl import Kubectl
 from kubesim.kubelet import Kubelet, NodeConfig, default_nodes
 from kubesim.proxy import PodNetwork, ProxyConfig
 from kubesim.runtime import ContainerRuntime, Disks, PodPorts, Profile, make_registries, make_runtime
+from kubesim.runtime.registry_tracer import RegistryTracer
 from kubesim.scheduler import Scheduler, SchedulerConfiguration
 from kubesim.sim import Chance, Host, Process, Simulation, resume
 from kubesim.sim.clock import VIRTUAL_EPOCH

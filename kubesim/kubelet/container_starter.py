@@ -13,7 +13,6 @@ from typing import Any
 
 from msgspec import structs
 
-from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.api.durations import go_duration
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import LifecycleHandler
@@ -21,6 +20,7 @@ from kubesim.kubelet.back_off import BackOff
 from kubesim.kubelet.container_environment import ConfigError, ContainerEnvironments, plugins_of, resolve_container_spec
 from kubesim.kubelet.container_killer import ContainerKiller
 from kubesim.kubelet.decisions import CONTAINER_WAIT_ENDED, KubeletDecisions
+from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.kubelet.hooks import HookRunner
 from kubesim.kubelet.images import ImageManager, StartError
 from kubesim.kubelet.pod_events import PodEvents

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import asyncio
 
-from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.api.durations import go_duration
 from kubesim.api.image_names import (
     default_pull_policy,
@@ -23,6 +22,7 @@ from kubesim.api.image_names import (
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.kubelet.back_off import BackOff
 from kubesim.kubelet.decisions import KubeletDecisions
+from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
@@ -125,7 +125,8 @@ class ImageManager:
             self._events.normal(pod, container.name, "BackOff", message)
             decision = self._back_off_decision(key, part, image, missing, is_present=is_present)
             raise StartError("ImagePullBackOff", f"{message}: {self._messages[key]}", decision, retry_ns=wait_ns)
-        self._runtime.registries.note_request(image)
+        if not pod.stored.namespace.startswith("kube-"):
+            self._runtime.registries.note_request(image)
         trace_read(self._trace, pod, "image", image, "started", has_credentials=bool(credentials))
         if key in self._messages:
             decision = PULLING_AGAIN(part=part, image=image, error=self._messages[key], is_present=is_present)

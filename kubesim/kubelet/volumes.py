@@ -15,10 +15,10 @@ from collections.abc import Sequence
 
 import msgspec
 
-from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.api.stored import Object
 from kubesim.api.views import PodSpec
 from kubesim.kubelet.decisions import KubeletDecisions
+from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
 from kubesim.kubelet.volume_sources import (

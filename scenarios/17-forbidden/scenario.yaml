@@ -21,28 +21,30 @@ spec:
       stops:
         - see: request pod
           where: {verb: list}
-          figure: request
-          mark: client
+          mark: request
+          figure: dependencies
+          show: [permissions]
           title: A request from a Pod
           say: >-
             A status page in a Pod asks the **API server** for a list of Pods. This server manages the cluster's
-            objects, and checks every request in stages.
-        - mark: authentication
+            objects, and checks every request.
+        - mark: account
           title: A ServiceAccount
           say: >-
             **Authentication** checks who sent the request. The Pod sends a **token**, a secret text that identifies its
             **ServiceAccount**: an account for programs.
           note: Kubernetes puts this token into a file in the container.
-        - mark: authorization
+        - mark: apiserver
           title: Forbidden
           say: >-
             **Authorization** decides what that account may do. No rule allows it to list Pods, so the response is
-            **{status}**.
+            **{code} {reason}**.
           note: >-
             The message says which permission is missing: who may not do what, and in which namespace (group of
             objects).
         - see: pod_waits pod
-          figure: cluster
+          after: 20s
+          mark: attempts
           title: The application fails
           say: >-
             The status page exits with this error. The node restarts the container of Pod {pod} with longer and longer
@@ -52,8 +54,8 @@ spec:
       stops:
         - see: request role
           where: {verb: create}
-          figure: request
-          mark: etcd
+          after: 0s
+          mark: role/look-at-pods
           title: A Role
           say: You create a **Role**, a list of permissions. This one allows listing Pods.
           note: Roles are part of **RBAC**, role-based access control. The API server stores them in etcd, its database.
@@ -67,7 +69,8 @@ spec:
                 say: Nothing connects the Role with the ServiceAccount yet.
         - see: request pod
           where: {verb: list}
-          mark: authorization
+          after: 1s
+          mark: binding
           title: Still forbidden
           say: Authorization refuses the next attempt, too. The Role has not been granted to any account.
     - at: 1m
@@ -75,7 +78,8 @@ spec:
       stops:
         - see: request rolebinding
           where: {verb: create}
-          mark: etcd
+          after: 0s
+          mark: binding
           title: A RoleBinding
           say: You create a **RoleBinding**, which grants the Role to the ServiceAccount.
           note: A RoleBinding can also name users and groups.
@@ -89,12 +93,12 @@ spec:
                 say: A token proves an identity. It contains no permissions.
         - see: request pod
           where: {verb: list}
-          mark: authorization
+          after: 1s
+          mark: apiserver
           title: Allowed
           say: >-
             The same Pod sends the same token, and authorization now finds the RoleBinding. A permission needs both
             objects: a Role and a binding.
-          note: A request that only reads skips the other three stages.
   expect:
     - always:
         get: pods

@@ -26,7 +26,8 @@ spec:
       stops:
         - see: deployment.complete
           after: 3s
-          show: [deployment/shop]
+          figure: dependencies
+          show: [images, deployment/shop]
           title: Version 1 runs
           say: >-
             A **Deployment** keeps {replicas:#Pod} of a shop running. Their **image**, the packaged application, is
@@ -41,7 +42,6 @@ spec:
             (download) the image from a server called a **registry**.
         - see: pod_waits pod
           where: {reason: ErrImagePull}
-          show: [deployment/shop, pod/shop-7*]
           title: ErrImagePull
           say: >-
             This tag was never **pushed** (uploaded), so the registry cannot find it. The status **ErrImagePull** means
@@ -53,12 +53,14 @@ spec:
               kubectl describe pod shows it under Events. There are no logs, because the container has not started.
         - see: pod_waits pod
           where: {reason: ImagePullBackOff}
+          mark: attempts
           title: ImagePullBackOff
           say: >-
             The kubelet waits {timer:duration} before it tries again. This delay is a **back-off**, and the status
             during it is **ImagePullBackOff**.
         - see: pod_waits pod
           all: true
+          mark: attempts
           title: The delay doubles
           say: Each failed pull doubles the delay. It is now {timer:duration}, and can grow to five minutes.
         - after: 10s
@@ -96,7 +98,6 @@ spec:
             and creates the next new one.
         - see: deployment.complete
           after: 3s
-          show: [deployment/shop]
           title: Version 2 runs
           say: >-
             The Deployment replaces the old Pods, and {replicas:#Pod} now run `shop:2`. Once the image existed, you only

@@ -26,7 +26,9 @@ spec:
       kubectl: apply -f manifests/app.yaml
       stops:
         - see: kubelet.container.pulling
-          show: [secret/regcred, pod/app-*]
+          figure: dependencies
+          show: [images]
+          mark: registry
           title: A private image
           say: >-
             The **kubelet**, the agent on {node}, must **pull** (download) the image of Pod {pod}. Its **registry**, the
@@ -84,7 +86,6 @@ spec:
       stops:
         - see: pod_bound pod
           after: 0s
-          show: [secret/regcred, pod/app-*, pod/stranger-*]
           title: A Pod without the Secret
           say: Pod {pod} uses the same image on the same node, but it names no pull Secret.
         - see: pod_waits pod

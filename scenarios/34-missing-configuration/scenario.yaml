@@ -22,8 +22,9 @@ spec:
       stops:
         - see: pod_bound pod
           after: 0s
-          show: [pod/painter-*, configmap/settings]
           mark: configmap/settings
+          figure: dependencies
+          show: [configuration]
           title: A setting from a ConfigMap
           say: >-
             Pod {pod} takes an environment variable from a **ConfigMap**, an object that stores settings as keys and
@@ -37,6 +38,7 @@ spec:
               - text: An error from the application
                 say: The container was never created.
         - see: pod_waits pod
+          after: 25s
           title: A missing ConfigMap
           say: >-
             Without the value, the **kubelet**, the agent on {node}, cannot create the container. It reports an error,
@@ -50,6 +52,7 @@ spec:
           say: The ConfigMap now exists. It has one key, `colour`, with the value `blue`.
         - see: kubelet.container.missing-config
           after: 3s
+          mark: configmap/settings
           title: A missing key
           say: >-
             The kubelet retries, and fails again. The Pod needs the key `color`, but the ConfigMap spells it `colour`.

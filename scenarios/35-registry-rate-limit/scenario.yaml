@@ -30,13 +30,14 @@ spec:
           all: true
           within: 5s
           after: 3s
-          show: [deployment/web, deployment/cache]
           mark: pod/*
+          figure: dependencies
+          show: [images]
           title: Three pulls
           say: >-
             To start Pods {marked}, the nodes **pull** (download) their images from Docker Hub, a public **registry** of
             images. That makes three pulls.
-        - mark: node/*
+        - mark: limit
           title: A shared limit
           say: >-
             Docker Hub has a **rate limit** for each IP address: here, three pulls in five minutes. Both nodes reach the
@@ -57,7 +58,7 @@ spec:
       stops:
         - see: pod_waits pod
           where: {reason: ErrImagePull}
-          show: [deployment/web, deployment/cache, pod/queue-*]
+          mark: limit
           title: Too many requests
           say: >-
             Pod {pod} needs another image, and the registry refuses the pull with `toomanyrequests`. Nothing is wrong
@@ -65,6 +66,7 @@ spec:
           note: That is HTTP status 429. `kubectl describe pod` shows the full message.
         - see: pod_waits pod
           where: {reason: ImagePullBackOff}
+          mark: attempts
           title: ImagePullBackOff
           say: >-
             The **kubelet**, the agent on {node}, waits {timer:duration} before it tries again. The status meanwhile is
@@ -84,6 +86,7 @@ spec:
             answer: With Always, which is the default for images with the tag latest.
         - see: pod_waits pod/queue-*
           all: true
+          mark: attempts
           title: The delay doubles
           say: The registry refuses every retry for Pod {pod}. The delay doubles each time, and is now {timer:duration}.
         - see: pod_ready pod/queue-*

@@ -23,7 +23,10 @@ spec:
       kubectl: apply -f manifests/db.yaml
       stops:
         - see: pod_bound pod/db-0
-          show: [statefulset/db, pvc/data-db-0, pvc/data-db-1]
+          after: 0s
+          figure: dependencies
+          show: [volumes, statefulset/db]
+          mark: names
           title: The first Pod
           say: >-
             A **StatefulSet** gives its Pods fixed names and creates them in order. db-1 is not created until db-0 is
@@ -73,7 +76,7 @@ spec:
               - text: The other nodes have no capacity
                 say: In that case there would be Pending Pods.
         - after: 20s
-          mark: pvc/data-db-*
+          mark: names
           title: At most one Pod
           say: >-
             The old Pods might still be running and writing. Two databases on one volume could corrupt it, so the
@@ -95,7 +98,7 @@ spec:
         - delete pod db-1 --force --grace-period=0
       stops:
         - see: gone pod/db-1
-          mark: node/node-2
+          mark: names
           title: Force deletion
           say: >-
             An administrator has checked that node-2 is really off, and deletes both Pods with `--force`. Their names

@@ -21,8 +21,9 @@ spec:
       kubectl: apply -f manifests/app.yaml
       stops:
         - see: pod_bound pod
-          show: [configmap/app-settings]
           mark: configmap/app-settings
+          figure: dependencies
+          show: [configuration]
           title: Files from a ConfigMap
           say: >-
             A **ConfigMap** stores settings. Pod {pod} **mounts** one as a **volume**, so that its container sees them
@@ -36,7 +37,6 @@ spec:
                 right: true
                 say: All volumes must be mounted first.
         - after: 3s
-          show: [configmap/app-settings, pod/app-*]
           mark: pod/app-*
           title: ContainerCreating
           say: >-
@@ -48,12 +48,14 @@ spec:
             answer: kubectl describe pod lists the Pod's events. The event FailedMount names the missing ConfigMap.
         - see: kubelet.volume.missing-source
           where: {wait: 8}
+          mark: attempts
           title: The kubelet retries
           say: Each attempt to mount the volume fails. The kubelet now waits {wait:duration} before it tries again.
           note: It reports each failure as an **event**, a message about the Pod, with the reason FailedMount.
         - see: kubelet.volume.missing-source
           all: true
           after: 2s
+          mark: attempts
           title: The delay doubles
           say: The delay doubles after each failure, and is now {wait:duration}. It can grow to about two minutes.
           ask:

@@ -20,8 +20,9 @@ spec:
       stops:
         - see: deployment.complete
           after: 3s
-          show: [configmap/paint, deployment/painter]
           mark: configmap/paint
+          figure: dependencies
+          show: [configuration]
           title: A ConfigMap
           say: A **ConfigMap** stores settings outside the container image. This one sets `COLOUR` to red.
           note: Its other key, `show`, is a script that prints what the container sees.
@@ -39,11 +40,11 @@ spec:
         - patch configmap paint -p '{"data":{"COLOUR":"blue"}}'
       stops:
         - see: output
-          mark: pod/painter-*
+          mark: copies
           output: true
           title: Three ways to read it
           say: >-
-            Pod {marked} reads the color as an environment variable, as a file in a **volume**, and through **subPath**.
+            The Pod reads the color as an environment variable, as a file in a **volume**, and through **subPath**.
             All three are red.
           note: >-
             A volume shows the whole ConfigMap as a directory. With `subPath`, the container gets only one file of it.
@@ -66,7 +67,7 @@ spec:
       kubectl: exec deployment/painter -- sh /paint/show
       stops:
         - see: output
-          mark: pod/painter-*
+          mark: copies
           output: true
           title: Only the file changes
           say: >-
@@ -78,11 +79,11 @@ spec:
     - at: 2m10s
       kubectl: rollout restart deployment/painter
       stops:
-        - see: gone pod
-          mark: pod/painter-*
+        - see: deleted pod
+          mark: deployment/painter
           title: A new Pod
           say: >-
-            `kubectl rollout restart` replaces the Pods of a Deployment. Pod {marked} has started, and Pod {pod} is
+            `kubectl rollout restart` replaces the Pods of a Deployment. A new Pod has started, and Pod {pod} is
             deleted.
     - at: 2m50s
       kubectl: exec deployment/painter -- sh /paint/show

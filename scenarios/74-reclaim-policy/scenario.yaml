@@ -26,14 +26,14 @@ spec:
       stops:
         - see: deployment.complete
           after: 2s
-          show: [pvc/cache, pvc/contracts]
           mark: pvc/*
+          figure: dependencies
+          show: [volumes, pv/*]
           title: Two claims
           say: >-
             A **PersistentVolumeClaim** (PVC) is a request for storage. Each of these two is bound to a volume that was
             created for it.
         - after: 2s
-          show: [pv/*]
           mark: pv/*
           title: Two volumes
           say: >-
@@ -45,9 +45,9 @@ spec:
       stops:
         - see: command
           after: 1s
-          mark: pod/office-*
+          mark: files
           title: Important data
-          say: Pod {marked} saves a file on the disk of the PVC contracts. Next, you delete the Pod and both PVCs.
+          say: The Pod saves a file on the disk of the PVC contracts. Next, you delete the Pod and both PVCs.
           ask:
             question: What happens to the volume of the PVC cache?
             choices:
@@ -97,7 +97,7 @@ spec:
       stops:
         - see: command
           after: 1s
-          mark: pod/office-*
+          mark: files
           output: true
           title: The file is not there
           say: >-

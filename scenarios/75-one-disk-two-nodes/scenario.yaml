@@ -18,15 +18,16 @@ spec:
       stops:
         - see: pv.bound
           after: 0s
-          show: [pvc/data]
           mark: pvc/data
+          figure: dependencies
+          show: [volumes]
           title: A claim for a disk
           say: >-
             A **PersistentVolumeClaim** (PVC) is a request for storage. This one gets a network disk with the access
             mode **ReadWriteOnce**.
         - see: pod_ready pod
           after: 2s
-          mark: node/node-1
+          mark: attachment
           title: The disk is attached
           say: Before Pod {pod} can start, the disk is **attached** to its node, as if it were plugged in.
           ask:
@@ -42,7 +43,7 @@ spec:
       stops:
         - see: pod_ready pod
           after: 2s
-          mark: pvc/data
+          mark: attachment
           title: Two Pods share it
           say: Pod {pod} runs too. ReadWriteOnce means one **node** at a time, and any number of Pods on that node.
           ask:
@@ -75,7 +76,7 @@ spec:
           say: No Pod on node-1 uses the disk any more. Only now can it be detached.
         - see: attach-detach.attached pod
           after: 0s
-          mark: node/node-2
+          mark: attachment
           title: The disk moves
           say: The attach/detach controller has detached the disk from node-1, and attached it to node-2.
         - see: pod_ready pod

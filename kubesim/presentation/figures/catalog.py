@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubesim.presentation.figures.chart.figure import ChartFigure
 from kubesim.presentation.figures.control_loop import ControlLoopFigure
+from kubesim.presentation.figures.dependencies import DependenciesFigure
 from kubesim.presentation.figures.figure import Figure
 from kubesim.presentation.figures.kubelet.figure import KubeletFigure
 from kubesim.presentation.figures.list_and_watch import ListAndWatchFigure
@@ -22,6 +23,7 @@ FIGURES: dict[str, type[Figure]] = {
         ClusterFigure,
         ChartFigure,
         ControlLoopFigure,
+        DependenciesFigure,
         ListAndWatchFigure,
         KubeletFigure,
         NodeFailureFigure,

@@ -40,6 +40,12 @@ FIGURE_OF_NEWS: dict[str, tuple[str, ...]] = {
         "endpoints.no-", "endpoints.similar-labels", "endpoints.none-ready", "endpoints.named-port-missing",
         "text warning traffic/", "text change traffic/", "text output traffic/",
     ),
+    "dependencies": (
+        "kubelet.container.image-pull-back-off", "kubelet.container.pull-secret-missing",
+        "kubelet.container.never-pull", "kubelet.container.invalid-image", "kubelet.container.missing-config",
+        "kubelet.volume.missing-source", "kubelet.volume.claim-not-ready", "kubelet.volume.not-attached",
+        "attach-detach.", "provisioner.", "pv.", "pv-protection.", "pvc.", "pvc-protection.", "scheduler.pvc-",
+    ),
 }  # fmt: skip
 # They draw nothing without their trace records, which not every recording has.
 NEED_RECORDS = ("raft", "scheduler", "node-failure", "request")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from typing_extensions import override
@@ -16,7 +16,12 @@ from kubesim.presentation.figures.dependencies.diagram import Diagram
 from kubesim.presentation.figures.dependencies.images import Images
 from kubesim.presentation.figures.dependencies.layout import with_places
 from kubesim.presentation.figures.dependencies.objects import ReferencedObjects
-from kubesim.presentation.figures.dependencies.permissions import API_SERVER, draw_permissions, request_messages
+from kubesim.presentation.figures.dependencies.permissions import (
+    API_SERVER,
+    BEFORE_AUTHORIZATION,
+    draw_permissions,
+    request_messages,
+)
 from kubesim.presentation.figures.dependencies.pod_history import REQUEST, PodHistories, PodHistory
 from kubesim.presentation.figures.dependencies.views import (
     CONFIGURATION,
@@ -30,7 +35,7 @@ from kubesim.presentation.figures.dependencies.views import (
     Tab,
 )
 from kubesim.presentation.figures.dependencies.volumes import draw_volumes, identities_of, volume_of
-from kubesim.presentation.figures.figure import Figure, Focus, Message
+from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message
 from kubesim.presentation.figures.targets import find_target, is_target
 from kubesim.presentation.figures.timers import timer_of
 from kubesim.presentation.picture.entries import counts, short
@@ -45,7 +50,10 @@ class DependenciesFigure(Figure):
 
     name = "dependencies"
     events = (DEPENDENCY_READ, REFERENCED_OBJECTS, REGISTRY_STATE, VOLUME_FILES, REQUEST)
-    marks = ("registry", "limit", "copies", "files", "attachment", "attempts", "names", API_SERVER, "binding")
+    marks = (
+        "registry", "limit", "copies", "files", "attachment", "attempts", "names", *BEFORE_AUTHORIZATION, API_SERVER,
+        "binding",
+    )  # fmt: skip
     panels = TOPICS
 
     def __init__(self, cluster: ClusterState) -> None:
@@ -81,7 +89,7 @@ class DependenciesFigure(Figure):
         if pod not in diagram.pods or topic != pod.topic_of(fields.get("what", REQUEST), fields.get("part", "")):
             return ()
         if topic == PERMISSIONS:
-            return request_messages(pod, fields)
+            return request_messages(pod, fields, focus)
         return [self._images.message(pod, fields)] if topic == IMAGES else list(read_messages(pod, fields))
 
     @override
@@ -110,12 +118,19 @@ class DependenciesFigure(Figure):
             list(diagram.links.values()),
             {},
             ", ".join(diagram.hidden),
-            self._attempts(diagram.pods, topic),
+            None if focus.mark in BEFORE_AUTHORIZATION else self._attempts(diagram.pods, topic),
             stateful_set,
             list(identities_of(diagram, stateful_set)),
             tabs=self._tabs(topic) if focus.is_live else (),
         )
         return with_places([state])[0]
+
+    @override
+    def closing_frames(self, focus: Focus) -> Iterator[Frame]:
+        """Sends the refusal that earlier stops at the same moment have left out."""
+        for pod in self._select(focus)[1].pods if focus.mark == API_SERVER else ():
+            if pod.requests and self.cluster.now in pod.requests.failed:
+                yield Frame(self.cluster.now, self.state(focus), request_messages(pod, pod.requests.fields, focus)[1:])
 
     @override
     def with_common_layout(self, states: Sequence[Dependencies]) -> Sequence[Dependencies]:

@@ -14,7 +14,7 @@ from kubesim.presentation.figures.cluster_state import kind_of, node_of
 from kubesim.presentation.figures.dependencies.diagram import Diagram
 from kubesim.presentation.figures.dependencies.objects import Data
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory
-from kubesim.presentation.figures.dependencies.references import FILE, VARIABLE, Reference, statuses_of
+from kubesim.presentation.figures.dependencies.references import FILE, VARIABLE, Reference
 from kubesim.presentation.figures.dependencies.views import CONFIGURATION, Entry, Item, LinkState
 from kubesim.presentation.figures.figure import Message
 from kubesim.presentation.figures.node_views import RUNNING, machine_state
@@ -103,12 +103,15 @@ def _copy(diagram: Diagram, pod: PodHistory, use: Reference) -> tuple[Item, Link
     wait = pod.waits.get(("kubelet.volume", use.volume) if use.volume else ("kubelet.container", use.container))
     reads = pod.reads.get(("volume", use.volume) if use.volume else ("environment", use.container))
     is_blocked = bool(wait and use.target in wait.decision.waits_for) and not (reads and reads.result == "done")
-    has_started = statuses_of(pod.object).get(use.container, {}).get("containerID")
-    if is_blocked or (copied is None and not has_started):
+    if is_blocked or (copied is None and use.container not in pod.first_seen):
         return replace(item, presence="missing"), *_obstacle(diagram, use, is_blocked=is_blocked)
+    is_exact = copied is not None
+    if copied is None and use.use != FILE:
+        copied = pod.first_seen[use.container]  # Only later changes are known.
     old = None if copied is None else diagram.objects.data_at(use.target, copied)
     is_missing = diagram.objects.presence(use.target) == "missing"
-    if old is None or machine_state(diagram.cluster, node_of(pod.object)) != RUNNING:
+    may_miss_sync = next_sync is not None and machine_state(diagram.cluster, node_of(pod.object)) != RUNNING
+    if old is None or may_miss_sync or not (old or is_exact):
         return item, "idle" if is_missing else "works", ""  # The contents of the copy are not known.
     new = {} if is_missing else diagram.objects.data_at(use.target, diagram.cluster.now) or {}
     keys = use.keys or tuple({**old, **new})
@@ -116,13 +119,14 @@ def _copy(diagram: Diagram, pod: PodHistory, use: Reference) -> tuple[Item, Link
     if not changed and not any(name in old for name in keys):
         return replace(item, presence="missing"), "idle", "optional" if use.is_optional else ""
     name = (changed or keys)[0]
-    item = replace(item, name=_shown_value(use, old, name))
+    if is_exact:
+        item = replace(item, name=_shown_value(use, old, name))
     if not changed:
         return item, "works", ""
     if diagram.focus.is_asking or is_missing:
         return item, "stale", ""
     if next_sync is None:
-        return item, "stale", "until restart"
+        return item, "stale", "until restart" if use.use == VARIABLE else "never synced"
     return replace(item, timer=next_sync, next_name=_shown_value(use, new, name)), "stale", "sync"
 
 

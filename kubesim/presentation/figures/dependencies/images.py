@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from itertools import product
 
 from kubesim.api.image_names import DEFAULT_REGISTRY, normalised, repository_of, split_image
 from kubesim.api.stored import Object
@@ -15,6 +16,7 @@ from kubesim.presentation.figures.dependencies.views import IMAGES, Entry, Item,
 from kubesim.presentation.figures.figure import Message
 
 IMAGES_MAX = 4
+UNUSED_IMAGES_MAX = 2
 EXAMPLES = ("nginx", "redis", "postgres")  # Docker Hub has them before any node has pulled one.
 # What the errors of the three runtimes have in common.
 REASONS = {
@@ -62,6 +64,7 @@ class Images:
         for pod, container in uses:
             if _image_of(container) in names[:IMAGES_MAX]:
                 self._add_use(diagram, pod, container)
+        self._add_unused(diagram)
         if diagram.focus.is_live:
             self._add_examples(diagram)
 
@@ -100,7 +103,15 @@ class Images:
             diagram.link(pod.key, copy, "broken")
             diagram.link(pod.key, image, state, reason)
         elif state != "works" or known["exists"]:
-            diagram.link(copy, image, state, reason)
+            diagram.link(copy, image, state, reason or ("with password" if is_locked else ""))
+
+    def _add_unused(self, diagram: Diagram) -> None:
+        """Adds images that stay on a node after their Pods have gone, if there is room."""
+        for node, image in product(diagram.nodes, reversed(self._images)):
+            row = f"in {node}"
+            has_room = sum(each.row == row for each in diagram.items.values()) < UNUSED_IMAGES_MAX
+            if has_room and _is_listed(diagram.cluster.get(node) or {}, image):
+                diagram.add(Item(f"{node} {image}", "image", row, _short_name(image), "image"))
 
     def _pull(self, pod: PodHistory, container: Object) -> tuple[LinkState, str]:
         image = _image_of(container)

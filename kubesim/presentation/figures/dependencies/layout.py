@@ -29,10 +29,26 @@ def _place(states: Sequence[Dependencies]) -> list[Dependencies]:
         placed.append([replace(each, place=rows[each.row][each.column or each.key]) for each in state.items])
     if len(states) > 1 and sum(size for row, size in sizes.items() if row.startswith("pods Node")) > POD_PLACES_MAX:
         return list(states)
+    placed = _with_replicas_adjacent(placed)
     has_footer = any(state.attempts or state.identities for state in states)
     return [
         replace(state, items=items, places=sizes, has_footer=has_footer)
         for state, items in zip(states, placed, strict=True)
+    ]
+
+
+def _with_replicas_adjacent(placed: list[list[Item]]) -> list[list[Item]]:
+    """Reorders the places of each node's Pods, so that the lines to a shared image do not cross others."""
+    names: dict[str, dict[int, str]] = {}
+    for item in (each for items in placed for each in items if each.pod):
+        names.setdefault(item.row, {}).setdefault(item.place, item.name)
+    orders = {
+        row: [place for name in dict.fromkeys(first.values()) for place in first if first[place] == name]
+        for row, first in names.items()
+    }
+    return [
+        [replace(each, place=orders[each.row].index(each.place)) if each.pod else each for each in items]
+        for items in placed
     ]
 
 

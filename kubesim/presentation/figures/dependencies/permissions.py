@@ -9,9 +9,10 @@ from kubesim.presentation.figures.cluster_state import kind_of
 from kubesim.presentation.figures.dependencies.diagram import Diagram
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory
 from kubesim.presentation.figures.dependencies.views import Entry, Item
-from kubesim.presentation.figures.figure import Message
+from kubesim.presentation.figures.figure import Focus, Message
 
 API_SERVER = "apiserver"
+BEFORE_AUTHORIZATION = ("request", "account")  # With these marks, the request has no response yet.
 CHAINS_MAX = 2
 BINDING_KINDS = ("RoleBinding", "ClusterRoleBinding")
 
@@ -23,11 +24,13 @@ def draw_permissions(diagram: Diagram) -> None:
         name = pod.object["spec"].get("serviceAccountName") or "default"
         account = f"ServiceAccount {namespace}/{name}"
         request = pod.requests.fields if pod.requests else {}
-        labels = [Entry(each.label) for each in request_messages(pod, request)] if request else []
+        labels = [Entry(each.label) for each in request_messages(pod, request, diagram.focus)] if request else []
         is_denied = request.get("refused_at") == "authorization"
         diagram.add(Item(API_SERVER, "api", "api", "API server", entries=labels, is_locked=is_denied))
         diagram.add_object(account, "account", row="accounts")
         diagram.link(pod.key, account, "broken" if diagram.objects.presence(account) == "missing" else "works", "token")
+        if diagram.focus.mark in BEFORE_AUTHORIZATION:
+            return
         bindings = dict(_bindings_of(diagram, namespace, name))
         allowed_by = request.get("allowed_by", "")
         keys = sorted(bindings, key=lambda key: f'Binding "{bindings[key]["metadata"]["name"]}' not in allowed_by)
@@ -42,14 +45,13 @@ def draw_permissions(diagram: Diagram) -> None:
             _add_gap(diagram, account, namespace)
 
 
-def request_messages(pod: PodHistory, fields: Object) -> list[Message]:
+def request_messages(pod: PodHistory, fields: Object, focus: Focus) -> list[Message]:
     """Returns a Pod's request, and the response that returns to it."""
     resource = "/".join(filter(None, (fields["resource"], fields.get("subresource"))))
     status = f"{fields['code']} {fields.get('reason', 'Created' if fields['code'] == 201 else 'OK')}"
-    return [
-        Message(pod.key, "request", f"{fields['verb']} {resource}", API_SERVER),
-        Message(pod.key, "error" if "refused_at" in fields else "response", status, API_SERVER),
-    ]
+    request = Message(pod.key, "request", f"{fields['verb']} {resource}", API_SERVER)
+    response = Message(pod.key, "error" if "refused_at" in fields else "response", status, API_SERVER)
+    return [request] if focus.mark in BEFORE_AUTHORIZATION else [request, response]
 
 
 def _bindings_of(diagram: Diagram, namespace: str, name: str) -> Iterator[tuple[str, Object]]:
@@ -93,5 +95,5 @@ def _add_gap(diagram: Diagram, account: str, namespace: str) -> None:
         diagram.add(Item(role, "role", "roles", "", "Role", presence))
     if not diagram.focus.is_asking:
         diagram.add(Item("no binding", "binding", "bindings", "", "RoleBinding", presence))
-        diagram.link(account, "no binding", "broken" if presence == "missing" else "idle")
+        diagram.link(account, "no binding", "broken" if presence == "missing" and diagram.pods[0].requests else "idle")
         diagram.link("no binding", role, "idle")

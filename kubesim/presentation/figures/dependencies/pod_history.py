@@ -11,7 +11,7 @@ from kubesim.api.wire import DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import key_of
-from kubesim.presentation.figures.dependencies.references import Reference, references_of
+from kubesim.presentation.figures.dependencies.references import Reference, references_of, statuses_of
 from kubesim.presentation.figures.dependencies.views import CONFIGURATION, IMAGES, PERMISSIONS
 from kubesim.presentation.picture.entries import is_of_system
 from kubesim.sim import DecisionRecord, Effect, Record
@@ -53,7 +53,17 @@ class PodHistory:
         self.object = pod
         self.uid: str = pod["metadata"].get("uid", "")
         self.reads: dict[tuple[str, str], Reads] = {}  # By what is read, and its name.
+        self.first_seen: dict[str, float] = {}  # When the status first had each container's current run.
+        self._runs: dict[str, str] = {}
         self.waits: dict[tuple[str, str], DecisionRecord] = {}  # By the topic of the rule, and the part.
+
+    def update(self, pod: Object, seconds: float) -> None:
+        """Processes a new version of the Pod."""
+        self.object = pod
+        for name, status in statuses_of(pod).items():
+            if (run := status.get("containerID")) and run != self._runs.get(name):
+                self._runs[name] = run
+                self.first_seen[name] = seconds
 
     @cached_property
     def references(self) -> list[Reference]:
@@ -88,7 +98,7 @@ class PodHistories:
         """Processes the next moment."""
         source = moment.source
         if isinstance(source, Write) and source.change.kind == "Pod":
-            self._store(source)
+            self._store(source, moment.seconds)
         elif isinstance(source, DecisionRecord) and source.rule.topic in RULE_TOPICS:
             if (pod := self.by_key.get(source.subject)) and source.uid in ("", pod.uid):
                 pod.waits.pop(source.slot[1:], None)
@@ -110,13 +120,13 @@ class PodHistories:
             return self.by_key.get(f"Pod {namespace}/{name}")
         return None
 
-    def _store(self, write: Write) -> None:
+    def _store(self, write: Write, seconds: float) -> None:
         key = key_of(write)
         obj = write.change.object
         is_deleted = write.change.verb == DELETED
         known = self.by_key.get(key)
         if known and not is_deleted and known.uid == obj["metadata"].get("uid", ""):
-            known.object = obj
+            known.update(obj, seconds)
             return
         if known:
             del self.by_key[key]
@@ -124,3 +134,4 @@ class PodHistories:
         if not is_deleted and not is_of_system(key):
             pod = self.by_key[key] = PodHistory(key, obj)
             self.by_uid[pod.uid] = pod
+            pod.update(obj, seconds)

@@ -67,7 +67,8 @@ def choose_pods(pods: Sequence[PodHistory], subjects: Sequence[PodHistory], topi
     """Prefers the subjects, then blocked Pods, then new ones. Only a volume can keep a Pod from getting a node."""
     named = {pod.key for pod in subjects}
     chosen: dict[str, str] = {}
-    for pod in sorted(reversed(pods), key=lambda each: (each.key not in named, blocked_by(each) != topic)):
+    newest_first = reversed(pods)
+    for pod in sorted(newest_first, key=lambda each: (each.key not in named, blocked_by(each) != topic)):
         node = node_of(pod.object)
         if node:
             has_room = len({*chosen.values(), node} - {""}) <= NODES_MAX

@@ -58,12 +58,13 @@ def identities_of(diagram: Diagram, key: str) -> Iterator[Identity]:
     first = field(spec, "ordinals.start") or 0
     decision = cluster.decision(key, "statefulset")
     awaited = decision.values.get("pod") if decision and decision.rule.id == "statefulset.ordered-ready" else ""
+    is_concealed = diagram.focus.is_asking and diagram.focus.mark != "names"
     for ordinal in range(first, first + min(spec.get("replicas", 0), IDENTITIES_MAX)):
         pod = f"Pod {key.partition(' ')[2]}-{ordinal}"
         if cluster.get(pod) is None:
             yield Identity(short(pod), None, f"waits for {awaited}" if awaited else "free")
         else:
-            is_blocked = cluster.pod_state(pod) == "terminating" and not diagram.focus.is_asking
+            is_blocked = cluster.pod_state(pod) == "terminating" and not is_concealed
             yield Identity(short(pod), cluster.pod_view(pod), "name in use" if is_blocked else "")
 
 
@@ -103,6 +104,8 @@ def _add_disk(diagram: Diagram, key: str, volume: Object, column: str, presence:
     name = GENERATED_NAME.sub(r"\1…", short(key))
     policy = field(volume, "spec.persistentVolumeReclaimPolicy")
     is_notable = diagram.focus.is_live or any(kind_of(each) == VOLUME for each in diagram.named)
+    if diagram.focus.is_asking and field(volume, "status.phase") == "Bound":
+        is_notable = False
     note = f"policy: {policy}" if policy and is_notable else field(volume, "spec.capacity.storage") or ""
     files = [Entry(each) for each in diagram.objects.files.get(key, ())]
     diagram.add(Item(key, "disk", SOURCES, name, "PV", presence, note, files, column))
@@ -138,6 +141,6 @@ def _add_use(diagram: Diagram, pod: PodHistory, use: Reference) -> None:
     elif mount and end != plug:
         diagram.link(pod.key, end, "waiting", "not attached yet")
     elif is_mounted and diagram.is_off(node):
-        diagram.link(pod.key, end, "waiting", "in use?")
+        diagram.link(pod.key, end, "waiting", "still writing?")
     else:
         diagram.link(pod.key, end, "works" if is_mounted else "idle")

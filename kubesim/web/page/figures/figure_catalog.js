@@ -5,6 +5,7 @@ import { drawChart } from "./figure_chart.js";
 import { clusterSlowdown, drawCluster } from "./figure_cluster.js";
 import { drawControlLoop } from "./figure_control_loop.js";
 import { drawKubelet, kubeletSlowdown } from "./figure_kubelet.js";
+import { drawDependencies } from "./figure_dependencies.js";
 import { drawListAndWatch } from "./figure_list_and_watch.js";
 import { drawNodeFailure } from "./figure_node_failure.js";
 import { drawScheduler } from "./figure_scheduler.js";
@@ -24,6 +25,7 @@ export const FIGURES = {
   cluster: { draw: drawCluster, hasClock: true, slowdown: clusterSlowdown },
   "control-loop": { draw: drawControlLoop },
   kubelet: { draw: drawKubelet, hasClock: true, slowdown: kubeletSlowdown },
+  dependencies: { draw: drawDependencies, hasClock: true },
   "list-and-watch": { draw: drawListAndWatch },
   "node-failure": { draw: drawNodeFailure, hasClock: true },
   scheduler: { draw: drawScheduler },

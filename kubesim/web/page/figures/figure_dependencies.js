@@ -8,7 +8,7 @@ import { drawDependencyFooter } from "./figure_dependencies_footer.js";
 import { drawDependencyItem } from "./figure_dependencies_items.js";
 import { CHIP_HEIGHT, HELD_TOP, POD_HEIGHT, POD_TOP, placeItems, sheetOf } from "./figure_dependencies_layout.js";
 import { drawLink, drawRateLimit, drawReasons, routeLink } from "./figure_dependencies_links.js";
-import { arrow, box, group, label, MIDDLE, OFF, path, pointAlong } from "./figure_shapes.js";
+import { arrow, box, group, label, MIDDLE, OFF, path, pointAlong, region } from "./figure_shapes.js";
 import { countdown, messages, NARROW_TOKEN_SCALE, token } from "./figure_symbols.js";
 
 const UPDATE_SECONDS = 6; // An update of a mounted file travels during the end of its timer.
@@ -103,6 +103,7 @@ function drawApiRequest(items, travelling, sheet) {
         path("checks", `M${server.x} ${server.height}V${role.y}`, { dash: "3 7" }),
         label(server.x + 12, server.height + 34, "checks"),
       ],
+    region("request", sheet.width / 2 - 70, 50, 140, 48, { part: "request" }),
     messages(sent, routeOf, sheet.width, sheet.isNarrow ? NARROW_TOKEN_SCALE : 1),
   ];
 }
@@ -113,7 +114,7 @@ function drawEmptyNodes(items, { size }) {
   if (!registry) return [];
   const imageBottom = HELD_TOP + CHIP_HEIGHT;
   const containerBottom = POD_TOP + POD_HEIGHT - 24;
-  const nodes = items.filter((item) => item.shape === "node");
+  const nodes = items.filter(({ shape, key }) => shape === "node" && !items.some(({ row }) => row === `in ${key}`));
   return nodes.map((node) => {
     const width = Math.min(200, node.width - 8);
     return group(`empty ${node.key}`, node.x, 0, [

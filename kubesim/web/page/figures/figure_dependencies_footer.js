@@ -73,7 +73,7 @@ function drawIdentities({ identities = [], statefulSet = "" }, { size, width, is
       box("slot", 0, -25, 50, 50, view ? { fill: "ground" } : OFF),
       view && pod(`pod ${view.letter}`, 25, 0, view, { size: 38 }),
       !view && label(58, 0, note, { size, fit: pitch - 62 }),
-      view?.state === "terminating" && [
+      view && note && [
         path("barrier", "M62-22v44", { stroke: "failed", weight: 6 }),
         arrow("blocked", [[100, 0], [70, 0]], { stroke: "failed", weight: 3 }),
         pitch > 160 && [box("new", 104, -22, 50, 44, OFF), label(129, 0, "new", { size, ...MIDDLE })],

@@ -20,15 +20,25 @@ const DEPENDENCY_ICONS = {
   plug: "M-4-11v6M4-11v6M-8-5h16v4a8 7 0 0 1-16 0zM0 6v5",
   account: "M5-6a5 5 0 1 0 0 .1M-10 11a10 9 0 0 1 20 0z",
   binding: "M-3-6h-3a6 6 0 0 0 0 12h3M3-6h3a6 6 0 0 1 0 12h-3M-5 0h10",
+  bin: "M-10-7h20M-3-7v-4h6v4M-7-7l1 18h12l1-18M-2-2v8M2-2v8",
   role: "M0-12l10 4v7q0 9-10 13q-10-4-10-13v-7z",
 };
 /** @type {Record<string, string>} */
 const ABSENCES = { missing: "does not exist", deleted: "deleted", unrecorded: "not recorded" };
-const ROOMY_WIDTH = 150; // A narrower item has no icon.
+/** A value that names a colour gets a sample of it. */
+const SAMPLE_COLOURS = new Map([["red", "failed"], ["green", "running"], ["blue", "accent"]]);
+const POLICY_ICONS = new Map([["policy: Delete", "bin"], ["policy: Retain", "lock"]]);
+const ROOMY_WIDTH = 144; // A narrower item has no icon.
 
 /** @param {string} name @param {number} x @param {number} y */
 const kindIcon = (name, x, y, colour = "text", scale = 1) =>
   group(`icon ${name}`, x, y, path("icon", DEPENDENCY_ICONS[name], { stroke: colour }), { scale });
+
+/** @param {string} value @param {number} x @param {number} y */
+function colourSample(value, x, y) {
+  const fill = SAMPLE_COLOURS.get(value);
+  return fill && box("sample", x - 17, y - 9, 34, 18, { fill, stroke: fill, radius: 9 });
+}
 
 /** @param {Placed} item */
 const isAbsent = ({ presence }) => presence === "missing" || presence === "deleted";
@@ -66,11 +76,11 @@ function paintPod(item, { size, now }) {
   const hasContainer = isRunning || !isLong || !isRoomy;
   const ink = isRunning ? `pod-${view.colour}` : "wire";
   const words = width > 84 && hasContainer ? (item.entries?.[0].text ?? "") : "";
-  const hasTimer = countdown && countdown.due > now && width > 220;
-  const fit = width - (hasTimer ? 134 : 72);
+  const hasTimer = countdown && countdown.due > now && width > 200;
+  const fit = width - (hasTimer ? 130 : 72);
   return [
     card("body", left, 0, width, height, { part: item.key }),
-    pod("pod", isRoomy ? left + 33 : 0, 34, view, { size: 46 }),
+    pod("pod", isRoomy ? left + 30 : 0, 34, view, { size: 46 }),
     isRoomy && text(left + 66, 23, item.name, { size, bold: true, fit, key: "name" }),
     isRoomy && hasContainer && text(left + 66, 46, note, { size, colour, fit, key: "status" }),
     hasTimer && timer("timer", width / 2 - 36, 34, countdown.due - now, countdown.due - countdown.began),
@@ -99,6 +109,7 @@ function paintChip(item, { size }) {
     hasIcon && kindIcon(item.shape, 23 - width / 2, height / 2, isImage ? "accent" : inkOf(item)),
     label(left, 15, item.title ?? "", { size: Math.min(size, 16), fit, key: "title" }),
     text(left, 35, item.name, { size, bold: true, colour: inkOf(item), fit, key: "name" }),
+    item.shape !== "image" && width > 100 && colourSample(item.name, width / 2 - 24, 35),
     item.isLocked && kindIcon("lock", width / 2 - 19, height / 2, "text", 1.15),
   ];
 }
@@ -137,6 +148,7 @@ function paintDocument(item, { size }) {
       group(`entry ${index}`, left + 10, 78 + index * 27, [
         box("row", 0, -12, width - 20, 24, { stroke: "none", ...(isMissing && { ...OFF, stroke: "failed" }), radius: 4 }),
         text(8, 0, words, { size, mono: true, colour: isMissing ? "failed" : "text", fit: width - 32 }),
+        words.length * size * 0.62 < width - 70 && colourSample(words.split(": ")[1], width - 42, 0),
         isMissing && badge("missing", width - 36, 0, "cross", 0.85),
       ]),
     ),
@@ -163,6 +175,7 @@ function paintDisk(item, { size }) {
   const file = item.entries?.at(-1)?.text;
   const style = { fit: width - 10, ...MIDDLE };
   const edge = edgeOf(item, file ? "files" : "");
+  const policy = !file && !item.presence && height > 130 && POLICY_ICONS.get(item.note ?? "");
   const hasNote = !file || height > 130;
   return [
     path("body", `M${-width / 2} 16V${height - 16}${arc} ${width} 0V16`, edge),
@@ -170,6 +183,7 @@ function paintDisk(item, { size }) {
     title(0, 54, `${item.title} ${item.name}`, { size: size + 1, colour: inkOf(item), ...style }),
     hasNote && label(0, 78, item.note ?? "", { size, ...style }),
     item.presence === "deleted" && badge("deleted", 0, height - 34, "cross", 1.5),
+    policy && kindIcon(policy, 0, height - 34, "quiet", 1.4),
     file &&
       group("file", -width * 0.3, height - 36, [
         kindIcon("file", 0, 0, "accent", size / 13),
@@ -192,7 +206,7 @@ function paintPlug({ width, height, name }, { size }) {
 /** Authorization is a barrier, which is raised if it has allowed the latest request. @type {Painter} */
 function paintApiServer(item, { size, isNarrow }) {
   const { width, height } = item;
-  const hasResult = Boolean(item.entries?.length);
+  const hasResult = item.entries?.length === 2;
   const isOpen = hasResult && !item.isLocked;
   const colour = isOpen ? "running" : "failed";
   const x = 22 - width / 2;

@@ -108,7 +108,7 @@ function placeOnNode(state, node, sheet) {
   const widthMax = state.topic === "configuration" ? 320 : 250;
   const pods = spreadRow(state, `pods ${node.key}`, { ...inside, y: POD_TOP, height: POD_HEIGHT }, widthMax);
   const copies = pods.flatMap(({ key, x, pitch }) => {
-    const below = pods.length === 1 && state.places[`in ${key}`] > 1 ? held : { ...held, x, width: pitch };
+    const below = sheet.isNarrow && pods.length === 1 ? held : { ...held, x, width: pitch };
     return spreadRow(state, `in ${key}`, { ...below, width: Math.min(below.width, 720) }, 200);
   });
   const edge = { ...inside, y: sheet.nodeBottom - 16, height: 32 };

@@ -17,7 +17,7 @@ const LINE_STYLES = {
   stale: { stroke: "waiting", weight: 3 },
   idle: { stroke: "wire", weight: 2.5, dash: "3 7" },
 };
-const CURVE_STEPS = 14;
+const CURVE_STEPS = 24;
 const LIMIT_HEIGHT = 42;
 const LIMIT_SLOTS_MAX = 10;
 
@@ -28,6 +28,9 @@ function verticalCurve([x1, y1], [x2, y2]) {
     return [x1 + (x2 - x1) * t * t * (3 - 2 * t), y1 + (y2 - y1) * (1.5 * t * (1 - t) + t ** 3)];
   });
 }
+
+/** The point of an item's edge that is closest to `x`. @param {Placed} item @param {number} x */
+const nearestOn = (item, x) => Math.max(item.x - item.width * 0.3, Math.min(item.x + item.width * 0.3, x));
 
 /** @param {Placed} registry */
 const limitTop = (registry) => registry.y - LIMIT_HEIGHT - 22;
@@ -44,7 +47,11 @@ export function routeLink(link, placed, sheet) {
   /** @type {Point} */
   const to = isBeside ? [end.x - end.width / 2, end.y + end.height / 2] : [end.x, end.y];
   if (!leavesNode) {
-    const points = isBeside ? [from, to] : verticalCurve(from, to);
+    if (start.pod) {
+      from[0] = nearestOn(start, end.x);
+      to[0] = nearestOn(end, from[0]);
+    }
+    const points = [from, to];
     return [{ ...link, points, sign: pointAlong(points, 0.5), hasHead: false }];
   }
   // These lines pass beside the image that is below the Pod.
@@ -60,7 +67,9 @@ export function routeLink(link, placed, sheet) {
   if (registry?.limit) {
     const x = registry.x + (from[0] - registry.x) * 0.3;
     const top = limitTop(registry);
-    curve = [...verticalCurve(below, [x, top]), ...verticalCurve([x, top + LIMIT_HEIGHT], to)];
+    const exit = verticalCurve([(registry.x + to[0]) / 2, top + LIMIT_HEIGHT - 4], to);
+    const isRefused = link.reason === "toomanyrequests";
+    curve = [...verticalCurve(below, [x, top + 4]), ...(isRefused ? [] : exit)];
   }
   const hasHead = ["image", "variable", "file"].includes(start.shape) && ["works", "pulling"].includes(link.state);
   return [{ ...link, points: [from, ...curve], sign, hasHead }];
@@ -81,7 +90,7 @@ export function drawReasons(lines, { size, width: sheetWidth }) {
     const hasBadge = state === "broken" || state === "stale";
     const key = `reason ${start} ${end}`;
     const kind = state === "stale" ? "stale" : "cross";
-    const width = Math.min(280, widthOf(reason, size) * 0.92 + (hasBadge ? 44 : 22));
+    const width = Math.min(280, widthOf(reason, size) + (hasBadge ? 48 : 22));
     const x = Math.max(width / 2, Math.min(sheetWidth - width / 2, lineX));
     /** @param {number} middle @param {number} extent */
     const isFree = (middle, extent) =>
@@ -106,7 +115,7 @@ export function drawRateLimit(registry, { pulls, expiries }, { now, size, isNarr
   const slots = Math.min(pulls, LIMIT_SLOTS_MAX);
   const meter = width * 0.24;
   const colour = isFull ? "failed" : "accent";
-  const wait = isFull && counted.length && !isNarrow ? ` for ${countdown(counted[0] - now)}` : "";
+  const wait = isFull && counted.length && !isNarrow ? `, ${countdown(counted[0] - now)}` : "";
   const style = { size, fit: width * 0.36, ...MIDDLE };
   return group(`limit ${registry.key}`, registry.x, limitTop(registry), [
     card("body", -width / 2, 0, width, LIMIT_HEIGHT, { stroke: "quiet", weight: 2, part: "limit" }),

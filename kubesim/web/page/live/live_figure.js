@@ -61,6 +61,11 @@ const FIGURES = {
     isEmpty: (state) => !state.number,
     advice: ["Send a request to see it pass each stage:", "kubectl run hello --image=nginx"],
   },
+  dependencies: {
+    title: "What Pods need to run",
+    isEmpty: (state) => !state.links.length && !state.hidden && state.topic === "images",
+    advice: ["Create a Pod to see its node pull the image:", "kubectl run example --image=nginx"],
+  },
   "list-and-watch": { title: "A client caches Pods", tables: "apiserver" },
   scheduler: {
     title: "The scheduler chooses a node",
@@ -182,7 +187,8 @@ export class LiveFigure {
     if (figure) {
       this.#selected = key;
       this.choose(figure);
-    } else if (key) this.#handlers.select(key);
+    } else if (key.startsWith("subject ")) this.choose(this.#update?.figure ?? "", key.replace("subject ", ""));
+    else if (key) this.#handlers.select(key);
     else this.#handlers.openDetails();
   }
 
