@@ -142,7 +142,6 @@ class SimCluster(ClusterReader):
         elects = "leader-election" not in without
         self.scheduler_configuration = scheduler or SchedulerConfiguration(leader_elect=elects)
         self.registries = make_registries(behavior)  # The available images and the registry faults.
-        RegistryTracer(self.sim.trace, self.registries)
         self.network_disks: Disks = {}  # For volumes.
         self.enabled_addons: list[str] = []  # Maintained by `Addons`.
         self.gate = Gate()  # All writes of components pass through it.
@@ -180,6 +179,7 @@ class SimCluster(ClusterReader):
             off: Names of hosts and processes that stay off. Nodes that stay off do not have to become Ready.
             prepare: Runs as part of the boot, once the nodes are Ready.
         """
+        RegistryTracer(self.sim.trace, self.registries)
         for host in self.faults.hosts.values():
             if host.name in off:
                 self.sim.network.take_down(host.name)

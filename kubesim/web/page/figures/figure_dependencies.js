@@ -60,7 +60,9 @@ function fileUpdates({ items, links }, now) {
   return items.flatMap(({ key, timer, nextName }) => {
     if (!timer || !nextName || now >= timer.due || now < timer.due - UPDATE_SECONDS) return [];
     const target = links.find((link) => link.start === key)?.end;
-    return [{ route: key, target, kind: "response", label: nextName, progress: 1 - (timer.due - now) / UPDATE_SECONDS }];
+    return [
+      { route: key, target, kind: "response", label: nextName, progress: 1 - (timer.due - now) / UPDATE_SECONDS },
+    ];
   });
 }
 
@@ -93,7 +95,10 @@ function drawApiRequest(items, travelling, sheet) {
   const routeOf = ({ kind }) => {
     const y = kind === "request" ? 74 : 122;
     /** @type {Point[]} */
-    const points = [[sender.x + sender.width / 2, y], [server.x - server.width / 2 + 14, y]];
+    const points = [
+      [sender.x + sender.width / 2, y],
+      [server.x - server.width / 2 + 14, y],
+    ];
     return { points: kind === "request" ? points : points.reverse() };
   };
   const role = items.find((item) => item.shape === "role" && !item.place);
@@ -120,11 +125,25 @@ function drawEmptyNodes(items, { size }) {
     return group(`empty ${node.key}`, node.x, 0, [
       box("container", -width / 2, containerBottom - 60, width, 60, OFF),
       label(0, containerBottom - 30, "no container yet", { size, ...MIDDLE }),
-      arrow("run", [[0, HELD_TOP], [0, containerBottom + 3]], { dash: "3 7" }),
+      arrow(
+        "run",
+        [
+          [0, HELD_TOP],
+          [0, containerBottom + 3],
+        ],
+        { dash: "3 7" },
+      ),
       label(12, (HELD_TOP + containerBottom) / 2, "run", { size }),
       box("image", -width / 2, HELD_TOP, width, CHIP_HEIGHT, { ...OFF, radius: 6 }),
       label(0, HELD_TOP + CHIP_HEIGHT / 2, "image", { size, ...MIDDLE }),
-      arrow("pull", [[0, registry.y], [0, imageBottom + 3]], { dash: "3 7" }),
+      arrow(
+        "pull",
+        [
+          [0, registry.y],
+          [0, imageBottom + 3],
+        ],
+        { dash: "3 7" },
+      ),
       label(12, (registry.y + imageBottom) / 2, "pull", { size }),
     ]);
   });

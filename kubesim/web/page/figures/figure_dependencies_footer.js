@@ -49,7 +49,12 @@ function drawAttempts({ title, failed, succeeded, due }, { size, width, now }) {
       box("passed", 0, 0, passed, 18, { fill: "waiting", alpha: 0.35, stroke: "none", radius: 3 }),
       length > size * 2.4 &&
         until - since >= 1 &&
-        text(length / 2, 35, countdown(Math.floor(until - since + 0.01)), { size, colour: "waiting", key: "delay", ...MIDDLE }),
+        text(length / 2, 35, countdown(Math.floor(until - since + 0.01)), {
+          size,
+          colour: "waiting",
+          key: "delay",
+          ...MIDDLE,
+        }),
     ]);
   });
   return [
@@ -73,12 +78,20 @@ function drawIdentities({ identities = [], statefulSet = "" }, { size, width, is
       box("slot", 0, -25, 50, 50, view ? { fill: "ground" } : OFF),
       view && pod(`pod ${view.letter}`, 25, 0, view, { size: 38 }),
       !view && label(58, 0, note, { size, fit: pitch - 62 }),
-      view && note && [
-        path("barrier", "M62-22v44", { stroke: "failed", weight: 6 }),
-        arrow("blocked", [[100, 0], [70, 0]], { stroke: "failed", weight: 3 }),
-        pitch > 160 && [box("new", 104, -22, 50, 44, OFF), label(129, 0, "new", { size, ...MIDDLE })],
-        hasRoom && text(164, 0, note, { size, colour: "failed", fit: pitch - 166 }),
-      ],
+      view &&
+        note && [
+          path("barrier", "M62-22v44", { stroke: "failed", weight: 6 }),
+          arrow(
+            "blocked",
+            [
+              [100, 0],
+              [70, 0],
+            ],
+            { stroke: "failed", weight: 3 },
+          ),
+          pitch > 160 && [box("new", 104, -22, 50, 44, OFF), label(129, 0, "new", { size, ...MIDDLE })],
+          hasRoom && text(164, 0, note, { size, colour: "failed", fit: pitch - 166 }),
+        ],
     ]),
   );
   return [

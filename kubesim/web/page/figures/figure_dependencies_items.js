@@ -26,8 +26,15 @@ const DEPENDENCY_ICONS = {
 /** @type {Record<string, string>} */
 const ABSENCES = { missing: "does not exist", deleted: "deleted", unrecorded: "not recorded" };
 /** A value that names a colour gets a sample of it. */
-const SAMPLE_COLOURS = new Map([["red", "failed"], ["green", "running"], ["blue", "accent"]]);
-const POLICY_ICONS = new Map([["policy: Delete", "bin"], ["policy: Retain", "lock"]]);
+const SAMPLE_COLOURS = new Map([
+  ["red", "failed"],
+  ["green", "running"],
+  ["blue", "accent"],
+]);
+const POLICY_ICONS = new Map([
+  ["policy: Delete", "bin"],
+  ["policy: Retain", "lock"],
+]);
 const ROOMY_WIDTH = 144; // A narrower item has no icon.
 
 /** @param {string} name @param {number} x @param {number} y */
@@ -89,7 +96,9 @@ function paintPod(item, { size, now }) {
         ...(isRunning ? { fill: ink, alpha: 0.16, stroke: ink } : OFF),
         radius: 6,
       }),
-      isRunning && (isRoomy || !words) && path("runs", `M${words ? left + 19 : -4} 76l10 6l-10 6z`, { fill: ink, stroke: ink }),
+      isRunning &&
+        (isRoomy || !words) &&
+        path("runs", `M${words ? left + 19 : -4} 76l10 6l-10 6z`, { fill: ink, stroke: ink }),
       text(0, 82, words, { size, colour: isRunning ? "text" : "quiet", key: "container", ...MIDDLE }),
       !hasContainer && text(0, 82, note, { size: Math.min(size, 16), colour, fit: width - 16, ...MIDDLE }),
     ],
@@ -146,7 +155,11 @@ function paintDocument(item, { size }) {
     absence && text(left + indent, top + (item.name ? 70 : 44), absence, absenceStyle),
     entries.map(({ text: words, isMissing }, index) =>
       group(`entry ${index}`, left + 10, 78 + index * 27, [
-        box("row", 0, -12, width - 20, 24, { stroke: "none", ...(isMissing && { ...OFF, stroke: "failed" }), radius: 4 }),
+        box("row", 0, -12, width - 20, 24, {
+          stroke: "none",
+          ...(isMissing && { ...OFF, stroke: "failed" }),
+          radius: 4,
+        }),
         text(8, 0, words, { size, mono: true, colour: isMissing ? "failed" : "text", fit: width - 32 }),
         words.length * size * 0.62 < width - 70 && colourSample(words.split(": ")[1], width - 42, 0),
         isMissing && badge("missing", width - 36, 0, "cross", 0.85),
@@ -179,7 +192,10 @@ function paintDisk(item, { size }) {
   const hasNote = !file || height > 130;
   return [
     path("body", `M${-width / 2} 16V${height - 16}${arc} ${width} 0V16`, edge),
-    path("lid", `M${-width / 2} 16${arc} ${width} 0${arc} ${-width} 0`, { ...edge, fill: isAbsent(item) ? "ground" : "line" }),
+    path("lid", `M${-width / 2} 16${arc} ${width} 0${arc} ${-width} 0`, {
+      ...edge,
+      fill: isAbsent(item) ? "ground" : "line",
+    }),
     title(0, 54, `${item.title} ${item.name}`, { size: size + 1, colour: inkOf(item), ...style }),
     hasNote && label(0, 78, item.note ?? "", { size, ...style }),
     item.presence === "deleted" && badge("deleted", 0, height - 34, "cross", 1.5),

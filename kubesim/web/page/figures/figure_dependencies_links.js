@@ -95,7 +95,8 @@ export function drawReasons(lines, { size, width: sheetWidth }) {
     /** @param {number} middle @param {number} extent */
     const isFree = (middle, extent) =>
       taken.every((other) => Math.abs(other.y - y) > 30 || Math.abs(other.x - middle) > (other.width + extent) / 2);
-    if (!reason || !isFree(x, width)) return hasBadge && isFree(lineX, 30) && badge(`${key} sign`, lineX, y, kind, 1.25);
+    if (!reason || !isFree(x, width))
+      return hasBadge && isFree(lineX, 30) && badge(`${key} sign`, lineX, y, kind, 1.25);
     taken.push({ x, y, width });
     const { stroke } = LINE_STYLES[state];
     const colour = state === "idle" ? "quiet" : stroke;
