@@ -46,12 +46,13 @@ spec:
           say: >-
             Every {period:duration}, the kubelet runs a **liveness probe**, a check that the application still works. It
             fails, because the application is still loading.
-        - see: kubelet.stop.sigkill
+        - see: kubelet.probe.kill
+          after: 2s
           mark: exit
           title: The third failure
           say: >-
-            After three failures in a row, the kubelet kills the container, long before it has loaded. It sends the
-            signal SIGTERM, and then SIGKILL.
+            After {threshold} failures in a row, the kubelet assumes that the application hangs, and kills the
+            container. It sends the signal SIGTERM, and then SIGKILL.
           note: "The application's log shows no error. The cause is in the Pod's events: `kubectl describe pod`."
           ask:
             question: Does the application get more time to start after each restart?
@@ -86,6 +87,7 @@ spec:
       kubectl: apply -f manifests/startup-probe.yaml
       stops:
         - see: kubelet.container.startup-failing
+          where: {failures: 3}
           show: [deployment/dictionary, api]
           mark: probes
           title: A startup probe

@@ -37,7 +37,7 @@ spec:
         crash: runtime/node-1
       stops:
         - see: fault
-          after: 8s
+          after: 20s
           mark: runtime
           title: The runtime crashes
           say: The runtime on node-1 crashes. The kubelet keeps running, but can no longer reach it.

@@ -23,15 +23,15 @@ spec:
         - apply -f manifests/workers.yaml
         - create deployment web --image=nginx:1.29
       stops:
-        - see: pod_ready pod/together
-          after: 1s
+        - after: 4s
           figure: kubelet
           show: [pod/patient, pod/strict, pod/together]
-          mark: pod/*
+          mark: policy
           title: Three workers
           say: >-
-            Three Pods are running. They have the **restart policy** Never: a container that exits is not restarted.
-        - mark: rule
+            Three Pods have the **restart policy** Never: a container that exits is not restarted.
+        - show: [pod/patient, pod/strict, api]
+          mark: rule
           title: A restart rule
           say: >-
             A **restart rule** overrides the policy for certain **exit codes**, the numbers that a process returns when

@@ -34,7 +34,7 @@ spec:
           after: 1s
           figure: kubelet
           show: [job/flaky, job/hopeless, job/good]
-          mark: job/*
+          mark: run
           title: Three Jobs
           say: >-
             A **Job** runs Pods until enough of them have finished successfully. The programs of flaky and hopeless
@@ -88,7 +88,6 @@ spec:
                 say: Failed is a terminal phase. Such a Pod never runs again.
         - see: gone job/good
           after: 1s
-          mark: job/good
           title: Cleanup
           say: >-
             The timer has deleted the Job good with its Pods. The failed Jobs have no such setting, so their Pods stay.

@@ -24,6 +24,7 @@ spec:
           after: 3s
           figure: kubelet
           show: [pod/polite, pod/deaf, pod/late]
+          mark: run
           title: Three Pods
           say: >-
             The Pods `polite` and `late` run a web server, and `deaf` runs a shell script. You will delete all three at

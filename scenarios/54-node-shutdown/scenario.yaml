@@ -48,6 +48,7 @@ spec:
           show: [node/node-1, deployment/web, api]
           title: The kubelet reports it
           say: node-1 is shutting down. Its kubelet sets the node to NotReady, so that it gets no new Pods.
+          note: Its Pods get 20 of the 30 s. The rest is reserved for critical system Pods.
         - see: pod_ended pod
           mark: exit
           title: The Pod is terminated

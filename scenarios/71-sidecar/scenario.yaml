@@ -53,9 +53,10 @@ spec:
     - at: 1m
       kubectl: apply -f manifests/sidecar.yaml
       stops:
-        - see: kubelet.pod.start
-          after: 300ms
+        - see: container_started
+          after: 150ms
           show: [job/with-sidecar, pod/with-sidecar-*]
+          mark: run
           title: A sidecar
           say: >-
             In a second Job, the proxy is a **sidecar**: an init container with `restartPolicy: Always`. **Init

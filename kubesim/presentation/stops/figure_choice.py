@@ -18,6 +18,13 @@ FIGURE_OF_NEWS: dict[str, tuple[str, ...]] = {
         "admission.quota-exceeded", "admission.quota-unspecified", "resourcequota.", "eviction.granted-by-budget",
         "eviction.refused", "cluster-autoscaler.scale-",
     ),
+    "kubelet": (
+        "kubelet.container.crash-loop", "kubelet.container.startup-", "kubelet.container.pre-stop",
+        "kubelet.container.stopping", "kubelet.container.sidecar-", "kubelet.probe.", "kubelet.restart.",
+        "kubelet.stop.", "kubelet.post-start.", "kubelet.static.recreate-mirror", "kubelet.node.runtime-down",
+        "kubelet.node.shutting-down", "kubelet.termination.node-shutdown", "kubelet.termination.failed",
+        "job.back-off", "job.outcome.", "cronjob.create-job", "cronjob.next-run", "cronjob.forbid",
+    ),
     "raft": ("raft.",),
     "scheduler": (
         "preemption.", "scheduler.cordoned", "scheduler.exceeds-allocatable", "scheduler.host-port",

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from msgspec.structs import replace
+
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, PodHistory
 from kubesim.presentation.figures.kubelet.node_lanes import lane_key
 from kubesim.presentation.figures.kubelet.subject import API, Subject
@@ -11,11 +13,15 @@ from kubesim.presentation.figures.kubelet.views import Bracket, Exit, Group, Lan
 from kubesim.presentation.figures.node_views import POWERED_OFF, RUNNING, machine_state, status_of
 from kubesim.presentation.picture.entries import short
 
+REPORT_SECONDS = 2  # A status that lags for less than this is not marked as stale.
+
 
 def api_groups(history: ClusterHistory, subject: Subject, *, is_asking: bool) -> list[Group]:
     """Returns the group, if the subject has a status to show."""
     lanes = [lane for key in subject.nodes for lane in _node_lanes(history, key)]
-    lanes += [_pod_lane(pod, is_asking=is_asking) for pod in subject.pods if subject.has_statuses]
+    lanes += [_pod_lane(pod, history.now, is_asking=is_asking) for pod in subject.pods if subject.has_statuses]
+    if is_asking:
+        lanes = [replace(lane, is_stale=False) for lane in lanes]
     return [Group(API, "What the API says", lanes)] if lanes else []
 
 
@@ -27,15 +33,16 @@ def _node_lanes(history: ClusterHistory, key: str) -> Iterator[Lane]:
     timers = (node.grace if machine_state(history.cluster, key) != RUNNING else None, node.toleration)
     brackets = [Bracket("deadline", each.began, each.ended or 0, each.label) for each in timers if each]
     yield Lane(key, key, name, spans=list(node.statuses), brackets=brackets, is_stale=is_ready and is_broken)
-    if node.blocks:
-        yield Lane(f"{key} scheduling", key, detail="scheduling", spans=list(node.blocks))
+    barriers = [Exit(span.began, "", is_failure=True) for span in node.scheduling[1:] if span.kind != "good"]
+    yield Lane(f"{key} scheduling", key, detail="new Pods", spans=list(node.scheduling), exits=barriers)
 
 
-def _pod_lane(pod: PodHistory, *, is_asking: bool) -> Lane:
+def _pod_lane(pod: PodHistory, now: float, *, is_asking: bool) -> Lane:
     exits = [Exit(at, "deleted and created again", is_failure=True) for at in pod.deletions]
     if pod.is_gone:
         exits[-1] = Exit(pod.deletions[-1], "", is_failure=True, outcome="deleted")
-    has_stopped = any(each.runs and not each.running for each in pod.containers.values() if not each.is_init)
+    latest = [each.runs[-1] for each in pod.containers.values() if each.runs and not each.is_init]
+    has_stopped = any(run.ended is not None and now - run.ended > REPORT_SECONDS for run in latest)
     name = "Pod" if pod.owners[0] else short(pod.view.key)
     return Lane(
         lane_key(pod, "(status)"),

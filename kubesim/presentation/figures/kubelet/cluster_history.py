@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections import defaultdict, deque
 
 import msgspec
@@ -23,13 +22,15 @@ from kubesim.presentation.figures.kubelet.container_history import (
     close,
     due_of,
 )
-from kubesim.presentation.figures.kubelet.views import Exit, Span, SpanKind
+from kubesim.presentation.figures.kubelet.views import DIGITS, Exit, Span, SpanKind
 from kubesim.presentation.figures.node_views import POWERED_OFF, status_of, taint_of
 from kubesim.presentation.picture.entries import is_of_system, owner_of, short
 from kubesim.runtime import records
 from kubesim.sim import DecisionRecord, Record
 
 DELETED_MAX = 100  # The histories of this many deleted objects are kept.
+JOB_BACK_OFF_SECONDS = 10
+JOB_BACK_OFF_SECONDS_MAX = 600
 SHUTTING_DOWN = "shutting down"
 SHUTDOWN_RULES = ("kubelet.node.shutting-down", "kubelet.termination.node-shutdown")
 POD_KINDS: dict[str, SpanKind] = {"ready": "good", "stopped": "failed", "notReady": "unknown"}
@@ -73,7 +74,7 @@ class NodeHistory(msgspec.Struct):
     """What the API has said about a node."""
 
     statuses: list[Span] = []
-    blocks: list[Span] = []  # While it accepts no new Pods.
+    scheduling: list[Span] = []  # Whether it accepts new Pods.
     grace: Span | None = None
     toleration: Span | None = None
     shutdown_seconds: float = 0
@@ -93,12 +94,13 @@ class ClusterHistory:
         self.outages: dict[str, list[Span]] = {}  # By host or process.
         self._stopped: set[str] = set()
         self._deleted: deque[str] = deque()
+        self._unlinked: list[PodHistory] = []
         self._has_records = False
 
     @property
     def now(self) -> float:
         """The present time, as precise as it is drawn."""
-        return round(self.cluster.now, 2)
+        return round(self.cluster.now, DIGITS)
 
     def observe(self, moment: Moment) -> None:
         """Processes the next moment."""
@@ -111,6 +113,16 @@ class ClusterHistory:
             self._follow_decision(source)
         elif isinstance(source, Record) and source.event in records.NODE_RECORDS:
             self._follow_record(source)
+        if not (isinstance(source, Write) and source.change.initial):
+            self.link_owners()
+
+    def link_owners(self) -> None:
+        """Adds new Pods to their workloads. Among the initial objects, a Pod can precede its owners."""
+        for pod in self._unlinked:
+            pod.owners = (pod.owners[0], self.cluster.workload_of(pod.view.key))
+            if job := self.jobs.get(pod.owners[0]):
+                append(job.pods, pod)
+        self._unlinked.clear()
 
     def outage(self, target: str) -> str:
         """Returns the label of the present outage of a host or process, or ""."""
@@ -132,7 +144,8 @@ class ClusterHistory:
         self._stopped = set(self.cluster.stopped)
 
     def _begin_outage(self, target: str, label: str) -> None:
-        change(self.outages.setdefault(target, []), Span("off", self.now, label=label))
+        kind: SpanKind = "neutral" if label == SHUTTING_DOWN else "off"
+        change(self.outages.setdefault(target, []), Span(kind, self.now, label=label))
 
     def _interrupt(self, node: str, *, ends_runs: bool) -> None:
         """A kubelet keeps its timers only in memory."""
@@ -167,7 +180,7 @@ class ClusterHistory:
         if pod := self.pods.get(record.uid) or self.by_key.get(record.subject):
             pod.is_terminated |= rule in SHUTDOWN_RULES
             if container := pod.containers.get(record.decision.part):
-                container.follow_decision(self.now, record)
+                container.follow_decision(round(record.time_ns / 1e9, DIGITS), record)
         elif job := self.jobs.get(record.subject):
             self._follow_job_wait(job, record)
         if rule in SHUTDOWN_RULES and self.outage(node := record.by.partition("/")[2]) and self._has_records:
@@ -188,8 +201,8 @@ class ClusterHistory:
         if record.rule.id == "job.back-off":
             began = max((pod.finished for pod in job.pods if pod.finished is not None), default=self.now)
             close(job.waits, began)
-            # The controller counts from the failure's timestamp, which has whole seconds.
-            append(job.waits, back_off(began, due, math.ceil(due - began)))
+            seconds = min(JOB_BACK_OFF_SECONDS << (record.values["failures"] - 1), JOB_BACK_OFF_SECONDS_MAX)
+            append(job.waits, back_off(began, due, seconds))
         elif record.rule.id == "ttl-after-finished.waiting":
             close(job.waits, self.now)
             seconds = format_seconds(record.values["ttl_seconds"])
@@ -216,10 +229,9 @@ class ClusterHistory:
         uid = static_uid or metadata.get("uid", key)
         view = self.cluster.pod_view(key, obj)
         if uid not in self.pods:
-            owners = (owner_of(obj), self.cluster.workload_of(key))
+            owners = (owner_of(obj), key)
             self.pods[uid] = PodHistory(view, obj, owners, self.now, _containers_of(obj), bool(static_uid), view.letter)
-            if job := self.jobs.get(owners[0]):
-                append(job.pods, self.pods[uid])
+            self._unlinked.append(self.pods[uid])
         pod = self.by_key[key] = self.pods[uid]
         pod.view, pod.object, pod.is_gone = view, obj, is_deleted
         pod.is_terminated |= view.state == "terminating" and not pod.is_static
@@ -231,7 +243,8 @@ class ClusterHistory:
                 container.follow_status(self.now, each)
         if pod.finished is None and status.get("phase") in ("Succeeded", "Failed"):
             pod.finished = self.now
-        change(pod.statuses, Span(POD_KINDS.get(view.state, "neutral"), self.now, label=view.caption))
+        caption = "Pending" if view.caption == "starting" else view.caption
+        change(pod.statuses, Span(POD_KINDS.get(view.state, "neutral"), self.now, label=caption))
         if is_deleted:
             close(pod.statuses, self.now)
             append(pod.deletions, self.now)
@@ -259,11 +272,11 @@ class ClusterHistory:
         status = status_of(self.cluster, key)
         change(node.statuses, Span(NODE_KINDS[status], self.now, label=status))
         if (obj.get("spec") or {}).get("unschedulable"):
-            change(node.blocks, Span("unknown", self.now, label="cordoned: no new Pods", brief="cordoned"))
+            change(node.scheduling, Span("unknown", self.now, label="blocked: cordoned", brief="cordoned"))
         elif taint_of(self.cluster, key, "NoSchedule"):
-            change(node.blocks, Span("unknown", self.now, label="taint: no new Pods", brief="taint"))
+            change(node.scheduling, Span("unknown", self.now, label="blocked by a taint", brief="taint"))
         else:
-            close(node.blocks, self.now)
+            change(node.scheduling, Span("good", self.now, label="allowed"))
         if status == "Ready":
             node.grace = node.toleration = None
 

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from kubesim.api.stored import Object
 from kubesim.history.decision_text import format_seconds
-from kubesim.presentation.figures.kubelet.views import Action, Check, Result, Span
+from kubesim.presentation.figures.kubelet.views import DIGITS, Action, Check, Result, Span
 from kubesim.sim import DecisionRecord
 
 KEPT_MAX = 40  # Of each kind of entry in a history.
@@ -155,7 +155,7 @@ class ContainerHistory:
         if name.startswith("crash-loop"):
             delay = record.values["delay"]
             exited = self.runs[-1].ended if self.runs else None
-            began = round(max(due_of(record) - delay, exited or 0), 2)
+            began = round(max(due_of(record) - delay, exited or 0), DIGITS)
             if self.waits and self.waits[-1].kind == "wait" and self.waits[-1].began >= began - 1:
                 self.waits.pop()  # The kubelet has checked the same back-off again.
             append(self.waits, back_off(began, due_of(record), delay))
@@ -174,7 +174,7 @@ def back_off(began: float, due: float, seconds: float) -> Span:
 
 def due_of(record: DecisionRecord) -> float:
     """Returns when the wait of a decision ends."""
-    return round((record.until_ns or record.time_ns) / 1e9, 2)
+    return round((record.until_ns or record.time_ns) / 1e9, DIGITS)
 
 
 def append(entries: list[Entry], entry: Entry, limit: int = KEPT_MAX) -> None:
@@ -186,7 +186,10 @@ def append(entries: list[Entry], entry: Entry, limit: int = KEPT_MAX) -> None:
 def close(spans: list[Span], now: float) -> None:
     """Ends the last span, unless it has ended."""
     if spans and (spans[-1].ended is None or spans[-1].ended > now):
-        spans[-1] = replace(spans[-1], ended=now)
+        span = spans[-1]
+        if span.kind == "wait" and (span.ended or 0) > now + 1:  # Its label no longer matches its length.
+            span = replace(span, label="wait cut short", brief="")
+        spans[-1] = replace(span, ended=now)
 
 
 def change(spans: list[Span], span: Span) -> None:

@@ -8,6 +8,7 @@ from typing import Any, cast
 from msgspec.structs import replace
 from typing_extensions import override
 
+from kubesim.api.conditions import condition
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
@@ -27,7 +28,7 @@ from kubesim.presentation.picture.entries import owner_of, short
 from kubesim.runtime.records import CONTAINER_PROBED, CONTAINER_STARTED, NODE_RECORDS
 from kubesim.sim import DecisionRecord, Record
 
-LANE_MARKS = ("run", "probes", "signal", "exit", "back-off", "deadline", "start-time", "rule", "plan")
+LANE_MARKS = ("run", "probes", "signal", "exit", "back-off", "deadline", "start-time", "policy", "rule", "plan")
 
 
 class Report(Message, frozen=True):
@@ -94,7 +95,10 @@ class KubeletFigure(Figure):
         is_report = write.origin.by.startswith("kubelet/")
         if change.kind == "Node":
             status = self._history.nodes[key].statuses[-1]
-            return Report(API, "request", status.label, key, now) if is_report and status.began == now else None
+            reason = condition(change.object, "Ready").get("message", "") if status.kind == "failed" else ""
+            return (
+                Report(API, "request", reason or status.label, key, now) if is_report and status.began == now else None
+            )
         name = f"{change.kind} {self.cluster.letter_of(key)}".strip()
         node = node_of(change.object)
         if change.verb == ADDED and is_report:
@@ -178,7 +182,7 @@ class KubeletFigure(Figure):
             outages = "".join(f" ({span.label})" for span in group.outages if span.ended is None)
             sentences.append(f"The {group.actor} {group.title}{outages}." if group.actor else f"{group.title}.")
             for lane in group.lanes:
-                name = ", ".join(filter(None, (lane.pod and lane.pod.letter, lane.name, lane.detail)))
+                name = ", ".join(filter(None, (lane.pod.letter if lane.pod else "", lane.name, lane.detail)))
                 facts = ", ".join(filter(None, _facts(lane, self._history.now))) or "nothing runs"
                 sentences.append(f"{name or 'In parallel'}: {facts}.")
         sentences += [f"Not shown: {state.hidden}."] if state.hidden else []
@@ -196,4 +200,5 @@ def _facts(lane: Lane, now: float) -> Iterator[str]:
     yield from (f"last signal {each.label}" for each in lane.actions[-1:] if each.kind in ("signal", "kill"))
     yield from (f"last result {each.label or each.outcome}" for each in lane.exits[-1:] if each.label or each.outcome)
     yield from (bracket.label for bracket in lane.brackets)
+    yield from (branch.label for branch in lane.branches)
     yield lane.rule

@@ -9,12 +9,13 @@ from datetime import datetime, timedelta
 from msgspec.structs import replace
 
 from kubesim.api.cron import parse_schedule
-from kubesim.controllers.cron_job_schedule import CRON_JOB_SCHEDULED_TIMESTAMP, format_rfc3339
+from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP
+from kubesim.controllers.cron_job_schedule import format_rfc3339
 from kubesim.history.decision_text import format_seconds
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, JobHistory, PodHistory
 from kubesim.presentation.figures.kubelet.container_history import due_of
 from kubesim.presentation.figures.kubelet.subject import Subject
-from kubesim.presentation.figures.kubelet.views import Action, Bracket, Check, Exit, Group, Lane, Result, Span
+from kubesim.presentation.figures.kubelet.views import DIGITS, Action, Bracket, Check, Exit, Group, Lane, Result, Span
 from kubesim.presentation.picture.entries import owner_of, short
 from kubesim.sim import DecisionRecord
 
@@ -151,6 +152,6 @@ def _scheduled_times(record: DecisionRecord, now: float) -> dict[float, datetime
     time = schedule.next(first + skipped * interval) if skipped > 0 else first
     times: dict[float, datetime] = {}
     while time is not None and len(times) < 2 * TIMES_MAX:
-        times[round((time - origin).total_seconds(), 2)] = time.astimezone(first.tzinfo)
+        times[round((time - origin).total_seconds(), DIGITS)] = time.astimezone(first.tzinfo)
         time = schedule.next(time)
     return times

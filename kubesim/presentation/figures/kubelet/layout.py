@@ -16,6 +16,7 @@ HISTORY_SECONDS_MAX = 900  # Unless there is a schedule.
 PROBES_MAX = 24  # More do not fit side by side.
 QUIET_SECONDS = 25  # The axis leaves out a longer period before the first incident.
 MARGIN = 0.12
+BRANCHES_MARGIN = 1.6
 GROWTH = 1.1  # The axis grows in steps, so that time alone rarely changes the state.
 LIVE_GROWTH = 2
 ZOOM_MAX = 1.8  # States share an axis unless that shrinks one of them by more.
@@ -35,10 +36,11 @@ def choose_period(groups: Sequence[Group], now: float, *, is_live: bool) -> tupl
         if first - begin > QUIET_SECONDS:
             begin = max(begin, first - _round_up(2 * MARGIN * max(end - first, SECONDS_MIN), 2))
         begin = max(begin, _recent(now, HISTORY_SECONDS_MAX), *(_probed_since(lane, now) for lane in lanes))
-    seconds = max(end - begin, (now - begin) * (1 + MARGIN), SECONDS_MIN)
+    margin = BRANCHES_MARGIN if any(lane.branches for lane in lanes) else MARGIN
+    seconds = max(end - begin, (now - begin) * (1 + margin), SECONDS_MIN)
     if is_live:
         return begin, begin + LIVE_SECONDS_MIN * _round_up(max(1, seconds / LIVE_SECONDS_MIN), LIVE_GROWTH)
-    return round(begin, 2), round(begin + _round_up(seconds, GROWTH), 2)
+    return begin, round(begin + _round_up(seconds, GROWTH), 2)
 
 
 def _round_up(value: float, base: float) -> float:
@@ -53,7 +55,7 @@ def _recent(now: float, seconds: float) -> float:
 
 def _probed_since(lane: Lane, now: float) -> float:
     """Returns how far back the axis may reach, so that the present probes of a lane can be told apart."""
-    last = max(lane.checks, key=lambda each: each.at, default=None)
+    last = max(lane.checks, key=lambda each: each.until or each.at, default=None)
     if last is None or now - (last.until or last.at) > 2 * last.period or last.label.startswith("readiness"):
         return -math.inf
     began = min(span.began for span in lane.spans) - last.period

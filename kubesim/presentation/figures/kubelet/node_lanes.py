@@ -13,7 +13,7 @@ from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, PodHistory
 from kubesim.presentation.figures.kubelet.container_history import KEPT_MAX, ContainerHistory, Run
 from kubesim.presentation.figures.kubelet.subject import CONTAINERS_MAX, Subject
-from kubesim.presentation.figures.kubelet.views import Action, Bracket, Check, Exit, Group, Lane, Span
+from kubesim.presentation.figures.kubelet.views import DIGITS, Action, Bracket, Branch, Check, Exit, Group, Lane, Span
 from kubesim.presentation.figures.node_views import POWERED_OFF
 from kubesim.presentation.picture.entries import by_number, short
 
@@ -61,7 +61,7 @@ def _pod_lanes(pod: PodHistory, subject: Subject, focus: Focus, now: float) -> I
         starts = [Action("start", run.began, "restart" if run.number else "start") for run in runs if run.is_recorded]
         brackets = list(_brackets(pod, container, now))
         if runs and subject.outage is not None and pod.created >= subject.outage:
-            label = f"{format_seconds(round(runs[0].began - subject.outage, 1))} until it runs"
+            label = f"{format_seconds(runs[0].began - subject.outage)} until it runs"
             brackets.append(Bracket("start-time", subject.outage, runs[0].began, label))
         is_named = not pod.owners[0] and not place
         role = _role(container)
@@ -78,7 +78,8 @@ def _pod_lanes(pod: PodHistory, subject: Subject, focus: Focus, now: float) -> I
             [check for run in runs for check in _checks(run)],
             _exits(pod, container),
             brackets,
-            _rule(container),
+            "" if focus.mark in ("policy", "rule") else _rule(container),
+            list(_branches(pod, container, focus.mark)),
         )
         yield _with_plan(lane, pod, container, now) if focus.mark == "plan" and not subject.nodes else lane
 
@@ -107,7 +108,7 @@ def _true_view(pod: PodHistory, now: float) -> PodView:
 
 
 def _spans(run: Run) -> Iterator[Span]:
-    loaded = round(run.began + run.startup_seconds, 2)
+    loaded = round(run.began + run.startup_seconds, DIGITS)
     if run.startup_seconds:
         yield Span("starting", run.began, loaded if run.ended is None else min(loaded, run.ended), "starting")
     ends = [*(time for time, _ in run.readiness[1:]), run.ended]
@@ -162,7 +163,7 @@ def _brackets(pod: PodHistory, container: ContainerHistory, now: float) -> Itera
     is_noticeable = run.number or now - run.began >= NOTICED_SECONDS
     if run.startup_seconds >= SLOW_START_SECONDS and is_noticeable and not pod.is_terminated:
         label = f"needs {format_seconds(run.startup_seconds)} to start"
-        yield Bracket("start-time", run.began, round(run.began + run.startup_seconds, 2), label)
+        yield Bracket("start-time", run.began, round(run.began + run.startup_seconds, DIGITS), label)
 
 
 def _hook_seconds(container: ContainerHistory) -> float | None:
@@ -195,6 +196,15 @@ def _with_plan(lane: Lane, pod: PodHistory, container: ContainerHistory, now: fl
     hooks = [Span("plan", now, now + seconds, "first the preStop hook")] if seconds else []
     label = f"then {container.stop_signal}" if seconds else f"no hook: {container.stop_signal}"
     return replace(lane, hooks=hooks, actions=[Action("plan", now + seconds, label)] if seconds <= grace else [])
+
+
+def _branches(pod: PodHistory, container: ContainerHistory, mark: str) -> Iterator[Branch]:
+    if mark not in ("policy", "rule") or not container.running or pod.is_terminated:
+        return
+    if rule := _rule(container) if mark == "rule" else "":
+        yield Branch("rule", rule, restarts=True)
+    policy = container.spec.get("restartPolicy") or pod.object["spec"].get("restartPolicy") or "Always"
+    yield Branch("policy", f"{'otherwise' if rule else 'policy'}: {policy}", restarts=policy != "Never")
 
 
 def _rule(container: ContainerHistory) -> str:

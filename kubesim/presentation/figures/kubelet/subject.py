@@ -36,6 +36,7 @@ class Subject(msgspec.Struct, frozen=True):
 
 def choose_subject(history: ClusterHistory, focus: Focus) -> Subject:
     """Returns what `show` names; otherwise what the stop is about, what is broken, or what is newest."""
+    history.link_owners()
     targets = list(filter(is_target, focus.shown))
     known = dict.fromkeys(chain(history.jobs, history.by_key, history.cluster.keys())) if targets else {}
     keys = [key for target in targets for key in find_target(target, known)] or _default_keys(history, focus)
@@ -52,7 +53,8 @@ def choose_subject(history: ClusterHistory, focus: Focus) -> Subject:
 
     candidates = [pod for pod in history.pods.values() if pod.node and is_wanted(pod)]
     pods = _fit(candidates, focus, nodes, PODS_MAX - len(jobs) if nodes or jobs else PODS_MAX - 1)
-    hidden = sum(not pod.is_gone and pod not in pods for pod in candidates)
+    related = (pod for pod in history.pods.values() if is_wanted(pod) or not owners.isdisjoint(pod.owners))
+    hidden = sum(not pod.is_gone and pod not in pods for pod in related)
     has_statuses = API in focus.shown or (not targets and not nodes and len(pods) == 1)
     return Subject(",".join(focus.shown if targets else keys), pods, nodes, jobs, hidden, has_statuses, outage)
 

@@ -7,6 +7,7 @@ from typing import Literal
 
 from kubesim.presentation.figures.cluster_state import PodView, View
 
+DIGITS = 3  # Times are rounded to milliseconds.
 SpanKind = Literal["running", "starting", "good", "failed", "unknown", "neutral", "wait", "hook", "plan", "off"]
 Result = Literal["passed", "failed", "due"]
 
@@ -60,6 +61,14 @@ class Bracket(View, frozen=True):
     is_over: bool = False  # It no longer applies, so the axis need not reach its end.
 
 
+class Branch(View, frozen=True):
+    """What would follow if a running container exited."""
+
+    part: Literal["policy", "rule"]
+    label: str
+    restarts: bool
+
+
 class Lane(View, frozen=True):
     """The history of a container, a Job or a status."""
 
@@ -76,6 +85,7 @@ class Lane(View, frozen=True):
     exits: Sequence[Exit] = ()
     brackets: Sequence[Bracket] = ()
     rule: str = ""  # Its restart rule.
+    branches: Sequence[Branch] = ()
     tally: Sequence[Result] = ()  # A Job's Pods, up to its completions or its limit.
     is_stale: bool = False
     is_gone: bool = False
@@ -104,5 +114,5 @@ class Timeline(View, frozen=True):
     begin: float
     end: float
     subject: str = ""  # Successive states with the same subject share their layout.
-    hidden: str = ""  # `+3 Pods`
+    hidden: str = ""  # `+3 Pods`: those of the subject that are not drawn.
     time_of_day: float | None = None  # At time 0, in seconds. With it, the axis shows the time of day.

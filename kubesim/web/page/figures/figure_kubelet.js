@@ -63,24 +63,26 @@ function frame(place, places, axis) {
       }),
     ),
     content.actor ? components(place, axis) : title(axis.trunk - 6, top + 18, content.title, { size: axis.font + 2 }),
-    objects.map((object) => {
-      const own = lanes.filter(({ lane }) => lane.object === object);
-      const [first, last] = [own[0], own[own.length - 1]];
-      const x = axis.trunk + 8 + axis.pod / 2;
-      return [
-        !later.includes(object) &&
-          region(`${object}`, 4, first.top + 2, axis.width - 8, last.bottom - first.top - 1, { part: object }),
-        first.lane.pod &&
-          own.slice(1).map(
-            ({ lane, y }) =>
-              !lane.pod &&
-              path(`member ${lane.key}`, `M${x} ${first.y}V${y}h${axis.pod / 2 - 2}`, {
-                stroke: `pod-${lane.colour ?? 0}`,
-              }),
-          ),
-      ];
-    }),
+    objects.map((object) =>
+      together(
+        lanes.filter(({ lane }) => lane.object === object),
+        !later.includes(object),
+        axis,
+      ),
+    ),
     lanes.map((each) => group(each.lane.key, 0, 0, heading(each, axis))),
+  ];
+}
+
+/** Joins the lanes of one object. @param {LanePlace[]} lanes @param {boolean} isOutlined @param {Axis} axis */
+function together([first, ...others], isOutlined, axis) {
+  const { object = "", pod: view } = first.lane;
+  const height = (others.at(-1) ?? first).bottom - first.top;
+  const x = axis.trunk + 8 + axis.pod / 2;
+  const members = others.filter(({ lane }) => !lane.pod).map(({ y }) => `M${x} ${first.y}V${y}h${axis.pod / 2 - 2}`);
+  return [
+    isOutlined && region(object, 4, first.top + 2, axis.width - 8, height - 1, { part: object }),
+    view && members.length && path(object, members.join(""), { stroke: `pod-${view.colour}` }),
   ];
 }
 
@@ -93,7 +95,7 @@ function components({ group: content, top, header }, { font, isNarrow, width }) 
   const { key, actor = "", runtime, manifest, down = [] } = content;
   const size = isNarrow ? font : font + 3;
   const [y, height] = [top + 4 + (header - 2) / 2, header - 10];
-  const padding = isNarrow ? 8 : 28;
+  const padding = isNarrow ? 14 : 28;
   /** @type {(part: string, x: number, words: string, isDown: boolean) => import("./figure_types.js").Shapes} */
   const component = (part, x, words, isDown) => {
     const length = widthOf(words, size) + padding;
@@ -159,10 +161,11 @@ function outages({ group: content, top, header, bottom }, axis) {
     .reverse()
     .map((span) => {
       const [left, right] = extentOf(span, axis);
+      const colour = span.kind === "off" ? "failed" : "waiting";
       const band = `M${left} ${y}H${Math.max(left + 3, right)}V${bottom - 3}H${left}z`;
       return [
-        path(`${span.label} ${span.began}`, band, { fill: "failed", alpha: 0.12, stroke: "none", part: "outage" }),
-        write(left + 4, span.label, "failed", [1, -1.1]),
+        path(`${span.label} ${span.began}`, band, { fill: colour, alpha: 0.12, stroke: "none", part: "outage" }),
+        write(left + 4, span.label, colour, [1, -1.1]),
       ];
     });
 }

@@ -23,7 +23,7 @@ const SIGN_WIDTH = 14;
  * Returns a function that writes a label near a position of one line of text, if there is still room.
  * @param {number} y @param {Axis} axis
  */
-export function labelRow(y, axis, leftmost = axis.left - 10) {
+export function labelRow(y, axis, leftmost = axis.left - 14) {
   /** @type {Point[]} */
   const taken = [];
   return (
@@ -48,7 +48,8 @@ export function labelRow(y, axis, leftmost = axis.left - 10) {
 export function drawLane(place, axis) {
   const above = labelRow(place.rail - axis.line + (place.lane.checks?.length ? -3 : 5), axis, axis.trunk + 8);
   return [
-    group("bars", 0, 0, bars(place, axis), { opacity: place.lane.isGone ? 0.3 : 1 }),
+    bars(place, axis),
+    branches(place, axis),
     place.rows.includes("brackets") && brackets(place, axis),
     place.rows.includes("actions") && rail(place, axis, above),
     exits(place, axis),
@@ -78,7 +79,7 @@ function bars(place, axis) {
   const spans = visibleSpans(lane.spans, axis);
   const latest = {
     run: spans.filter(({ kind }) => kind in SPAN_ALPHAS).at(-1),
-    "back-off": spans.filter(({ kind }) => kind === "wait").at(-1),
+    "back-off": spans.filter(({ kind, isMinor }) => kind === "wait" && !isMinor).at(-1),
   };
   return [
     spans.map((span, index) => group(`${span.kind} ${span.began} ${index}`, 0, 0, bar(span, place, axis))),
@@ -99,15 +100,17 @@ function bar(span, { lane, y, half }, axis) {
     [span.label, span.brief].find((words) => words && widthOf(words, axis.font) + 6 <= room);
   const inside = fitting(right - left);
   const isGrowing = !isWait && !axis.isPast(span.ended ?? Infinity);
-  const beside = !inside && isGrowing && fitting(axis.width - right - 24);
-  const ink = kind === "running" ? "ground" : "text";
+  const beside = !inside && isGrowing && !lane.branches?.length && fitting(axis.width - right - 24);
+  const ink = kind === "running" && !lane.isGone ? "ground" : "text";
   const options = { key: "label", size: axis.font, bold: true };
+  const cut = `M${left - 1} ${y - half}${`l5 ${half / 3}l-5 ${half / 3}`.repeat(3)}z`; // It began before the axis.
   const passed = Math.min(right, axis.x(axis.now)) - left;
-  const edge = { fill: "ground", stroke: colour, radius: 3, dash: isWait ? DASH : "none" };
-  const fill = { fill: colour, stroke: "none", alpha: SPAN_ALPHAS[kind] ?? 0.18 };
+  const edge = { fill: "ground", stroke: colour, radius: 3, dash: isWait || lane.isGone ? DASH : "none" };
+  const fill = { fill: colour, stroke: "none", alpha: lane.isGone ? 0 : (SPAN_ALPHAS[kind] ?? 0.18) };
   return [
     box("bar", left, y - half, Math.max(3, right - left), 2 * half, edge),
     path("passed", `M${left} ${y - half}h${Math.max(3, passed)}v${2 * half}H${left}z`, fill),
+    !axis.has(span.began) && path("cut", cut, { fill: "panel", stroke: "panel" }),
     inside && text((left + right) / 2, y, inside, { ...options, colour: ink, ...MIDDLE }),
     beside && text(right + 20, y, beside, { ...options, colour: SPAN_COLOURS[kind] ?? "text" }),
   ];
@@ -121,18 +124,25 @@ function rail(place, axis, write) {
   const signals = actions(place, axis, write, false);
   const hookBars = hooks(place, axis, write);
   const results = checks(place, axis, write);
-  const ruleLabel = write(0, rule && `rule: ${rule}`, "text");
-  const ruleRight = 2 * Number(ruleLabel?.attributes.x) - axis.trunk - 8;
-  return [
-    hookBars,
-    actions(place, axis, write, true),
-    signals,
-    results,
-    ruleLabel && [
-      ruleLabel,
-      outline("rule", place, [axis.trunk + 10, ruleRight], [place.rail - axis.line - 3, place.rail - 8]),
-    ],
-  ];
+  const ruleLabel = write(axis.trunk + axis.pod + 8, rule && `rule: ${rule}`, "text", [1]);
+  return [hookBars, actions(place, axis, write, true), signals, results, ruleLabel];
+}
+
+/** What would follow an exit: a loop for a restart, or a barrier. @param {LanePlace} place @param {Axis} axis */
+function branches({ lane, y, half }, axis) {
+  const from = axis.x(axis.now);
+  const x = from + (axis.isNarrow ? 20 : 90);
+  return (lane.branches ?? []).map(({ part, label, restarts }, index, all) => {
+    const to = y + (2 * index - all.length + 1) * half;
+    const colour = restarts ? "running" : "failed";
+    const sign = restarts ? `M${x + 22} ${to + 5}a10 10 0 1 1 0-10m1-7v8h-8` : `M${x + 5} ${to - 13}v26`;
+    const fork = `M${from} ${y}C${x} ${y} ${from} ${to} ${x} ${to}`;
+    return [
+      path(`branch ${part}`, fork, { stroke: "quiet", dash: DASH, part: [part, `${part} ${lane.object}`] }),
+      path(`sign ${part}`, sign, { stroke: colour, weight: restarts ? 3 : 7 }),
+      text(x + 30, to, label, { key: part, size: axis.font, bold: true, colour, fit: axis.width - x - 32 }),
+    ];
+  });
 }
 
 /** Only the latest action of each name is labelled. @param {LanePlace} place @param {Axis} axis @param {Write} write @param {boolean} isStart */
@@ -192,6 +202,10 @@ export function resultSign(key, x, y, result, scale) {
   return { ...sign, attributes: {} }; // It must not glide while the axis moves.
 }
 
+/** Without room, it leaves out the period. @param {number} x @param {string} label @param {Write} write */
+const probeLabel = (x, label, write) =>
+  write(x - 14, label, "text", [1]) ?? write(x, label.split(",")[0], "text", [1, 0, -0.5, -1]);
+
 /** Probes, or the times of a schedule. @param {LanePlace} place @param {Axis} axis @param {Write} write */
 function checks(place, axis, write) {
   const { lane, rail: top, y, half } = place;
@@ -208,10 +222,11 @@ function checks(place, axis, write) {
       isMissed &&
         box(`missed ${index}`, x - 7, y - half, 14, 2 * half, { fill: "none", stroke, dash: DASH, radius: 3 }),
       resultSign(`check ${index}`, x, top, isMissed ? "failed" : result, scale),
-      isFirst && write(period ? x - 14 : x, label, "text", period ? [1, 0, -0.5, -1] : [0]),
+      isFirst && (period ? probeLabel(x, label ?? "", write) : write(x, label, "text", [0])),
     ];
   });
-  const [first, last] = [shown[0], shown[shown.length - 1]].map(({ at }) => axis.x(at));
+  const latest = shown.filter(({ label }) => label === shown[shown.length - 1].label);
+  const [first, last] = [latest[0], latest[latest.length - 1]].map(({ at }) => axis.x(at));
   return [shapes, outline("probes", place, [first - 12, last + 12], [top - 10, top + 10])];
 }
 

@@ -5,7 +5,7 @@
 
 import { NARROW_WIDTH, WIDE } from "./figure_shapes.js";
 
-/** @typedef {{kind: string, began: number, ended?: number, label?: string, brief?: string}} Span */
+/** @typedef {{kind: string, began: number, ended?: number, label?: string, brief?: string, isMinor?: boolean}} Span */
 /** @typedef {{result: string, at: number, label?: string, until?: number, period?: number}} Check */
 /**
  * @typedef {object} Lane
@@ -22,6 +22,7 @@ import { NARROW_WIDTH, WIDE } from "./figure_shapes.js";
  * @property {{at: number, label: string, isFailure?: boolean, outcome?: string}[]} [exits]
  * @property {{part: string, began: number, ended: number, label: string}[]} [brackets]
  * @property {string} [rule]
+ * @property {{part: string, label: string, restarts: boolean}[]} [branches]
  * @property {string[]} [tally]
  * @property {boolean} [isStale]
  * @property {boolean} [isGone]
@@ -37,7 +38,7 @@ const WIDE_SIZES = { ...WIDE, left: 216, right: 930, font: 16, line: 22, bar: 28
 const NARROW_SIZES = {
   width: NARROW_WIDTH,
   height: 540,
-  left: 104,
+  left: 122,
   right: 360,
   font: 13,
   line: 18,
@@ -48,10 +49,11 @@ const NARROW_SIZES = {
 };
 const AXIS_HEIGHT = 28;
 const WIRE_HEIGHT = 40;
-const HEADER_MAX = 62;
+const HEADER_GROWTH = 12;
 const GAP = 8;
 const STRETCH_MAX = 6;
-const EPSILON = 0.011; // Times are rounded to hundredths.
+const NARROW_STRETCH_MAX = 2.6;
+const EPSILON = 0.0011; // Times are rounded to milliseconds.
 
 /** @param {State} state @param {Scene} scene */
 export function axisOf(state, { now, isNarrow }) {
@@ -92,7 +94,7 @@ export function placeGroups(groups, axis) {
     }
   }
   const stretch = 1 + Math.max(0, room - heightAt(1)) / (heightAt(2) - heightAt(1) || 1);
-  return stack(groups, rows, axis, Math.min(axis.isNarrow ? 1.6 : STRETCH_MAX, stretch));
+  return stack(groups, rows, axis, Math.min(axis.isNarrow ? NARROW_STRETCH_MAX : STRETCH_MAX, stretch));
 }
 
 /** @param {Group[]} groups @param {Map<Lane, string[]>} rows @param {Axis} axis @param {number} stretch @returns {GroupPlace[]} */
@@ -100,7 +102,7 @@ function stack(groups, rows, axis, stretch) {
   let y = 0;
   return groups.map((group) => {
     const top = y;
-    const header = group.actor ? Math.min(HEADER_MAX, axis.header - 10 + 8 * stretch) : axis.line + 10;
+    const header = group.actor ? Math.min(axis.header + HEADER_GROWTH, axis.header - 10 + 8 * stretch) : axis.line + 10;
     y += header + (group.hasOutages ? axis.line : 0);
     const lanes = group.lanes.map((lane) => {
       const place = placeLane(lane, rows.get(lane) ?? [], y, axis, group.actor ? stretch : 0.6 + 0.4 * stretch);

@@ -1,0 +1,136 @@
+"""The figure `kubelet`."""
+
+import pytest
+
+from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.runtime.records import NODE_RECORDS
+from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
+
+PROBES = "eager-liveness-probe"
+SCENARIO = """
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata: {name: test}
+spec:
+  title: Test
+  cluster: {nodes: 1}
+  until: 20s
+  steps:
+    - {at: 0s, kubectl: "create deployment app --replicas=%d --image=busybox:1.36 -- sleep 8", stops: []}
+    - at: 5s
+      fault: {crash: %s}
+      stops: [{after: 10s, figure: kubelet, show: [deployment/app, api], title: End, say: End.}]
+"""
+
+
+def stop_at(name, title):
+    return lesson_stops(name, seed=1)[0][title]
+
+
+def lanes_at(name, title):
+    return final_state(stop_at(name, title)).groups[-1].lanes
+
+
+def waits_of(lane):
+    return [(span.brief, round(span.ended - span.began)) for span in lane.spans if span.kind == "wait"]
+
+
+def state_after_crash(tmp_path, target, replicas=1):
+    path = tmp_path / "scenario.yaml"
+    path.write_text(SCENARIO % (replicas, target))
+    return final_state(stops_of(rows_of(path))[0][-1])
+
+
+def test_the_kubelet_receives_a_pod_starts_its_container_and_reports_it():
+    assert labels_of(stop_at(PROBES, "The kubelet")) == ["Pod A is bound to node-1", "start", "Pod A: Ready"]
+
+
+def test_probes_and_signals_end_a_run_before_the_application_has_started():
+    (lane,) = lanes_at(PROBES, "The third failure")
+    assert [(each.result, each.at) for each in lane.checks] == [("failed", 5), ("failed", 10), ("failed", 15)]
+    assert [(each.label, each.at) for each in lane.actions[1:]] == [("SIGTERM", 15), ("SIGKILL", 17)]
+    assert [(each.label, each.at) for each in lane.exits] == [("killed", 17)]
+    assert [(each.label, round(each.ended - each.began)) for each in lane.brackets] == [("needs 40 s to start", 40)]
+
+
+def test_a_startup_probe_has_a_deadline_and_passed_probes_are_merged():
+    assert lanes_at(PROBES, "Time to load")[1].brackets[0].ended == 300
+    last = lanes_at(PROBES, "The liveness probe passes")[1].checks[-1]
+    assert (last.result, last.at, last.until, last.period) == ("passed", 225, 270, 5)
+
+
+def test_the_axis_and_the_lanes_stay_in_place_during_a_stop():
+    for stop in lesson_stops(PROBES, seed=1)[0].values():
+        states = [frame.state for frame in stop.frames]
+        assert len({(each.begin, each.end, *(lane.key for lane in each.groups[-1].lanes)) for each in states}) == 1
+
+
+def test_a_container_exits_on_its_node_although_no_kubelet_reports_it(tmp_path):
+    api, node = state_after_crash(tmp_path, "kubelet/node-1").groups
+    assert (api.lanes[0].pod.state, api.lanes[0].is_stale) == ("ready", True)
+    assert [each.label for each in node.lanes[0].exits] == ["exit 0"]
+    assert [(each.label, each.began, each.ended) for each in node.outages] == [("kubelet is down", 5, None)]
+
+
+def test_a_power_failure_ends_all_runs_and_pods_without_room_are_counted(tmp_path):
+    state = state_after_crash(tmp_path, "node-1", replicas=5)
+    assert [each.at for lane in state.groups[-1].lanes for each in lane.exits] == [5, 5, 5]
+    assert (state.groups[-1].down, state.hidden) == (["actor", "runtime"], "+2 Pods")
+
+
+@pytest.mark.full("library")
+def test_without_the_records_of_the_node_the_runs_come_from_the_status():
+    rows = [row for row in lesson_rows("crash-loop", 1) if row.get("record") not in NODE_RECORDS]
+    stop = next(each for each in stops_of(rows)[0] if each.words.title == "The delay doubles")
+    (lane,) = final_state(stop).groups[-1].lanes
+    assert lane.exits == lanes_at("crash-loop", "The delay doubles")[0].exits
+    assert lane.actions == []
+
+
+@pytest.mark.full("library")
+def test_each_back_off_is_drawn_to_scale():
+    (lane,) = lanes_at("crash-loop", "The longest delay")
+    assert waits_of(lane) == [(f"{seconds} s", seconds) for seconds in (10, 20, 40, 80, 160, 300)]
+
+
+@pytest.mark.full("library")
+def test_the_grace_period_cuts_a_hook_short_and_two_seconds_follow():
+    late = lanes_at("graceful-termination", "SIGKILL")[2]
+    assert [(each.began, each.ended) for each in late.hooks] == [(30, 35)]
+    assert [(each.label, each.ended) for each in late.brackets] == [("grace period 5 s", 35), ("+2 s", 37)]
+
+
+@pytest.mark.full("library")
+def test_the_back_off_of_a_job_belongs_to_its_controller():
+    (group,) = final_state(stop_at("job-retries", "The limit is reached")).groups
+    assert (group.actor, group.lanes[0].tally) == ("Job controller", ["failed"] * 4)
+    assert [label for label, _ in waits_of(group.lanes[0])] == ["10 s", "20 s", "40 s"]
+
+
+@pytest.mark.full("library")
+def test_a_late_job_belongs_to_the_last_missed_time():
+    (lane,) = lanes_at("cronjob-catch-up", "One run is made up")
+    assert [each.label for each in lane.checks if each.result == "passed"] == ["9:05", "9:25"]
+
+
+@pytest.mark.full("library")
+def test_a_static_pod_has_one_run_and_a_question_hides_its_manifest():
+    api, node = final_state(stop_at("static-pod", "A static Pod")).groups
+    assert ([each.at for each in api.lanes[0].exits], node.lanes[0].exits) == ([10], [])
+    assert node.manifest == "/etc/kubernetes/manifests"
+    assert final_state(stop_at("static-pod", "Draining does not help")).groups[1].manifest == ""
+
+
+@pytest.mark.full("library")
+def test_a_node_is_powered_off_only_after_its_graceful_shutdown():
+    nodes = [
+        final_state(stop_at("node-shutdown", each)).groups[1]
+        for each in ("The kubelet reports it", "A quick replacement")
+    ]
+    assert [each.outages[-1].label for each in nodes] == ["shutting down", "powered off"]
+
+
+@pytest.mark.full("library")
+def test_a_sidecar_runs_before_the_regular_container():
+    lanes = lanes_at("sidecar", "A sidecar")
+    assert [(each.detail, len(each.actions)) for each in lanes] == [("sidecar", 1), ("container", 0)]
