@@ -71,8 +71,12 @@ spec:
           note: >-
             It creates them in batches of 1, 2, 4 and so on. If the first is rejected, it does not send many more
             failing requests.
-        - see: deployment.complete
+        - see: pod_ready pod
+          all: true
+          within: 2s
+          after: 0s
           figure: cluster
+          show: [deployment/web]
           mark: scheduler
           title: The Pods start
           say: >-

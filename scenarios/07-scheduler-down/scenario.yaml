@@ -83,7 +83,7 @@ spec:
           within: 2s
           after: 10s
           show: [deployment/web, daemonset/agent]
-          mark: daemonset/agent
+          mark: unscheduled
           title: A DaemonSet waits, too
           say: >-
             You add a **DaemonSet**, which runs one Pod on every node. Its {pods:#Pod} also wait for the scheduler, so
@@ -116,6 +116,7 @@ spec:
           all: true
           within: 2s
           after: 1s
+          mark: scheduler
           title: Every Pod gets a node
           say: >-
             The scheduler finds the Pods without a node, and binds them. Its outage has delayed new Pods, but has not

@@ -67,12 +67,12 @@ spec:
           say: The nodes are marked Unknown, and Pods {pods} as not ready. {ready} of the {replicas} Pods still serve.
         - see: taint-eviction.countdown
           all: true
-          after: 5s
+          after: 1m
           mark: node/b-*
           title: One node at a time
           say: >-
-            Each node gets a **taint**, a mark that removes its Pods after {seconds:duration}. The two timers differ,
-            because only one node of a zone is tainted every 10 seconds.
+            Each node gets a **taint**, a mark that removes its Pods after {seconds:duration}. One Pod has more time
+            left, because only one node of a zone is tainted every 10 seconds.
         - see: pod_ready pod
           all: true
           after: 5s

@@ -50,8 +50,7 @@ spec:
         - see: pod_ready pod
           title: Then the new Pod starts
           say: >-
-            Pod {pod} runs version 2 on the same node, shown in a new colour. Only now may the controller update the
-            next node.
+            Pod {pod} runs version 2 on the same node. Only now may the controller update the next node.
         - see: daemonset.in-sync
           after: 2s
           mark: pod/agent-*

@@ -100,8 +100,8 @@ spec:
           mark: node/*
           title: Heartbeats fail, too
           say: >-
-            etcd also rejects the nodes' **heartbeats**, their regular reports. Each timer shows the **grace period**
-            that is left for the next one.
+            etcd also rejects the nodes' **heartbeats**, their regular reports. Each node's **grace period**, the time
+            that is allowed for the next one, is running out.
           note: When it ends, a node is normally marked as failed. But that is a write, too.
     - at: 1m30s
       fault:

@@ -60,6 +60,8 @@ spec:
       stops:
         - see: pod_ready pod
           figure: cluster
+          show: [deployment/web]
+          mark: scheduler
           title: A standalone Pod starts
           say: >-
             You create Pod {pod} directly, and it starts. That needs only the **scheduler**, which chooses a node, and

@@ -33,7 +33,7 @@ spec:
             them in **etcd**, the database.
         - mark: requests
           title: Visitors
-          say: Visitors send requests to the {ready} web servers. Each letter is the Pod that has answered one request.
+          say: Visitors send requests to the {ready} web servers, and one of these Pods answers each request.
           ask:
             question: The only API server is about to be stopped. What do visitors of the web servers notice?
             choices:
@@ -92,7 +92,7 @@ spec:
       kubectl: scale deployment/web --replicas=4
       stops:
         - see: pod_ready pod
-          after: 5s
+          after: 1s
           title: Changes work again
           say: >-
             You scale to {replicas} Pods, and Pod {pod} starts. Without the API server, applications keep running, but

@@ -28,7 +28,7 @@ spec:
       kubectl: apply -f manifests/definition.yaml
       stops:
         - see: output
-          after: 3s
+          after: 2s
           show: [website/blog, crd/websites.example.com]
           mark: crd/websites.example.com
           title: A new kind
@@ -52,7 +52,7 @@ spec:
                 right: true
                 say: The API server stores the desired state, but no controller reconciles it.
         - after: 8s
-          mark: node/*
+          mark: website/blog
           title: No Pods
           say: >-
             The node stays empty. A **controller** is a program that makes the cluster match a desired state, and
@@ -63,7 +63,7 @@ spec:
         - see: replicaset.scale-up
           after: 1s
           show: [website/blog, crd/websites.example.com, deployment/shop]
-          mark: controller-manager
+          mark: deployment/shop
           title: A kind with a controller
           say: >-
             For comparison, you create a Deployment with {desired} replicas. Built-in controllers, in the controller
@@ -73,7 +73,7 @@ spec:
       refused: less than or equal to 5
       stops:
         - see: output
-          mark: website/blog
+          mark: crd/websites.example.com
           output: true
           title: Validation still works
           say: >-
@@ -82,7 +82,7 @@ spec:
     - at: 1m
       kubectl: delete -f manifests/definition.yaml
       stops:
-        - see: command
+        - see: deleted crd
           mark: crd/websites.example.com
           title: Deleting the CRD
           say: You delete the CRD, and will create it again a moment later.
@@ -95,7 +95,7 @@ spec:
                 right: true
                 say: Deleting a CRD deletes all of its custom resources, in every namespace.
         - see: deletion.finalized
-          after: 3s
+          after: 2s
           mark: website/blog
           title: The Website is deleted too
           say: Deleting a CRD deletes all of its custom resources, without asking for confirmation.

@@ -18,6 +18,8 @@ spec:
       stops:
         - see: pod_ready pod
           figure: cluster
+          show: [deployment/webhook, service/webhook]
+          after: 1s
           title: A webhook
           say: >-
             Pod {pod} runs an **admission webhook**: a server that the API server can ask whether to accept an object.

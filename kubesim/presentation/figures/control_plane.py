@@ -27,7 +27,7 @@ FULL = "full"
 class Link(View, frozen=True):
     """A connection to the API server. A client is `waiting` if the server's host is off, because it gets no error."""
 
-    state: Literal["open", "broken", "waiting"] = "open"
+    state: Literal["open", "broken", "waiting", "noHeartbeats"] = "open"
     server: str = ""  # If there are several.
 
 
@@ -114,9 +114,10 @@ class ControlPlane:
         return [self._server(process) for process in self._servers]
 
     def link_of_node(self, name: str, *, is_running: bool) -> Link:
-        """Returns the link of a node's kubelet. It is also broken while its heartbeats are not stored."""
+        """Returns the link of a node's kubelet. Its heartbeats are writes, so they also need etcd."""
         link = self._link(f"kubelet/{name}", is_working=is_running)
-        return Link("broken", link.server) if link.state == "open" and name in self._without_heartbeats else link
+        is_overdue = name in self._without_heartbeats or self._etcd().problem
+        return Link("noHeartbeats", link.server) if link.state == "open" and is_overdue else link
 
     def _link(self, client: str, *, is_working: bool = True) -> Link:
         server = self._server(self._connections.get(client, ""))

@@ -13,6 +13,7 @@ from kubesim.presentation.picture.entries import counts, short, slice_of
 
 PODS_MAX = 5  # In one fact. The number of further Pods takes the place of one.
 LABELS_MAX = 2
+IMAGE = "image"
 POD_SECURITY = "pod-security.kubernetes.io/"
 REPLICATED_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController")
 
@@ -76,6 +77,12 @@ def pod_label_facts(workload: Object) -> list[Fact]:
     return [Fact("" if index else "Pod labels", f"{name}={labels[name]}") for index, name in enumerate(names)]
 
 
+def image_of(pod: Object) -> str:
+    """Returns the first image of a Pod or a Pod template, without its registry and path."""
+    containers = (pod.get("spec") or {}).get("containers") or ()
+    return next((each.get("image", "").rpartition("/")[2] for each in containers), "")
+
+
 def _mapping(value: Any) -> Object:
     return value if isinstance(value, dict) else {}  # A custom resource can have any content.
 
@@ -100,9 +107,7 @@ def _workload(subject: Subject) -> Iterator[Fact]:
         yield Fact("condition", "ReplicaFailure", "failed")
     elif (progressing := condition(subject.obj, "Progressing")).get("status") == "False":
         yield Fact("", progressing.get("reason", ""), "failed")
-    template = subject.spec.get("template") or {}
-    for container in ((template.get("spec") or {}).get("containers") or ())[:1]:
-        yield Fact("image", container.get("image", "").rpartition("/")[2], is_detail=True)
+    yield Fact(IMAGE, image_of(subject.spec.get("template") or {}), is_detail=True)
 
 
 def _job(subject: Subject) -> Iterator[Fact]:

@@ -9,9 +9,10 @@ from typing import Any
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import REFUSED, Line
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of
+from kubesim.presentation.figures.cluster_state import ClusterState, key_of, kind_of, node_of
 from kubesim.presentation.figures.control_plane import COMPONENTS
 from kubesim.presentation.figures.figure import Focus, Message, MessageKind
+from kubesim.presentation.figures.targets import find_target, is_target
 from kubesim.presentation.figures.write_labels import label_of
 from kubesim.presentation.picture.actors import CLIENTS, CONTROLLER_MANAGER, SCHEDULER, component_of
 from kubesim.sim import Record
@@ -57,12 +58,21 @@ def named_component(focus: Focus) -> str:
 
 def is_named(call: Call, moment: Moment, focus: Focus) -> bool:
     """Whether a stop shows a message: an error, or a request of a user, of a Pod or of the component that it names."""
+    if not focus.is_live and isinstance(moment.source, Write) and not _is_drawn(key_of(moment.source), focus):
+        return False
     if focus.is_live or call.kind == "error" or call.route == CLIENTS or call.target.startswith("Pod "):
         return True
     is_about_node = isinstance(moment.source, Write) and moment.source.change.kind == "Node"
     is_related = not focus.objects or any((kind_of(key) == "Node") == is_about_node for key in focus.objects)
     is_of_kubelet = call.route == NODE and focus.actor.startswith("kubelet")  # No mark names a kubelet.
     return is_related and (is_of_kubelet or call.route == named_component(focus))
+
+
+def _is_drawn(key: str, focus: Focus) -> bool:
+    targets = list(filter(is_target, focus.shown))
+    if not targets or kind_of(key) in ("Pod", "Node") or key in focus.objects:
+        return True
+    return any(key in find_target(each, [key]) for each in targets)
 
 
 def _calls_of_request(fields: Mapping[str, Any], cluster: ClusterState) -> list[Call]:

@@ -21,6 +21,7 @@ from kubesim.presentation.figures.node_views import (
     status_of,
     taint_of,
 )
+from kubesim.presentation.figures.object_facts import image_of
 from kubesim.presentation.figures.timers import timer_of
 from kubesim.presentation.figures.whole_cluster.views import NodeCard, PodDetail
 from kubesim.presentation.picture.entries import app_of, reason_of, short
@@ -97,14 +98,16 @@ def detail_of(cluster: ClusterState, key: str, focus: Focus) -> PodDetail:
     pod = cluster.get(key) or {}
     status = pod.get("status") or {}
     containers = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
+    waiting = reason_of(status) if containers else "Pending"  # The kubelet has not reported yet.
     app, suffix = app_of(pod)
     # Every deleted Pod has a grace period, which matters only at a stop about the kubelet.
     is_routine = cluster.pod_state(key) == "terminating" and not (focus.is_live or focus.actor.startswith("kubelet"))
     return PodDetail(
         min(short(key), f"{app}-…{suffix}", key=len) if suffix else short(key),
-        reason_of(status) if cluster.pod_state(key) == "starting" else "",
+        waiting if cluster.pod_state(key) == "starting" else "",
         sum(each.get("restartCount", 0) for each in containers),
         None if focus.is_asking or is_routine else timer_of(cluster, key),
+        image_of(pod),
     )
 
 

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from kubesim.presentation.figures.cluster_state import kind_of
 from kubesim.presentation.figures.control_plane import COMPONENTS
+from kubesim.presentation.figures.object_facts import IMAGE
 from kubesim.presentation.figures.targets import OBJECTS_MAX
 from kubesim.presentation.figures.whole_cluster.cards import LIVE_LINES_MAX, lines_of
 from kubesim.presentation.figures.whole_cluster.nodes import NODES_MAX, PODS_MAX
@@ -55,6 +56,8 @@ def with_common_plan(states: Sequence[WholeCluster], senders: Collection[str]) -
         return []
     states = list(_with_main_facts(_without_constant_details(_with_card_places(_with_node_places(states)))))
     plan = plan_for(states, {*senders, *(name for state in states for name in state.plan.components)})
+    facts = (fact for state in states for card in state.objects for fact in card.facts)
+    plan = replace(plan, has_images=any(fact.is_detail and fact.label == IMAGE for fact in facts))
     return [replace(state, plan=plan) for state in states]
 
 

@@ -18,6 +18,7 @@ class PodDetail(View, frozen=True):
     status: str = ""  # As in `kubectl get pods`, if that says more than its caption.
     restarts: int = 0
     timer: Timer | None = None
+    image: str = ""
 
 
 class NodeCard(View, frozen=True):
@@ -75,6 +76,7 @@ class Plan(View, frozen=True):
     has_unscheduled: bool = False
     has_other_objects: bool = False
     has_other_nodes: bool = False
+    has_images: bool = False  # The image of a workload changes, so each Pod shows its image.
     is_live: bool = False
 
 

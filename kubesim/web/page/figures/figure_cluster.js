@@ -25,7 +25,8 @@ export function clusterSlowdown({ components, objects, nodes, clients }) {
 /** @param {State} state @param {Scene} scene */
 export function drawCluster(state, { isNarrow, now, messages: sent }) {
   const layout = layoutOf(state.plan, isNarrow);
-  const { width, height } = layout;
+  const { width } = layout;
+  const height = isNarrow && !state.clients ? layout.height - layout.clients.height : layout.height;
   /** @type {Call[]} */
   const all = sent;
   const recent = all.filter((call) => call.progress < 1 || now - (call.sent ?? now) <= ARROW_SECONDS);

@@ -42,6 +42,7 @@ const CARD_WIDTH_MAX = 520;
 const CARD_GAP = 28; // It has room for an arrow.
 const NODE_WIDTH_MAX = 640;
 const NODE_HEIGHT_MAX = 300;
+const EMPTY_NODE_HEIGHT = 170;
 const POD_SIZE_MAX = 68;
 const CLIENT_GAP = 26;
 const NARROW_HEIGHT_MAX = 600;
@@ -143,7 +144,7 @@ function storeAreas({ servers = 0, cardLines = [], hasUnscheduled, hasOtherObjec
 const footerHeight = (width, sizes) => (NOTES_MAX + (isSlim(width, sizes) ? 2 : 1)) * (sizes.line - 2) + sizes.padding;
 
 /** One row of nodes; on a phone, two if there are many. @param {Plan} plan @param {Sizes} sizes @param {number} top @param {number} room */
-function nodeAreas({ zones = [], hasOtherNodes, pods = 1 }, sizes, top, room) {
+function nodeAreas({ zones = [], hasOtherNodes, pods = 0 }, sizes, top, room) {
   const { isNarrow, line } = sizes;
   const count = Math.max(1, zones.length + (hasOtherNodes ? 1 : 0));
   const rows = isNarrow && count > NARROW_COLUMNS_MAX ? 2 : 1;
@@ -152,9 +153,9 @@ function nodeAreas({ zones = [], hasOtherNodes, pods = 1 }, sizes, top, room) {
   const areas = columns(row, Math.ceil(count / rows), sizes.padding + margin, NODE_WIDTH_MAX);
   const { width } = areas[0];
   const cell = sizes.smallPod + 7;
-  const needed = sizes.barrier + Math.ceil(pods / Math.floor((width - 6) / cell)) * cell + footerHeight(width, sizes);
+  const needed = sizes.barrier + Math.ceil((pods || 1) / Math.floor((width - 6) / cell)) * cell + footerHeight(width, sizes);
   const zoneName = margin && line + margin;
-  const height = isNarrow ? needed : Math.max(needed, Math.min(NODE_HEIGHT_MAX, room - zoneName));
+  const height = isNarrow ? needed : Math.max(needed, Math.min(pods ? NODE_HEIGHT_MAX : EMPTY_NODE_HEIGHT, room - zoneName));
   const nodes = Array.from({ length: count }, (_, index) =>
     area(areas[Math.floor(index / rows)].x, top + (index % rows) * (height + (zoneName || 6)), width, height),
   );
@@ -179,7 +180,7 @@ function nodeAreas({ zones = [], hasOtherNodes, pods = 1 }, sizes, top, room) {
 }
 
 /** The largest Pods that fit. A live cluster fills its first column first, which leaves room for names. @param {Plan} plan @param {Area} node @param {Sizes} sizes @returns {Grid} */
-function gridOf({ pods = 1, isLive }, node, sizes) {
+function gridOf({ pods = 1, hasImages, isLive }, node, sizes) {
   const room = area(3, sizes.barrier, node.width - 6, node.height - sizes.barrier - footerHeight(node.width, sizes));
   const places = Array.from({ length: pods }, (_, index) => index);
   if (isLive && !sizes.isNarrow && room.height / LIST_ROWS >= sizes.smallPod + 4) {
@@ -199,5 +200,5 @@ function gridOf({ pods = 1, isLive }, node, sizes) {
   const cells = places.map((index) =>
     area(room.x + (index % perRow) * width, room.y + Math.floor(index / perRow) * height, width, height),
   );
-  return { size, cells, hasCaptions: height >= size + 2 * sizes.line, isList: false };
+  return { size, cells, hasCaptions: height >= size + 2 * sizes.line, hasImages: hasImages && height >= size + 4 * sizes.line, isList: false };
 }

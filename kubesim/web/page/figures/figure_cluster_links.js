@@ -12,6 +12,7 @@ import { badge } from "./figure_symbols.js";
 const STYLES = {
   open: { stroke: "wire", weight: 2.5 },
   broken: { stroke: "failed", weight: 2.5, dash: "4 6" },
+  noHeartbeats: { stroke: "failed", weight: 2.5 },
   waiting: { stroke: "waiting", weight: 2.5, dash: "1 6" },
 };
 const HOURGLASS = "M-4.5-6h9l-9 12h9z";
@@ -40,7 +41,7 @@ function linkLine(key, points, { state = "open", server }, scale = 1) {
   ];
   return [
     path(`link ${key} ${server}`, `M${points.join("L")}`, STYLES[state]),
-    state === "broken" && badge(`broken ${key}`, x, y, "cross", scale),
+    STYLES[state].stroke === "failed" && badge(`broken ${key}`, x, y, "cross", scale),
     state === "waiting" && group(`waiting ${key}`, x, y, hourglass),
   ];
 }
@@ -84,7 +85,7 @@ function writeBarrier(etcd, { store, font, isNarrow }) {
       ],
       { stroke: "failed", weight: 3 },
     ),
-    !isNarrow && text(x + 14, y + 20, "no writes", { size: font, colour: "failed" }),
+    !isNarrow && text(x + 10, y + 20, "no new data", { size: font, colour: "failed" }),
   ];
 }
 
@@ -142,11 +143,12 @@ export function ownerLines(state, layout) {
   const area = layout.objects[owner.place ?? 0];
   const level = bottomOf(layout.store) + layout.link / 2;
   const x = area.x + layout.padding * 2.6;
-  const { size } = layout.grid;
+  const { size, cells } = layout.grid;
   return (owner.replicas?.slots ?? []).map((view) => {
     const place = view && placeOfPod(view.key, state, layout);
     if (!place) return null;
-    const side = place[0] - size * 0.64; // Between two columns of Pods.
+    const isInFirstRow = place[1] < layout.nodes[0].y + bottomOf(cells[0]);
+    const side = isInFirstRow ? place[0] : place[0] - size * 0.64; // It passes the Pods above.
     const line = `M${x} ${bottomOf(area)}V${level}H${side}V${place[1]}H${place[0]}`;
     return path(`owns ${view.key}`, line, { stroke: `pod-${view.colour}` });
   });

@@ -100,6 +100,7 @@ function notesOf(node, layout, now) {
       [node.timer, ...podTimers].find((each) => running(each, now)),
       now,
     ),
+    node.link.state === "noHeartbeats" && failureNote("no heartbeats"),
     node.isRestarted && restartNote("kubelet restarted"),
   ];
   return notes.flatMap((note) => note || []).slice(0, NOTES_MAX);

@@ -45,20 +45,19 @@ export function podsOf(node, layout, now) {
         group(`timer ${view.key}`, x, y, ring("ring", size * 0.72, shareLeft(timer, now), "waiting", size / 11)),
         symbol,
       ];
-    const caption = [detail.status, view.caption].find(
-      (words) => words && widthOf(words, layout.font) * 0.9 < cells[0].width,
-    );
-    const options = {
-      size: layout.font,
-      colour: CAPTION_COLOURS[view.state] ?? "quiet",
-      key: `caption ${view.key}`,
-      ...MIDDLE,
-    };
-    return [
-      symbol,
-      hasCaptions && view.state !== "ready" && caption && text(x, y + size / 2 + layout.font * 1.1, caption, options),
-    ];
+    return [symbol, hasCaptions && captions(view, detail, [x, y + size / 2], layout)];
   });
+}
+
+/** The lines below a Pod. @param {Pod} view @param {PodDetail} detail @param {Point} start @param {Layout} layout */
+function captions({ key, state, caption, colour }, { status, image }, [x, y], { grid, font }) {
+  const fit = grid.cells[0].width;
+  const fitting = [status, caption].find((words) => words && widthOf(words, font) * 0.9 < fit);
+  const lines = [
+    grid.hasImages && image && { words: image, colour: `pod-${colour}`, key: `image ${key}` },
+    state !== "ready" && fitting && { words: fitting, colour: CAPTION_COLOURS[state] ?? "quiet", key: `caption ${key}` },
+  ].flatMap((line) => line || []);
+  return lines.map(({ words, ...options }, index) => text(x, y + (index + 1) * font * 1.15, words, { size: font, fit, ...options, ...MIDDLE }));
 }
 
 /** @param {Pod} view @param {PodDetail} detail @param {Point} start @param {Layout} layout @param {number} now */

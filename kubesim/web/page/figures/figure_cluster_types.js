@@ -5,16 +5,16 @@
 
 /** @typedef {SentMessage & {sent?: number, by?: string}} Call */
 /** @typedef {{label: string, began: number, due: number}} Timer */
-/** @typedef {{state?: "open" | "broken" | "waiting", server?: string}} Link */
+/** @typedef {{state?: "open" | "broken" | "waiting" | "noHeartbeats", server?: string}} Link */
 /** @typedef {{name: string, problem?: string}} Server */
 /** @typedef {{link: Link, problem?: string, members?: Server[], timer?: Timer, isRestarted?: boolean}} Component */
-/** @typedef {{name: string, status?: string, restarts?: number, timer?: Timer}} PodDetail */
+/** @typedef {{name: string, status?: string, image?: string, restarts?: number, timer?: Timer}} PodDetail */
 /** @typedef {{key: string, name: string, status: string, machine: string, pods: (Pod | null)[], details: Record<string, PodDetail>, link: Link, hiddenPods?: number, barrier?: string, problem?: string, timer?: Timer, isRestarted?: boolean, place?: number}} Node */
 /** @typedef {{label: string, value: string, tone?: string, share?: number, gate?: "open" | "closed", pods?: Pod[]}} Fact */
 /** @typedef {{desired: number, ready: number, slots?: (Pod | null)[]}} Replicas */
 /** @typedef {{key: string, kind: string, name: string, facts: Fact[], replicas?: Replicas, timer?: Timer, leadsTo?: string[], isMissing?: boolean, isSubject?: boolean, mainFact?: number, place?: number}} ObjectCard */
 /** @typedef {{route: string, results: {letter?: string, colour?: number, failure?: string}[], failure: string}} Client */
-/** @typedef {{components?: string[], servers?: number, cardLines?: number[], zones?: string[], pods?: number, clients?: number, hasUnscheduled?: boolean, hasOtherObjects?: boolean, hasOtherNodes?: boolean, isLive?: boolean}} Plan */
+/** @typedef {{components?: string[], servers?: number, cardLines?: number[], zones?: string[], pods?: number, clients?: number, hasUnscheduled?: boolean, hasOtherObjects?: boolean, hasOtherNodes?: boolean, hasImages?: boolean, isLive?: boolean}} Plan */
 /**
  * @typedef {object} State
  * @property {Record<string, Component>} components
@@ -47,7 +47,7 @@
  */
 /**
  * The Pods of a node. `cells` are relative to the node.
- * @typedef {{size: number, cells: Area[], hasCaptions: boolean, isList: boolean}} Grid
+ * @typedef {{size: number, cells: Area[], hasCaptions: boolean, hasImages?: boolean, isList: boolean}} Grid
  */
 /**
  * @typedef {object} Areas
