@@ -29,7 +29,7 @@ spec:
         - apply -f manifests/settings.yaml
       stops:
         - see: deployment.complete
-          after: 15s
+          after: 1s
           show: [deployment/web, configmap/settings]
           mark: etcd
           title: The database

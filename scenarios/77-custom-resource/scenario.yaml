@@ -52,7 +52,7 @@ spec:
                 right: true
                 say: The API server stores the desired state, but no controller reconciles it.
         - after: 8s
-          mark: website/blog
+          mark: node/*
           title: No Pods
           say: >-
             The node stays empty. A **controller** is a program that makes the cluster match a desired state, and

@@ -25,7 +25,7 @@ spec:
           title: A policy
           say: >-
             You create an **admission policy**, a rule that the API server checks requests against. This one allows a
-            Deployment at most three replicas.
+            Deployment at most three replicas, but is not enforced yet.
           note: >-
             Its kind is ValidatingAdmissionPolicy. The rule is written in the Common Expression Language (CEL):
             `object.spec.replicas <= 3`.

@@ -18,8 +18,9 @@ spec:
       stops:
         - see: pod_ready pod
           figure: cluster
-          show: [deployment/webhook, service/webhook]
-          after: 1s
+          after: 5s
+          show: [deployment/webhook]
+          mark: deployment/webhook
           title: A webhook
           say: >-
             Pod {pod} runs an **admission webhook**: a server that the API server can ask whether to accept an object.
@@ -28,8 +29,8 @@ spec:
       stops:
         - see: request validatingwebhookconfiguration
           where: {verb: create}
-          figure: request
-          mark: etcd
+          show: [deployment/webhook, validatingwebhookconfiguration/guard]
+          mark: validatingwebhookconfiguration/guard
           title: Registration
           say: >-
             You register the webhook for every new Pod. With `failurePolicy: Fail`, a Pod is refused if the webhook does
@@ -39,6 +40,8 @@ spec:
       stops:
         - see: request pod
           where: {verb: create}
+          figure: request
+          show: []
           mark: validating
           title: The webhook answers
           say: >-

@@ -113,10 +113,10 @@ class ControlPlane:
         """Returns the API servers; none if the cluster has only one."""
         return [self._server(process) for process in self._servers]
 
-    def link_of_node(self, name: str, *, is_running: bool) -> Link:
-        """Returns the link of a node's kubelet. Its heartbeats are writes, so they also need etcd."""
+    def link_of_node(self, name: str, *, is_running: bool, is_named: bool) -> Link:
+        """Returns the link of a node's kubelet. A node that a stop names also shows that its heartbeats need etcd."""
         link = self._link(f"kubelet/{name}", is_working=is_running)
-        is_overdue = name in self._without_heartbeats or self._etcd().problem
+        is_overdue = name in self._without_heartbeats or (is_named and self._etcd().problem)
         return Link("noHeartbeats", link.server) if link.state == "open" and is_overdue else link
 
     def _link(self, client: str, *, is_working: bool = True) -> Link:

@@ -11,7 +11,7 @@ from kubesim.api.stored import Object
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, kind_of
 from kubesim.presentation.picture.entries import counts, short, slice_of
 
-PODS_MAX = 5  # In one fact. The number of further Pods takes the place of one.
+PODS_MAX = 4  # In one fact. The number of further Pods takes the place of one.
 LABELS_MAX = 2
 IMAGE = "image"
 POD_SECURITY = "pod-security.kubernetes.io/"
@@ -164,11 +164,15 @@ def _node(subject: Subject) -> Iterator[Fact]:
             yield Fact(each["type"], "True", "failed")
 
 
+def _endpoints(cluster: ClusterState, service: str) -> list[str]:
+    slices = map(slice_of, cluster.of_kind("EndpointSlice").values())
+    pods = {pod for each in slices if each.service == service for pod in each.pods}
+    return sorted(pods, key=cluster.letter_of)
+
+
 def _service(subject: Subject) -> Iterator[Fact]:
     spec = subject.spec
-    slices = map(slice_of, subject.neighbours("EndpointSlice").values())
-    endpoints = (pod for each in slices if each.service == subject.key for pod in each.pods)
-    yield subject.pods_fact("endpoints", sorted(set(endpoints), key=subject.cluster.letter_of), "failed")
+    yield subject.pods_fact("endpoints", _endpoints(subject.cluster, subject.key), "failed")
     node_port = next((each["nodePort"] for each in spec.get("ports") or () if each.get("nodePort")), None)
     if spec.get("type") != "LoadBalancer":  # Its three addresses leave no room.
         yield Fact("selector", _labels(spec.get("selector")) or "none")
@@ -290,8 +294,17 @@ def _namespace(subject: Subject) -> Iterator[Fact]:
 
 def _webhooks(subject: Subject) -> Iterator[Fact]:
     for webhook in subject.obj.get("webhooks") or ():
-        yield Fact("calls", (webhook["clientConfig"].get("service") or {}).get("name", "a URL"))
-        yield Fact("failurePolicy", webhook.get("failurePolicy", ""))
+        is_closed = webhook.get("failurePolicy") == "Fail"
+        yield _gate("if no answer", is_closed=is_closed)
+        if service := webhook["clientConfig"].get("service"):
+            pods = _endpoints(subject.cluster, f"Service {service.get('namespace')}/{service.get('name')}")
+            yield subject.pods_fact(f"calls {service.get('name')}", pods, "failed")
+        else:
+            yield Fact("calls", "a URL")
+
+
+def _gate(label: str, *, is_closed: bool) -> Fact:
+    return Fact(label, "denied", "failed", gate="closed") if is_closed else Fact(label, "allowed", gate="open")
 
 
 def _definition(subject: Subject) -> Iterator[Fact]:
@@ -312,10 +325,7 @@ def _admission_policy(subject: Subject) -> Iterator[Fact]:
         yield Fact("rule", (validation.get("message") or validation.get("expression", ""))[:60])
     bindings = (each["spec"] for each in subject.cluster.all("ValidatingAdmissionPolicyBinding").values())
     bound = (each for each in bindings if each.get("policyName") == short(subject.key))
-    if any("Deny" in (each.get("validationActions") or ()) for each in bound):
-        yield Fact("violation", "denied", "failed", gate="closed")
-    else:
-        yield Fact("violation", "allowed", gate="open")
+    yield _gate("violation", is_closed=any("Deny" in (each.get("validationActions") or ()) for each in bound))
 
 
 def _admission_binding(subject: Subject) -> Iterator[Fact]:

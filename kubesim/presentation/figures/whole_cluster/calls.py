@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from kubesim.api.wire import DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import REFUSED, Line
 from kubesim.history.recording.moments import Write
@@ -14,7 +15,15 @@ from kubesim.presentation.figures.control_plane import COMPONENTS
 from kubesim.presentation.figures.figure import Focus, Message, MessageKind
 from kubesim.presentation.figures.targets import find_target, is_target
 from kubesim.presentation.figures.write_labels import label_of
-from kubesim.presentation.picture.actors import CLIENTS, CONTROLLER_MANAGER, SCHEDULER, component_of
+from kubesim.presentation.picture.actors import (
+    APISERVER,
+    CLIENTS,
+    CONTROLLER_MANAGER,
+    ETCD,
+    POWER,
+    SCHEDULER,
+    component_of,
+)
 from kubesim.sim import Record
 
 REQUEST = "api_request"
@@ -27,7 +36,7 @@ REJECTION = re.compile("forbidden|invalid|webhook", re.I)  # Its record is drawn
 KUBECTL_ERRORS = {
     "no matches for kind": "unknown kind",
     '" not found': "404 NotFound",
-    "connection refused": "connection refused",
+    "apiserver: connect: connection refused": "connection refused",
 }
 
 
@@ -49,6 +58,18 @@ def calls_at(moment: Moment, cluster: ClusterState) -> list[Call]:
         labels = (label for words, label in KUBECTL_ERRORS.items() if words in source.text)
         return _routed("error", next(labels, ""), "kubectl", cluster)
     return []
+
+
+def storage_calls_at(moment: Moment, cluster: ClusterState) -> tuple[Call, ...]:
+    """Returns the messages between the API server and etcd."""
+    source = moment.source
+    if isinstance(source, Write) and label_of(source, cluster):
+        verb = "delete" if source.change.verb == DELETED else "store"
+        label = f"{verb} {source.change.kind} {cluster.letter_of(key_of(source))}".strip()
+        return (Call(ETCD, "request", label, sent=cluster.now),)
+    if isinstance(source, Line) and source.target == APISERVER and POWER.get(source.verb):
+        return (Call(ETCD, "response", "all objects", sent=cluster.now),)
+    return ()
 
 
 def named_component(focus: Focus) -> str:
@@ -81,7 +102,8 @@ def _calls_of_request(fields: Mapping[str, Any], cluster: ClusterState) -> list[
     status = f"{fields.get('code', '')} {fields.get('reason', '')}".strip()
     is_refused = bool(fields.get("refused_at"))
     is_http_client = by.startswith(HTTP_CLIENTS)
-    if (is_refused or is_http_client) and (pod := _sender(fields.get("user", ""), cluster)):
+    may_be_of_pod = is_http_client or (is_refused and not by.startswith("kubectl"))  # kubectl can impersonate.
+    if may_be_of_pod and (pod := _sender(fields.get("user", ""), cluster)):
         response = Call(NODE, "error" if is_refused else "response", status, pod, cluster.now, by)
         return [Call(NODE, "request", request, pod, cluster.now, by), response]
     if not is_refused:

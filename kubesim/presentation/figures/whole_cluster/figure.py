@@ -10,6 +10,7 @@ from typing_extensions import override
 
 from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.history.moment_order import Moment
+from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.client_requests import ClientRequests
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of
 from kubesim.presentation.figures.control_plane import COMPONENTS, CONTROL_PLANE_EVENTS, ControlPlane
@@ -17,13 +18,20 @@ from kubesim.presentation.figures.figure import Figure, Focus, Message
 from kubesim.presentation.figures.node_views import PodPlaces
 from kubesim.presentation.figures.targets import PANELS
 from kubesim.presentation.figures.timers import timer_of
-from kubesim.presentation.figures.whole_cluster.calls import REQUEST, calls_at, is_named, named_component
+from kubesim.presentation.figures.whole_cluster.calls import (
+    REQUEST,
+    calls_at,
+    is_named,
+    named_component,
+    storage_calls_at,
+)
 from kubesim.presentation.figures.whole_cluster.cards import ObjectCards
 from kubesim.presentation.figures.whole_cluster.description import describe_cluster
 from kubesim.presentation.figures.whole_cluster.nodes import NodeCards, detail_of, without_free_end
 from kubesim.presentation.figures.whole_cluster.plan import live_plan, plan_for, with_common_plan
 from kubesim.presentation.figures.whole_cluster.views import Plan, WholeCluster
-from kubesim.presentation.picture.actors import APISERVER
+from kubesim.presentation.figures.write_labels import label_of
+from kubesim.presentation.picture.actors import APISERVER, ETCD
 from kubesim.presentation.picture.entries import counts, short
 from kubesim.sim import Record
 
@@ -55,11 +63,15 @@ class ClusterFigure(Figure):
 
     @override
     def is_routine(self, moment: Moment) -> bool:
+        if isinstance(moment.source, Write) and moment.source.change.kind == "Pod":
+            return not label_of(moment.source, self.cluster)
         return isinstance(moment.source, Record) and moment.source.event != REQUEST
 
     @override
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
         calls = tuple(call for call in calls_at(moment, self.cluster) if is_named(call, moment, focus))
+        if focus.mark == ETCD and self._control_plane.components(focus)[ETCD].link.state == "open":
+            calls += storage_calls_at(moment, self.cluster)
         self._senders.update(call.route for call in calls)
         return calls
 

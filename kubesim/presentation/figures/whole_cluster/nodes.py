@@ -67,7 +67,10 @@ class NodeCards:
         pods = list(map(cluster.pod_view, pod_keys))
         places = without_free_end(self._pods.assign(key, pods, focus.objects))
         machine = machine_state(cluster, key)
-        link = self._control_plane.link_of_node(name, is_running=machine in (RUNNING, "shutting down"))
+        is_named = focus.is_live or key in focus.objects
+        has_timer = (is_named or machine != RUNNING) and not focus.is_asking
+        is_running = machine in (RUNNING, "shutting down")
+        link = self._control_plane.link_of_node(name, is_running=is_running, is_named=is_named)
         for process in ("runtime", "kube-proxy"):
             if machine == RUNNING and f"{process}/{name}" in cluster.stopped:
                 machine = f"{process} stopped"
@@ -83,7 +86,7 @@ class NodeCards:
             _barrier(cluster, key),
             _problem(pods),
             ((cluster.get(key) or {})["metadata"].get("labels") or {}).get(ZONE, ""),
-            None if focus.is_asking else timer_of(cluster, key),
+            timer_of(cluster, key) if has_timer else None,
             is_restarted=not focus.is_live and f"kubelet/{name}" in self._control_plane.restarted,
         )
 

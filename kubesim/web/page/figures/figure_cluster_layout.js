@@ -38,6 +38,7 @@ const NARROW_SIZES = {
 /** The shares of the top row. @type {Record<string, number>} */
 const COMPONENT_WIDTHS = { clients: 62, scheduler: 80, "controller-manager": 150, etcd: 70 };
 const COMPONENT_WIDTH_MAX = 290;
+const SERVER_WIDTH = 160;
 const CARD_WIDTH_MAX = 520;
 const CARD_GAP = 28; // It has room for an arrow.
 const NODE_WIDTH_MAX = 640;
@@ -117,7 +118,9 @@ function topRow({ components = [], servers }, { isNarrow, width, component }) {
 /** The box with the cards, between the API servers if there are several. @param {Plan} plan @param {Sizes} sizes @param {number} top @param {number} linesMax */
 function storeAreas({ servers = 0, cardLines = [], hasUnscheduled, hasOtherObjects }, sizes, top, linesMax) {
   const { isNarrow, padding, line } = sizes;
-  const [side, link] = isNarrow ? [20 + Math.ceil(servers / 2) * 14, 12] : [160, 40];
+  const link = isNarrow ? 12 : 32;
+  const hasSlimServers = isNarrow || servers > 2 || cardLines.length > 2;
+  const side = hasSlimServers ? Math.ceil(servers / 2) * sizes.font * 2.4 : SERVER_WIDTH;
   const x = servers && side + link;
   const width = sizes.width - 2 * x;
   const inner = area(x + padding, top + (isNarrow ? 30 : 50), width - 2 * padding, 0);
@@ -153,9 +156,12 @@ function nodeAreas({ zones = [], hasOtherNodes, pods = 0 }, sizes, top, room) {
   const areas = columns(row, Math.ceil(count / rows), sizes.padding + margin, NODE_WIDTH_MAX);
   const { width } = areas[0];
   const cell = sizes.smallPod + 7;
-  const needed = sizes.barrier + Math.ceil((pods || 1) / Math.floor((width - 6) / cell)) * cell + footerHeight(width, sizes);
+  const needed =
+    sizes.barrier + Math.ceil((pods || 1) / Math.floor((width - 6) / cell)) * cell + footerHeight(width, sizes);
   const zoneName = margin && line + margin;
-  const height = isNarrow ? needed : Math.max(needed, Math.min(pods ? NODE_HEIGHT_MAX : EMPTY_NODE_HEIGHT, room - zoneName));
+  const height = isNarrow
+    ? needed
+    : Math.max(needed, Math.min(pods ? NODE_HEIGHT_MAX : EMPTY_NODE_HEIGHT, room - zoneName));
   const nodes = Array.from({ length: count }, (_, index) =>
     area(areas[Math.floor(index / rows)].x, top + (index % rows) * (height + (zoneName || 6)), width, height),
   );
@@ -200,5 +206,11 @@ function gridOf({ pods = 1, hasImages, isLive }, node, sizes) {
   const cells = places.map((index) =>
     area(room.x + (index % perRow) * width, room.y + Math.floor(index / perRow) * height, width, height),
   );
-  return { size, cells, hasCaptions: height >= size + 2 * sizes.line, hasImages: hasImages && height >= size + 4 * sizes.line, isList: false };
+  return {
+    size,
+    cells,
+    hasCaptions: height >= size + 2 * sizes.line,
+    hasImages: hasImages && height >= size + 4 * sizes.line,
+    isList: false,
+  };
 }

@@ -34,7 +34,7 @@ function pointsOf(area, link, { servers = [] }, layout) {
 /** @param {string} key @param {Point[] | undefined} points @param {Link} link */
 function linkLine(key, points, { state = "open", server }, scale = 1) {
   if (!points) return [];
-  const [x, y] = pointAlong(points, server ? 0.3 : 0.5);
+  const [x, y] = pointAlong(points, server ? 0.62 : 0.5);
   const hourglass = [
     circle("disc", 0, 0, 12, { fill: "waiting", stroke: "ground" }),
     path("sign", HOURGLASS, { stroke: "ground" }),
@@ -51,7 +51,8 @@ export function links(state, layout) {
   const { components, servers = [] } = state;
   const { store } = layout;
   /** @param {string} key @param {Area} area @param {Link} link */
-  const toServer = (key, area, link) => linkLine(key, pointsOf(area, link, state, layout), link);
+  const toServer = (key, area, link) =>
+    (link.server || !servers.length) && linkLine(key, pointsOf(area, link, state, layout), link);
   const toEtcd = servers.map(({ name, problem }, index) => {
     const { x, width } = layout.servers[index];
     const y = store.y + store.height * (servers.length > 2 ? 0.8 + (index % 3) * 0.07 : 0.5);
@@ -107,7 +108,8 @@ function requestPoints({ route, target = "" }, state, layout) {
 export function routeOf(call, state, layout) {
   const request = requestPoints(call, state, layout);
   if (!request) return undefined;
-  const points = call.kind === "request" ? request : request.toReversed();
+  const isToApiServer = (call.kind === "request") !== (call.route === "etcd");
+  const points = isToApiServer ? request : request.toReversed();
   const rest = pointAlong(points, 0.4);
   if (call.target?.startsWith("Pod ")) rest[1] = bottomOf(layout.store) + layout.link / 2;
   return { points, rest };
@@ -135,16 +137,17 @@ export function cardArrows({ objects }, layout) {
   );
 }
 
-/** A line from the highlighted workload to each of its Pods, unless it would cross something. @param {State} state @param {Layout} layout */
+/** A line from the highlighted card to each of its Pods, unless it would cross something. @param {State} state @param {Layout} layout */
 export function ownerLines(state, layout) {
   const isCrowded = state.servers || state.otherObjects || state.nodes.some(({ link }) => link.state);
-  const owner = state.objects.find(({ isSubject, replicas }) => isSubject && replicas);
+  const owner = state.objects.find(({ isSubject }) => isSubject);
   if (!owner || isCrowded || layout.isNarrow || state.plan.isLive) return [];
   const area = layout.objects[owner.place ?? 0];
   const level = bottomOf(layout.store) + layout.link / 2;
   const x = area.x + layout.padding * 2.6;
   const { size, cells } = layout.grid;
-  return (owner.replicas?.slots ?? []).map((view) => {
+  const pods = owner.replicas?.slots ?? owner.facts.find((fact) => fact.pods)?.pods ?? [];
+  return pods.map((view) => {
     const place = view && placeOfPod(view.key, state, layout);
     if (!place) return null;
     const isInFirstRow = place[1] < layout.nodes[0].y + bottomOf(cells[0]);

@@ -9,6 +9,7 @@ import { arrow, box, card, END, label, OFF, path, region, text, widthOf } from "
 import { badge, pod } from "./figure_symbols.js";
 
 const SLOT_GAP = 7;
+const UNSELECTABLE = { object: undefined, name: undefined, pod: undefined }; // The keyboard visits each Pod only once.
 
 /** @param {ObjectCard} object @param {Layout} layout @param {number} now */
 export function objectCard(object, layout, now) {
@@ -98,16 +99,16 @@ function replicaRow(object, { desired, ready }, row, layout) {
   const limit = desired ? slots[desired - 1].end : row.x - 2;
   const hasRoom = slots.length === desired && row.x + row.width - limit > layout.font * 6;
   return [
+    path(`desired ${key}`, `M${limit} ${row.y + 4}v${row.height - 8}`, { stroke: "text" }),
     slots.map(({ view, x, y, size }, index) =>
       view
-        ? pod(`${key} ${view.key}`, x, y, view, { size, hasLetter: size === layout.smallPod })
+        ? { ...pod(`${key} ${view.key}`, x, y, view, { size, hasLetter: size === layout.smallPod }), ...UNSELECTABLE }
         : box(`slot ${key} ${index}`, x - size / 2, y - size / 2, size, size, {
             stroke: "quiet",
             dash: "2 4",
             radius: size / 4,
           }),
     ),
-    path(`desired ${key}`, `M${limit} ${row.y + 4}v${row.height - 8}`, { stroke: "text" }),
     hasRoom &&
       label(limit + 8, row.y + row.height / 2, `${desired} desired`, { size: layout.font, key: `desired ${key}` }),
   ];
@@ -123,11 +124,14 @@ function factLine(key, { label: name, value, tone = "text", share, gate, pods = 
   );
   const valueWidth = Math.min(width - nameWidth - 8, value ? widthOf(value, font) : 0);
   const barLeft = x + nameWidth + 10;
-  const barWidth = x + width - Math.max(valueWidth, font * 4.5) - 6 - barLeft;
+  const barWidth = x + width - Math.max(valueWidth, value ? font * 4.5 : 0) - 6 - barLeft;
   const lastPod = x + width - valueWidth - smallPod / 2 - (value ? 6 : 0);
   const bar = { stroke: "none", radius: 4 };
   return [
-    label(x, middle, name, { size: font, fit: nameWidth + 4 }),
+    label(x, middle, name, {
+      size: font,
+      fit: Math.min(nameWidth + 4, width - valueWidth - pods.length * (smallPod + 4)),
+    }),
     gate && gateSymbol(key, gate, barLeft, middle, barWidth),
     share !== undefined &&
       barWidth > font && [

@@ -40,7 +40,7 @@ export function podsOf(node, layout, now) {
     const symbol = pod(view.key, x, y, view, { size, motion: "travels" });
     if (listsPods(node, layout)) return [symbol, podRow(view, detail, [x + cells[0].width / 2, y], layout, now)];
     const timer = running(detail.timer, now);
-    if (timer)
+    if (timer && size > layout.smallPod)
       return [
         group(`timer ${view.key}`, x, y, ring("ring", size * 0.72, shareLeft(timer, now), "waiting", size / 11)),
         symbol,
@@ -55,9 +55,12 @@ function captions({ key, state, caption, colour }, { status, image }, [x, y], { 
   const fitting = [status, caption].find((words) => words && widthOf(words, font) * 0.9 < fit);
   const lines = [
     grid.hasImages && image && { words: image, colour: `pod-${colour}`, key: `image ${key}` },
-    state !== "ready" && fitting && { words: fitting, colour: CAPTION_COLOURS[state] ?? "quiet", key: `caption ${key}` },
+    state !== "ready" &&
+      fitting && { words: fitting, colour: CAPTION_COLOURS[state] ?? "quiet", key: `caption ${key}` },
   ].flatMap((line) => line || []);
-  return lines.map(({ words, ...options }, index) => text(x, y + (index + 1) * font * 1.15, words, { size: font, fit, ...options, ...MIDDLE }));
+  return lines.map(({ words, ...options }, index) =>
+    text(x, y + (index + 1) * font * 1.15, words, { size: font, fit, ...options, ...MIDDLE }),
+  );
 }
 
 /** @param {Pod} view @param {PodDetail} detail @param {Point} start @param {Layout} layout @param {number} now */
