@@ -115,7 +115,7 @@ def test_a_pod_that_has_left_its_replica_set_keeps_its_name(stops):
 def test_a_request_of_a_pod_and_its_refusal_belong_to_that_pod(stops):
     token = "$(cat /var/run/secrets/kubernetes.io/serviceaccount/token)"
     curl = f'curl -sk -H "Authorization: Bearer {token}" https://kubernetes.default.svc/api/v1/pods'
-    _, stop = stops(("run a --image=nginx", {}), (f"exec a -- sh -c '{curl}'", {}))
+    _, stop = stops(([CREATE, "run a --image=nginx"], {}), (f"exec a -- sh -c '{curl}'", {}))
     calls = [(each.label, each.target) for frame in stop.frames for each in frame.messages]
     assert calls == [("list pods", "Pod default/a"), ("403 Forbidden", "Pod default/a")]
 

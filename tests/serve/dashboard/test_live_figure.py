@@ -132,15 +132,16 @@ async def test_a_cluster_opens_with_the_whole_cluster_figure(cluster: SimCluster
 async def test_what_a_user_creates_is_drawn_or_counted_in_the_same_layout(cluster: SimCluster) -> None:
     viewer = Viewer(cluster, "cluster")
     empty = viewer.state
-    assert empty["objects"] == []
+    assert (empty["objects"], empty.get("otherObjects")) == ([], None)
     await cluster.kubectl.run("create configmap settings")
     await viewer.labels()
     assert [card["name"] for card in viewer.state["objects"]] == ["settings"]
+    await cluster.kubectl.run("create secret generic password")
     for name in "abc":
         await cluster.kubectl.run(f"create deployment {name} --image=nginx")
         await cluster.kubectl.run(f"expose deployment {name} --port=80")
     await viewer.labels()
-    assert viewer.state["otherObjects"] == "3 Services, 1 ConfigMap"
+    assert viewer.state["otherObjects"] == "3 Services, 1 ConfigMap, 1 Secret"
     assert viewer.state["plan"] == empty["plan"]
 
 

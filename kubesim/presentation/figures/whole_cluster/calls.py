@@ -102,8 +102,7 @@ def _calls_of_request(fields: Mapping[str, Any], cluster: ClusterState) -> list[
     status = f"{fields.get('code', '')} {fields.get('reason', '')}".strip()
     is_refused = bool(fields.get("refused_at"))
     is_http_client = by.startswith(HTTP_CLIENTS)
-    may_be_of_pod = is_http_client or (is_refused and not by.startswith("kubectl"))  # kubectl can impersonate.
-    if may_be_of_pod and (pod := _sender(fields.get("user", ""), cluster)):
+    if (is_refused or is_http_client) and (pod := _sender(fields, cluster)):
         response = Call(NODE, "error" if is_refused else "response", status, pod, cluster.now, by)
         return [Call(NODE, "request", request, pod, cluster.now, by), response]
     if not is_refused:
@@ -113,11 +112,16 @@ def _calls_of_request(fields: Mapping[str, Any], cluster: ClusterState) -> list[
     return _routed("error", status, by, cluster)
 
 
-def _sender(user: str, cluster: ClusterState) -> str:
-    """Returns the only Pod that runs with a user's ServiceAccount; "" if there are none or several."""
+def _sender(fields: Mapping[str, Any], cluster: ClusterState) -> str:
+    """Returns the Pod that a request's token is bound to; in an old recording, the only one with its ServiceAccount."""
+    user = fields.get("user", "")
     namespace, _, name = user.removeprefix(SERVICE_ACCOUNT).partition(":")
     if not user.startswith(SERVICE_ACCOUNT) or namespace == "kube-system":
         return ""
+    if bound := fields.get("from_pod"):
+        return f"Pod {namespace}/{bound}"
+    if fields.get("by", "").startswith("kubectl"):
+        return ""  # It impersonates the ServiceAccount.
     pods = [
         key
         for key, pod in cluster.all("Pod").items()

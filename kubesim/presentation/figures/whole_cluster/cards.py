@@ -16,7 +16,7 @@ from kubesim.presentation.figures.figure import Focus, Places
 from kubesim.presentation.figures.object_facts import REPLICATED_KINDS, facts_of, pod_label_facts
 from kubesim.presentation.figures.targets import OBJECTS_MAX, find_target, is_target
 from kubesim.presentation.figures.timers import Timer, timer_of
-from kubesim.presentation.figures.whole_cluster.user_objects import is_created_by_user
+from kubesim.presentation.figures.whole_cluster.user_objects import UserObjects
 from kubesim.presentation.figures.whole_cluster.views import ObjectCard, Replicas
 from kubesim.presentation.picture.entries import counts, is_of_system, owner_of, short
 
@@ -29,26 +29,19 @@ SELECTING_KINDS = ("Service", "NetworkPolicy")  # Beside their cards, the labels
 
 
 class ObjectCards:
-    """Follows the user's objects. Each of them gets a card or is counted, unless a stop's `show` chooses."""
+    """Each of the user's objects gets a card or is counted, unless a stop's `show` chooses."""
 
     def __init__(self, cluster: ClusterState) -> None:
         self._cluster = cluster
         self._places = Places(OBJECTS_MAX)
-        self._created: dict[str, None] = {}
+        self._user_objects = UserObjects(cluster)
         self._slots: dict[str, dict[str, int]] = {}  # By workload and Pod.
 
     def observe(self, moment: Moment) -> None:
         """Processes the next moment."""
-        if not isinstance(moment.source, Write):
-            return
-        key = key_of(moment.source)
-        obj = self._cluster.get(key)
-        if obj is None:
+        self._user_objects.observe(moment)
+        if isinstance(moment.source, Write) and not self._cluster.get(key := key_of(moment.source)):
             self._slots.pop(key, None)
-        if obj is not None and is_created_by_user(key, obj):
-            self._created[key] = None
-        else:
-            self._created.pop(key, None)
 
     def targets(self, focus: Focus) -> list[str]:
         """Returns the objects that `show` names."""
@@ -76,13 +69,14 @@ class ObjectCards:
             cards.append(card)
         if targets and not focus.is_live:
             return cards, ""
-        return cards, _count_by_kind([key for key in self._created if key not in shown])
+        return cards, _count_by_kind([key for key in self._user_objects.all() if key not in shown])
 
     def _assign_places(self, subjects: Sequence[str]) -> list[str | None]:
         named = [key for key in subjects if kind_of(key) not in ("Pod", "Node") and self._cluster.get(key)]
-        workloads = [key for key in self._created if kind_of(key) in WORKLOAD_KINDS]
-        services = [key for key in self._created if kind_of(key) == "Service"]
-        keys = dict.fromkeys([*workloads, *named, *services, *self._created])
+        created = self._user_objects.recorded
+        workloads = [key for key in created if kind_of(key) in WORKLOAD_KINDS]
+        services = [key for key in created if kind_of(key) == "Service"]
+        keys = dict.fromkeys([*workloads, *named, *services, *created])
         return self._places.assign(list(keys), [*named, *workloads, *services])
 
     def _card(self, key: str, shown: Sequence[str]) -> ObjectCard:

@@ -8,6 +8,7 @@ from typing import Any
 from msgspec.structs import replace
 from typing_extensions import override
 
+from kubesim.api.dependency_records import REFERENCED_OBJECTS
 from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
@@ -42,7 +43,7 @@ class ClusterFigure(Figure):
     """The default figure, for everything that no other figure draws."""
 
     name = "cluster"
-    events = (REQUEST, CLIENT_REQUEST, *CONTROL_PLANE_EVENTS)
+    events = (REQUEST, CLIENT_REQUEST, REFERENCED_OBJECTS, *CONTROL_PLANE_EVENTS)
     marks = (*COMPONENTS, "unscheduled", *PANELS)
 
     def __init__(self, cluster: ClusterState) -> None:

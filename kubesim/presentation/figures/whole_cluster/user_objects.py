@@ -2,9 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
+from kubesim.api.dependency_records import REFERENCED_OBJECTS
 from kubesim.api.stored import Object
-from kubesim.presentation.figures.cluster_state import kind_of
+from kubesim.history.moment_order import Moment
+from kubesim.history.narration.events import name_of
+from kubesim.history.recording.moments import Write
+from kubesim.presentation.figures.cluster_state import ClusterState, key_of, kind_of
 from kubesim.presentation.picture.entries import is_of_system, owner_of, short
+from kubesim.sim import Record
 
 # Pods and Nodes have no cards, and components create the other kinds.
 IGNORED_KINDS = frozenset((
@@ -22,8 +30,45 @@ SYSTEM_PREFIXES = ("system:", "system-", "kube-", "kubeadm:", "kubesim")  # Of o
 SYSTEM_LABELS = ("kubernetes.io/bootstrapping", "addonmanager.kubernetes.io/mode")
 
 
-def is_created_by_user(key: str, obj: Object) -> bool:
-    """Whether the whole-cluster figure draws or counts an object that no stop names."""
+class UserObjects:
+    """Follows the user's objects."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        self.recorded: dict[str, None] = {}  # Those that the cluster's state has, oldest first.
+        self._cluster = cluster
+        self._summarized: dict[str, dict[str, str]] = {}  # Secrets and RBAC objects: by kind and key in the record.
+
+    def observe(self, moment: Moment) -> None:
+        """Processes the next moment."""
+        source = moment.source
+        if isinstance(source, Record) and source.event == REFERENCED_OBJECTS:
+            self._observe_summaries(source.fields)
+        elif isinstance(source, Write):
+            key = key_of(source)
+            if (obj := self._cluster.get(key)) and _is_created_by_user(key, obj):
+                self.recorded[key] = None
+            else:
+                self.recorded.pop(key, None)
+
+    def all(self) -> list[str]:
+        """Returns their keys, including those that can only be counted."""
+        summarized = (key for known in self._summarized.values() for key in known.values())
+        return [*self.recorded, *(key for key in summarized if not self._cluster.get(key))]
+
+    def _observe_summaries(self, fields: Mapping[str, Any]) -> None:
+        known = self._summarized.setdefault(fields["of"], {})
+        if fields.get("complete"):
+            known.clear()
+        for name, summary in fields["objects"].items():
+            if summary is None:
+                known.pop(name, None)
+                continue
+            key = name_of(fields["of"], summary["metadata"]["name"], summary["metadata"].get("namespace", ""))
+            if _is_created_by_user(key, summary):
+                known[name] = key
+
+
+def _is_created_by_user(key: str, obj: Object) -> bool:
     kind = kind_of(key)
     if kind in IGNORED_KINDS or (kind, short(key)) in BUILT_IN or is_of_system(key) or owner_of(obj):
         return False
