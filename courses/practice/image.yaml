@@ -42,6 +42,7 @@ spec:
     `--image-pull-policy=Always`, the node contacts the registry, and the pull fails.
   steps:
     - figure: dependencies
+      stops: []
   expect:
     - eventually: {get: pod/hello, where: {status.phase: Running}}
       say: The Pod hello is running
