@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 
+from kubesim.history.moment_order import Moment
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
-from kubesim.presentation.figures.chart.figure import ChartFigure, is_about_node_memory
+from kubesim.presentation.figures.chart.figure import ChartFigure, focus_on, is_about_node_memory
 from kubesim.presentation.figures.chart.memory import OOM_BACK_OFF
+from kubesim.presentation.figures.cluster_state import ClusterState
 from kubesim.presentation.figures.figure import Focus
 from kubesim.runtime.cri import CONTAINER_MEMORY
+from kubesim.sim import DecisionRecord
 
 # By figure: prefixes of rule identifiers and of other types of news. The longest prefix wins.
 FIGURE_OF_NEWS: dict[str, tuple[str, ...]] = {
@@ -56,6 +59,17 @@ FIGURE_OF_NEWS: dict[str, tuple[str, ...]] = {
 }  # fmt: skip
 # They draw nothing without their trace records, which not every recording has.
 NEED_RECORDS = ("raft", "scheduler", "node-failure", "request")
+
+
+def choose_figure(
+    type_: str, focus: Focus, moments: Sequence[Moment], cluster: ClusterState, recorded: AbstractSet[str]
+) -> tuple[str, Focus]:
+    """Returns the figure and focus of an automatic stop. `moments` lead from the state of `cluster` to the stop."""
+    records = [record for key in focus.objects for record in cluster.decisions(key)]
+    records += [each.source for each in moments if isinstance(each.source, DecisionRecord)]
+    record = next((each for each in reversed(records) if each.rule.id == type_ and each.subject in focus.objects), None)
+    name = figure_for(type_, recorded, record.values if record else None)
+    return name, focus_on(record, focus, cluster) if record and name == ChartFigure.name else focus
 
 
 def figure_for(type_: str, recorded: AbstractSet[str], values: Mapping[str, object] | None = None) -> str:

@@ -26,7 +26,7 @@ from kubesim.presentation.picture.actors import component_of
 from kubesim.presentation.picture.entries import short
 from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
 from kubesim.presentation.stops.experiment import ExperimentOutline, ExperimentStops
-from kubesim.presentation.stops.figure_choice import figure_for, figure_that_draws
+from kubesim.presentation.stops.figure_choice import choose_figure, figure_that_draws
 from kubesim.presentation.stops.frames import FrameRecorder
 from kubesim.presentation.stops.news import is_command_output, is_refusal
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, Omission, StopSpec, WrittenStops
@@ -229,10 +229,10 @@ class Storyboard:
             cue = msgspec.structs.replace(cue, spec=self._outline.with_figure(cue.spec, self._step))
         spec = cue.spec
         name = spec.figure if spec.figure in FIGURES else DEFAULT_FIGURE
-        if cue.place is None and cue.selected and not spec.figure:
-            name = figure_for(cue.selected[0].type, self._recorded, cue.selected[0].values)
         moments = self._moments_before(cue.index + 1)
         focus = self._focus_of(cue, moments)
+        if cue.place is None and cue.selected and not spec.figure:
+            name, focus = choose_figure(cue.selected[0].type, focus, moments, self._cluster, self._recorded)
         source_of_values = self._figures.get(name)
         name = figure_that_draws(name, focus)
         figure = self._figures.get(name)

@@ -9,7 +9,7 @@ from kubesim.presentation.figures.chart.views import Band, Refusal
 from kubesim.presentation.stops.figure_choice import figure_for
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
-from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
+from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
 
 WEB = "create deployment web --image=nginx:1.27 --replicas="
 
@@ -142,6 +142,12 @@ def test_only_memory_pressure_gets_a_chart(signal, is_chart):
     assert (
         figure_for("kubelet.pressure.threshold-met", {"container_memory"}, {"signal": signal}) == "chart"
     ) is is_chart
+
+
+def test_an_automatic_stop_draws_the_node_in_all_frames_of_an_eviction():
+    rows = ({key: value for key, value in row.items() if key != "stops"} for row in lesson_rows("memory-pressure", 1))
+    frames = [frame for stop in stops_of(rows)[0] if stop.figure == "chart" for frame in stop.frames]
+    assert {frame.state.plots[0].title for frame in frames} == {"All Pods on node-1"}
 
 
 def test_a_history_is_bounded_and_keeps_the_last_value_of_an_instant():

@@ -62,8 +62,11 @@ def test_scaling_from_zero_is_not_explained_with_max_surge(stops):
 def test_a_refusal_shows_its_response_and_its_sender(stops):
     found = stops("create quota q --hard=pods=1", CREATE % 2)
     assert labels_of(titled(found, "Pod creation")[0])[-1] == "create Pod A"
-    (call,) = [each for frame in titled(found, "Request rejected")[0].frames for each in frame.messages]
-    assert (call.label, call.by, call.sent) == ("403 Forbidden", "replicaset-controller", 5)
+    stop = titled(found, "Request rejected")[0]
+    chart = final_state(stop)
+    assert (labels_of(stop), stop.seconds) == (["create", "403 Forbidden"], 5)
+    assert chart.refusal.card == chart.cards[1].key
+    assert chart.cards[1].title.startswith("ReplicaSet web-")
 
 
 def test_a_refusal_repeats_the_response_that_the_stop_of_its_command_has_shown():
@@ -87,7 +90,7 @@ def test_a_drain_prints_each_refusal_at_its_own_stop_and_uncordon_shows_at_once(
     assert (labels_of(refused)[-1], refused.output[-1][:19]) == ("429 TooManyRequests", "error when evicting")
     assert not granted.output
     (uncordon,) = titled(found, "kubectl uncordon")
-    assert [final_state(each).nodes[0].barrier for each in (refused, uncordon)] == ["cordoned", ""]
+    assert [final_state(refused).cards[0].state, final_state(uncordon).nodes[0].barrier] == ["cordoned", ""]
 
 
 def test_a_refused_pod_of_a_controller_is_drawn_at_its_stage_of_the_request(stops):

@@ -16,7 +16,7 @@ from kubesim.presentation.figures.figure import Focus, Message
 from kubesim.sim import DecisionRecord
 
 PDB = "PodDisruptionBudget"
-TOO_MANY_REQUESTS = "429 refused"
+TOO_MANY_REQUESTS = "429 TooManyRequests"
 COLUMNS_MAX = 5
 PODS_MAX = 12  # More Pods are one block.
 
@@ -54,7 +54,7 @@ class Budget:
         has_block = bool(verdict) or pod in self.healthy
         if len(self.healthy) > PODS_MAX:
             count = len(self.healthy) - 1 if pod in self.healthy else len(self.healthy)
-            blocks = [Block(str(count), count, cluster.colour_of(next(iter(self.healthy))))]
+            blocks = [Block(f"{count} Pods", count, cluster.colour_of(next(iter(self.healthy))))]
         else:
             blocks = [self._block(key) for key in sorted(self.healthy, key=cluster.letter_of) if key != pod]
         blocks += [self._block(pod, verdict)] if has_block else []
@@ -121,11 +121,14 @@ class Budgets:
         return next((name for name, budget in self._beside(key).items() if pod and budget.selects(pod)), "")
 
     def messages(self, key: str) -> Sequence[Message]:
-        """Returns the request for the eviction that has just been granted or refused."""
+        """Returns the messages of the eviction that has just been granted or refused."""
         if key not in self.evicted:
             return ()
         label = f"evict Pod {self._cluster.letter_of(self.evicted[key])}"
-        return (Message("budget", "request", label, self._beside(key)[key].client),)
+        budget = self._beside(key)[key]
+        request = Message("budget", "request", label, budget.client)
+        error = Message("budget", "error", TOO_MANY_REQUESTS, budget.client)
+        return (request, error) if budget.verdict == "refused" else (request,)
 
     def chart(self, key: str, focus: Focus) -> Chart:
         """Returns the chart of an existing PDB."""

@@ -83,7 +83,7 @@ class Capacity:
         ]
         bands = [*self._boots.bands, *(() if focus.is_asking else self._waits.bands)]
         plots = [self._plot(max(RESOURCES, key=self._scarcity)), plot_of("Nodes", series, bands=bands)]
-        cards = self._cards.nodes(list(self._unneeded), focus)
+        cards = self._cards.nodes(list(self._unneeded), focus, NODES_MAX)
         for index in range(min(self._booting, NODES_MAX - len(cards))):
             cards.append(Card(f"booting-{index}", "New node", remark="booting", state="absent"))
         return Chart("Cluster size", plots=plots, cards=[self._cards.unscheduled(focus), *cards])

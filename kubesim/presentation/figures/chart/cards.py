@@ -45,13 +45,14 @@ class Cards:
             return card
         return replace(card, state="failed", remark=stopped[-1].caption, timer=timer_of(cluster, stopped[-1].key))
 
-    def nodes(self, important: Sequence[str], focus: Focus) -> list[Card]:
-        """Returns the cards of a few nodes, and one that counts the rest."""
+    def nodes(self, important: Sequence[str], focus: Focus, places: int = NODES_MAX + 1) -> list[Card]:
+        """Returns the cards of the nodes. If they need more places, the last card counts the rest."""
         cluster = self._cluster
         keys = cluster.node_keys()
         named = [node_of(cluster.get(key) or {}) or key for key in (*focus.objects, *important)]
         existing = set(keys)
-        shown = [key for key in dict.fromkeys([*named, *keys]) if key in existing][:NODES_MAX]
+        count = places if len(keys) <= places else places - 1
+        shown = [key for key in dict.fromkeys([*named, *keys]) if key in existing][:count]
         cards = [self.node(key, focus) for key in keys if key in shown]
         if others := len(keys) - len(shown):
             pods = [key for key, pod in cluster.all("Pod").items() if node_of(pod) not in ("", *shown)]

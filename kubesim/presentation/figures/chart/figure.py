@@ -25,7 +25,7 @@ from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterSt
 from kubesim.presentation.figures.figure import Figure, Focus, Message
 from kubesim.presentation.figures.targets import find_target, is_target
 from kubesim.presentation.picture.actors import POWER
-from kubesim.presentation.picture.entries import counts
+from kubesim.presentation.picture.entries import counts, short
 from kubesim.runtime.cri import CONTAINER_MEMORY, NODE_MEMORY
 from kubesim.sim import DecisionRecord, Record
 
@@ -169,6 +169,8 @@ class ChartFigure(Figure):
         yield from (Subject(TOPIC_OF_KIND[kind_of(key)], [key]) for key in keys if kind_of(key) in TOPIC_OF_KIND)
         if not targets:
             yield from (self._news[key] for key in keys if key in self._news)
+        if any(kind_of(key) == "Node" for key in targets):
+            return
         for key in keys:
             if autoscaler := self._replicas.autoscaler_of(cluster.workload_of(key)):
                 yield Subject("replicas", [autoscaler])
@@ -219,6 +221,17 @@ class ChartFigure(Figure):
     @override
     def describe(self, state: Chart, focus: Focus) -> str:
         return describe_chart(state, self.cluster.now)
+
+
+def focus_on(record: DecisionRecord, focus: Focus, cluster: ClusterState) -> Focus:
+    """Returns a focus that has the subject of a decision, also in the frames before it."""
+    subject = _subject_of_decision(record, cluster)
+    if subject is None:
+        return focus
+    if subject.topic not in ChartFigure.panels:
+        return replace(focus, objects=(*focus.objects, *subject.keys))
+    nodes = [f"node/{short(key)}" for key in subject.keys if kind_of(key) == "Node"]
+    return replace(focus, shown=(*focus.shown, *nodes, subject.topic))
 
 
 def _subject_of_decision(record: DecisionRecord, cluster: ClusterState) -> Subject | None:

@@ -87,7 +87,8 @@ class Memory:
                 title += f" (+{others} not drawn)"
             bands = [band for pod, band in self._back_offs if pod in pods and any(run.failure for run in runs)]
             plot = plot_of(title, [*series, *self._limits(runs)], "Mi", bands)
-            yield replace(plot, crosses=[Cross(run.failure, rounded(run.points)[-1]) for run in runs if run.failure])
+            crosses = [Cross(run.failure, rounded(run.points)[-1]) for run in runs if run.failure]
+            yield _capped(replace(plot, crosses=crosses), max((self._memory_of(run.node) for run in runs), default=0))
 
     def _limits(self, runs: Sequence[Run]) -> Iterator[Series]:
         """Yields the limit and request of the newest container at each time. A leak without a limit fills its node."""
@@ -104,9 +105,12 @@ class Memory:
         if requests.value:
             yield requests.series("request", "reserved", "quiet", "request", "Mi")
 
-    def _capacity(self, node: str, since: float) -> Series:
+    def _memory_of(self, node: str) -> int:
         status = (self._cluster.get(node) or {}).get("status") or {}
-        capacity = value((status.get("capacity") or {}).get("memory", 0)) // MEBIBYTE
+        return value((status.get("capacity") or {}).get("memory", 0)) // MEBIBYTE
+
+    def _capacity(self, node: str, since: float) -> Series:
+        capacity = self._memory_of(node)
         return Series(f"node: {capacity}Mi", [(since, capacity)], "limit", "quiet")
 
     def _node_plots(self, node: str, all_runs: Sequence[Run], plotted: Sequence[str], focus: Focus) -> Iterator[Plot]:
@@ -137,7 +141,20 @@ class Memory:
             line = rounded([(start[0], threshold / MEBIBYTE)])
             series.append(Series(f"evict at {line[0][1]:.0f}Mi", line, "limit", "failed", "threshold"))
         plot = plot_of(f"All Pods on {short(node)}", series, "Mi", self._pressure[node].bands)
-        yield replace(plot, top=self._capacity(node, 0).points[0][1], crosses=crosses)
+        yield _capped(replace(plot, crosses=crosses), self._memory_of(node))
+
+
+def _capped(plot: Plot, capacity: float) -> Plot:
+    """A fast leak has exceeded its node's memory when the simulated OOM killer acts. Its line ends at the capacity."""
+    if not capacity:
+        return plot
+    killed = {cross.point: (cross.point[0], min(capacity, cross.point[1])) for cross in plot.crosses}
+    return replace(
+        plot,
+        top=min(plot.top, capacity),
+        series=[replace(each, points=[killed.get(point, point) for point in each.points]) for each in plot.series],
+        crosses=[replace(each, point=killed[each.point]) for each in plot.crosses],
+    )
 
 
 def _series_of(run: Run) -> Series:

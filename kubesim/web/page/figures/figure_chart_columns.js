@@ -121,7 +121,14 @@ export function drawBudget({ plots = [], client, refusal }, area, scene) {
         ...MIDDLE,
       }),
     ],
-    sent && drawMessage(sent, route, [Math.min(right - 3.5 * size, (target + right) / 2), lane], area, scene),
+    sent &&
+      drawMessage(
+        sent,
+        route,
+        [Math.min(right - (sent.kind === "error" && !isNarrow ? 7 : 3.5) * size, (target + right) / 2), lane],
+        area,
+        scene,
+      ),
   ];
 }
 
@@ -162,7 +169,7 @@ function drawBlocks({ blocks }, x, width, axes, isPresent) {
     const part = isPresent ? [key ?? "", verdict ?? ""] : [];
     const shapes = [
       region("halo", -5, -2, width + 10, height + 4, { part }),
-      box("body", 0, gap, width, height - 2 * gap, { radius: 8, ...look }),
+      box("body", 0, gap, width, height - 2 * gap, { radius: Math.min(8, height / 4), ...look }),
       height > size + 3 &&
         text(width / 2, height / 2, block.label, {
           key: "label",
