@@ -87,9 +87,9 @@ spec:
     - at: 8m
       kubectl: set env deployment/app PORT=8080
       stops:
-        - see: container_started
+        - see: pod_ready pod
           show: [deployment/app, api]
-          mark: pod/app-*
+          mark: run
           title: You add the variable
           say: >-
             You add the missing variable to the Deployment. Such a change creates a new Pod, {pod}, which has no

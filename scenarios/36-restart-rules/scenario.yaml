@@ -30,6 +30,7 @@ spec:
           title: Three workers
           say: >-
             Three Pods have the **restart policy** Never: a container that exits is not restarted.
+          note: A fourth Pod, a web server, is not involved.
         - show: [pod/patient, pod/strict, api]
           mark: rule
           title: A restart rule
@@ -69,7 +70,7 @@ spec:
           note: The delay starts at 10 s and doubles each time.
         - after: 0s
           show: [pod/together]
-          mark: pod/together
+          mark: exit
           title: A rule for the whole Pod
           say: >-
             `together` has an **init container**, `prepare`, which ran to completion before the other two started. The

@@ -32,6 +32,7 @@ spec:
           after: 1s
           figure: kubelet
           show: [cronjob/report]
+          mark: schedule
           title: A schedule
           say: >-
             A **CronJob** describes a task that runs on a schedule. `*/5 * * * *` means every five minutes, and it is
@@ -43,10 +44,10 @@ spec:
           say: >-
             At 9:05, the CronJob controller creates a **Job**, an object that runs a Pod to completion. The controller
             is part of the controller manager.
-          note: The number in the Job's name is the scheduled minute, so no run is started twice.
+          note: The number in its name, `{name}`, is the scheduled minute, so no run is started twice.
         - see: job.finished
           after: 5s
-          mark: cronjob/report
+          mark: exit
           title: The report is done
           say: The Pod has completed, and the controller waits for 9:10. In a moment, the controller manager will crash.
           ask:
@@ -63,13 +64,13 @@ spec:
       fault: {crash: controller-manager}
       stops:
         - see: fault
-          after: 1m
+          after: 2m
           mark: outage
           title: The controller is down
           say: >-
             The controller manager has crashed. The CronJob is only an object in the API, and cannot start anything.
-        - after: 18m51s
-          mark: outage
+        - after: 17m45s
+          mark: schedule
           title: Four runs are missed
           say: >-
             It is almost 9:26, and the last run is still that of 9:05. No Job was created at 9:10, 9:15, 9:20 or 9:25.

@@ -50,7 +50,7 @@ spec:
         - see: deleted pod
           all: true
           within: 2s
-          after: 0s
+          after: 1s
           mark: deadline
           title: Terminating
           say: >-

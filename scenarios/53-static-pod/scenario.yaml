@@ -27,7 +27,9 @@ spec:
           show: [pod/gateway-node-1, api]
           mark: pod/gateway-node-1
           title: A Pod without a controller
-          say: Pod {marked} runs on node-1, and has no Deployment. You want to remove it with `kubectl delete`.
+          say: >-
+            Pod {marked} runs on node-1, and has no Deployment: its owner is the node. You want to remove it with
+            `kubectl delete`.
           ask:
             question: You delete this Pod. What happens to its container?
             choices:
@@ -44,6 +46,7 @@ spec:
           say: The Pod object is removed from the API, as usual.
         - see: pod_ready pod
           after: 1s
+          mark: exit
           title: It is back at once
           say: >-
             The **kubelet**, the agent on node-1, creates the Pod again. It is a new object with a new UID, but its

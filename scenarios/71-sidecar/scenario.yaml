@@ -18,7 +18,7 @@ spec:
       kubectl: apply -f manifests/plain.yaml
       stops:
         - see: kubelet.pod.start
-          after: 300ms
+          after: 1500ms
           figure: kubelet
           show: [job/plain, pod/plain-*]
           mark: job/plain
@@ -74,11 +74,13 @@ spec:
           mark: run
           title: The sidecar starts first
           say: >-
-            In Pod {pod}, the kubelet starts the sidecar first. It then starts `work`, while the sidecar keeps running.
+            In Pod {pod}, the node's agent, the **kubelet**, starts the sidecar first. It then starts `work`, while the
+            sidecar keeps running.
         - see: pod_ended pod
+          after: 2s
           mark: signal
           title: The sidecar is stopped
-          say: When `work` exits, the node's agent, the **kubelet**, stops the sidecar. The Pod has succeeded.
+          say: When `work` exits, the kubelet stops the sidecar. The Pod has succeeded.
           note: The sidecar's exit code does not affect that result.
     - at: 1m50s
       kubectl: get jobs

@@ -178,7 +178,8 @@ class ClusterHistory:
         rule = record.rule.id
         values = record.values
         if pod := self.pods.get(record.uid) or self.by_key.get(record.subject):
-            pod.is_terminated |= rule in SHUTDOWN_RULES
+            pod.is_terminated |= rule in (*SHUTDOWN_RULES, "kubelet.static.manifest-removed")
+            pod.is_terminated &= rule != "kubelet.static.run"
             if container := pod.containers.get(record.decision.part):
                 container.follow_decision(round(record.time_ns / 1e9, DIGITS), record)
         elif job := self.jobs.get(record.subject):

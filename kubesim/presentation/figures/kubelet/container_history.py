@@ -188,7 +188,7 @@ def close(spans: list[Span], now: float) -> None:
     if spans and (spans[-1].ended is None or spans[-1].ended > now):
         span = spans[-1]
         if span.kind == "wait" and (span.ended or 0) > now + 1:  # Its label no longer matches its length.
-            span = replace(span, label="wait cut short", brief="")
+            span = replace(span, label="" if span.is_minor else "back-off", brief="")
         spans[-1] = replace(span, ended=now)
 
 

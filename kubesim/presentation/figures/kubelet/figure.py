@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from typing_extensions import override
 
 from kubesim.api.conditions import condition
+from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
@@ -16,6 +17,7 @@ from kubesim.plurals import pluralize
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of, node_of, state_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message
 from kubesim.presentation.figures.kubelet.api_lanes import api_groups
+from kubesim.presentation.figures.kubelet.client_lanes import REQUESTS, ClientLanes
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory
 from kubesim.presentation.figures.kubelet.container_history import PRE_STOP, STOPPING
 from kubesim.presentation.figures.kubelet.job_lanes import job_groups, time_of_day
@@ -41,18 +43,20 @@ class KubeletFigure(Figure):
     """Draws what happens to containers and Jobs over time."""
 
     name = "kubelet"
-    events = NODE_RECORDS
-    marks = ("kubelet", "runtime", "manifest", "outage", API, *LANE_MARKS)
-    panels = (API,)
+    events = (*NODE_RECORDS, CLIENT_REQUEST)
+    marks = ("kubelet", "runtime", "manifest", "outage", "schedule", API, REQUESTS, *LANE_MARKS)
+    panels = (API, REQUESTS)
     objects_max = 4
 
     def __init__(self, cluster: ClusterState) -> None:
         super().__init__(cluster)
         self._history = ClusterHistory(cluster)
+        self._clients = ClientLanes()
 
     @override
     def observe(self, moment: Moment) -> None:
         self._history.observe(moment)
+        self._clients.observe(moment)
 
     @override
     def is_routine(self, moment: Moment) -> bool:
@@ -122,6 +126,7 @@ class KubeletFigure(Figure):
             *api_groups(history, subject, is_asking=focus.is_asking),
             *job_groups(history, subject),
             *node_groups(history, subject, focus),
+            *(self._clients.groups() if REQUESTS in focus.shown else ()),
         ]
         begin, end = choose_period(groups, history.now, is_live=focus.is_live)
         return Timeline(

@@ -14,7 +14,7 @@ from kubesim.controllers.cron_job_schedule import format_rfc3339
 from kubesim.history.decision_text import format_seconds
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, JobHistory, PodHistory
 from kubesim.presentation.figures.kubelet.container_history import due_of
-from kubesim.presentation.figures.kubelet.subject import Subject
+from kubesim.presentation.figures.kubelet.subject import Subject, restarts_in_place
 from kubesim.presentation.figures.kubelet.views import DIGITS, Action, Bracket, Check, Exit, Group, Lane, Result, Span
 from kubesim.presentation.picture.entries import owner_of, short
 from kubesim.sim import DecisionRecord
@@ -81,7 +81,8 @@ def _tally(job: JobHistory) -> tuple[str, Sequence[Result]]:
     status = job.object.get("status") or {}
     result: Result = "passed"
     count, total, word = status.get("succeeded", 0), spec.get("completions") or 1, "succeeded"
-    if status.get("failed") and not count and "backoffLimitPerIndex" not in spec:
+    counts_pods = not any(map(restarts_in_place, job.pods[:1]))
+    if counts_pods and status.get("failed") and not count and "backoffLimitPerIndex" not in spec:
         result = "failed"
         count, total, word = status["failed"], spec.get("backoffLimit", 6) + 1, "tries failed"
     places = range(total if total <= TALLY_MAX else 0)
@@ -124,6 +125,7 @@ def _cron_job_lanes(history: ClusterHistory, key: str) -> list[Lane]:
     ]
     recent = [job for job in jobs if job.result is None or job.result.at >= min(times, default=0)]
     first, *others = _pack(Lane(key, key, colour=1), map(_job_bar, recent))
+    # An empty span makes the axis begin where the schedule did.
     waiting = [Span("neutral", record.time_ns / 1e9, record.time_ns / 1e9)] if due_of(record) in times else []
     first = replace(first, spans=[*waiting, *first.spans], actions=actions, checks=checks, brackets=late[-1:])
     return [replace(first, name=short(key), detail=record.values["schedule"]), *others]
@@ -132,7 +134,7 @@ def _cron_job_lanes(history: ClusterHistory, key: str) -> list[Lane]:
 def _job_bar(job: JobHistory) -> tuple[Span, Exit | None]:
     if job.result is None:
         return Span("running", job.created, job.deleted, "Job"), None
-    label = "Job failed" if job.result.is_failure else "Job done"
+    label = "failed" if job.result.is_failure else "done"
     return Span("running", job.created, job.result.at, "Job"), replace(job.result, label=label, outcome="")
 
 

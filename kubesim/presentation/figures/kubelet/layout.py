@@ -13,13 +13,16 @@ from kubesim.presentation.figures.kubelet.views import Group, Lane, Timeline
 SECONDS_MIN = 1.5
 LIVE_SECONDS_MIN = 60
 HISTORY_SECONDS_MAX = 900  # Unless there is a schedule.
-PROBES_MAX = 24  # More do not fit side by side.
+PROBED_SECONDS = 120  # On a longer axis, probes at the usual periods do not fit side by side.
+PROBES_MIN = 6
 QUIET_SECONDS = 25  # The axis leaves out a longer period before the first incident.
 MARGIN = 0.12
 BRANCHES_MARGIN = 1.6
+CHARACTER_SHARE = 0.015  # Of the axis.
 GROWTH = 1.1  # The axis grows in steps, so that time alone rarely changes the state.
 LIVE_GROWTH = 2
 ZOOM_MAX = 1.8  # States share an axis unless that shrinks one of them by more.
+KEPT_ZOOM_MAX = 2.5  # An axis that is already long enough stays up to this factor.
 LANES_MAX = 9
 
 
@@ -33,14 +36,23 @@ def choose_period(groups: Sequence[Group], now: float, *, is_live: bool) -> tupl
     else:
         incidents = [span.began for group in groups for span in group.outages if span.began >= begin]
         first = min([*incidents, *(time for lane in lanes for time in _incidents(lane))], default=begin)
-        if first - begin > QUIET_SECONDS:
+        if first - begin > QUIET_SECONDS and not any(lane.tally for lane in lanes):
             begin = max(begin, first - _round_up(2 * MARGIN * max(end - first, SECONDS_MIN), 2))
         begin = max(begin, _recent(now, HISTORY_SECONDS_MAX), *(_probed_since(lane, now) for lane in lanes))
     margin = BRANCHES_MARGIN if any(lane.branches for lane in lanes) else MARGIN
     seconds = max(end - begin, (now - begin) * (1 + margin), SECONDS_MIN)
+    seconds = max([seconds, *(each for lane in lanes for each in _room_for_labels(lane, begin, now))])
     if is_live:
         return begin, begin + LIVE_SECONDS_MIN * _round_up(max(1, seconds / LIVE_SECONDS_MIN), LIVE_GROWTH)
     return begin, round(begin + _round_up(seconds, GROWTH), 2)
+
+
+def _room_for_labels(lane: Lane, begin: float, now: float) -> Iterator[float]:
+    """Yields the lengths of the axis at which the labels to the right of a lane fit."""
+    labels = [(each.at, each.outcome) for each in lane.exits]
+    labels += [(now, each.label) for each in lane.spans if each.ended is None and each.kind == "failed"]
+    for at, label in labels:
+        yield (at - begin) / max(0.5, 1 - CHARACTER_SHARE * len(label))
 
 
 def _round_up(value: float, base: float) -> float:
@@ -59,7 +71,7 @@ def _probed_since(lane: Lane, now: float) -> float:
     if last is None or now - (last.until or last.at) > 2 * last.period or last.label.startswith("readiness"):
         return -math.inf
     began = min(span.began for span in lane.spans) - last.period
-    return max(began, _recent(now, max(LIVE_SECONDS_MIN, PROBES_MAX * last.period)))
+    return max(began, _recent(now, max(PROBED_SECONDS, PROBES_MIN * last.period)))
 
 
 def _deadlines(lane: Lane, now: float) -> Iterator[float]:
@@ -111,7 +123,8 @@ def _with_common_axes(states: Sequence[Timeline]) -> Iterator[Timeline]:
         begin, end = periods[-1] if periods else (-math.inf, math.inf)
         begin, end = min(begin, state.begin), max(end, state.end)
         shortest = min(shortest, state.end - state.begin)
-        if end - begin <= ZOOM_MAX * shortest:
+        is_kept = periods and end == periods[-1][1] and end - begin <= KEPT_ZOOM_MAX * (state.end - state.begin)
+        if is_kept or end - begin <= ZOOM_MAX * shortest:
             periods[-1] = (begin, end)
             sharing[-1].append(state)
         else:

@@ -20,6 +20,7 @@ from kubesim.presentation.picture.entries import by_number, short
 MANIFESTS = "/etc/kubernetes/manifests"
 SLOW_START_SECONDS = 5  # A shorter start gets no bracket.
 NOTICED_SECONDS = 2  # Until then, the axis stays short enough to show the image pull.
+BACK_OFF_SECONDS_MAX = 300
 GRACE_SECONDS_MIN = 2  # Every container gets this long after its stop signal.
 READINESS_FAILURES_MIN = 4  # Fewer are usual while a container starts.
 ONLY_SLEEP = re.compile(r"(?:\S*sh -c )?sleep (\d{1,6})")
@@ -37,7 +38,7 @@ def node_groups(history: ClusterHistory, subject: Subject, focus: Focus) -> Iter
         processes = {"actor": f"kubelet/{name}", "runtime": f"runtime/{name}"}
         outages = [span for target in (name, *processes.values()) for span in history.outages.get(target, ())]
         is_off = history.outage(name) == POWERED_OFF
-        is_static = any(pod.is_static for pod in pods)
+        is_static = any(pod.is_static and not pod.is_terminated for pod in pods)
         yield Group(
             key,
             f"on {name}",
@@ -74,7 +75,7 @@ def _pod_lanes(pod: PodHistory, subject: Subject, focus: Focus, now: float) -> I
             pod.view.colour,
             [*container.waits, *(span for run in runs for span in _spans(run))],
             _hooks(container),
-            [*([] if subject.nodes else starts), *container.signals],
+            [*starts, *container.signals],
             [check for run in runs for check in _checks(run)],
             _exits(pod, container),
             brackets,
@@ -129,7 +130,11 @@ def _checks(run: Run) -> Iterator[Check]:
 
 
 def _exits(pod: PodHistory, container: ContainerHistory) -> list[Exit]:
-    exits = [Exit(run.ended, _exit_label(run), run.code != 0) for run in container.runs if run.ended is not None]
+    exits = [
+        Exit(run.ended, _exit_label(run), run.code != 0 or run.failed_probe)
+        for run in container.runs
+        if run.ended is not None
+    ]
     if exits and exits[-1].is_failure and pod.finished is not None and not pod.is_terminated:
         exits[-1] = replace(exits[-1], outcome="not restarted")
     return exits
@@ -154,6 +159,9 @@ def _brackets(pod: PodHistory, container: ContainerHistory, now: float) -> Itera
         if (extra := int(run.kill_due - began - seconds + 0.01)) > 0:
             yield Bracket("deadline", began + seconds, run.kill_due, f"+{extra} s", is_over)
         return
+    for wait in container.waits[-1:]:
+        if wait.kind == "wait" and wait.ended and round(wait.ended - wait.began) == BACK_OFF_SECONDS_MAX:
+            yield Bracket("deadline", wait.began, wait.ended, "the maximum")
     checks = run.probes.get("startup")
     if checks and checks[0].result == "failed":
         threshold = container.probe("startup").get("failureThreshold") or 3
@@ -182,7 +190,7 @@ def _hooks(container: ContainerHistory) -> list[Span]:
     run = container.running
     if run and run.grace and hooks and hooks[-1].ended is None and (seconds := _hook_seconds(container)):
         began = hooks[-1].began
-        hooks.append(Span("plan", began, began + seconds, f"preStop hook: {format_seconds(seconds)}"))
+        hooks.append(Span("plan", began, began + seconds, f"preStop hook: {seconds:g} s"))
         hooks[-2] = replace(hooks[-2], label="")
     return hooks
 

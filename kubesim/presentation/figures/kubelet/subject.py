@@ -56,7 +56,8 @@ def choose_subject(history: ClusterHistory, focus: Focus) -> Subject:
     related = (pod for pod in history.pods.values() if is_wanted(pod) or not owners.isdisjoint(pod.owners))
     hidden = sum(not pod.is_gone and pod not in pods for pod in related)
     has_statuses = API in focus.shown or (not targets and not nodes and len(pods) == 1)
-    return Subject(",".join(focus.shown if targets else keys), pods, nodes, jobs, hidden, has_statuses, outage)
+    name = ",".join(focus.shown if targets else [*nodes, *jobs, *(pod.view.key for pod in pods)])
+    return Subject(name, pods, nodes, jobs, hidden, has_statuses, outage)
 
 
 def _default_keys(history: ClusterHistory, focus: Focus) -> list[str]:
@@ -64,13 +65,19 @@ def _default_keys(history: ClusterHistory, focus: Focus) -> list[str]:
     known = (history.by_key, history.nodes, workloads)
     keys = [key for key in focus.objects if kind_of(key) in JOB_KINDS or any(key in each for each in known)]
     if keys:
-        return keys
+        latest = (pod for key in keys if key in history.jobs for pod in history.jobs[key].pods[-1:])
+        return [*keys, *(pod.view.key for pod in latest if restarts_in_place(pod))]
     scheduled = (pod for pod in history.pods.values() if pod.node)
     pod = max(scheduled, key=lambda each: _urgency(each, focus), default=None)
     if pod is None:
         return list(history.schedules)[-1:]
     workload = pod.owners[1]
     return [workload, pod.view.key] if kind_of(workload) in JOB_KINDS else [workload]
+
+
+def restarts_in_place(pod: PodHistory) -> bool:
+    """Whether the retries of a Job are restarts by the kubelet, and not new Pods."""
+    return bool(pod.object["spec"].get("restartPolicy") == "OnFailure")
 
 
 def _urgency(pod: PodHistory, focus: Focus) -> tuple[bool, bool, bool, float]:

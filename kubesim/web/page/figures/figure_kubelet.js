@@ -33,14 +33,17 @@ export function drawKubelet(state, scene) {
     lanes.map((place) => group(place.lane.key, 0, 0, drawLane(place, axis))),
     ticks(state, bottom, axis),
   ];
+  const scale = axis.isNarrow ? NARROW_TOKEN_SCALE : 1;
+  const [trails, tokens] = messages(scene.messages, (sent) => routeOf(sent, places, axis), width, scale);
   const shapes = [
     places.map((place) => group(place.group.key, 0, 0, frame(place, places, axis))),
     isWired(places) &&
       !places[1].group.down?.includes("actor") &&
       path("wire", `M${WIRE_X} ${places[0].bottom}V${places[1].top + 8}`),
+    trails,
     group(`axis ${state.begin} ${state.end}`, 0, 0, timed), // With a new key, the old scale fades out.
     state.hidden && label(0, bottom + 18, state.hidden, { size: axis.font }),
-    messages(scene.messages, (sent) => routeOf(sent, places, axis), width, axis.isNarrow ? NARROW_TOKEN_SCALE : 1),
+    tokens,
   ];
   return { width, height: bottom + 28, shapes };
 }
@@ -53,10 +56,12 @@ function frame(place, places, axis) {
   const { group: content, top, bottom } = place;
   const lanes = place.lanes.filter(({ lane }) => lane.object);
   const rails = lanes.filter(({ rows }) => rows.includes("actions"));
+  const isWaiting = content.runtime && place.lanes.length > 0 && !lanes.length;
   const objects = [...new Set(lanes.map(({ lane }) => lane.object))];
   const later = places.slice(places.indexOf(place) + 1).flatMap((each) => each.lanes.map(({ lane }) => lane.object));
   return [
-    box("panel", 0, top, axis.width, bottom - top, { part: content.actor ? undefined : "api" }),
+    box("panel", 0, top, axis.width, bottom - top, { part: content.key === "api" ? "api" : undefined }),
+    isWaiting && label(axis.left, (top + place.header + bottom) / 2, "no new Pod yet", { size: axis.font }),
     rails.map(({ lane, rail }) =>
       path(`rail ${lane.key}`, `M${axis.trunk} ${top + place.header - 4}V${rail - 8}q0 8 8 8H${railEnd(lane, axis)}`, {
         weight: 1.5,
@@ -162,10 +167,11 @@ function outages({ group: content, top, header, bottom }, axis) {
     .map((span) => {
       const [left, right] = extentOf(span, axis);
       const colour = span.kind === "off" ? "failed" : "waiting";
+      const hasRoom = span.ended !== undefined || widthOf(span.label ?? "", axis.font) + 12 < right - left;
       const band = `M${left} ${y}H${Math.max(left + 3, right)}V${bottom - 3}H${left}z`;
       return [
         path(`${span.label} ${span.began}`, band, { fill: colour, alpha: 0.12, stroke: "none", part: "outage" }),
-        write(left + 4, span.label, colour, [1, -1.1]),
+        write((hasRoom ? left : right) + 4, span.label, colour, [1, -1.1]),
       ];
     });
 }

@@ -46,7 +46,7 @@ export function labelRow(y, axis, leftmost = axis.left - 14) {
 
 /** @param {LanePlace} place @param {Axis} axis */
 export function drawLane(place, axis) {
-  const above = labelRow(place.rail - axis.line + (place.lane.checks?.length ? -3 : 5), axis, axis.trunk + 8);
+  const above = labelRow(place.rail - axis.line + (place.lane.checks?.length ? -5 : 5), axis, axis.trunk + 8);
   return [
     bars(place, axis),
     branches(place, axis),
@@ -97,7 +97,9 @@ function bar(span, { lane, y, half }, axis) {
   if (kind === "neutral" && span.ended !== undefined && right - left < SLIVER_WIDTH) return [];
   const isWait = kind === "wait";
   const fitting = (/** @type {number} */ room) =>
-    [span.label, span.brief].find((words) => words && widthOf(words, axis.font) + 6 <= room);
+    [span.label, span.brief, isWait && span.brief?.replace(/^(\d+) s$/, "$1")].find(
+      (words) => words && widthOf(words, axis.font) + 6 <= room,
+    );
   const inside = fitting(right - left);
   const isGrowing = !isWait && !axis.isPast(span.ended ?? Infinity);
   const beside = !inside && isGrowing && !lane.branches?.length && fitting(axis.width - right - 24);
@@ -111,6 +113,9 @@ function bar(span, { lane, y, half }, axis) {
     box("bar", left, y - half, Math.max(3, right - left), 2 * half, edge),
     path("passed", `M${left} ${y - half}h${Math.max(3, passed)}v${2 * half}H${left}z`, fill),
     !axis.has(span.began) && path("cut", cut, { fill: "panel", stroke: "panel" }),
+    isWait &&
+      !axis.has(span.ended ?? 0) &&
+      path("open", `M${right} ${y - half}v${2 * half}`, { stroke: "panel", weight: 4 }),
     inside && text((left + right) / 2, y, inside, { ...options, colour: ink, ...MIDDLE }),
     beside && text(right + 20, y, beside, { ...options, colour: SPAN_COLOURS[kind] ?? "text" }),
   ];
@@ -124,8 +129,9 @@ function rail(place, axis, write) {
   const signals = actions(place, axis, write, false);
   const hookBars = hooks(place, axis, write);
   const results = checks(place, axis, write);
-  const ruleLabel = write(axis.trunk + axis.pod + 8, rule && `rule: ${rule}`, "text", [1]);
-  return [hookBars, actions(place, axis, write, true), signals, results, ruleLabel];
+  const starts = actions(place, axis, write, true);
+  const ruleLabel = write(axis.width - 14, rule && `rule: ${rule}`, "text", [-1]);
+  return [hookBars, starts, signals, results, ruleLabel];
 }
 
 /** What would follow an exit: a loop for a restart, or a barrier. @param {LanePlace} place @param {Axis} axis */
@@ -204,30 +210,34 @@ export function resultSign(key, x, y, result, scale) {
 
 /** Without room, it leaves out the period. @param {number} x @param {string} label @param {Write} write */
 const probeLabel = (x, label, write) =>
-  write(x - 14, label, "text", [1]) ?? write(x, label.split(",")[0], "text", [1, 0, -0.5, -1]);
+  write(x - 14, label, "text", [1]) ?? write(x, label.split(",")[0], "text", [1, 2.4, 0, -0.5, -1, -2]);
 
 /** Probes, or the times of a schedule. @param {LanePlace} place @param {Axis} axis @param {Write} write */
 function checks(place, axis, write) {
   const { lane, rail: top, y, half } = place;
-  const shown = (lane.checks ?? []).flatMap((check) => repetitions(check, axis)).sort((a, b) => a.at - b.at);
+  const all = (lane.checks ?? []).flatMap((check) => repetitions(check, axis)).sort((a, b) => a.at - b.at);
+  const shown = all.filter(({ at, result }, index) => result === "failed" || at !== all[index - 1]?.at);
   if (!shown.length) return [];
   const shapes = shown.map(({ result, at, label, period }, index) => {
     const x = axis.x(at);
     const isMissed = result === "due" && axis.isPast(at + MISSED_SECONDS);
     const scale = Math.max(0.4, Math.min(axis.isNarrow ? 0.8 : 1.1, ((period ?? Infinity) * axis.scale) / 24));
-    const isFirst = shown.findIndex((each) => each.label === label) === index;
     const stroke = result === "passed" ? "running" : "failed";
+    const slot = { fill: "none", stroke: isMissed ? "failed" : "quiet", dash: DASH, radius: 3 };
     return [
       period && path(`probe ${index}`, `M${x} ${top}V${y - half}`, { stroke, dash: "2 5", weight: 1.5 }),
-      isMissed &&
-        box(`missed ${index}`, x - 7, y - half, 14, 2 * half, { fill: "none", stroke, dash: DASH, radius: 3 }),
+      result === "due" && box(`slot ${index}`, x - 7, y - half, 14, 2 * half, slot),
       resultSign(`check ${index}`, x, top, isMissed ? "failed" : result, scale),
-      isFirst && (period ? probeLabel(x, label ?? "", write) : write(x, label, "text", [0])),
+      !period && write(x, label, "text", [0]),
     ];
   });
   const latest = shown.filter(({ label }) => label === shown[shown.length - 1].label);
   const [first, last] = [latest[0], latest[latest.length - 1]].map(({ at }) => axis.x(at));
-  return [shapes, outline("probes", place, [first - 12, last + 12], [top - 10, top + 10])];
+  if (!shown[0].period)
+    return [shapes, outline("schedule", place, [axis.x(shown[0].at) - 12, last + 12], [top - 10, top + 10])];
+  const firsts = shown.filter(({ label }, index) => shown.findIndex((each) => each.label === label) === index);
+  const labels = firsts.reverse().map(({ at, label = "" }) => probeLabel(axis.x(at), label, write));
+  return [shapes, labels, outline("probes", place, [first - 12, last + 12], [top - 10, top + 10])];
 }
 
 /** @param {LanePlace} place @param {Axis} axis */
