@@ -44,7 +44,8 @@ def test_a_stop_about_a_crash_shows_the_crashed_pod(stops):
 def test_a_stop_about_a_node_pressure_eviction_shows_the_evicted_pod(stops):
     kubelet = {"evictionHard": {"memory.available": "1Gi"}}
     found = stops(CREATE % 1, until="70s", kubelet=kubelet, images={"app:1": {"leak": "50Mi"}})
-    assert [captions(each) for each in titled(found, "Node-pressure eviction")] == [["Evicted"]]
+    (chart,) = map(final_state, titled(found, "Node-pressure eviction"))
+    assert [pod.caption for pod in chart.cards[1].pods] == ["Evicted"]
 
 
 def test_the_numbers_of_merged_decisions_add_up(stops):
