@@ -2,6 +2,7 @@
 
 import pytest
 
+from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.runtime.records import NODE_RECORDS
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
@@ -76,6 +77,13 @@ def test_a_power_failure_ends_all_runs_and_pods_without_room_are_counted(tmp_pat
     state = state_after_crash(tmp_path, "node-1", replicas=5)
     assert [each.at for lane in state.groups[-1].lanes for each in lane.exits] == [5, 5, 5]
     assert (state.groups[-1].down, state.hidden) == (["actor", "runtime"], "+2 Pods")
+
+
+@pytest.mark.full("library")
+def test_the_experiment_shows_the_kill_above_the_failed_requests():
+    _, node, clients = final_state(stops_of(rows_of(find_scenario("liveness-probe")))[0][-1]).groups
+    assert [(each.label, each.is_failure) for each in node.lanes[0].exits] == [("killed", True)]
+    assert [each.label for each in clients.lanes[0].spans] == ["succeed", "fail", "succeed"]
 
 
 @pytest.mark.full("library")

@@ -12,6 +12,7 @@ from kubesim.api.cron import parse_schedule
 from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP
 from kubesim.controllers.cron_job_schedule import format_rfc3339
 from kubesim.history.decision_text import format_seconds
+from kubesim.presentation.figures.cluster_state import kind_of
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, JobHistory, PodHistory
 from kubesim.presentation.figures.kubelet.container_history import due_of
 from kubesim.presentation.figures.kubelet.subject import Subject, restarts_in_place
@@ -28,7 +29,7 @@ LATE_SECONDS = 2
 
 def job_groups(history: ClusterHistory, subject: Subject) -> Iterator[Group]:
     """Yields a group for each controller that the subject needs."""
-    schedules = [lane for key in subject.jobs if key in history.schedules for lane in _cron_job_lanes(history, key)]
+    schedules = [lane for key in subject.jobs if kind_of(key) == "CronJob" for lane in _cron_job_lanes(history, key)]
     jobs = [lane for key in subject.jobs if key in history.jobs for lane in _job_lanes(key, history.jobs[key])]
     outages = [span for host in HOSTS for span in history.outages.get(host, ())]
     down = ["actor"] if any(map(history.outage, HOSTS)) else []
@@ -107,9 +108,11 @@ def _pack(blank: Lane, bars: Iterable[tuple[Span, Exit | None]]) -> list[Lane]:
 
 
 def _cron_job_lanes(history: ClusterHistory, key: str) -> list[Lane]:
-    record = history.schedules[key]
-    times = _scheduled_times(record, history.now)
     jobs = [job for job in history.jobs.values() if owner_of(job.object) == key][-2 * TIMES_MAX :]
+    record = history.schedules.get(key)
+    if record is None:  # Without the controller's decisions, only the Jobs are known.
+        return _pack(Lane(key, key, short(key), colour=1), map(_job_bar, jobs))
+    times = _scheduled_times(record, history.now)
     actions = []
     for job in jobs:
         stamp = (job.object["metadata"].get("annotations") or {}).get(CRON_JOB_SCHEDULED_TIMESTAMP)
