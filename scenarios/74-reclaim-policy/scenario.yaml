@@ -28,7 +28,7 @@ spec:
           after: 2s
           mark: pvc/*
           figure: dependencies
-          show: [volumes, pv/*]
+          show: [volumes]
           title: Two claims
           say: >-
             A **PersistentVolumeClaim** (PVC) is a request for storage. Each of these two is bound to a volume that was

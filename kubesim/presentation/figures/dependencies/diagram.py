@@ -84,8 +84,6 @@ class Diagram:
         node = node_of(pod.object)
         waiting = reason_of(pod.object.get("status") or {}) if view.state == "starting" else ""
         is_running = any("running" in (each.get("state") or ()) for each in statuses_of(pod.object).values())
-        if pod.requests and self.cluster.now in (*pod.requests.failed, pod.requests.done):
-            is_running = True  # Its status does not say so yet.
         count = len(containers_of(pod.object))
         container = Entry("container" if count == 1 else f"{count} containers", not is_running or self.is_off(node))
         name = short(pod.key) if view.suffix == short(pod.key) else app_of(pod.object)[0]

@@ -17,7 +17,7 @@ from kubesim.presentation.figures.figure import Message
 
 IMAGES_MAX = 4
 UNUSED_IMAGES_MAX = 2
-EXAMPLES = ("nginx", "redis", "postgres")  # Docker Hub has them before any node has pulled one.
+EXAMPLES = ("nginx", "redis", "postgres", "python")  # Docker Hub has them before any node has pulled one.
 # What the errors of the three runtimes have in common.
 REASONS = {
     "toomanyrequests|Too Many Requests": "toomanyrequests",
@@ -91,7 +91,8 @@ class Images:
         known = self._images.get(image, {})
         presence: Presence = "present" if is_stored else "missing"
         is_locked = is_stored and known.get("is_private", False)
-        diagram.add(Item(copy, "image", f"in {node}", _short_name(image), "image", presence, is_locked=is_locked))
+        has_lock = is_locked and not diagram.focus.is_asking
+        diagram.add(Item(copy, "image", f"in {node}", _short_name(image), "image", presence, is_locked=has_lock))
         if reason in WITHOUT_PULL.values():
             diagram.link(pod.key, copy, "broken", reason)
             return
@@ -110,7 +111,11 @@ class Images:
         for node, image in product(diagram.nodes, reversed(self._images)):
             row = f"in {node}"
             has_room = sum(each.row == row for each in diagram.items.values()) < UNUSED_IMAGES_MAX
-            if has_room and _is_listed(diagram.cluster.get(node) or {}, image):
+            if (
+                has_room
+                and f"{node} {image}" not in diagram.items
+                and _is_listed(diagram.cluster.get(node) or {}, image)
+            ):
                 diagram.add(Item(f"{node} {image}", "image", row, _short_name(image), "image"))
 
     def _pull(self, pod: PodHistory, container: Object) -> tuple[LinkState, str]:
@@ -127,7 +132,7 @@ class Images:
             return "works", ""
         if result == "started" or (not result and "pulling" in rule):
             return "pulling", "pulling"
-        if (wait and "image" in wait.values) or "Image" in waiting.get("reason", ""):
+        if result == "failed" or (wait and "image" in wait.values) or "Image" in waiting.get("reason", ""):
             values = wait.values if wait else {}
             error = reads.fields["error"] if reads else values.get("error", waiting.get("message", ""))
             reason = self._reason(image, error)

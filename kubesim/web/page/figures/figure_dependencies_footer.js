@@ -77,6 +77,18 @@ function drawIdentities({ identities = [], statefulSet = "" }, { size, width, is
       text(0, -40, name, { size, bold: true, fit: pitch - 20 }),
       box("slot", 0, -25, 50, 50, view ? { fill: "ground" } : OFF),
       view && pod(`pod ${view.letter}`, 25, 0, view, { size: 38 }),
+      !view &&
+        identities[index - 1]?.pod &&
+        !identities[index - 1].note &&
+        note !== "free" &&
+        arrow(
+          "order",
+          [
+            [58 - pitch, 0],
+            [-8, 0],
+          ],
+          { stroke: "waiting", dash: "7 8", weight: 3 },
+        ),
       !view && label(58, 0, note, { size, fit: pitch - 62 }),
       view &&
         note && [

@@ -44,7 +44,7 @@ const kindIcon = (name, x, y, colour = "text", scale = 1) =>
 /** @param {string} value @param {number} x @param {number} y */
 function colourSample(value, x, y) {
   const fill = SAMPLE_COLOURS.get(value);
-  return fill && box("sample", x - 17, y - 9, 34, 18, { fill, stroke: fill, radius: 9 });
+  return fill && box("sample", x - 17, y - 9, 34, 18, { fill, stroke: fill, radius: 2 });
 }
 
 /** @param {Placed} item */
@@ -62,11 +62,17 @@ const edgeOf = (item, ...marks) => ({
 function paintNode(item, { size }) {
   const { width, height, note = "" } = item;
   const margin = size - 4;
-  const nameWidth = note ? size * 5 : width - margin;
+  const nameWidth = note ? size * 4.7 : width - margin;
   return [
     box("body", -width / 2, 0, width, height, { ...(isAbsent(item) && OFF), part: item.key }),
     title(margin - width / 2, 23, item.name, { size: size + 2, fit: nameWidth, key: "name" }),
-    text(width / 2 - margin, 23, note, { size, bold: true, colour: "failed", fit: width - nameWidth - 26, ...END }),
+    text(width / 2 - margin, 23, width > 400 ? note : note.split(",")[0], {
+      size,
+      bold: true,
+      colour: "failed",
+      fit: width - nameWidth - 2 * margin,
+      ...END,
+    }),
   ];
 }
 
@@ -89,7 +95,9 @@ function paintPod(item, { size, now }) {
     card("body", left, 0, width, height, { part: item.key }),
     pod("pod", isRoomy ? left + 30 : 0, 34, view, { size: 46 }),
     isRoomy && text(left + 66, 23, item.name, { size, bold: true, fit, key: "name" }),
-    isRoomy && hasContainer && text(left + 66, 46, note, { size, colour, fit, key: "status" }),
+    isRoomy &&
+      hasContainer &&
+      text(left + 66, 46, hasTimer ? countdown.label : note, { size, colour, fit, key: "status" }),
     hasTimer && timer("timer", width / 2 - 36, 34, countdown.due - now, countdown.due - countdown.began),
     height > 90 && [
       box("container", left + 7, 68, width - 14, 28, {
@@ -144,7 +152,7 @@ function paintDocument(item, { size }) {
   const isRound = item.shape === "account" || item.shape === "binding";
   const top = isRound ? height / 2 - 33 : 0;
   const absence = ABSENCES[item.presence ?? ""];
-  const fit = width - indent - 12;
+  const fit = width - indent - 6;
   const absenceStyle = { size, colour: isAbsent(item) ? "failed" : "quiet", fit, key: "absence" };
   return [
     isRound && box("body", left, 0, width, height, { ...edge, radius: item.shape === "binding" ? height / 2 : 12 }),
@@ -188,8 +196,8 @@ function paintDisk(item, { size }) {
   const file = item.entries?.at(-1)?.text;
   const style = { fit: width - 10, ...MIDDLE };
   const edge = edgeOf(item, file ? "files" : "");
-  const policy = !file && !item.presence && height > 130 && POLICY_ICONS.get(item.note ?? "");
-  const hasNote = !file || height > 130;
+  const policy = POLICY_ICONS.get(item.note ?? "");
+  const hasNote = height > 130 || !(file || item.presence === "deleted");
   return [
     path("body", `M${-width / 2} 16V${height - 16}${arc} ${width} 0V16`, edge),
     path("lid", `M${-width / 2} 16${arc} ${width} 0${arc} ${-width} 0`, {
@@ -198,10 +206,10 @@ function paintDisk(item, { size }) {
     }),
     title(0, 54, `${item.title} ${item.name}`, { size: size + 1, colour: inkOf(item), ...style }),
     hasNote && label(0, 78, item.note ?? "", { size, ...style }),
-    item.presence === "deleted" && badge("deleted", 0, height - 34, "cross", 1.5),
-    policy && kindIcon(policy, 0, height - 34, "quiet", 1.4),
+    item.presence === "deleted" && badge("deleted", 0, height - 30, "cross", 1.5),
+    policy && kindIcon(policy, 0, 16, inkOf(item)),
     file &&
-      group("file", -width * 0.3, height - 36, [
+      group("file", -width * 0.3, height - 32, [
         kindIcon("file", 0, 0, "accent", size / 13),
         text(size + 2, 0, file, { size, bold: true, colour: "accent", fit: width * 0.8 - size - 6 }),
       ]),

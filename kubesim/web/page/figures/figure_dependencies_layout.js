@@ -48,15 +48,18 @@ export const POD_TOP = 44;
 export const POD_HEIGHT = 104;
 export const HELD_TOP = 182;
 export const CHIP_HEIGHT = 50;
+/** Without the footer. @type {Record<string, number>} */
+const NARROW_HEIGHTS = { images: 450, configuration: 480, volumes: 490, permissions: 460 };
 const FOOTER_HEIGHT = 92;
 const MARGIN_HEIGHT = 32; // For the tabs, and the count of what is hidden.
 
 /** @param {Dependencies} state @param {boolean} isNarrow @param {number} now @returns {Sheet} */
 export function sheetOf(state, isNarrow, now) {
-  const hasChainBelow = isNarrow && state.topic === "permissions";
-  const height = WIDE.height + (hasChainBelow ? 90 : 0);
   const hasMargin = Boolean(state.tabs?.length) || !state.hasFooter;
-  const footer = height - (state.hasFooter ? FOOTER_HEIGHT : 0) - (hasMargin ? MARGIN_HEIGHT : 0);
+  const below = (state.hasFooter ? FOOTER_HEIGHT : 0) + (hasMargin ? MARGIN_HEIGHT : 0);
+  const narrowHeight = state.items.some((item) => item.limit) ? 510 : NARROW_HEIGHTS[state.topic];
+  const height = isNarrow ? narrowHeight + below : WIDE.height;
+  const footer = height - below;
   const nodeBottom = { volumes: 190, permissions: 170 }[state.topic] ?? 246;
   const width = isNarrow ? NARROW_WIDTH : WIDE.width;
   return { width, height, size: isNarrow ? 13 : 17, isNarrow, now, footer, nodeBottom };
@@ -67,13 +70,13 @@ export function placeItems(state, sheet) {
   if (state.topic === "permissions") return placeChain(state, sheet);
   const whole = { x: sheet.width / 2, y: 0, width: sheet.width, height: sheet.nodeBottom };
   /** @param {Item} node */
-  const weight = ({ key }) => Math.max(0.8, state.places[`pods ${key}`] ?? 0, state.places[`in ${key}`] ?? 0);
+  const weight = ({ key }) => Math.max(1, state.places[`pods ${key}`] ?? 0, state.places[`in ${key}`] ?? 0);
   const nodes = shareWidth(itemsIn(state, "nodes"), whole, weight, sheet.isNarrow ? 6 : 16);
-  const outside = { x: sheet.isNarrow ? 32 : 85, y: sheet.nodeBottom + 14, width: sheet.isNarrow ? 64 : 170 };
+  const outside = { x: sheet.isNarrow ? 32 : 85, y: sheet.nodeBottom + 4, width: sheet.isNarrow ? 64 : 170 };
   return [
     ...nodes,
     ...nodes.flatMap((node) => placeOnNode(state, node, sheet)),
-    ...itemsIn(state, "pods ").map((item) => ({ ...item, ...outside, height: 68 })),
+    ...itemsIn(state, "pods ").map((item) => ({ ...item, ...outside, height: 66 })),
     ...placeSources(state, sheet),
   ];
 }
@@ -123,8 +126,8 @@ function placeSources(state, sheet) {
   if (state.topic === "configuration")
     return spreadRow(state, "sources", { ...whole, y: bottom - 150, height: 150 }, 380);
   if (state.topic === "volumes") {
-    const claim = { ...whole, y: state.hasFooter ? 288 : 304, height: 62 };
-    const height = state.hasFooter ? 116 : 150;
+    const height = bottom > 540 ? 150 : 112;
+    const claim = { ...whole, y: bottom - height - (bottom > 500 ? 116 : 104), height: 62 };
     return spreadRow(state, "sources", claim, 230).map((item) =>
       item.shape === "disk" ? { ...item, y: bottom - height, height, width: Math.min(item.width, 200) } : item,
     );
@@ -154,8 +157,12 @@ function placeChain(state, { isNarrow, width, nodeBottom, footer }) {
     const count = state.places[item.row];
     const offset = (item.place ?? 0) - (count - 1) / 2;
     if (isNarrow) {
-      const area = { x: width / 2 + offset * 190, y: 250 + step * 122, width: count > 1 ? 182 : 260 };
-      return { ...item, ...area, height: item.shape === "role" ? 116 : 82 };
+      const areaOfStep = [
+        { x: 86, y: 230, width: 172, height: 82 },
+        { x: 290 + offset * 86, y: 230, width: 172 / count - 4, height: 82 },
+        { x: width / 2 + offset * 190, y: 336, width: 380 / count - 6, height: 118 },
+      ];
+      return { ...item, ...areaOfStep[step] };
     }
     const y = (nodeBottom + footer) / 2 - 34 + offset * 134;
     return { ...item, x: [140, 470, 820][step], y, width: [240, 230, 280][step], height: 124 };

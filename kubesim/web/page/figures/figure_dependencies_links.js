@@ -40,7 +40,7 @@ export function routeLink(link, placed, sheet) {
   const start = placed.get(link.start);
   const end = placed.get(link.end);
   if (!start || !end) return [];
-  const isBeside = !sheet.isNarrow && (end.shape === "binding" || end.shape === "role");
+  const isBeside = end.shape === "binding" || (end.shape === "role" && !sheet.isNarrow);
   const leavesNode = start.y < sheet.nodeBottom && end.y > sheet.nodeBottom;
   /** @type {Point} */
   const from = isBeside ? [start.x + start.width / 2, start.y + start.height / 2] : [start.x, start.y + start.height];
@@ -59,9 +59,9 @@ export function routeLink(link, placed, sheet) {
   if (start.pod && end.shape === "image") from[0] += start.width / 2 - 12;
   to[0] += ((from[0] - end.x) / sheet.width) * end.width * 0.5;
   /** @type {Point} */
-  const sign = [from[0], sheet.nodeBottom + 34];
+  const sign = [from[0], Math.max(sheet.nodeBottom + 34, from[1] + 18)];
   /** @type {Point} */
-  const below = [from[0], sign[1] + 12];
+  const below = [from[0], start.pod && link.state === "works" && !link.reason ? sheet.nodeBottom : sign[1] + 12];
   const registry = placed.get(end.row.replace("in ", ""));
   let curve = verticalCurve(below, to);
   if (registry?.limit) {
@@ -83,20 +83,25 @@ export function drawLink({ start, end, state, points, hasHead }) {
 }
 
 /** The crosses, ≠ and reasons. A reason that would cover another sign is left out. @param {Line[]} lines @param {Sheet} sheet @returns {Shapes} */
-export function drawReasons(lines, { size, width: sheetWidth }) {
+export function drawReasons(lines, { size, width: sheetWidth, isNarrow }) {
   /** @type {{x: number, y: number, width: number}[]} */
   const taken = [];
-  return lines.map(({ start, end, state, reason = "", sign: [lineX, y] }) => {
+  return lines.map(({ start, end, state, reason = "", sign, points }) => {
     const hasBadge = state === "broken" || state === "stale";
     const key = `reason ${start} ${end}`;
     const kind = state === "stale" ? "stale" : "cross";
     const width = Math.min(280, widthOf(reason, size) + (hasBadge ? 48 : 22));
-    const x = Math.max(width / 2, Math.min(sheetWidth - width / 2, lineX));
-    /** @param {number} middle @param {number} extent */
-    const isFree = (middle, extent) =>
-      taken.every((other) => Math.abs(other.y - y) > 30 || Math.abs(other.x - middle) > (other.width + extent) / 2);
-    if (!reason || !isFree(x, width))
-      return hasBadge && isFree(lineX, 30) && badge(`${key} sign`, lineX, y, kind, 1.25);
+    /** @param {Point} point @param {number} extent */
+    const isFree = ([x, y], extent) =>
+      taken.every((other) => Math.abs(other.y - y) > 32 || Math.abs(other.x - x) > (other.width + extent) / 2);
+    // On a phone, the lines are so close that the badge must be on its own line.
+    const shift = isNarrow && hasBadge ? width / 2 - 16 : 0;
+    const lower = points.find(([, y]) => y > sign[1] + 36 && y < points[points.length - 1][1] - 30) ?? sign;
+    /** @type {Point[]} */
+    const places = [sign, lower].map(([x, y]) => [Math.max(width / 2, Math.min(sheetWidth - width / 2, x + shift)), y]);
+    const place = reason && places.find((each) => isFree(each, width));
+    if (!place) return hasBadge && isFree(sign, 30) && badge(`${key} sign`, sign[0], sign[1], kind, 1.25);
+    const [x, y] = place;
     taken.push({ x, y, width });
     const { stroke } = LINE_STYLES[state];
     const colour = state === "idle" ? "quiet" : stroke;
@@ -109,14 +114,15 @@ export function drawReasons(lines, { size, width: sheetWidth }) {
 }
 
 /** One slot for each allowed pull, which stays full for the length of the window. @param {Placed} registry @param {Limit} limit @param {Sheet} sheet */
-export function drawRateLimit(registry, { pulls, expiries }, { now, size, isNarrow }) {
+export function drawRateLimit(registry, { pulls, expiries }, { now, size }) {
   const counted = expiries.filter((expiry) => expiry > now);
   const isFull = counted.length >= pulls;
   const width = Math.min(registry.width, 600);
   const slots = Math.min(pulls, LIMIT_SLOTS_MAX);
   const meter = width * 0.24;
   const colour = isFull ? "failed" : "accent";
-  const wait = isFull && counted.length && !isNarrow ? `, ${countdown(counted[0] - now)}` : "";
+  const words =
+    isFull && counted.length ? `full for ${countdown(counted[0] - now)}` : `${counted.length} of ${pulls} pulls`;
   const style = { size, fit: width * 0.36, ...MIDDLE };
   return group(`limit ${registry.key}`, registry.x, limitTop(registry), [
     card("body", -width / 2, 0, width, LIMIT_HEIGHT, { stroke: "quiet", weight: 2, part: "limit" }),
@@ -128,6 +134,6 @@ export function drawRateLimit(registry, { pulls, expiries }, { now, size, isNarr
       }),
     ),
     path("limit", `M${meter / 2 + 1} 4v34`, { stroke: "text", weight: 3 }),
-    text(width * 0.31, 21, `${Math.min(pulls, counted.length)} of ${pulls} pulls${wait}`, style),
+    text(width * 0.31, 21, words, style),
   ]);
 }

@@ -1,0 +1,150 @@
+"""The figure `dependencies`."""
+
+import json
+
+import pytest
+
+from kubesim.api.dependency_records import REFERENCED_OBJECTS
+from kubesim.lessons.scenario import find_scenario
+from kubesim.presentation.figures.dependencies import DependenciesFigure
+from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
+from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
+
+library = pytest.mark.full("library")
+WEB = "create deployment web --image=nginx:1.27"
+
+
+def stop_of(lesson, title):
+    return lesson_stops(lesson, seed=1)[0][title]
+
+
+def items_of(state, *shapes):
+    return [(each.name, each.presence) for each in state.items if each.shape in shapes]
+
+
+def problems_of(state):
+    return [(each.state, each.reason) for each in state.links if each.state not in ("works", "idle")]
+
+
+def run_with(source):
+    spec = {"containers": [{"name": "web", "image": "nginx:1.27", "envFrom": [source]}]}
+    return f"run web --image=nginx:1.27 --overrides='{json.dumps({'spec': spec})}'"
+
+
+def describe(figures, subject=""):
+    reader = FigureReader(figures, "dependencies", subject)
+    description = reader.read()["description"]
+    reader.close()
+    return description
+
+
+def test_only_a_mounted_file_follows_its_config_map():
+    stop = stop_of("changed-configuration", "Only the file changes")
+    assert [name for name, _ in items_of(final_state(stop), "variable", "file")] == ["red", "blue", "red"]
+    assert stop.output == ["variable red, file blue, subPath red"]
+    assert problems_of(final_state(stop)) == [("stale", "until restart"), ("stale", "never synced")]
+    assert [each.timer.due for each in stop.frames[0].state.items if each.timer] == [60]
+
+
+def test_a_question_hides_which_copy_will_be_updated():
+    state = final_state(stop_of("changed-configuration", "The ConfigMap changes"))
+    assert problems_of(state) == [("stale", "")] * 3
+    assert not any(each.timer for each in state.items)
+
+
+def test_a_403_returns_to_the_pod_until_a_binding_connects_its_account_to_the_role():
+    refused = stop_of("forbidden", "Still forbidden")
+    [pod] = [each.key for each in final_state(refused).items if each.pod]
+    sent = [(each.route, each.label) for frame in refused.frames for each in frame.messages]
+    assert sent == [(pod, "list pods"), (pod, "403 Forbidden")]
+    assert items_of(final_state(refused), "binding", "role") == [("look-at-pods", "present"), ("", "missing")]
+    allowed = stop_of("forbidden", "Allowed")
+    assert labels_of(allowed) == ["list pods", "200 OK"]
+    assert [each.state for each in final_state(allowed).links] == ["works"] * 3
+
+
+def test_an_unrecorded_object_is_not_drawn_as_missing():
+    rows = [row for row in lesson_rows("forbidden", 1) if row.get("record") != REFERENCED_OBJECTS]
+    state = final_state(stops_of(row for row in rows if not row.get("for_stops"))[0][2])
+    assert [presence for _, presence in items_of(state, "account", "binding", "role")] == ["unrecorded"] * 3
+    assert problems_of(state) == []
+
+
+def test_a_retained_disk_outlives_its_claim_with_its_file_and_its_place():
+    state = final_state(stop_of("reclaim-policy", "Delete or Retain"))
+    disks = [(each.place, each.presence, len(each.entries)) for each in state.items if each.shape == "disk"]
+    assert disks == [(1, "present", 1), (0, "deleted", 0)]
+    assert problems_of(state) == [("broken", "Released")]
+
+
+@library
+def test_a_disk_is_attached_to_one_node_at_a_time():
+    states = [
+        final_state(stop_of("one-disk-two-nodes", each)) for each in ("The other node must wait", "The disk moves")
+    ]
+    plugs = [each.row for state in states for each in state.items if each.shape == "plug"]
+    assert plugs == ["in Node node-1", "in Node node-2"]
+    assert list(map(problems_of, states)) == [[("broken", "attached to node-1")], []]
+
+
+@library
+def test_the_attempts_to_mount_have_doubling_delays():
+    attempts = final_state(stop_of("missing-volume", "The delay doubles")).attempts
+    assert (attempts.failed, attempts.due) == ([0, 0.5, 1.5, 3.5, 7.5, 15.5, 31.5], 63.5)
+
+
+@library
+@pytest.mark.parametrize("runtime", ["containerd", "docker", "cri-o"])
+@pytest.mark.parametrize(
+    ("lesson", "number", "reason"),
+    [
+        ("image-pull-failure", 3, "not found"),
+        ("private-registry", 7, "access denied"),
+        ("registry-rate-limit", 3, "toomanyrequests"),
+    ],
+)
+def test_every_runtime_gives_the_same_reason_for_a_failed_pull(runtime, lesson, number, reason):
+    stops, _ = stops_of(rows_of(find_scenario(lesson), f"runtime={runtime}"))
+    assert problems_of(final_state(stops[number - 1]))[-1] == ("broken", reason)
+
+
+async def test_a_misspelt_config_map_is_a_broken_line_beside_the_one_that_exists(cluster):
+    await cluster.kubectl.run("create configmap site-config --from-literal=a=b")
+    await cluster.kubectl.run(run_with({"configMapRef": {"name": "siteconfig"}}))
+    await cluster.run_for(5)
+    figures = LiveFigures(cluster, (), lambda: None)
+    assert "ConfigMap site-config: a: b. ConfigMap siteconfig: missing." in describe(figures)
+    assert "to ConfigMap siteconfig: broken (not found)." in describe(figures)
+    figures.stop()
+
+
+async def test_a_changed_secret_is_stale_and_its_values_are_in_no_record(cluster):
+    records = []
+    cluster.sim.trace.subscribe(records.append)
+    figures = LiveFigures(cluster, (), lambda: None)
+    await cluster.kubectl.run("create secret generic login --from-literal=word=wombat")
+    await cluster.kubectl.run(run_with({"secretRef": {"name": "login"}}))
+    await cluster.run_for(5)
+    await cluster.kubectl.run("label secret login a=b")
+    await cluster.run_for(1)
+    assert "to Secret login: works." in describe(figures)
+    await cluster.kubectl.run("""patch secret login -p '{"stringData":{"word":"wombat2"}}'""")
+    await cluster.run_for(1)
+    assert "to Secret login: stale (until restart)." in describe(figures)
+    shown = describe(figures) + str([each for each in records if each.event in DependenciesFigure.events])
+    assert "wombat" not in shown
+    assert "d29tYmF0" not in shown
+    figures.stop()
+
+
+async def test_a_pod_that_cannot_pull_is_drawn_and_healthy_ones_are_counted(cluster):
+    figures = LiveFigures(cluster, (), lambda: None)
+    assert "Registry Docker Hub." in describe(figures)
+    cluster.registries.delete("shop:2")
+    await cluster.kubectl.run("run shop --image=shop:2")
+    await cluster.kubectl.run(f"{WEB} --replicas=7")
+    await cluster.run_for(5)
+    assert "to image shop:2: broken (not found)." in describe(figures)
+    assert describe(figures).endswith("Not shown: +3 Pods.")
+    figures.stop()
