@@ -52,7 +52,7 @@ class LiveFigures:
             self._state.observe(moment)
         trace = cluster.sim.trace
         self._unsubscribe = [follow(cluster.observer, self._on_event), trace.decisions.subscribe(self._on_event)]
-        for name in filter(FIGURES.__contains__, ALWAYS_OBSERVING):
+        for name in ALWAYS_OBSERVING:
             self._start(name, present)
 
     def resolve(self, name: str) -> str:
