@@ -12,7 +12,6 @@ from kubesim.api.cron import parse_schedule
 from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP
 from kubesim.controllers.cron_job_schedule import format_rfc3339
 from kubesim.history.decision_text import format_seconds
-from kubesim.presentation.figures.cluster_state import kind_of
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, JobHistory, PodHistory
 from kubesim.presentation.figures.kubelet.container_history import due_of
 from kubesim.presentation.figures.kubelet.subject import Subject, restarts_in_place
@@ -29,7 +28,8 @@ LATE_SECONDS = 2
 
 def job_groups(history: ClusterHistory, subject: Subject) -> Iterator[Group]:
     """Yields a group for each controller that the subject needs."""
-    schedules = [lane for key in subject.jobs if kind_of(key) == "CronJob" for lane in _cron_job_lanes(history, key)]
+    cron_jobs = history.cluster.of_kind("CronJob")
+    schedules = [lane for key in subject.jobs if key in cron_jobs for lane in _cron_job_lanes(history, key)]
     jobs = [lane for key in subject.jobs if key in history.jobs for lane in _job_lanes(key, history.jobs[key])]
     outages = [span for host in HOSTS for span in history.outages.get(host, ())]
     down = ["actor"] if any(map(history.outage, HOSTS)) else []
