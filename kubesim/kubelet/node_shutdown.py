@@ -18,13 +18,13 @@ from bisect import bisect_left
 from collections.abc import Sequence
 from functools import partial
 
+from kubesim.api.node_records import SHUTDOWN_PERIOD
 from kubesim.kubelet.node_config import KubeletConfiguration, NodeConfig, PriorityGrace
 from kubesim.kubelet.node_status import NodeReporter
 from kubesim.kubelet.pod_state import DEFAULT_GRACE_SECONDS, PodState, Rejection, Stage
 from kubesim.kubelet.pod_status import TERMINATED
 from kubesim.kubelet.pod_usage import SYSTEM_CRITICAL
 from kubesim.kubelet.pod_workers import PodWorkers
-from kubesim.runtime.records import SHUTDOWN_PERIOD
 from kubesim.sim import Effect, Rule, Simulation, because
 
 MESSAGE = "Pod was terminated in response to imminent node shutdown."

@@ -19,6 +19,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.node_records import CONTAINER_PROBED
 from kubesim.api.views import ContainerPort, HTTPGetAction, Probe
 from kubesim.kubelet import probe_rules
 from kubesim.kubelet.container_environment import expand_variables
@@ -28,7 +29,6 @@ from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState, Stage
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container, ContainerState, Deferred, ExecProbeResult, Sandbox
-from kubesim.runtime.records import CONTAINER_PROBED
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Simulation, because
 
 STARTUP = "startup"

@@ -23,6 +23,7 @@ from random import Random
 
 import msgspec
 
+from kubesim.api.node_records import CONTAINER_EXITED, CONTAINER_STARTED, NODE_POWERED_OFF
 from kubesim.api.quantity import value
 from kubesim.api.traffic import ANSWERED, CONNECTED, Addresses, Connection, Name, Reply, containers_on, kernel_of
 from kubesim.containers.behaviour import Dependency
@@ -36,7 +37,6 @@ from kubesim.runtime.cri import (
     RuntimePod,
     Sandbox,
 )
-from kubesim.runtime.records import CONTAINER_EXITED, CONTAINER_STARTED, NODE_POWERED_OFF
 from kubesim.runtime.request_queue import Handling, RequestQueue
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, Simulation
 

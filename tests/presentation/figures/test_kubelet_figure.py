@@ -2,9 +2,9 @@
 
 import pytest
 
+from kubesim.api.node_records import NODE_RECORDS
 from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.stops.storyboard import stops_of
-from kubesim.runtime.records import NODE_RECORDS
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
 
 PROBES = "eager-liveness-probe"

@@ -6,6 +6,7 @@ from collections import defaultdict, deque
 
 import msgspec
 
+from kubesim.api import node_records
 from kubesim.api.conditions import condition
 from kubesim.api.services import MIRROR_POD
 from kubesim.api.stored import Object
@@ -25,7 +26,6 @@ from kubesim.presentation.figures.kubelet.container_history import (
 from kubesim.presentation.figures.kubelet.views import DIGITS, Exit, Span, SpanKind
 from kubesim.presentation.figures.node_views import POWERED_OFF, status_of, taint_of
 from kubesim.presentation.picture.entries import is_of_system, owner_of, short
-from kubesim.runtime import records
 from kubesim.sim import DecisionRecord, Record
 
 DELETED_MAX = 100  # The histories of this many deleted objects are kept.
@@ -111,7 +111,7 @@ class ClusterHistory:
             self._follow_write(source)
         elif isinstance(source, DecisionRecord):
             self._follow_decision(source)
-        elif isinstance(source, Record) and source.event in records.NODE_RECORDS:
+        elif isinstance(source, Record) and source.event in node_records.NODE_RECORDS:
             self._follow_record(source)
         if not (isinstance(source, Write) and source.change.initial):
             self.link_owners()
@@ -159,16 +159,16 @@ class ClusterHistory:
     def _follow_record(self, record: Record) -> None:
         self._has_records = True
         fields = record.fields
-        if record.event == records.SHUTDOWN_PERIOD:
+        if record.event == node_records.SHUTDOWN_PERIOD:
             self.nodes[f"Node {fields['node']}"].shutdown_seconds = fields["seconds"]
-        elif record.event == records.NODE_POWERED_OFF:
+        elif record.event == node_records.NODE_POWERED_OFF:
             self._interrupt(fields["node"], ends_runs=True)
             if self.outage(fields["node"]):
                 self._begin_outage(fields["node"], POWERED_OFF)
         elif (pod := self.pods.get(fields["pod_uid"])) and (container := pod.containers.get(fields["container"])):
-            if record.event == records.CONTAINER_STARTED:
+            if record.event == node_records.CONTAINER_STARTED:
                 container.start(self.now, fields["run"], fields["ready_after"])
-            elif record.event == records.CONTAINER_EXITED:
+            elif record.event == node_records.CONTAINER_EXITED:
                 container.end(self.now, fields["code"], fields["reason"])
             else:
                 outages = (self.outages.get(f"{each}/{short(pod.node)}") for each in ("kubelet", "runtime"))

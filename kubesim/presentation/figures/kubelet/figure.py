@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from typing_extensions import override
 
 from kubesim.api.conditions import condition
+from kubesim.api.node_records import CONTAINER_PROBED, CONTAINER_STARTED, NODE_RECORDS
 from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.moment_order import Moment
@@ -27,7 +28,6 @@ from kubesim.presentation.figures.kubelet.subject import API, choose_subject
 from kubesim.presentation.figures.kubelet.views import Lane, Timeline
 from kubesim.presentation.figures.node_views import RUNNING, machine_state
 from kubesim.presentation.picture.entries import owner_of, short
-from kubesim.runtime.records import CONTAINER_PROBED, CONTAINER_STARTED, NODE_RECORDS
 from kubesim.sim import DecisionRecord, Record
 
 LANE_MARKS = ("run", "probes", "signal", "exit", "back-off", "deadline", "start-time", "policy", "rule", "plan")

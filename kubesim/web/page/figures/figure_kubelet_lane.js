@@ -208,9 +208,10 @@ export function resultSign(key, x, y, result, scale) {
   return { ...sign, attributes: {} }; // It must not glide while the axis moves.
 }
 
-/** Without room, it leaves out the period. @param {number} x @param {string} label @param {Write} write */
-const probeLabel = (x, label, write) =>
-  write(x - 14, label, "text", [1]) ?? write(x, label.split(",")[0], "text", [1, 2.4, 0, -0.5, -1, -2]);
+/** Without room, it leaves out the period. Only the first series has room on its left. @param {number} x @param {string} label @param {Write} write @param {boolean} isFirst */
+const probeLabel = (x, label, write, isFirst) =>
+  write(x - 14, label, "text", [1]) ??
+  write(x, label.split(",")[0], "text", isFirst ? [1, 0, -0.5, -1, -2] : [1, 2, 2.6]);
 
 /** Probes, or the times of a schedule. @param {LanePlace} place @param {Axis} axis @param {Write} write */
 function checks(place, axis, write) {
@@ -236,7 +237,7 @@ function checks(place, axis, write) {
   if (!shown[0].period)
     return [shapes, outline("schedule", place, [axis.x(shown[0].at) - 12, last + 12], [top - 10, top + 10])];
   const firsts = shown.filter(({ label }, index) => shown.findIndex((each) => each.label === label) === index);
-  const labels = firsts.reverse().map(({ at, label = "" }) => probeLabel(axis.x(at), label, write));
+  const labels = firsts.reverse().map(({ at, label = "" }) => probeLabel(axis.x(at), label, write, at === shown[0].at));
   return [shapes, labels, outline("probes", place, [first - 12, last + 12], [top - 10, top + 10])];
 }
 
