@@ -43,17 +43,18 @@ spec:
       kubectl: apply -f manifests/
       stops:
         - see: deployment.complete deployment/recreated
-          after: 5s
+          after: 30s
           figure: rolling-update
-          mark: now
+          show: [requests]
+          mark: requests
           title: Three Deployments
           say: >-
-            Three Deployments run {replicas:#Pod} each, and a client keeps sending requests to them. This is the first.
+            Three Deployments run {replicas:#Pod} each, and a client keeps sending requests to them.
         - mark: unavailable
           title: Three strategies
           say: >-
-            Its strategy, **Recreate**, replaces all Pods at once. The other two use **rolling updates**, one Pod at a
-            time, and one of those delays each Pod's shutdown.
+            One uses **Recreate**, which lets all Pods be down at once. The other two use **rolling updates**, one
+            Pod at a time, and one of those delays each Pod's shutdown.
           ask:
             question: All three get a new image. Which are updated without any failed request?
             choices:
@@ -75,7 +76,7 @@ spec:
           within: 2s
           mark: now
           title: Recreate
-          say: Recreate deletes all old Pods first. No Pod is **available**, or ready to serve, so requests fail.
+          say: Recreate deletes all old Pods first. No Pod is **available**, or ready to serve, so requests will fail.
         - see: deployment.complete deployment/recreated
           mark: history
           title: A short outage
@@ -84,8 +85,8 @@ spec:
           mark: unavailable
           title: A rolling update
           say: >-
-            The second Deployment deletes an old Pod only when a new one is ready, so {available_min} are always
-            available. Still, a few requests fail.
+            The Deployment `rolling` deletes an old Pod only when a new one is ready, so {available_min} are always
+            available. Still, a few requests will fail.
           ask:
             question: Requests fail during the plain rolling update, although Pods are ready. Where are they sent?
             choices:
@@ -104,16 +105,22 @@ spec:
             rules.
           note: A **Service** is the address that clients use. Its **EndpointSlice** lists the ready Pods.
         - see: endpoints.some-ready service/graceful
-          mark: pods
+          after: 2s
+          figure: kubelet
+          show: [deployment/graceful]
+          mark: plan
           title: A preStop hook
           say: >-
-            The third Deployment has a **preStop hook**, which runs before a container is stopped. It waits five
+            The Deployment `graceful` has a **preStop hook**, which runs before a container is stopped. It waits five
             seconds, so the deleted Pods keep serving.
-        - mark: rules
+        - see: pod_ended pod/graceful-*
+          figure: rolling-update
+          show: [requests]
+          mark: requests
           title: No failed request
           say: >-
-            Meanwhile, the rules have changed to the new Pods. An update without downtime needs both a rolling update
-            and this delay.
+            The rules change during that wait, so no request to `graceful` fails. An update without downtime needs
+            both a rolling update and this delay.
   expect:
     - eventually:
         get: pods

@@ -76,7 +76,7 @@ spec:
                 right: true
                 say: It records the problem in the Deployment's status.
         - see: deployment.progress.deadline-exceeded
-          mark: controller
+          mark: deadline
           title: The progress deadline
           say: >-
             After {deadline_seconds:duration} without progress, the **controller**, the program that runs the rollout,

@@ -87,7 +87,7 @@ spec:
           say: >-
             No single node has more than {most_free} left, so Pod {pod} stays **Pending**. The free CPU is
             **fragmented**: split into pieces that are too small.
-        - mark: nodes
+        - mark: packed
           title: Bin packing
           say: >-
             The small Pods would also fit on two nodes, leaving one for Pod {pod}. A scheduler that prefers the fullest

@@ -48,7 +48,7 @@ spec:
           mark: logs
           title: A write
           say: You create a Deployment. {by} forwards the write to the leader, which appends an entry to its **log**.
-          note: Each cell is an entry. Its number is the term.
+          note: Each entry records its term.
           ask:
             question: When does the API server get its response?
             choices:

@@ -34,7 +34,7 @@ spec:
           say: >-
             **etcd**, the cluster's database, runs as {members} **members**. The **leader** copies every write to the
             others, as an entry in their **logs**.
-          note: A **term** is a numbered period with at most one leader. Each cell is an entry, and shows its term.
+          note: A **term** is a numbered period with at most one leader. Each entry records its term.
     - at: 1m
       fault:
         crash: etcd-1

@@ -26,8 +26,10 @@ spec:
           say: >-
             **etcd**, the cluster's database, runs as {members} **members**. The **leader**, {leader}, copies every
             write to the others, as an entry in their **logs**.
-          note: A **term** is a numbered period with at most one leader. Each cell is an entry, and shows its term.
-        - mark: quorum
+          note: A **term** is a numbered period with at most one leader. Each entry records its term.
+        - see: raft_message
+          where: {type: done}
+          mark: quorum
           title: A quorum
           say: >-
             An entry is **committed**, or final, when a **quorum** has stored it: {quorum} of the {members} members.
@@ -102,10 +104,10 @@ spec:
         repair: [etcd-2, etcd-0]
       stops:
         - see: fault
-          mark: members
+          mark: logs
           title: The partition ends
           say: >-
-            The network is being repaired. The old leader's log is out of date, and ends with entries that were
+            The network is about to be repaired. The old leader's log is out of date, and ends with entries that were
             never committed.
     - after: 0s
       fault:

@@ -37,7 +37,8 @@ spec:
       etcd: save
       stops:
         - see: etcd_saved
-          mark: server
+          show: [snapshot]
+          mark: history
           title: A snapshot
           say: A backup saves a **snapshot** of etcd, with all objects at resourceVersion {revision}.
     - at: 1m
@@ -85,7 +86,7 @@ spec:
       stops:
         - see: command
           after: 10s
-          mark: watch
+          mark: history
           title: Changes are missed
           say: >-
             You scale a Deployment, but no Pod is created. The write's number is lower than the caches', so no watch
@@ -116,7 +117,7 @@ spec:
       stops:
         - see: etcd_restored
           after: 5s
-          mark: server
+          mark: history
           title: A higher resourceVersion
           say: >-
             This restore **bumps** the resourceVersion above every earlier one, and marks older ones as expired. Every

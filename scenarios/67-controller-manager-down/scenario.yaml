@@ -49,7 +49,6 @@ spec:
       stops:
         - see: scaled deployment
           after: 5s
-          mark: spec
           output: true
           title: Nothing is reconciled
           say: >-

@@ -98,7 +98,9 @@ spec:
       stops:
         - see: gone pod
           after: 6s
-          mark: machine
+          figure: kubelet
+          show: [node/node-2, api]
+          mark: signal
           title: The kubelet returns
           say: >-
             The kubelet starts, finds that Pod {pod} was deleted, and stops its container. Containers run without a

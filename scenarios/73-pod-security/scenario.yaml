@@ -23,6 +23,7 @@ spec:
         - see: request pod
           where: {verb: create}
           figure: request
+          show: [namespace/default]
           mark: validating
           title: Admission
           say: >-
@@ -34,7 +35,7 @@ spec:
       stops:
         - see: request namespace
           where: {verb: patch}
-          mark: etcd
+          mark: check
           title: A stricter level
           say: >-
             You label the shop's **namespace**, a group of objects, to enforce the level **restricted**. That level
@@ -48,14 +49,14 @@ spec:
                 right: true
                 say: The user who sets the label only gets a warning.
         - after: 30s
-          figure: control-loop
-          mark: pods
+          mark: check
           title: The Pod keeps running
-          say: Pod {active_pods} still runs as root. Admission checks only requests, and this Pod is already stored.
+          say: Pod {stored_pods} still runs as root. Admission checks only requests, and this Pod is already stored.
     - at: 1m
       kubectl: delete pods -l app=shop
       stops:
         - see: replicaset.scale-up
+          figure: control-loop
           mark: compare
           title: The Pod is deleted
           say: >-

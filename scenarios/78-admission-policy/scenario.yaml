@@ -71,7 +71,7 @@ spec:
         - see: request deployment
           mark: client
           title: Another way
-          say: Now the administrator asks for four replicas with `kubectl scale`. Look at the path of this request.
+          say: Now the administrator asks for four replicas with `kubectl scale`. This request has a different path.
           ask:
             question: The policy matches the creation and update of `deployments`. Does it block `kubectl scale`?
             choices:
@@ -80,7 +80,7 @@ spec:
               - text: "No"
                 right: true
                 say: That request goes to deployments/scale, which the policy does not list.
-        - mark: etcd
+        - mark: check
           title: A subresource
           say: >-
             The path ends in `/scale`, a **subresource**: a separate address for one part of an object. The policy does
@@ -91,7 +91,7 @@ spec:
         '[{"op":"add","path":"/spec/matchConstraints/resourceRules/0/resources/-","value":"deployments/scale"}]'
       stops:
         - see: request validatingadmissionpolicy
-          mark: etcd
+          mark: check
           title: The fix
           say: You add `deployments/scale` to the resources that the policy matches.
         - after: 5s

@@ -41,7 +41,7 @@ spec:
         - see: request pod
           where: {verb: create}
           figure: request
-          show: []
+          show: [validatingwebhookconfiguration/guard, namespace/guard]
           mark: validating
           title: The webhook answers
           say: >-

@@ -73,14 +73,15 @@ def _matches(attributes: Attributes, rule: Rule, group: str, version: str) -> bo
     names = rule.get("resourceNames")
     if names and attributes.name not in names:
         return False
-    return any(_is_resource(request.resource.plural, request.subresource, one) for one in rule.get("resources") or ())
+    return any(is_resource(request.resource.plural, request.subresource, one) for one in rule.get("resources") or ())
 
 
 def _one_of(value: str, wanted: Sequence[str] | None) -> bool:
     return wanted is not None and (ANY in wanted or value in wanted)
 
 
-def _is_resource(plural: str, subresource: str, wanted: str) -> bool:
+def is_resource(plural: str, subresource: str, wanted: str) -> bool:
+    """Whether an entry of a rule, such as `pods/*`, names a resource and subresource."""
     resource, slash, wanted_subresource = wanted.partition("/")
     if resource not in (ANY, plural):
         return False

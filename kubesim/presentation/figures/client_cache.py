@@ -78,7 +78,7 @@ class ClientCache:
         self._versions[write.change.revision] = write.change.object
         if len(self._versions) > VERSIONS_MAX:
             self._versions.popitem(last=False)
-        if not self.is_running:
+        if not self.is_running and self.is_synced:
             self._clear()
         elif write.change.initial and self.is_synced and not is_of_system(key_of(write)):
             self.objects[key_of(write)] = write.change.object

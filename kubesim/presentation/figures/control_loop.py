@@ -8,6 +8,7 @@ from typing import Any
 from msgspec.structs import replace
 from typing_extensions import override
 
+from kubesim.api.conditions import condition
 from kubesim.api.stored import Object
 from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVENT
 from kubesim.history.moment_order import Moment
@@ -68,6 +69,7 @@ class ControlLoop(View, frozen=True):
     status: str  # `running`, `stopped`, or `starting` until its cache is filled.
     owner: Owner | None = None
     shows_owner: bool = False  # A lesson leaves it out unless one of its stops highlights it.
+    is_refused: bool = False  # The ReplicaSet reports that its Pods cannot be created or deleted.
 
 
 class ControlLoopFigure(Figure):
@@ -111,7 +113,7 @@ class ControlLoopFigure(Figure):
             is_shown = source.change.kind in WORKLOAD_KINDS and route == "user"
             is_shown |= bool(route) and owner_of(source.change.object) == (self._replica_set(focus) or None)
             label = label_of(source, self.cluster) if is_shown else ""
-            return (Message(route, "request", label),) if route and label else ()
+            return (Message(route, "request", label, source.change.kind),) if route and label else ()
         if self._pods.received is not None and self._pods.received.event == LIST:
             count = len(owned_by(self._replica_set(focus), self._pods.objects))
             return (Message("watch", "response", f"list of {pluralize(count, 'Pod')}"),)
@@ -174,6 +176,7 @@ class ControlLoopFigure(Figure):
             "running" if self._pods.is_synced else "starting" if self._pods.is_running else "stopped",
             owner,
             owner is not None and (focus.is_live or owner.key in self.highlighted(focus)),
+            not focus.is_asking and condition(cluster.get(key) or {}, "ReplicaFailure").get("status") == "True",
         )
 
     def _owner(self, replica_set: str) -> Owner | None:
@@ -233,6 +236,8 @@ class ControlLoopFigure(Figure):
         if reconcile is not None:
             sentences.append(f"Its last comparison: {reconcile.desired} desired, {reconcile.actual} actual.")
             sentences += [f"Its action: {reconcile.action}."] if reconcile.action else []
+        if state.is_refused:
+            sentences.append("The API server refuses its requests.")
         return " ".join(sentences)
 
 

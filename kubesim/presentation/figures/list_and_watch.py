@@ -13,6 +13,7 @@ from typing_extensions import override
 from kubesim.api.stored import Object
 from kubesim.api.wire import BOOKMARK, DELETED
 from kubesim.apiserver.kubectl_tracer import KUBECTL
+from kubesim.apiserver.request_progress import REQUEST
 from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVENT
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
@@ -22,6 +23,7 @@ from kubesim.presentation.figures.client_cache import CONTROLLER_MANAGER, Client
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.node_views import describe_pods
+from kubesim.presentation.figures.targets import PANELS
 from kubesim.presentation.picture.entries import is_of_system
 from kubesim.presentation.picture.etcd import RESTORED, SAVED
 from kubesim.sim import Record
@@ -50,6 +52,16 @@ class HistoryEntry(View, frozen=True):
     pod: PodView
 
 
+class Snapshot(View, frozen=True):
+    """The snapshot of etcd that was saved or restored last."""
+
+    revision: int
+    pods: list[PodView]  # Empty if there is no room for all.
+    lost_up_to: int = 0  # etcd's revision before the restore.
+    bumped_to: int = 0
+    missed_write: int = 0  # The revision of kubectl's latest write since then, if the cache is ahead of it.
+
+
 class ListAndWatch(View, frozen=True):
     """The state of the figure. The counts include the Pods without a slot."""
 
@@ -64,6 +76,7 @@ class ListAndWatch(View, frozen=True):
     changes: list[HistoryEntry]
     is_informer: bool = True  # False for kubectl, which has no cache.
     is_recorded: bool = True  # False for a real cluster, where the cache and the watch are unknown.
+    snapshot: Snapshot | None = None
 
 
 class ListAndWatchFigure(Figure):
@@ -75,6 +88,7 @@ class ListAndWatchFigure(Figure):
     name = "list-and-watch"
     events = (LIST, WATCH, WATCH_EVENT, WATCH_ENDED, SAVED, RESTORED)
     marks = ("server", "cache", "watch", "history")
+    panels = (*PANELS, "snapshot")
 
     def __init__(self, cluster: ClusterState) -> None:
         super().__init__(cluster)
@@ -90,6 +104,7 @@ class ListAndWatchFigure(Figure):
         self._snapshots: dict[int, dict[str, Object]] = {}  # The Pods in each snapshot of etcd, by its revision.
         # The stored Pods since a restore. The recording's writes come from a watch, so they do not include it.
         self._restored: dict[str, Object] | None = None
+        self._snapshot: Snapshot | None = None
 
     @property
     def _cache(self) -> ClientCache:
@@ -103,6 +118,8 @@ class ListAndWatchFigure(Figure):
             cache.observe(moment)
         if isinstance(source, Record) and source.event in (SAVED, RESTORED):
             self._follow_snapshot(source)
+        elif isinstance(source, Record) and source.event == REQUEST:
+            self._follow_request(source.fields)
         elif isinstance(source, Record) and source.event in self.events:
             self._has_records = True
             if self._restored is not None and source.event == LIST and self._cache.is_own(source):
@@ -134,11 +151,25 @@ class ListAndWatchFigure(Figure):
         revision = record.fields["revision"]
         if record.event == SAVED:
             self._snapshots[revision] = dict(self._stored_pods())
+            self._snapshot = self._snapshot_at(revision)
             self._revision = max(self._revision, revision)
         elif (pods := self._snapshots.get(revision - record.fields["bump"])) is not None:
             self._restored = dict(pods)
             self._revision = revision
             self._changes.clear()
+            bump = record.fields["bump"]
+            saved = self._snapshot_at(revision - bump)
+            self._snapshot = replace(saved, lost_up_to=record.fields["before"], bumped_to=revision if bump else 0)
+
+    def _snapshot_at(self, revision: int) -> Snapshot:
+        pods = self._snapshots[revision]
+        return Snapshot(revision, [self.cluster.pod_view(*each) for each in pods.items() if len(pods) <= PODS_MAX])
+
+    def _follow_request(self, fields: Mapping[str, Any]) -> None:
+        if self._snapshot and self._snapshot.lost_up_to and fields.get("by") == KUBECTL and "writes" in fields:
+            revision = fields["writes"][-1][0]
+            is_missed = self._revision < revision < (self._cache.revision or 0)
+            self._snapshot = replace(self._snapshot, missed_write=revision if is_missed else 0)
 
     def _stored_pods(self) -> Mapping[str, Object]:
         return self.cluster.all("Pod") if self._restored is None else self._restored
@@ -230,6 +261,7 @@ class ListAndWatchFigure(Figure):
             list(self._changes),
             is_informer,
             is_recorded,
+            self._snapshot if "snapshot" in focus.shown else None,
         )
 
     @override
@@ -259,6 +291,8 @@ class ListAndWatchFigure(Figure):
 
         stored = contents([each.stored for each in slots], state.stored_count, state.revision)
         cached = contents([each.cached for each in slots], state.cached_count, state.cache_revision)
+        if state.snapshot:
+            stored += f". A snapshot has resourceVersion {state.snapshot.revision}"
         client = state.client.lower()
         if not state.is_running:
             return f"The API server stores {stored}. The {client} is stopped."

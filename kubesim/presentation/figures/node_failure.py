@@ -95,6 +95,7 @@ class NodeFailure(View, frozen=True):
     unscheduled: list[PodView | None]
     controllers: list[str]  # Those that have acted since the failure.
     outage: Outage | None
+    are_controllers_stopped: bool = False
 
 
 class NodeFailureFigure(Figure):
@@ -226,6 +227,7 @@ class NodeFailureFigure(Figure):
             self._unscheduled.assign("", by_node.get("", []), focus.objects),
             list(self._controllers),
             outage,
+            not self.cluster.stopped.isdisjoint(("controller-manager", "control-plane")),
         )
 
     def _desired(self, workload: str, default: int) -> int:

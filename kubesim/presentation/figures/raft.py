@@ -19,6 +19,7 @@ from kubesim.sim import Record
 
 MESSAGE = "raft_message"
 ENTRIES_MAX = 6
+UNCOMMITTED_MAX = 2
 NO_MEMBERS = ("This figure needs several etcd members.", "Set etcdMembers: 3 in the scenario's cluster.")
 # By the type of a message: its kind, its label, and the label of a rejection.
 LABELS: dict[str, tuple[MessageKind, str, str]] = {
@@ -50,6 +51,7 @@ class MemberView(View, frozen=True):
     due: float = 0  # When its election timer expires, unless heartbeats keep resetting it.
     votes: int = 0
     cut: Sequence[str] = ()  # The running members that it cannot reach.
+    uncommitted: Sequence[int] = ()  # The terms of its last uncommitted entries, if its log ends before `first`.
 
 
 class RaftState(View, frozen=True):
@@ -186,6 +188,7 @@ class RaftFigure(Figure):
     def _view(self, member: Object, first: int, last: int) -> MemberView:
         name = member["name"]
         has_timer = member["role"] not in ("leader", "stopped")
+        uncommitted = range(member["commit"] + 1, member["last"] + 1)[-UNCOMMITTED_MAX:]
         return MemberView(
             name,
             member["role"],
@@ -197,6 +200,7 @@ class RaftFigure(Figure):
             self._due.get(name, 0) if has_timer else 0,
             len({name, *member.get("votes", ())}) if member["role"] == "candidate" else 0,
             tuple(member.get("cut", ())),
+            tuple(term_at(member, index) for index in uncommitted if member["last"] < first),
         )
 
     @override

@@ -15,6 +15,7 @@ from kubesim.apiserver.request_progress import REQUEST, Stage
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import name_of
 from kubesim.history.recording.moments import Write
+from kubesim.presentation.figures.admission_check import AdmissionCheck, check_of, concealed, describe_check
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message
 from kubesim.presentation.picture.actors import METHODS
@@ -57,6 +58,7 @@ class RequestState(View, frozen=True):
     outcome: Literal["", "refused", "answered", "stored"] = ""
     pod: PodView | None = None  # As it was stored.
     reply: Message | None = None  # For a request that is shown all at once.
+    check: AdmissionCheck | None = None
 
 
 class RequestFigure(Figure):
@@ -64,7 +66,7 @@ class RequestFigure(Figure):
 
     name = "request"
     events = (REQUEST,)
-    marks = MARKS
+    marks = (*MARKS, "check")
 
     def __init__(self, cluster: ClusterState) -> None:
         super().__init__(cluster)
@@ -81,7 +83,7 @@ class RequestFigure(Figure):
             self._writes.append(source)
         elif isinstance(source, Record) and source.event == REQUEST:
             self._requests.append((self._requests[-1][0] + 1 if self._requests else 1, source.fields))
-            if source.fields.get("by") == "kubectl" or not source.fields.get("user", "").startswith("system:"):
+            if _is_of_user(source.fields):
                 self._latest_of_user = self._requests[-1]
 
     def _selected(self, focus: Focus) -> tuple[int, Fields]:
@@ -98,7 +100,12 @@ class RequestFigure(Figure):
         if focus.mark or focus.objects or not self._requests:
             return self._shown  # The requests before the selected one are not drawn.
         number, fields = self._selected(focus)
-        return replace(self._state_at(number, fields, END), reply=_reply(fields))
+        return replace(self._state_at(number, fields, END), reply=_reply(fields), check=self._check(focus, fields))
+
+    def _check(self, focus: Focus, fields: Fields) -> AdmissionCheck | None:
+        recent = (each for _, each in self._requests if _is_of_user(each))
+        check = check_of(self.cluster, focus.shown, fields, recent)
+        return concealed(check) if check and focus.is_asking else check
 
     @override
     def closing_frames(self, focus: Focus) -> Iterable[Frame]:
@@ -107,7 +114,8 @@ class RequestFigure(Figure):
             return []
         last = min(MARKS.index(focus.mark) if focus.mark in MARKS else END, _last_mark(fields))
         first = min(self._reached[1] + 1, last) if self._reached[0] == number else 0
-        states = [self._state_at(number, fields, mark) for mark in range(first, last + 1)]
+        check = self._check(focus, fields)
+        states = [replace(self._state_at(number, fields, mark), check=check) for mark in range(first, last + 1)]
         self._shown = states[-1]
         self._reached = (number, last)
         frames = [Frame(self.cluster.now, state) for state in states if focus.mark or focus.objects]
@@ -153,6 +161,8 @@ class RequestFigure(Figure):
 
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
+        if focus.mark == "check" and self._shown.check:
+            return (focus.mark,)
         if self._shown.outcome == "answered":  # Nothing was written to etcd.
             return ("result",)
         return (MARKS[self._reached[1]],) if self._requests else ()
@@ -163,7 +173,9 @@ class RequestFigure(Figure):
         if not number:
             return {}
         revision = fields["writes"][-1][0] if "writes" in fields else None
-        return {"client": _client_of(fields), "status": status_of(fields), "revision": revision}
+        check = self._check(focus, fields)
+        stored = {"stored_pods": [pod.key for pod in check.stored]} if check else {}
+        return {"client": _client_of(fields), "status": status_of(fields), "revision": revision, **stored}
 
     @override
     def describe(self, state: RequestState, focus: Focus) -> str:
@@ -175,8 +187,13 @@ class RequestFigure(Figure):
             f"It has passed {', '.join(passed)}" if passed else "",
             f"Admission has added {'; '.join(state.added)}" if state.added else "",
             f"{state.heading}: {', '.join(state.details)}" if state.heading else "",
+            describe_check(state.check) if state.check else "",
         ]
         return " ".join(f"{each}." for each in sentences if each)
+
+
+def _is_of_user(fields: Fields) -> bool:
+    return fields.get("by") == "kubectl" or not fields.get("user", "").startswith("system:")
 
 
 def _key_of(fields: Fields) -> str:

@@ -9,6 +9,7 @@ from typing import Any
 from typing_extensions import override
 
 from kubesim.api.stored import Object
+from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.api.wire import DELETED
 from kubesim.controllers.deployment.plan import Limits, resolve_limits
 from kubesim.history.moment_order import Moment
@@ -17,6 +18,7 @@ from kubesim.plurals import pluralize
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, state_of
 from kubesim.presentation.figures.control_loop import is_active, replicas_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
+from kubesim.presentation.figures.traffic_rows import TrafficRow, TrafficRows
 from kubesim.presentation.picture.entries import owner_of
 from kubesim.presentation.picture.revisions import revision_number
 
@@ -44,6 +46,13 @@ class RevisionCard(View, frozen=True):
     others: int = 0
 
 
+class Deadline(View, frozen=True):
+    """The progress deadline."""
+
+    seconds: int
+    due: float | None = None  # None once the controller has found it exceeded.
+
+
 class RollingUpdate(View, frozen=True):
     """The state of the figure. Stacks are listed from the bottom, and begin with the ready Pods."""
 
@@ -59,6 +68,8 @@ class RollingUpdate(View, frozen=True):
     terminating: list[PodView | None]
     terminating_count: int
     history: list[list[Layer]]
+    deadline: Deadline | None = None
+    traffic: list[TrafficRow] | None = None
 
 
 class Rollout:
@@ -90,7 +101,8 @@ class RollingUpdateFigure(Figure):
     """Follows the ReplicaSets and Pods of every Deployment, and shows those of one."""
 
     name = "rolling-update"
-    marks = ("old", "new", "controller", "surge", "unavailable", "now", "history")
+    events = (CLIENT_REQUEST,)
+    marks = ("old", "new", "controller", "surge", "unavailable", "now", "history", "deadline", "requests")
 
     def __init__(self, cluster: ClusterState) -> None:
         super().__init__(cluster)
@@ -98,6 +110,7 @@ class RollingUpdateFigure(Figure):
         self._owners: dict[str, str] = {}  # The Deployment of each ReplicaSet.
         self._counted: dict[str, tuple[str, bool]] = {}  # Each active Pod's entry in `Rollout.counts`.
         self._early_pods: dict[str, dict[str, Object]] = {}  # Initial Pods that precede their ReplicaSet.
+        self._traffic = TrafficRows()
         self._terminating = Places(TERMINATING_MAX)
         self._is_step = False  # Whether the last moment changed a stack or a ReplicaSet during a rollout.
 
@@ -105,6 +118,7 @@ class RollingUpdateFigure(Figure):
     def observe(self, moment: Moment) -> None:
         write = moment.source
         self._is_step = False
+        self._traffic.observe(moment)
         if not isinstance(write, Write):
             return
         change = write.change
@@ -181,6 +195,8 @@ class RollingUpdateFigure(Figure):
         key, deployment, change = key_of(write), self._deployment(focus), write.change
         if self._owners.get(key) != deployment or deployment not in self._rollouts:
             return ()
+        if change.old and revision_number(change.old.object) != revision_number(change.object):
+            return (Message("new", "request", "reuse"),)
         if not (self._is_step or (change.old and _desired(change.old.object) != _desired(change.object))):
             return ()
         route = "new" if key in self._rollouts[deployment].ordered_sets()[1:][-1:] else "old"
@@ -222,7 +238,19 @@ class RollingUpdateFigure(Figure):
             [cluster.pod_view(key) if key else None for key in self._terminating.assign(terminating, focus.objects)],
             len(terminating),
             list(rollout.history),
+            self._deadline(deployment, spec.get("progressDeadlineSeconds", 0), focus),
+            self._traffic.rows() if "requests" in focus.shown else None,
         )
+
+    def _deadline(self, deployment: str, seconds: int, focus: Focus) -> Deadline | None:
+        """Returns the deadline if it is exceeded, or if it is running and marked."""
+        decisions = {each.rule.id: each for each in self.cluster.decisions(deployment)}
+        if "deployment.progress.deadline-exceeded" in decisions:
+            return Deadline(seconds)
+        running = decisions.get("deployment.progress.deadline-running")
+        if focus.mark == "deadline" and running and running.until_ns:
+            return Deadline(seconds, running.until_ns / 1e9)
+        return None
 
     def _cards(self, rollout: Rollout) -> list[RevisionCard]:
         def card(keys: Sequence[str]) -> RevisionCard:
@@ -271,6 +299,9 @@ class RollingUpdateFigure(Figure):
         ]
         sentences.append("Pods: {total_pods} of at most {total_max}.".format(**values))
         sentences.append("Available: {available_pods} of at least {available_min}.".format(**values))
+        if state.deadline and state.deadline.due is None:
+            sentences.append("The progress deadline is exceeded.")
+        sentences += [f"Failed requests to {row.to}: {row.failed}." for row in state.traffic or ()]
         return " ".join([*sentences, f"Terminating: {state.terminating_count}."])
 
 

@@ -67,6 +67,7 @@ class NodeRow(View, frozen=True):
     heading: str = ""
     detail: str = ""
     scores: Sequence[int] = ()
+    packed: Sequence[Request] | None = None  # With the mark `packed`: the Pods that bin packing would put here.
 
 
 class Scheduling(View, frozen=True):
@@ -125,7 +126,7 @@ class SchedulerFigure(Figure):
 
     name = "scheduler"
     events = (ATTEMPT,)
-    marks = ("nodes", "queue", *STAGES, "freed")
+    marks = ("nodes", "queue", *STAGES, "freed", "packed")
 
     def __init__(self, cluster: ClusterState) -> None:
         super().__init__(cluster)
@@ -168,10 +169,13 @@ class SchedulerFigure(Figure):
             # The scheduler does not watch terminated Pods, so it sees their termination as a deletion.
             return Message("watch", "watch", f"DELETED Pod {letter}") if old is not None else None
         self._active[key] = pod
+        if write.change.initial:  # It was scheduled before the figure began to observe.
+            self._queued.add(key)
         if pod["metadata"].get("deletionTimestamp"):
             self._attempts.pop(key, None)
             self._current = "" if key == self._current else self._current
-            return Message("request", "request", f"delete Pod {letter}") if write.origin.by == "scheduler" else None
+            is_preempted = write.origin.by == "scheduler" and old and "deletionTimestamp" not in old["metadata"]
+            return Message("request", "request", f"delete Pod {letter}") if is_preempted else None
         if write.change.verb == ADDED and letter and not node:
             self._current = key
             self._queued.add(key)
@@ -247,7 +251,7 @@ class SchedulerFigure(Figure):
     def state(self, focus: Focus) -> Scheduling:
         subject = self._subject(focus)
         pod = self._active.get(subject, {})
-        attempt = Attempt() if focus.mark == "nodes" else self._attempt_of(subject)
+        attempt = Attempt() if focus.mark in ("nodes", "packed") else self._attempt_of(subject)
         resource = attempt.insufficient or self._requested_resource(subject)
         plugins, results = attempt.results()
         shown = self._choose_nodes(results, node_of(pod))
@@ -271,6 +275,8 @@ class SchedulerFigure(Figure):
                 scores = result.scores[: len(plugins)]
                 row = replace(row, verdict=result.verdict, heading=result.heading, detail=detail, scores=scores)
             rows.append(row)
+        if focus.mark == "packed":
+            rows = self._with_packing(rows, subject, resource, largest or 1)
         request = self._request(subject, resource) if subject else 0
         return Scheduling(
             "Bind" if node_of(pod) else "Score" if plugins else "Filter" if attempt.number else "Queue" if pod else "",
@@ -295,6 +301,21 @@ class SchedulerFigure(Figure):
         )
         reach = round(max(reaches, default=0), 4)
         return [replace(state, reach=reach) for state in states]
+
+    def _with_packing(self, rows: list[NodeRow], subject: str, resource: str, largest: int) -> list[NodeRow]:
+        """Puts the drawn Pods, oldest first, on the fullest node that has room. Only the drawn resource counts."""
+        drawn = {subject, *(each.pod.key for row in rows for each in row.pods)}
+        by_node = self._pods_by_node(subject)
+        fixed = {row.key: [key for key in by_node.get(row.key, ()) if key not in drawn] for row in rows}
+        free = {node: self._free(node, pods, resource) for node, pods in fixed.items()}
+        packed: dict[str, list[Request]] = {node: [] for node in free}
+        for key in filter(drawn.__contains__, self._active):
+            request = self._request(key, resource)
+            if fitting := [node for node in free if free[node] >= request]:
+                fullest = min(fitting, key=free.__getitem__)
+                free[fullest] -= request
+                packed[fullest].append(self._request_view(key, resource, largest))
+        return [replace(row, packed=packed[row.key]) for row in rows]
 
     def _request_view(self, key: str, resource: str, largest: int) -> Request:
         view = self.cluster.pod_view(key)
@@ -402,6 +423,8 @@ class SchedulerFigure(Figure):
             used = (sum(each.share for each in node.pods) + node.small_share) / (node.limit or 1)
             pods = describe_pods([*(each.pod for each in node.pods), *node.small])
             sentences.append(f"{node.name} has {pods}, with {used:.0%} of its {state.resource} requested")
+            if node.packed is not None:
+                sentences.append(f"With bin packing, it would have {pluralize(len(node.packed), 'Pod')}")
             if node.verdict:
                 score = f", with {sum(node.scores)} points" if node.scores else ""
                 sentences.append(f"{node.heading}: {node.detail}" if node.heading else f"It is feasible{score}")

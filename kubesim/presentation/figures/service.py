@@ -18,9 +18,16 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line, name_of
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
+from kubesim.presentation.figures.cluster_state import (
+    OTHER_WORKLOAD,
+    ClusterState,
+    PodView,
+    View,
+    key_of,
+    kind_of,
+    node_of,
+)
 from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message, MessageKind, Places
-from kubesim.presentation.figures.revision_colours import RevisionColours
 from kubesim.presentation.picture.entries import app_of, by_number, has_terminated, is_of_system, short, slice_of
 from kubesim.presentation.picture.services import service_entry
 from kubesim.sim import Record
@@ -90,7 +97,6 @@ class ServiceFigure(Figure):
 
     def __init__(self, cluster: ClusterState) -> None:
         super().__init__(cluster)
-        self._colours = RevisionColours(cluster)
         self._places: dict[str, Places] = {}
         self._service = ""
         self._node = ""
@@ -279,7 +285,7 @@ class ServiceFigure(Figure):
     ) -> list[Endpoint | None]:
         def copy_of(key: str) -> PodView | None:
             pod = self.cluster.get(key) or self._deleted.get(key)
-            return replace(self._colours.pod_view(key, pod), state="ready", caption="endpoint") if pod else None
+            return replace(self.cluster.pod_view(key, pod), state="ready", caption="endpoint") if pod else None
 
         places = self._assign(group, capacity, sorted(pods, key=by_number), [chosen])
         return [Endpoint(ip, copy_of(pods[ip]), ip in stale) if ip else None for ip in places]
@@ -323,7 +329,7 @@ class ServiceFigure(Figure):
 
         def backend(key: str) -> Backend:
             ip = backends[key][0]
-            view = self._colours.pod_view(key, self.cluster.get(key) or self._deleted[key])
+            view = self.cluster.pod_view(key, self.cluster.get(key) or self._deleted[key])
             view = view if self.cluster.get(key) else replace(view, state="stopped", caption="deleted")
             own = Counter({each: count for each, count in results.items() if ip and each[0] == ip})
             return Backend(
@@ -356,7 +362,7 @@ class ServiceFigure(Figure):
         for key, pod in self.cluster.all("Pod").items():
             is_sender = ip_of(pod) == source if source else key not in backends and ip_of(pod)
             if is_sender and node_of(pod) == f"Node {node}" and not has_terminated(pod):
-                return self._colours.pod_view(key, is_other=True), app_of(pod)[0]
+                return replace(self.cluster.pod_view(key), colour=OTHER_WORKLOAD), app_of(pod)[0]
         return None, "outside" if source == "outside" else source and "local client"
 
     def _proxy_state(self, node: str) -> str:

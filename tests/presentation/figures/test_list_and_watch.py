@@ -90,3 +90,11 @@ def test_a_restore_of_etcd_sets_the_stored_pods_back_and_leaves_the_cache_stale(
     assert (letters(restored, "stored"), letters(restored, "cached"), stale_letters(restored)) == ("ABC", "ABCDE", "DE")
     assert saved.revision == restored.revision < restored.cache_revision
     assert (letters(last, "stored"), letters(last, "cached"), stale_letters(last)) == ("ABCFG", "ABCFG", "")
+
+
+def test_the_snapshot_panel_shows_the_write_that_a_watch_misses_until_the_bump():
+    stops, _ = lesson_stops("etcd-restore")
+    missed, bumped = (final_state(stops[title]) for title in ("Changes are missed", "A higher resourceVersion"))
+    assert [pod.letter for pod in missed.snapshot.pods] == ["A", "B", "C"]
+    assert missed.snapshot.revision < missed.snapshot.missed_write < missed.cache_revision
+    assert (bumped.snapshot.missed_write, bumped.snapshot.bumped_to) == (0, missed.snapshot.revision + 10**9)

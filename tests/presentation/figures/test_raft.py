@@ -142,3 +142,9 @@ def test_a_recording_without_members_says_so():
     assert (figure.state(Focus()).members, figure.values(Focus())) == ([], {})
     assert "etcdMembers: 3" in figure.describe(figure.state(Focus()), Focus())
     assert " ".join(figure.state(Focus()).notice) == figure.describe(figure.state(Focus()), Focus())
+
+
+@pytest.mark.full("library")
+def test_a_log_that_is_far_behind_still_shows_its_uncommitted_entries():
+    stops, _ = lesson_stops("etcd-partition", seed=1)
+    assert [each.uncommitted for each in final_state(stops["The partition ends"]).members] == [(), (), (1, 1)]

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from kubesim.presentation.figures.cluster_state import ClusterState
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.request import RequestFigure
@@ -87,3 +89,29 @@ def test_without_a_selection_the_latest_request_of_a_user_is_shown_with_its_resp
     stop = last_stop(tmp_path, ["create configmap a"], "run a --image=nginx:1.27", see="", mark="", after="1s")
     state = final_state(stop)
     assert (state.client, state.kind, state.reply.label) == ("kubectl", "Pod", "201 Created")
+
+
+def lanes_of(stop):
+    return {lane.label: lane.is_checked for lane in final_state(stop).check.lanes}
+
+
+def test_a_policy_checks_a_subresource_only_if_it_lists_it_and_a_question_hides_that():
+    stops, _ = lesson_stops("admission-policy", seed=1)
+    scaling = [stops[title] for title in ("Another way", "A subresource", "Scaling is denied")]
+    assert [lanes_of(stop)["deployments/scale"] for stop in scaling] == [None, False, True]
+    assert [final_state(stop).check.has_refused for stop in scaling] == [False, False, True]
+
+
+def test_a_pod_security_level_refuses_new_pods_but_not_a_stored_one():
+    stops, _ = lesson_stops("pod-security", seed=1)
+    assert lanes_of(stops["Admission"]) == {"new Pods in default": False}
+    assert lanes_of(stops["A stricter level"]) == {"new Pods in default": True}
+    assert [pod.letter for pod in final_state(stops["The Pod keeps running"]).check.stored] == ["A"]
+    assert [final_state(stops[title]).is_refused for title in ("An outage", "Recovery")] == [True, False]
+
+
+@pytest.mark.full("library")
+def test_a_webhook_is_drawn_with_its_pods_and_the_namespaces_that_it_selects():
+    stops, _ = lesson_stops("webhook-down", seed=1)
+    assert [len(final_state(stops[title]).check.servers) for title in ("A deadlock", "Recovery")] == [0, 1]
+    assert lanes_of(stops["Recovery"]) == {"pods in default": True, "pods in guard": False}

@@ -2,6 +2,8 @@
 
 import shutil
 
+import pytest
+
 from kubesim.history.moment_order import MomentOrder
 from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.figures.cluster_state import ClusterState
@@ -80,3 +82,19 @@ def test_pods_that_exist_at_the_start_are_counted_even_if_they_precede_their_rep
         cluster.observe(moment)
         figure.observe(moment)
     assert counts_of(figure.state(Focus()).layers) == (8, 8)
+
+
+def test_the_progress_deadline_is_drawn_from_its_stop_until_the_recovery():
+    stops, _ = lesson_stops("stuck-rollout", seed=1)
+    deadline = final_state(stops["The progress deadline"]).deadline
+    assert (deadline.seconds, deadline.due) == (60, None)
+    assert [final_state(stops[title]).deadline for title in ("The rollout is stuck", "Recovery")] == [None, None]
+    assert labels_of(stops["A rollback"]) == ["reuse"]
+
+
+@pytest.mark.full("library")
+def test_the_requests_panel_counts_the_failures_of_each_destination():
+    stops, _ = lesson_stops("recreate-or-roll", seed=1)
+    rows = final_state(stops["No failed request"]).traffic
+    assert {row.to: row.failed > 0 for row in rows} == {"graceful": False, "recreated": True, "rolling": True}
+    assert [sum(row.samples) for row in rows] == [row.failed for row in rows]

@@ -169,3 +169,9 @@ def test_a_preemption_shows_the_priorities_and_has_room_for_the_whole_pod():
     assert [each.priority for each in (state.subject, *state.nodes[0].pods)] == [10000, 100, 100]
     assert labels_of(stops["Preemption"])[-1] == "delete Pod D"
     assert {frame.state.reach for stop in stops.values() for frame in stop.frames} == {1.4}
+
+
+def test_bin_packing_fills_the_fullest_node_first():
+    stops, _ = lesson_stops("bin-packing-or-spreading", seed=1)
+    nodes = final_state(stops["Bin packing"]).nodes
+    assert ["".join(each.pod.letter for each in node.packed) for node in nodes] == ["ABCDE", "F", "G"]

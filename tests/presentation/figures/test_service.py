@@ -7,7 +7,7 @@ from itertools import pairwise
 from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.proxy.reporter import CLIENT_PACKETS_MAX
-from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
+from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
 
 LESSON = "path-of-a-packet"
 
@@ -110,6 +110,7 @@ def test_the_requests_of_a_program_are_recorded_up_to_a_limit(tmp_path):
 
 
 def test_a_rule_that_leads_to_a_removed_pod_is_stale_until_the_next_sync():
-    stops, _ = lesson_stops("recreate-or-roll")
-    late, synced = (final_state(stops[title]) for title in ("Late rules", "No failed request"))
+    recording = json.dumps(lesson_rows("recreate-or-roll")).replace('"figure": "kubelet"', '"figure": "service"')
+    stops = {stop.words.title: stop for stop in stops_of(json.loads(recording))[0]}
+    late, synced = (final_state(stops[title]) for title in ("Late rules", "A preStop hook"))
     assert (late.is_stale, synced.is_stale) == (True, False)

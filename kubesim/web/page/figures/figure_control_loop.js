@@ -28,6 +28,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
  * @property {"running" | "starting" | "stopped"} status
  * @property {{key: string, replicas: number, isMatched: boolean}} [owner]
  * @property {boolean} [showsOwner]
+ * @property {boolean} [isRefused]
  */
 /** @typedef {[x: number, y: number, width: number, height: number]} Area */
 /**
@@ -39,7 +40,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
  * @property {Record<"controller" | "observe" | "compare" | "act" | "api" | "spec" | "pods" | "user", Area>} areas
  * @property {Record<"watch" | "compare" | "decide" | "act" | "user", Point[]>} wires
  * @property {Record<string, Point>} rests
- * @property {{area: Area, wire: Point[]}} [owner]
+ * @property {{area: Area, wire: Point[], route?: {points: Point[], rest: Point}}} [owner]
  */
 
 const LARGE_PODS_MAX = 4;
@@ -80,7 +81,7 @@ const WIDE_OWNER_LAYOUT = {
   areas: { ...WIDE_LAYOUT.areas, api: [130, 324, 680, 174], spec: [366, 370, 160, 114], pods: [540, 370, 254, 114] },
   wires: { ...WIDE_LAYOUT.wires, watch: [[130, 406], [90, 406], [90, 232]], act: [[860, 232], [860, 406], [810, 406]] },
   rests: { ...WIDE_LAYOUT.rests, watch: [90, 286], act: [860, 286] },
-  owner: { area: [146, 370, 160, 114], wire: [[306, 442], [366, 442]] },
+  owner: { area: [146, 370, 160, 114], wire: [[306, 442], [366, 442]], route: { points: [[410, 597], [226, 597], [226, 484]], rest: [226, 546] } },
 };
 /** @type {Layout} */
 // biome-ignore format: A table.
@@ -102,10 +103,12 @@ export function drawControlLoop(state, scene) {
   // An earlier request would contradict "nothing to do".
   const sent = scene.messages.filter(({ route, progress }) => route !== "act" || progress < 1 || !isIdle(state));
   const isUsed = (/** @type {string} */ name) => sent.some(({ route }) => route === name);
-  const routeOf = (/** @type {{route: string}} */ { route }) => ({
-    points: wires[/** @type {keyof wires} */ (route)],
-    rest: rests[route],
-  });
+  const isRefused = state.isRefused && isRunning && !isUsed("act");
+  const requests = isRefused ? "refused" : "requests";
+  const routeOf = (/** @type {{route: string, target?: string}} */ { route, target }) => {
+    if (target === "Deployment" && layout.owner?.route) return layout.owner.route;
+    return { points: wires[/** @type {keyof wires} */ (route)], rest: rests[route] };
+  };
   const shapes = [
     controller(state, layout),
     apiServer(state, layout),
@@ -114,13 +117,14 @@ export function drawControlLoop(state, scene) {
     arrow("to compare", wires.compare, wire),
     arrow("to act", wires.decide, wire),
     !isUsed("watch") && arrow("to observe", wires.watch, { ...wire, dash: "2 7" }),
-    !isUsed("act") && arrow("to API", wires.act, wire),
+    !isUsed("act") && arrow("to API", wires.act, isRefused ? { ...wire, stroke: "failed" } : wire),
+    isRefused && badge("refused", ...rests.act, "cross", 1.4 * layout.scale),
     scene.isNarrow
       ? [
           !isUsed("watch") && label(98, 252, "watch events", { size: font, ...END }),
-          !isUsed("act") && label(300, 252, "requests", { size: font }),
+          !isUsed("act") && label(305, 252, requests, { size: font }),
         ]
-      : [label(wires.watch[0][0] - 10, 428, "watch events", END), label(wires.act[2][0] + 14, 428, "requests")],
+      : [label(wires.watch[0][0] - 10, 428, "watch events", END), label(wires.act[2][0] + 14, 428, requests)],
     state.status === "stopped" && badge("no watch", ...rests.watch, "cross"),
     messages(sent, routeOf, width, scene.isNarrow ? NARROW_TOKEN_SCALE : 1),
   ];
@@ -186,6 +190,8 @@ function comparison(desired, actual, { areas, scale, font }) {
 function apiServer({ stored, owner }, layout) {
   const { areas, scale, font } = layout;
   const [x, y, width] = areas.pods;
+  const places = layout.owner ? Math.min(stored.replicas ?? 0, 2 * PODS_PER_ROW) : 0;
+  const missing = Math.max(0, places - stored.pods.filter(Boolean).length);
   return [
     box("api", ...areas.api, { part: "api" }),
     title(areas.api[0] + 20 * scale, areas.api[1] + 26 * scale, "API server", { size: font + 3 }),
@@ -194,9 +200,9 @@ function apiServer({ stored, owner }, layout) {
     replicasText("ReplicaSet", stored.replicas, areas.spec, layout),
     card("pods", ...areas.pods, { part: "pods" }),
     label(x + 12 * scale, y + 19 * scale, "Pods", { size: font }),
-    !stored.pods.length &&
+    !stored.pods.length && !missing &&
       label(x + 12 * scale, centreOf(belowCaption(areas.pods, scale))[1], "none", { size: font + 3 }),
-    pods(stored, "", belowCaption(areas.pods, scale), layout),
+    pods(stored, "", belowCaption(areas.pods, scale), layout, missing),
     stored.hidden > 0 && label(x + width - 12, y + 19 * scale, `+${stored.hidden} more`, { size: font, ...END }),
   ];
 }
@@ -228,15 +234,20 @@ function replicasText(kind, replicas, area, { scale, font }) {
   ];
 }
 
-/** Few Pods are one row, and more are two. @param {Objects} objects @param {string} prefix @param {Area} area @param {Layout} layout */
-function pods(objects, prefix, area, { scale }) {
-  const isLarge = objects.pods.length <= LARGE_PODS_MAX;
+/** Few Pods are one row, and more are two. Missing ones are empty places. @param {Objects} objects @param {string} prefix @param {Area} area @param {Layout} layout */
+function pods(objects, prefix, area, { scale }, missing = 0) {
+  const length = Math.max(objects.pods.length, objects.pods.filter(Boolean).length + missing);
+  const places = Array.from({ length }, (_, index) => index);
+  const vacant = places.filter((index) => !objects.pods[index]).slice(0, missing);
+  const isLarge = length <= LARGE_PODS_MAX;
   const size = Math.max(30, (isLarge ? 50 : 36) * scale);
   const perRow = isLarge ? LARGE_PODS_MAX : PODS_PER_ROW;
   const step = (area[2] - 14) / perRow;
-  return objects.pods.map((view, index) => {
+  return places.map((index) => {
+    const view = objects.pods[index];
     const x = area[0] + 7 + step * ((index % perRow) + 0.5);
     const y = centreOf(area)[1] + (isLarge ? 0 : (Math.floor(index / perRow) - 0.5) * (size + 4 * scale) - 1);
+    if (vacant.includes(index)) return card(`vacant ${index}`, x - size / 2, y - size / 2, size, size, { stroke: "wire" });
     return view && pod(prefix + view.key, x, y, view, { size });
   });
 }

@@ -3,6 +3,7 @@
 
 /** @import { Pod, Point, Scene } from "./figure_types.js" */
 
+import { snapshotBars } from "./figure_list_and_watch_snapshot.js";
 import { box, card, END, group, label, MIDDLE, NARROW_WIDTH, OFF, path, text, title, WIDE } from "./figure_shapes.js";
 import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
 
@@ -19,6 +20,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
  * @property {{revision: number, type: string, pod: Pod}[]} changes
  * @property {false} [isInformer]
  * @property {false} [isRecorded]
+ * @property {import("./figure_list_and_watch_snapshot.js").Snapshot} [snapshot]
  */
 /** @typedef {[x: number, y: number, width: number, height: number]} Area */
 /**
@@ -103,7 +105,10 @@ export function drawListAndWatch(state, scene) {
     connection(state, layout),
     side("server", ["API server", "The stored Pods"], state, layout),
     side("cache", [state.client, state.isRunning ? contents : "stopped"], state, layout),
-    history(state, layout),
+    box("history", ...layout.areas.history, { part: "history" }),
+    state.snapshot
+      ? group("snapshot", 0, layout.areas.history[1], snapshotBars(state.snapshot, state, scene.isNarrow))
+      : history(state, layout),
     messages(sent, ({ route }) => routes[route], width, scene.isNarrow ? NARROW_TOKEN_SCALE : 1),
   ];
   return { width, height, shapes };
@@ -131,7 +136,8 @@ function side(part, [name, about], state, { areas, pods: grid, font, padding, is
   const [x, y, width, height] = areas[part];
   const isCache = part === "cache";
   const isOff = isCache && !state.isRunning;
-  const [count, revision] = isCache ? [state.cachedCount, state.cacheRevision] : [state.storedCount, state.revision];
+  const stored = Math.max(state.revision ?? 0, state.snapshot?.missedWrite ?? 0) || null;
+  const [count, revision] = isCache ? [state.cachedCount, state.cacheRevision] : [state.storedCount, stored];
   const views = state.slots.map((slot) => slot?.[isCache ? "cached" : "stored"]);
   const hidden = count - views.filter(Boolean).length;
   const right = x + width - padding;
@@ -198,7 +204,6 @@ function history({ changes, cacheRevision, watch, client, isInformer }, { areas,
     }),
   ];
   return [
-    box("history", ...areas.history, { part: "history" }),
     title(x + padding, y + cells.y / 2, "The API server's recent changes", { size: font + (isNarrow ? 1 : 3) }),
     shown.map(({ revision, type, pod: view }, index) =>
       group(`change ${revision}`, middle(index), y + cells.y, [

@@ -34,6 +34,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod, timer, token } from "./figure
  * @property {number} actual
  * @property {(Pod | null)[]} unscheduled
  * @property {string[]} controllers
+ * @property {boolean} [areControllersStopped]
  * @property {{began: number, scale: number, noticed?: number, tainted?: number, tolerated?: number} | null} outage
  */
 
@@ -130,12 +131,14 @@ function controllers(state, scene, layout) {
       size: layout.font,
       ...MIDDLE,
     };
-    const outline = { stroke: name === active ? "accent" : "line" };
+    const isStopped = state.areControllersStopped && name !== "scheduler";
+    const outline = { stroke: name === active ? "accent" : "line", ...(isStopped && OFF) };
     const words = CONTROLLERS[name];
     if (layout.isNarrow) return [card("controller", 77, 0, 220, 26, outline), text(187, 13, words.join(" "), options)];
     const x = controllerX(name);
     return [
       card(`${name} controller`, x - 90, 0, 180, 50, outline),
+      isStopped && badge(`${name} stopped`, x + 86, 12, "cross"),
       words.map((word, line) => text(x, words.length > 1 ? 15 + line * 20 : 25, word, options)),
     ];
   });

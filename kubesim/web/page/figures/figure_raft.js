@@ -34,6 +34,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, ring } from "./figure_symbols.js";
  * @property {number} [due]
  * @property {number} [votes]
  * @property {string[]} [cut]
+ * @property {number[]} [uncommitted]
  */
 /**
  * @typedef {object} State
@@ -220,6 +221,19 @@ function quorum({ members, quorum: size, hasQuorum = true }, { quorum: { x, y, w
     title(x + font, y + (isNarrow ? 16 : 28), running, { size: isNarrow ? font : 17 }),
     size &&
       (isNarrow ? text(width - font, y + 16, words, { ...options, ...END }) : text(x + font, y + 57, words, options)),
+    size && hasQuorum && !isNarrow && group("seats", x + width / 2, y + 57, seats(members, size)),
+  ];
+}
+
+/** A disc for each member, with the running ones first, and a frame around a quorum. @param {Member[]} members @param {number} size */
+function seats(members, size) {
+  const step = 29;
+  const running = members.filter(({ role }) => role !== "stopped").length;
+  return [
+    box("needed", 0, -15, size * step, 30, { fill: "ground", stroke: "text", weight: 2, radius: 15 }),
+    members.map((_, index) =>
+      circle(`seat ${index}`, (index + 0.5) * step, 0, 9, index < running ? COMMITTED : { dash: "3 3" }),
+    ),
   ];
 }
 
@@ -229,10 +243,10 @@ function logs({ members, first, last, newest = "" }, { logs: { width, height }, 
   const step = (bottom - top) / members.length;
   const cellHeight = Math.min(56, step - (isNarrow ? 5 : 36));
   const [cellX, cellY, cellStep] = isNarrow ? [70, 0, 48] : [0, 26, 47];
-  const rows = members.map(({ name, role, entries, commit, behind }, row) =>
+  const rows = members.map(({ name, role, entries, commit, behind, uncommitted = [] }, row) =>
     group(name, font, top + row * step, [
       text(0, isNarrow ? cellHeight / 2 : 10, name, { size: font, colour: role === "stopped" ? "quiet" : "text" }),
-      entries.map((term, place) => {
+      [...entries, ...uncommitted].map((term, place) => {
         const isCommitted = first + place <= commit;
         return group(`entry ${first + place}`, cellX + place * cellStep, cellY, [
           box("cell", 0, 0, cellStep - 4, cellHeight, isCommitted ? COMMITTED : UNCOMMITTED),
@@ -243,7 +257,11 @@ function logs({ members, first, last, newest = "" }, { logs: { width, height }, 
           }),
         ]);
       }),
-      !entries.length && behind && label(cellX, cellY + cellHeight / 2, `${behind} entries behind`, { size: font }),
+      !entries.length &&
+        behind &&
+        label(cellX + uncommitted.length * (cellStep + 3), cellY + cellHeight / 2, `${behind} entries behind`, {
+          size: font,
+        }),
     ]),
   );
   const lineHeight = font * 1.4;

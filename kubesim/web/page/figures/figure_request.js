@@ -3,6 +3,7 @@
 
 /** @import { Message, Pod, Point, Scene } from "./figure_types.js" */
 
+import { admissionCheck } from "./figure_request_check.js";
 import {
   box,
   card,
@@ -37,6 +38,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod, token } from "./figure_symbol
  * @property {"refused" | "answered" | "stored"} [outcome]
  * @property {Pod} [pod]
  * @property {Message} [reply]
+ * @property {import("./figure_request_check.js").Check} [check]
  */
 
 const GATES = [
@@ -50,6 +52,7 @@ const DOOR_COLOURS = { closed: "wire", passed: "running", skipped: "line", refus
 const TRACK = { stroke: "line", weight: 6 };
 const MONO_WIDTH = 0.61; // Of a character, in font sizes.
 const LINES_MAX = 5;
+const HEADING_MAX = 36; // Characters in the larger font.
 
 /** @param {State} state @param {Scene} scene */
 export function drawRequest(state, scene) {
@@ -65,7 +68,7 @@ function drawWide(state, scene) {
   const gateX = (/** @type {number} */ index) => 204 + index * 144;
   const position = state.position ?? 0;
   const x = state.outcome === "stored" ? 912 : Math.min(gateX(position) - 72, 800);
-  const replyX = Math.min(x, 830);
+  const replyX = Math.min(x, state.check && state.outcome === "stored" ? 708 : 830);
   const client = (state.client ?? "client").split(/(?<=[-/ ])/, 2);
   /** @type {Point[]} */
   const points = [
@@ -96,11 +99,28 @@ function drawWide(state, scene) {
     ),
     request(state, x, y, 1),
     state.outcome === "stored" && stored(state, 913, y, 52, 16),
-    group("sent", 0, 416, sent(state, 470, 16, 26)),
-    group("result", 490, 416, result(state, 470, 16, 26)),
+    hasFailedInStorage(state) && badge("not stored", 913, y, "cross", 1.6),
+    state.check && path("detail", `M${gateX(GATES.length - 1)} 316V416`, { weight: 3 }),
+    wideCards(state),
     messages(scene.messages, () => ({ points, rest: [(replyX + 36) / 2, 368] }), WIDE.width),
   ];
   return { ...WIDE, shapes };
+}
+
+/** A check takes the place of the result, and a refusal that of the request. @param {State} state */
+function wideCards(state) {
+  const first = state.check && state.outcome === "refused" ? result : sent;
+  return [
+    group("sent", 0, 416, first(state, 470, 16, 26)),
+    group("result", 490, 416, checkCard(state, false) ?? result(state, 470, 16, 26)),
+  ];
+}
+
+/** @param {State} state @param {boolean} isNarrow */
+function checkCard({ check, gates }, isNarrow) {
+  if (!check) return undefined;
+  if (gates.at(-1) === "refused" && check.hasRefused) return admissionCheck(check, "refused", isNarrow);
+  return admissionCheck(check, gates.at(-1) === "passed" ? "passed" : "approaching", isNarrow);
 }
 
 /** The request travels downwards. @param {State} state @param {Scene} scene */
@@ -110,6 +130,7 @@ function drawNarrow(state, scene) {
   const y = state.outcome === "stored" ? 356 : gateY(state.position ?? 0) - 23;
   // There is room for one card. Mutating admission's result is the changed request.
   const showsResult = state.heading && (state.outcome || GATES[(state.position ?? 0) - 1]?.part !== "mutating");
+  const check = state.outcome !== "refused" && checkCard(state, true);
   const replyY = Math.min(y, 311);
   /** @type {Point[]} */
   const points = [
@@ -137,13 +158,15 @@ function drawNarrow(state, scene) {
     ),
     request(state, x, y, NARROW_TOKEN_SCALE),
     state.outcome === "stored" && stored(state, x, 356, 29, 13),
-    showsResult
-      ? group("result", 0, 386, result(state, NARROW_WIDTH, 13, 16))
-      : group("sent", 0, 386, sent(state, NARROW_WIDTH, 13, 16)),
+    hasFailedInStorage(state) && badge("not stored", x, 356, "cross"),
+    group("card", 0, 386, check || (showsResult ? result : sent)(state, NARROW_WIDTH, 13, 16)),
     messages(scene.messages, () => ({ points, rest: [x, 14] }), NARROW_WIDTH, NARROW_TOKEN_SCALE),
   ];
-  return { width: NARROW_WIDTH, height: 506, shapes };
+  return { width: NARROW_WIDTH, height: state.check ? 518 : 506, shapes };
 }
+
+/** @param {State} state */
+const hasFailedInStorage = ({ outcome, position }) => outcome === "refused" && position === GATES.length;
 
 /** Two doors that slide apart. @param {State["gates"][0]} gate @param {number} length @param {boolean} isFlat */
 function doors(gate, length, isFlat) {
@@ -205,7 +228,7 @@ function textCard(heading, colour, lines, optionsOf, width, size, step) {
   const fit = width - 2 * margin;
   return [
     card("card", 0, 0, width, cardHeight(step)),
-    title(margin, step * 1.1, heading, { size: size + step / 7, colour, fit }),
+    title(margin, step * 1.1, heading, { size: heading.length > HEADING_MAX ? size : size + step / 7, colour, fit }),
     lines.map((line, index) => text(margin, step * (2.5 + index), line, { size, fit, ...optionsOf(index) })),
   ];
 }

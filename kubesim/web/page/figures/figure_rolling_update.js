@@ -7,6 +7,7 @@
 import {
   box,
   card,
+  circle,
   END,
   group,
   label,
@@ -18,7 +19,7 @@ import {
   title,
   WIDE,
 } from "./figure_shapes.js";
-import { messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
+import { badge, countdown, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
 
 /** @typedef {{colour: number, isReady: boolean, count: number}} Layer */
 /** @typedef {{key: string, revision: number, image: string, colour: number, replicas: number, others?: number}} ReplicaSet */
@@ -36,6 +37,8 @@ import { messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
  * @property {(Pod | null)[]} terminating
  * @property {number} terminatingCount
  * @property {Layer[][]} history
+ * @property {{seconds: number, due?: number}} [deadline]
+ * @property {{to: string, failed?: number, samples: number[]}[]} [traffic]
  */
 
 const WIDE_LAYOUT = {
@@ -50,6 +53,8 @@ const WIDE_LAYOUT = {
   history: { x: 262, step: 26.5 },
   now: { x: 740, width: 84 },
   terminating: { x: 830, y: 520, size: 36, perRow: 3 },
+  deadline: { x: 290, y: 116, width: 380 },
+  traffic: { y: 104, row: 32, x: 240, step: 25 },
 };
 const NARROW_LAYOUT = {
   width: NARROW_WIDTH,
@@ -64,16 +69,20 @@ const NARROW_LAYOUT = {
   history: { x: 150, step: 5.6 },
   now: { x: 263, width: 44 },
   terminating: { x: 318, y: 410, size: 30, perRow: 2 },
+  deadline: { x: 4, y: 134, width: 350 },
+  traffic: { y: 126, row: 22, x: 96, step: 8.6 },
 };
 /** @typedef {typeof WIDE_LAYOUT} Layout */
 /** @typedef {{slot: number, heightOf: (count: number) => number, isBar: boolean}} Scale `slot` is the height of one Pod. */
 
+const TRAFFIC_ROWS = 3;
+const DEADLINE_HEIGHT = 40;
 const SLOT_MAX = 84;
 const STACKED_PODS_MAX = 10;
 
 /** @param {State} state @param {Scene} scene */
 export function drawRollingUpdate(state, scene) {
-  const layout = scene.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT;
+  const layout = withPanels(scene.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT, state);
   const { width, height, top, base, now, font } = layout;
   const ceiling = state.replicas + state.maxSurge;
   const rows = Math.max(1, ceiling, totalOf(state.layers) - 1, ...state.history.map((layers) => totalOf(layers) - 1));
@@ -84,6 +93,8 @@ export function drawRollingUpdate(state, scene) {
   const shapes = [
     state.sets.map((set, index) => replicaSet(set, index, layout)),
     controller(layout),
+    trafficRows(state, layout),
+    progressDeadline(state, scene.now, layout),
     box("now", now.x - now.width / 2, nowTop, now.width, height - nowTop, { part: "now" }),
     title(now.x, (base + height) / 2, "Now", { size: font, ...MIDDLE }),
     history(state, scale, layout),
@@ -94,6 +105,48 @@ export function drawRollingUpdate(state, scene) {
     messages(scene.messages, ({ route }) => routeTo(route, layout), width, scene.isNarrow ? NARROW_TOKEN_SCALE : 1),
   ];
   return { width, height, shapes };
+}
+
+/** Lowers the top of the stacks to make room. @param {Layout} layout @param {State} state @returns {Layout} */
+function withPanels(layout, { traffic, deadline }) {
+  const shift = traffic ? TRAFFIC_ROWS * layout.traffic.row + 10 : 0;
+  const top = layout.top + shift + (deadline && layout.isNarrow ? DEADLINE_HEIGHT : 0);
+  return { ...layout, top, deadline: { ...layout.deadline, y: layout.deadline.y + shift } };
+}
+
+/** A dot for each period in which all requests succeeded, and a cross for any other. @param {State} state @param {Layout} layout */
+function trafficRows({ traffic: rows }, { traffic: { x, y, row, step }, width, font, isNarrow }) {
+  if (!rows?.length) return [];
+  const sample = (/** @type {number} */ failures, /** @type {number} */ index) =>
+    failures
+      ? badge(`failed ${index}`, x + index * step, 0, "cross", isNarrow ? 0.6 : 1)
+      : circle(`answered ${index}`, x + index * step, 0, step / 4, { fill: "running", stroke: "none" });
+  return [
+    box("requests", 0, y, width, rows.length * row + 4, { part: "requests" }),
+    rows.map(({ to, failed = 0, samples }, index) =>
+      group(`traffic ${index}`, 0, y + 2 + (index + 0.5) * row, [
+        text(font / 2, 0, isNarrow ? to : `Requests to ${to}`, { size: font, fit: x - step - 8 }),
+        samples.map(sample),
+        title(width - font / 2, 0, `${failed} failed`, { size: font, colour: failed ? "failed" : "running", ...END }),
+      ]),
+    ),
+  ];
+}
+
+/** The time without progress, as a bar that fills. @param {State} state @param {number} now @param {Layout} layout */
+function progressDeadline({ deadline }, now, { deadline: { x, y, width }, font }) {
+  if (!deadline) return [];
+  const { seconds, due } = deadline;
+  const share = due ? Math.min(1, 1 - (due - now) / seconds) : 1;
+  const colour = due ? "waiting" : "failed";
+  return group("deadline", x, y, [
+    region("outline", -font / 2, -font, width + font * 1.7, font * 3.3, { part: "deadline" }),
+    title(0, 0, due ? "No progress" : "ProgressDeadlineExceeded", { size: font, colour }),
+    label(width - font, 0, countdown(seconds), { size: font, ...END }),
+    box("track", 0, font - 2, width, 12, { fill: "line", radius: 3 }),
+    box("elapsed", 0, font - 2, width * share, 12, { fill: colour, stroke: "none", radius: 3 }),
+    !due && badge("exceeded", width, font + 4, "cross"),
+  ]);
 }
 
 /** @param {Layer[]} layers */

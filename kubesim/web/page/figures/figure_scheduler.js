@@ -19,7 +19,7 @@ import {
   WIDE,
   widthOf,
 } from "./figure_shapes.js";
-import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
+import { badge, cut, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
 
 /** @typedef {{pod: Pod, share: number, priority?: number}} Request */
 /**
@@ -35,6 +35,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
  * @property {string} [heading]
  * @property {string} [detail]
  * @property {number[]} [scores]
+ * @property {Request[]} [packed]
  */
 /**
  * @typedef {object} State
@@ -56,6 +57,7 @@ const SCORE_ALPHAS = [1, 0.4, 0.16];
 // A row has room up to this share of a node. A lesson can shorten the bars for more; beyond that, a Pod is cut off.
 const REACH = 1.24;
 const REACH_MAX = 1.5;
+const POD_HEIGHTS = [96, 96, 96, 68]; // In a wide figure, by the number of rows.
 
 const WIDE_LAYOUT = {
   ...WIDE,
@@ -64,9 +66,9 @@ const WIDE_LAYOUT = {
   heading: 20,
   scheduler: { x: 0, y: 0, width: 600, height: 124 },
   stages: { x: 306, step: 84 },
-  queue: { x: 20, y: 82, width: 190, line: 22 },
+  queue: { x: 20, y: 82, width: 190, line: 22, pod: 52 },
   api: { x: 810, y: 0, width: 150, height: 124 },
-  rows: { y: 174, step: 98, height: 392, width: 924 },
+  rows: { y: 174, step: 196, height: 392, width: 924 },
   bar: { x: 140, y: 0, width: 370, pod: 52, reach: REACH },
   result: { x: 612, y: 0, width: 300 },
 };
@@ -78,7 +80,7 @@ const NARROW_LAYOUT = {
   heading: 15,
   scheduler: { x: 0, y: 66, width: NARROW_WIDTH, height: 88 },
   stages: { x: 150, step: 64 },
-  queue: { x: 10, y: 123, width: 32, line: 17 },
+  queue: { x: 10, y: 123, width: 32, line: 17, pod: 29 },
   api: { x: 0, y: 0, width: NARROW_WIDTH, height: 24 },
   rows: { y: 180, step: 82, height: 410, width: 358 },
   bar: { x: 10, y: -1, width: 276, pod: 29, reach: REACH },
@@ -88,7 +90,7 @@ const NARROW_LAYOUT = {
 
 /** @param {State} state @param {Scene} scene */
 export function drawScheduler(state, scene) {
-  const layout = withReach(scene.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT, state.reach);
+  const layout = withReach(scene.isNarrow ? NARROW_LAYOUT : wideLayout(state), state.reach);
   const { width, api, rows, isNarrow } = layout;
   const step = Math.min(rows.step, rows.height / state.nodes.length);
   const height = step - (isNarrow ? 4 : 10);
@@ -100,7 +102,12 @@ export function drawScheduler(state, scene) {
     title(api.x + api.width / 2, api.y + api.height / 2, "API server", { size: layout.heading, ...MIDDLE }),
     headings(state, bottom, layout),
     state.nodes.map((node, index) =>
-      group(node.key, 0, middle(index), [nodeRow(node, state, height, layout), result(node, state, layout)]),
+      group(node.key, 0, middle(index), [
+        nodeRow(node, state, height, layout),
+        result(node, state, layout),
+        packedRow(node, layout),
+        smallSubject(node, state, layout),
+      ]),
     ),
     state.nodes.map((node, index) => pods(node, middle(index), state, layout)),
     queued(state, layout),
@@ -117,6 +124,17 @@ export function drawScheduler(state, scene) {
   return { width, height: layout.height || bottom + 20 + 18 * legendLines, shapes };
 }
 
+/** Few rows have taller Pods, and the queued Pod can use all room beside its text. @param {State} state @returns {Layout} */
+function wideLayout({ nodes, lines }) {
+  const { scheduler: area, bar, queue, font } = WIDE_LAYOUT;
+  const room = area.width - 2 * queue.x - Math.max(0, ...lines.map((words) => widthOf(words, font)));
+  return {
+    ...WIDE_LAYOUT,
+    bar: { ...bar, pod: POD_HEIGHTS[nodes.length] ?? bar.pod },
+    queue: { ...queue, width: Math.max(queue.width, room) },
+  };
+}
+
 /** @param {Layout} layout @returns {Layout} */
 function withReach(layout, wanted = REACH) {
   const reach = Math.min(REACH_MAX, Math.max(REACH, wanted));
@@ -128,11 +146,11 @@ const latest = (sent, isNarrow) => sent.slice(!isNarrow && sent.at(-1)?.route ==
 
 /** @param {State} state @param {Layout} layout */
 const queuedWidth = ({ subject }, { bar, queue }) =>
-  Math.min(queue.width, Math.max(bar.pod, (subject?.share ?? 0) * bar.width - 6));
+  Math.min(queue.width, Math.max(queue.pod, (subject?.share ?? 0) * bar.width - 6));
 
 /** @param {State} state @param {Layout} layout */
 function scheduler(state, layout) {
-  const { scheduler: area, stages, queue, bar, font, heading, isNarrow } = layout;
+  const { scheduler: area, stages, queue, font, heading, isNarrow } = layout;
   const y = area.y + heading + (isNarrow ? 0 : 6);
   const left = queue.x + queuedWidth(state, layout) + font;
   const lines = state.lines.slice(0, 3);
@@ -148,7 +166,7 @@ function scheduler(state, layout) {
         index > 0 && label(x - stages.step / 2, y, "›", { size: font, ...MIDDLE }),
       ];
     }),
-    state.isBound && box("slot", queue.x, queue.y - bar.pod / 2, queuedWidth(state, layout), bar.pod, slot),
+    state.isBound && box("slot", queue.x, queue.y - queue.pod / 2, queuedWidth(state, layout), queue.pod, slot),
     lines.map((words, index) => {
       const options = { size: font, fit: area.width - left - 6, key: `line ${index}` };
       return text(left, queue.y + (index - (lines.length - 1) / 2) * queue.line, words, options);
@@ -166,10 +184,10 @@ function queued(state, layout) {
   const { queue, bar, isNarrow } = layout;
   const x = queue.x + width / 2;
   return [
-    pod(`queued ${view.key}`, x, queue.y, view, { size: bar.pod, width, part: view.key }),
+    pod(`queued ${view.key}`, x, queue.y, view, { size: queue.pod, width, part: view.key }),
     !isNarrow && [
-      state.subject.share * bar.width - 6 > width && cut("queued cut", queue.x + width, queue.y, bar.pod),
-      priorityTag("queued priority", state.subject, [x, queue.y], width, state, layout),
+      state.subject.share * bar.width - 6 > width && cut("queued cut", queue.x + width, queue.y, queue.pod),
+      priorityTag("queued priority", state.subject, [x, queue.y + queue.pod / 2], width, state, layout),
     ],
   ];
 }
@@ -188,6 +206,7 @@ function headings(state, bottom, { rows, bar, result: column, font, isNarrow }) 
     region("nodes", -3, y - font, rows.width + 7, bottom - y + font - 3, { part: ["nodes", "filter"] }),
     label(bar.x, y, requests, { size: font }),
     label(end, y, allocatable, { size: font, ...END }),
+    !isNarrow && state.nodes.some((node) => node.packed) && title(column.x, y, "With bin packing", { size: font }),
     !isNarrow &&
       hasResults &&
       !state.isBound &&
@@ -203,7 +222,7 @@ function nodeRow(node, state, height, layout) {
   const part = [node.key, node.verdict ?? "", node.scores?.length ? "free-resources" : ""].filter(
     (each) => each !== "filter",
   );
-  const letters = node.small.map((view) => view.letter);
+  const letters = node.small.filter(({ key }) => key !== state.subject?.pod.key).map((view) => view.letter);
   const small = letters.length > 3 ? `+ ${letters.length} Pods` : letters.length ? `+ ${letters.join(", ")}` : "";
   const notes = [node.labels, small].filter(Boolean);
   const name = node.name.length > 11 ? `…${node.name.slice(-10)}` : node.name; // The ends of names differ.
@@ -243,6 +262,37 @@ function nodeRow(node, state, height, layout) {
   ];
 }
 
+/** A bound Pod that is too narrow for its letter is drawn beside the bar. @param {Row} node @param {State} state @param {Layout} layout */
+function smallSubject({ small }, { subject }, { bar, queue }) {
+  const view = small.find(({ key }) => key === subject?.pod.key);
+  return view && pod(view.key, bar.x + bar.width + queue.pod, bar.y, view, { size: queue.pod });
+}
+
+/** The Pods that bin packing would put on the node. @param {Row} node @param {Layout} layout */
+function packedRow({ packed, limit, smallShare }, { result: { x, y, width }, bar, font, isNarrow }) {
+  if (!packed) return [];
+  const [scale, height] = isNarrow ? [bar.width, 15] : [width - 4, bar.pod];
+  let used = smallShare;
+  const blocks = packed.map(({ pod: view, share }) => {
+    const left = x + used * scale;
+    used += share;
+    const paint = { fill: `pod-${view.colour}`, stroke: `pod-${view.colour}`, alpha: 0.2, radius: height / 5 };
+    return [
+      box(`packed ${view.key}`, left + 2, y - height / 2, share * scale - 4, height, paint),
+      title(left + (share * scale) / 2, y, view.letter, { size: isNarrow ? font : 24, ...MIDDLE }),
+    ];
+  });
+  return [
+    card("packed", x - 2, y - height * 0.6, limit * scale + 4, height * 1.2, {
+      stroke: "wire",
+      radius: 3,
+      part: "packed",
+    }),
+    blocks,
+    isNarrow && label(x + width, y, "packed", { size: font, ...END }),
+  ];
+}
+
 /** The Pod as it would lie on a node. @param {Row} node @param {State} state @param {Layout} layout */
 function trial(node, { subject, isBound }, { bar, heading }) {
   if (!subject || isBound || !node.verdict) return [];
@@ -271,33 +321,28 @@ function trial(node, { subject, isBound }, { bar, heading }) {
 
 /** @param {Row} node @param {number} y @param {State} state @param {Layout} layout */
 function pods(node, y, state, layout) {
-  const { bar } = layout;
+  const { bar, queue } = layout;
   let used = node.smallShare;
   return node.pods.map((request) => {
     const { pod: view, share } = request;
     const width = Math.min(share, bar.reach - used) * bar.width;
     const x = bar.x + used * bar.width + width / 2;
     used += share;
-    const options = { size: bar.pod, width: width - bar.pod / 8, motion: /** @type {const} */ ("travels") };
+    const options = { size: bar.pod, width: width - queue.pod / 8, motion: /** @type {const} */ ("travels") };
     return (
-      width > bar.pod / 2 && [
+      width > queue.pod / 2 && [
         pod(view.key, x, y + bar.y, view, options),
-        priorityTag(`priority ${view.key}`, request, [x, y + bar.y], width, state, layout),
+        priorityTag(
+          `priority ${view.key}`,
+          request,
+          [x, y + bar.y + (layout.isNarrow ? 0 : bar.pod / 2)],
+          width,
+          state,
+          layout,
+        ),
       ]
     );
   });
-}
-
-/**
- * A break near the right edge of a Pod that is wider than it is drawn.
- * @param {string} key @param {number} right @param {number} y @param {number} height
- */
-function cut(key, right, y, height) {
-  const slash = (/** @type {number} */ x) => `M${x + 3} ${-height / 2 - 4}l-6 ${height + 8}`;
-  return group(key, right - height / 3, y, [
-    path("gap", slash(0), { stroke: "ground", weight: 6 }),
-    path("edges", slash(-3) + slash(3), { stroke: "text", weight: 1.5 }),
-  ]);
 }
 
 /**
@@ -305,7 +350,7 @@ function cut(key, right, y, height) {
  * @param {string} key @param {Request} request @param {Point} centre @param {number} room @param {State} state
  * @param {Layout} layout
  */
-function priorityTag(key, { priority = 0 }, [x, y], room, { subject, nodes }, { bar, font, isNarrow }) {
+function priorityTag(key, { priority = 0 }, [x, y], room, { subject, nodes }, { font, isNarrow }) {
   const all = [...nodes.flatMap((node) => node.pods), ...(subject ? [subject] : [])].map((each) => each.priority ?? 0);
   const isHighest = priority === Math.max(...all) && priority > Math.min(...all);
   const sign = isHighest ? "↑" : "";
@@ -313,12 +358,12 @@ function priorityTag(key, { priority = 0 }, [x, y], room, { subject, nodes }, { 
   const words = choices.find((each) => widthOf(each, font) * 0.9 <= (isNarrow ? room / 2 - 14 : room - 8));
   if (!words || !all.some(Boolean)) return [];
   const width = widthOf(words, font) * 0.9 + (isNarrow ? 8 : 16);
-  const [left, top] = isNarrow ? [x + (room - width) / 2 - 4, y] : [x, y + bar.pod / 2];
+  const left = isNarrow ? x + (room - width) / 2 - 4 : x;
   const shapes = [
     box("tag", -width / 2, -10, width, 20, { fill: isHighest ? "text" : "ground", stroke: "wire", radius: 5 }),
     text(0, 0, words, { size: font, colour: isHighest ? "ground" : "text", ...MIDDLE }),
   ];
-  return group(key, left, top, shapes, { motion: "travels" });
+  return group(key, left, y, shapes, { motion: "travels" });
 }
 
 /** @param {Row} node @param {number} y @param {Layout} layout */

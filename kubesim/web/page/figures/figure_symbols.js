@@ -49,7 +49,7 @@ export function pod(key, x, y, view, options = {}) {
   const { size = 56, width = size, motion, part = key === view.key ? key : undefined, hasLetter = true } = options;
   const { state } = view;
   const colour = state === "stopped" ? "pod-0" : `pod-${view.colour}`;
-  const [right, bottom, radius] = [width / 2, size / 2, size * 0.24];
+  const [right, bottom, radius] = [width / 2, size / 2, Math.min(size * 0.24, width / 2)];
   const lowerHalf = `M${-right} 0V${bottom - radius}q0 ${radius} ${radius} ${radius}H${right - radius}q${radius} 0 ${radius} ${-radius}V0z`;
   const ink = { ready: "ground", starting: "text" }[/** @type {string} */ (state)] ?? colour;
   const shapes = [
@@ -73,6 +73,18 @@ export function pod(key, x, y, view, options = {}) {
   ];
   const name = `Pod ${view.letter}, ${view.key.split("/").at(-1)}, ${view.caption}`;
   return group(key, x, y, shapes, { motion, legend: state, ...(hasLetter && { object: view.key, name, pod: view }) });
+}
+
+/**
+ * A break near the right edge of a shape that is wider than it is drawn.
+ * @param {string} key @param {number} right @param {number} y @param {number} height
+ */
+export function cut(key, right, y, height) {
+  const slash = (/** @type {number} */ x) => `M${x + 3} ${-height / 2 - 4}l-6 ${height + 8}`;
+  return group(key, right - height / 3, y, [
+    path("gap", slash(0), { stroke: "ground", weight: 6 }),
+    path("edges", slash(-3) + slash(3), { stroke: "text", weight: 1.5 }),
+  ]);
 }
 
 /**
