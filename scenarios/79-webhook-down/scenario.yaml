@@ -60,7 +60,7 @@ spec:
       kubectl: scale deployment/webhook -n guard --replicas=1
       stops:
         - see: scaled replicaset
-          mark: spec
+          mark: deployment/webhook
           title: Scale up
           say: You scale it back to {desired:#replica}.
           ask:

@@ -158,8 +158,9 @@ class ListAndWatchFigure(Figure):
             self._revision = revision
             self._changes.clear()
             bump = record.fields["bump"]
+            before = record.fields.get("before", 0)
             saved = self._snapshot_at(revision - bump)
-            self._snapshot = replace(saved, lost_up_to=record.fields["before"], bumped_to=revision if bump else 0)
+            self._snapshot = replace(saved, lost_up_to=before, bumped_to=revision if bump else 0)
 
     def _snapshot_at(self, revision: int) -> Snapshot:
         pods = self._snapshots[revision]

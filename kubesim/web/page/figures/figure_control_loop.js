@@ -200,7 +200,8 @@ function apiServer({ stored, owner }, layout) {
     replicasText("ReplicaSet", stored.replicas, areas.spec, layout),
     card("pods", ...areas.pods, { part: "pods" }),
     label(x + 12 * scale, y + 19 * scale, "Pods", { size: font }),
-    !stored.pods.length && !missing &&
+    !stored.pods.length &&
+      !missing &&
       label(x + 12 * scale, centreOf(belowCaption(areas.pods, scale))[1], "none", { size: font + 3 }),
     pods(stored, "", belowCaption(areas.pods, scale), layout, missing),
     stored.hidden > 0 && label(x + width - 12, y + 19 * scale, `+${stored.hidden} more`, { size: font, ...END }),
@@ -247,7 +248,8 @@ function pods(objects, prefix, area, { scale }, missing = 0) {
     const view = objects.pods[index];
     const x = area[0] + 7 + step * ((index % perRow) + 0.5);
     const y = centreOf(area)[1] + (isLarge ? 0 : (Math.floor(index / perRow) - 0.5) * (size + 4 * scale) - 1);
-    if (vacant.includes(index)) return card(`vacant ${index}`, x - size / 2, y - size / 2, size, size, { stroke: "wire" });
+    if (vacant.includes(index))
+      return card(`vacant ${index}`, x - size / 2, y - size / 2, size, size, { stroke: "wire" });
     return view && pod(prefix + view.key, x, y, view, { size });
   });
 }

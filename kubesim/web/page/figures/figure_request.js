@@ -109,7 +109,7 @@ function drawWide(state, scene) {
 
 /** A check takes the place of the result, and a refusal that of the request. @param {State} state */
 function wideCards(state) {
-  const first = state.check && state.outcome === "refused" ? result : sent;
+  const first = state.check && hasEndedUnstored(state) ? result : sent;
   return [
     group("sent", 0, 416, first(state, 470, 16, 26)),
     group("result", 490, 416, checkCard(state, false) ?? result(state, 470, 16, 26)),
@@ -130,7 +130,7 @@ function drawNarrow(state, scene) {
   const y = state.outcome === "stored" ? 356 : gateY(state.position ?? 0) - 23;
   // There is room for one card. Mutating admission's result is the changed request.
   const showsResult = state.heading && (state.outcome || GATES[(state.position ?? 0) - 1]?.part !== "mutating");
-  const check = state.outcome !== "refused" && checkCard(state, true);
+  const check = !hasEndedUnstored(state) && checkCard(state, true);
   const replyY = Math.min(y, 311);
   /** @type {Point[]} */
   const points = [
@@ -167,6 +167,9 @@ function drawNarrow(state, scene) {
 
 /** @param {State} state */
 const hasFailedInStorage = ({ outcome, position }) => outcome === "refused" && position === GATES.length;
+
+/** @param {State} state */
+const hasEndedUnstored = ({ outcome }) => outcome === "refused" || outcome === "answered";
 
 /** Two doors that slide apart. @param {State["gates"][0]} gate @param {number} length @param {boolean} isFlat */
 function doors(gate, length, isFlat) {

@@ -25,10 +25,11 @@ export function admissionCheck({ key, heading, lanes, stored, servers }, progres
     card("card", 0, 0, width, height, { part: "check", object: key, name: key }),
     title(font, top * 0.56, heading, { size: font * 1.2, fit: width - 2 * font }),
     lanes.map((each, index) => group(each.label, 0, top + (index + 0.5) * step, lane(each, progress, layout))),
-    stored?.length && [
-      label(width - font, top + font, "already stored", { size: font, ...END }),
-      podRow(stored, top + step / 2, layout),
-    ],
+    lanes[0]?.isChecked &&
+      stored?.length && [
+        label(width - font, top + font, "already stored", { size: font, ...END }),
+        podRow(stored, top + step / 2, layout),
+      ],
     servers && webhookCall(servers, top + lanes.length * step, layout),
   ];
 }
@@ -72,7 +73,7 @@ function webhookCall(servers, top, layout) {
     [barrier + 52, y],
   ];
   return [
-    label(barrier - font, y, "calls the webhook", { size: font, ...END }),
+    label(barrier - font, y, "the webhook's Pod", { size: font, ...END }),
     arrow("call", points, servers.length ? { stroke: "text" } : { stroke: "failed", dash: "4 5" }),
     podRow(servers, y, layout),
     !servers.length && [

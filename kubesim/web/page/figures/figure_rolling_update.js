@@ -69,14 +69,14 @@ const NARROW_LAYOUT = {
   history: { x: 150, step: 5.6 },
   now: { x: 263, width: 44 },
   terminating: { x: 318, y: 410, size: 30, perRow: 2 },
-  deadline: { x: 4, y: 134, width: 350 },
-  traffic: { y: 126, row: 22, x: 96, step: 8.6 },
+  deadline: { x: 8, y: 139, width: 348 },
+  traffic: { y: 126, row: 22, x: 96, step: 8.1 },
 };
 /** @typedef {typeof WIDE_LAYOUT} Layout */
 /** @typedef {{slot: number, heightOf: (count: number) => number, isBar: boolean}} Scale `slot` is the height of one Pod. */
 
 const TRAFFIC_ROWS = 3;
-const DEADLINE_HEIGHT = 40;
+const DEADLINE_HEIGHT = 54;
 const SLOT_MAX = 84;
 const STACKED_PODS_MAX = 10;
 
