@@ -13,6 +13,7 @@ PAGE = Path(__file__).with_name("page")
 SITE = PAGE / "site"  # Only a site and `kubesim course open` use these files.
 STYLE = "style.css"  # The URL of the bundled styles.
 IMPORT = re.compile(r'^import \{([^}]*)\} from "(\..+)";\n', re.MULTILINE)
+DYNAMIC_IMPORT = re.compile(r'\bimport\("(\.[^"]+)"\)(?!\.[A-Z])')  # Not the import of a type in a comment.
 EXPORT = re.compile(r"^export ((?:async )?\w+ ([\w$]+))", re.MULTILINE)
 # Indentation, and comments that fill whole lines.
 PADDING = re.compile(r"^ *(?:(?://.*|/\*(?:(?!\*/)[\s\S])*\*/)\n)?", re.MULTILINE)
@@ -36,18 +37,30 @@ def part_of(path: str) -> tuple[str, str] | None:
     return None
 
 
-def bundle_modules(entry: str) -> str:
-    """Concatenates a module and its imports into one script, in dependency order. Each module has its own scope."""
+def bundle_modules(entry: str, *, is_served: bool = False) -> str:
+    """Concatenates a module and its imports into one script, in dependency order. Each module has its own scope.
+
+    A bundle that `is_served` beside the directories of page/ loads its dynamic imports from there, when it needs them.
+    """
     scripts: dict[str, str] = {}
 
-    def add_module(path: str) -> None:
-        def link_import(found: re.Match[str]) -> str:
-            needed = posixpath.normpath(posixpath.join(posixpath.dirname(path), found[2]))
-            if needed not in scripts:
-                add_module(needed)
-            return f'const {{{found[1].replace(" as ", ": ")}}} = MODULES["{needed}"];\n'
+    def reference_to(path: str) -> str:
+        if path not in scripts:
+            add_module(path)
+        return f'MODULES["{path}"]'
 
-        source = compact_text_of(path)
+    def add_module(path: str) -> None:
+        def resolve(specifier: str) -> str:
+            return posixpath.normpath(posixpath.join(posixpath.dirname(path), specifier))
+
+        def link_import(found: re.Match[str]) -> str:
+            return f"const {{{found[1].replace(' as ', ': ')}}} = {reference_to(resolve(found[2]))};\n"
+
+        def link_dynamic_import(found: re.Match[str]) -> str:
+            needed = resolve(found[1])
+            return f'import("./{needed}")' if is_served else f"Promise.resolve({reference_to(needed)})"
+
+        source = DYNAMIC_IMPORT.sub(link_dynamic_import, compact_text_of(path))
         exports = ", ".join(exported for _, exported in EXPORT.findall(source))
         body = EXPORT.sub(r"\1", IMPORT.sub(link_import, source))
         scripts[path] = f'{{\n{body}MODULES["{path}"] = {{ {exports} }};\n}}'

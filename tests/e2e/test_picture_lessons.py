@@ -34,7 +34,7 @@ def window(chromium: Browser) -> Iterator[Browser]:
 
 @pytest.fixture(scope="module")
 def script_and_style_bytes() -> int:
-    return gzipped_bytes(bundle_modules("lesson/main.js")) + gzipped_bytes(bundle_styles())
+    return gzipped_bytes(bundle_modules("lesson/main.js", is_served=True)) + gzipped_bytes(bundle_styles())
 
 
 def gzipped_bytes(text: str) -> int:

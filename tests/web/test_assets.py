@@ -27,6 +27,12 @@ def test_a_bundle_has_each_module_once_and_no_imports(entry):
     assert re.findall(r"^(?:import|export) .*", script, re.MULTILINE) == []
 
 
+def test_a_report_contains_the_inspector_and_a_site_loads_it_on_demand():
+    bundles = [bundle_modules("lesson/main.js", is_served=is_served) for is_served in (False, True)]
+    assert ["class Inspector" in each for each in bundles] == [True, False]
+    assert ['import("./details/inspector.js")' in each for each in bundles] == [False, True]
+
+
 def test_the_earlier_url_of_a_script_leads_to_it():
     assert part_of("cluster.js") == ('export * from "./details/cluster.js";\n', "text/javascript")
 

@@ -40,7 +40,7 @@ def page_files() -> Files:
     scripts = {path: compact_text_of(path) for path in page_paths(".js")}
     everything = overview(CourseProgress())
     texts = scripts | {
-        "film.js": bundle_modules("lesson/main.js"),
+        "film.js": bundle_modules("lesson/main.js", is_served=True),
         "shared.html": live_page("Shared lesson", module="film.js"),
         "style.css": bundle_styles(),
         "rules.json": json.dumps(all_rule_sources()),

@@ -1,10 +1,10 @@
 // @ts-check
 // The page of a recorded run. It shows the stops of a lesson, or behind "Details" the inspector with all that happened.
 
+/** @import { Inspector } from "../details/inspector.js" */
 /** @import { Stop } from "../figures/figure_types.js" */
 
 import { $, enlarge, make, theme, unpacked } from "../shared/dom.js";
-import { Inspector } from "../details/inspector.js";
 import { Lesson } from "./lesson.js";
 import { offerExport } from "./lesson_export.js";
 import { showLoadError, showSelection } from "./lesson_selection.js";
@@ -25,6 +25,8 @@ const lesson = new Lesson(stops, { select, onChange: remember });
 let details = data.detailsAddress || data.isShared ? undefined : data;
 /** @type {Inspector | undefined} */
 let inspector;
+/** @type {typeof Inspector} */
+let InspectorClass;
 
 const parameters = () => new URLSearchParams(location.hash.slice(1));
 const isLessonShown = () => !$("lesson").hidden;
@@ -39,6 +41,11 @@ function loadData() {
 async function loadDetails() {
   details ??= await (await fetch(data.detailsAddress)).json();
   return details;
+}
+
+async function loadInspector() {
+  const [module] = await Promise.all([import("../details/inspector.js"), loadDetails()]);
+  InspectorClass = module.Inspector;
 }
 
 /** The URL names what is shown, so that a teacher can send it. @param {Record<string, string>} shown */
@@ -72,18 +79,18 @@ function showLesson(index) {
   lesson.go(index);
 }
 
-/** Call it once the details are loaded. */
+/** Call it after `loadInspector`. */
 function showInspector() {
   $("lesson").hidden = true;
   $("rooms").hidden = false;
-  inspector ??= new Inspector(details, (shown) => !isLessonShown() && setAddress(shown));
+  inspector ??= new InspectorClass(details, (shown) => !isLessonShown() && setAddress(shown));
   return inspector;
 }
 
 async function showDetails() {
   lesson.stage.finish();
   try {
-    await loadDetails();
+    await loadInspector();
   } catch (error) {
     return showLoadError(error);
   }
@@ -107,13 +114,13 @@ async function recall() {
     const number = Math.floor(Number(wanted.get("stop"))) || 1;
     return showLesson(wanted.has("t") ? stopAt(Number(wanted.get("t"))) : number - 1);
   }
-  await loadDetails();
+  await loadInspector();
   showInspector().recall(wanted);
 }
 
 /** A printout is the inspector's, which has the whole run. */
 function print() {
-  if (!details) return;
+  if (!InspectorClass) return;
   const wasLessonShown = isLessonShown();
   const restore = showInspector().prepareForPrint();
   const afterwards = () => {
@@ -160,4 +167,5 @@ $("lesson-button").onclick = () => {
 $("lesson-title").textContent = data.title || data.name;
 $("lesson-settings").replaceChildren(...(run?.labels ?? []).map((text) => make("li", {}, text)));
 $("lesson-failures").replaceChildren(...data.failures.map((/** @type {string} */ text) => make("li", {}, text)));
+if (details) await loadInspector(); // Printing cannot wait for it.
 await recall();
