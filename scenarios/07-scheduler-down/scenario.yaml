@@ -112,6 +112,7 @@ spec:
           mark: scheduler
           title: The scheduler returns
           say: The scheduler restarts. It first waits about 15 s, to be sure that no other scheduler is active.
+          note: The active scheduler holds a **Lease**, a lock that expires unless it is renewed.
         - see: pod_ready pod
           all: true
           within: 2s

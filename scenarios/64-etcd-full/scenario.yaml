@@ -74,7 +74,7 @@ spec:
           note: Even a small update needs space, because etcd keeps the old versions of each object.
         - after: 5s
           figure: cluster
-          show: [deployment/web, requests]
+          show: [deployment/web, configmap/settings, requests]
           mark: requests
           title: Applications keep running
           say: Nothing can be scaled or repaired. But the running Pods still answer every request of their visitors.

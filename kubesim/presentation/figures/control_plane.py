@@ -22,6 +22,7 @@ CONTROL_PLANE_EVENTS = (*CONNECTION_EVENTS, ETCD_MEMBERS)
 LEASE_ACQUIRED = "leader-election.acquired"
 STOPPED = "stopped"
 FULL = "full"
+NO_QUORUM = "no quorum"
 
 
 class Link(View, frozen=True):
@@ -103,7 +104,7 @@ class ControlPlane:
             link = self._link(name, is_working=not (is_stopped or self._cluster.is_partitioned(name, APISERVER)))
             components[name] = Component(
                 link,
-                STOPPED if is_stopped else "",
+                STOPPED if is_stopped else self._stopped_replicas(name),
                 timer=self._lease_timers.get(name) if link.state == "open" and not focus.is_asking else None,
                 is_restarted=name in self.restarted and not focus.is_live,
             )
@@ -116,7 +117,9 @@ class ControlPlane:
     def link_of_node(self, name: str, *, is_running: bool, is_named: bool) -> Link:
         """Returns the link of a node's kubelet. A node that a stop names also shows that its heartbeats need etcd."""
         link = self._link(f"kubelet/{name}", is_working=is_running)
-        is_overdue = name in self._without_heartbeats or (is_named and self._etcd().problem)
+        is_overdue = name in self._without_heartbeats or (
+            is_named and self._etcd().problem in (STOPPED, FULL, NO_QUORUM)
+        )
         return Link("noHeartbeats", link.server) if link.state == "open" and is_overdue else link
 
     def _link(self, client: str, *, is_working: bool = True) -> Link:
@@ -138,17 +141,24 @@ class ControlPlane:
         if self._is_stopped(ETCD):
             problem = STOPPED
         elif members and problems.count(STOPPED) * 2 >= len(members):
-            problem = "no quorum"
+            problem = NO_QUORUM
         elif self._is_etcd_full or FULL in problems:
             problem = FULL
+        words = problem or self._stopped_replicas(ETCD)
         is_cut = self._cluster.is_partitioned(ETCD, APISERVER)
-        return Component(self._link(ETCD, is_working=problem in ("", FULL) and not is_cut), problem, members)
+        return Component(self._link(ETCD, is_working=problem in ("", FULL) and not is_cut), words, members)
 
     def _member(self, fields: Mapping[str, Any]) -> Server:
         name = fields["name"]
         if fields.get("role") == STOPPED or self._server(f"{ETCD}/{name}").problem:
             return Server(name, STOPPED)
         return Server(name, FULL if fields.get("alarm") else "")
+
+    def _stopped_replicas(self, component: str) -> str:
+        """`1 stopped`. An old recording has no list of the API servers or of etcd's members."""
+        hosts = {each.rpartition("/")[2] for each in self._cluster.stopped}
+        count = sum(host.removeprefix(f"{component}-").isdecimal() for host in hosts)
+        return f"{count} {STOPPED}" if count else ""
 
     def _is_stopped(self, component: str) -> bool:
         """Whether a component or its host is stopped. Several API servers or etcd members have separate hosts."""

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from kubesim.api.wire import DELETED
+from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import REFUSED, Line
 from kubesim.history.recording.moments import Write
@@ -28,6 +28,7 @@ from kubesim.sim import Record
 
 REQUEST = "api_request"
 NODE = "node"  # The route from a kubelet or a Pod.
+VERBS = {ADDED: "create", DELETED: "delete"}
 SERVICE_ACCOUNT = "system:serviceaccount:"
 # These programs also run in Pods. Only the record of a request names the user, so it is drawn instead of the write.
 HTTP_CLIENTS = ("curl/", "Wget")
@@ -53,7 +54,7 @@ def calls_at(moment: Moment, cluster: ClusterState) -> list[Call]:
     if isinstance(source, Record) and source.event == REQUEST:
         return _calls_of_request(source.fields, cluster)
     if isinstance(source, Write) and not source.origin.by.startswith(HTTP_CLIENTS):
-        return _routed("request", label_of(source, cluster), source.origin.by, cluster)
+        return _routed("request", _label(source, cluster), source.origin.by, cluster)
     if isinstance(source, Line) and source.text.startswith(REFUSED) and not REJECTION.search(source.text):
         labels = (label for words, label in KUBECTL_ERRORS.items() if words in source.text)
         return _routed("error", next(labels, ""), "kubectl", cluster)
@@ -87,6 +88,15 @@ def is_named(call: Call, moment: Moment, focus: Focus) -> bool:
     is_related = not focus.objects or any((kind_of(key) == "Node") == is_about_node for key in focus.objects)
     is_of_kubelet = call.route == NODE and focus.actor.startswith("kubelet")  # No mark names a kubelet.
     return is_related and (is_of_kubelet or call.route == named_component(focus))
+
+
+def _label(write: Write, cluster: ClusterState) -> str:
+    """Labels a write. That a user creates or deletes an object is never only bookkeeping."""
+    change = write.change
+    label = label_of(write, cluster)
+    if label or change.initial or change.verb not in VERBS or not write.origin.by.startswith("kubectl"):
+        return label
+    return f"{VERBS[change.verb]} {change.kind}"
 
 
 def _is_drawn(key: str, focus: Focus) -> bool:

@@ -63,7 +63,8 @@ class ObjectCards:
         cards = []
         for key in shown:
             timer = self._timer(key) if key in (*targets, *subjects) and not focus.is_asking else None
-            card = replace(self._card(key, shown), timer=timer, is_subject=key in subjects, place=places.index(key))
+            is_subject = key in subjects and not focus.mark
+            card = replace(self._card(key, shown), timer=timer, is_subject=is_subject, place=places.index(key))
             while lines_of(card) > (LIVE_LINES_MAX if focus.is_live else LINES_MAX):
                 card.facts.pop()
             cards.append(card)
