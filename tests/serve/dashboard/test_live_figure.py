@@ -145,6 +145,17 @@ async def test_what_a_user_creates_is_drawn_or_counted_in_the_same_layout(cluste
     assert viewer.state["plan"] == empty["plan"]
 
 
+async def test_an_object_of_a_kind_that_is_not_recorded_is_counted_until_it_is_deleted(cluster: SimCluster) -> None:
+    viewer = Viewer(cluster, "cluster")
+    await cluster.kubectl.run("create namespace team")
+    await cluster.kubectl.run("create ingress shop -n team --rule=shop/=shop:80")
+    await viewer.labels()
+    assert viewer.state["otherObjects"] == "1 Ingress"
+    await cluster.kubectl.run("delete namespace team")
+    await viewer.labels(10)
+    assert "otherObjects" not in viewer.state
+
+
 async def test_two_pages_show_different_figures_with_the_same_letters(cluster: SimCluster) -> None:
     whole = Viewer(cluster, "")
     for command in ("run first --image=nginx", "delete pod first", "run second --image=nginx"):

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from http import HTTPStatus
 from typing import Any
 
-from kubesim.api.dependency_records import REFERENCED_OBJECTS
+from kubesim.api.dependency_records import REFERENCED_KINDS, REFERENCED_OBJECTS
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import name_of
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of, kind_of
+from kubesim.presentation.figures.whole_cluster.calls import REQUEST
 from kubesim.presentation.picture.entries import is_of_system, owner_of, short
 from kubesim.sim import Record
 
@@ -37,14 +39,18 @@ class UserObjects:
         self.recorded: dict[str, None] = {}  # Those that the cluster's state has, oldest first.
         self._cluster = cluster
         self._summarized: dict[str, dict[str, str]] = {}  # Secrets and RBAC objects: by kind and key in the record.
+        self._requested: dict[str, str] = {}  # The etcd keys of other objects, which only their requests reveal.
 
     def observe(self, moment: Moment) -> None:
         """Processes the next moment."""
         source = moment.source
         if isinstance(source, Record) and source.event == REFERENCED_OBJECTS:
             self._observe_summaries(source.fields)
+        elif isinstance(source, Record) and source.event == REQUEST:
+            self._observe_request(source.fields)
         elif isinstance(source, Write):
             key = key_of(source)
+            self._requested.pop(key, None)
             if (obj := self._cluster.get(key)) and _is_created_by_user(key, obj):
                 self.recorded[key] = None
             else:
@@ -53,7 +59,20 @@ class UserObjects:
     def all(self) -> list[str]:
         """Returns their keys, including those that can only be counted."""
         summarized = (key for known in self._summarized.values() for key in known.values())
-        return [*self.recorded, *(key for key in summarized if not self._cluster.get(key))]
+        return [*self.recorded, *(key for key in (*summarized, *self._requested) if not self._cluster.get(key))]
+
+    def _observe_request(self, fields: Mapping[str, Any]) -> None:
+        writes = fields.get("writes") or []
+        if deleted := {path for _, action, path in writes if action == "delete"}:
+            self._requested = {key: path for key, path in self._requested.items() if path not in deleted}
+        is_creation = writes and fields.get("code") == HTTPStatus.CREATED and not fields.get("subresource")
+        if not is_creation or fields["kind"] in REFERENCED_KINDS or not fields.get("by", "").startswith("kubectl"):
+            return
+        path = writes[-1][2]
+        metadata = {"name": path.rpartition("/")[2], "namespace": fields.get("namespace", "")}
+        key = name_of(fields["kind"], metadata["name"], metadata["namespace"])
+        if _is_created_by_user(key, {"metadata": metadata}) and not self._cluster.get(key):
+            self._requested[key] = path
 
     def _observe_summaries(self, fields: Mapping[str, Any]) -> None:
         known = self._summarized.setdefault(fields["of"], {})
