@@ -23,7 +23,7 @@ def trace_objects(trace: Trace, cache: WatchCache) -> None:
 
     def publish_all() -> None:
         if REFERENCED_OBJECTS in trace.details:
-            objects = {key: _summary(each) for key, each in cache.state.items() if not _is_built_in(each)}
+            objects = {key: _summary(each, each) for key, each in cache.state.items() if not _is_built_in(each)}
             trace.publish(REFERENCED_OBJECTS, of=kind, objects=objects, complete=True)
 
     def publish_change(key: str, current: Stored | None) -> None:
@@ -40,12 +40,12 @@ def _is_built_in(stored: Stored) -> bool:
     return stored.namespace.startswith("kube-") or BOOTSTRAP_LABEL in (stored.object["metadata"].get("labels") or ())
 
 
-def _summary(stored: Stored, previous: Stored | None = None) -> Object:
+def _summary(stored: Stored, previous: Stored | None) -> Object:
     obj = stored.object
     summary = {name: obj[name] for name in FIELDS if name in obj}
     summary["metadata"] = {"name": stored.name, "namespace": stored.namespace}
     if data := obj.get("data"):
-        old = (previous or stored).object.get("data") or {}
+        old = (previous.object.get("data") or {}) if previous else {}
         summary["data"] = dict.fromkeys(data, "")
         summary["changed"] = [key for key in data if data[key] != old.get(key)]
     return summary

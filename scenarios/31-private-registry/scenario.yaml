@@ -44,6 +44,7 @@ spec:
         - see: pod_waits pod
           where: {reason: ImagePullBackOff}
           all: true
+          mark: attempts
           title: Access denied
           say: >-
             The registry denies the pull. The kubelet waits before each retry, and the status meanwhile is

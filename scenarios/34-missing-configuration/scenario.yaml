@@ -62,7 +62,7 @@ spec:
         patch configmap settings --type=merge -p '{"data":{"color":"blue"}}'
       stops:
         - after: 0s
-          mark: configmap/settings
+          mark: attempts
           title: You add the key
           say: You add the key `color`. The Pod itself is unchanged, and waits for the kubelet's next retry.
           ask:

@@ -59,6 +59,7 @@ def test_a_403_returns_to_the_pod_until_a_binding_connects_its_account_to_the_ro
     sent = [(each.route, each.label) for frame in refused.frames for each in frame.messages]
     assert sent == [(pod, "list pods"), (pod, "403 Forbidden")]
     assert items_of(final_state(refused), "binding", "role") == [("look-at-pods", "present"), ("", "missing")]
+    assert "403" not in stop_of("forbidden", "A RoleBinding").description
     allowed = stop_of("forbidden", "Allowed")
     assert labels_of(allowed) == ["list pods", "200 OK"]
     assert [each.state for each in final_state(allowed).links] == ["works"] * 3
@@ -67,7 +68,7 @@ def test_a_403_returns_to_the_pod_until_a_binding_connects_its_account_to_the_ro
 def test_an_unrecorded_object_is_not_drawn_as_missing():
     rows = [row for row in lesson_rows("forbidden", 1) if row.get("record") != REFERENCED_OBJECTS]
     state = final_state(stops_of(row for row in rows if not row.get("for_stops"))[0][2])
-    assert [presence for _, presence in items_of(state, "account", "binding", "role")] == ["unrecorded"] * 3
+    assert [presence for _, presence in items_of(state, "account", "role")] == ["unrecorded"] * 2
     assert problems_of(state) == []
 
 

@@ -112,13 +112,14 @@ class DependenciesFigure(Figure):
         }
         painters[topic](diagram)
         stateful_set = next((key for key in diagram.named if kind_of(key) == "StatefulSet"), "")
+        hides_attempts = focus.mark in BEFORE_AUTHORIZATION or (focus.is_asking and focus.mark != "attempts")
         state = Dependencies(
             topic,
             list(diagram.items.values()),
             list(diagram.links.values()),
             {},
             ", ".join(diagram.hidden),
-            None if focus.mark in BEFORE_AUTHORIZATION else self._attempts(diagram.pods, topic),
+            None if hides_attempts else self._attempts(diagram.pods, topic),
             stateful_set,
             list(identities_of(diagram, stateful_set)),
             tabs=self._tabs(topic) if focus.is_live else (),
@@ -189,7 +190,8 @@ class DependenciesFigure(Figure):
         # A missing object is named without its namespace.
         drawn = [key for key in keys if key in focus.objects or f"{kind_of(key)} {short(key)}" in focus.objects]
         owned = [key for key in keys if self.cluster.workload_of(key) in focus.objects]
-        return drawn or owned or keys[-1:]
+        ready = [item.key for item in state.items if item.key in owned and item.pod and item.pod.state == "ready"]
+        return drawn or ready or owned or keys[-1:]
 
     @override
     def values(self, focus: Focus) -> dict[str, Any]:

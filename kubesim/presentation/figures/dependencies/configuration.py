@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from kubesim.api.stored import Object
 from kubesim.presentation.figures.cluster_state import kind_of, node_of
-from kubesim.presentation.figures.dependencies.diagram import Diagram
+from kubesim.presentation.figures.dependencies.diagram import WAITING, Diagram
 from kubesim.presentation.figures.dependencies.objects import Data
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory
 from kubesim.presentation.figures.dependencies.references import FILE, VARIABLE, Reference
@@ -20,6 +20,7 @@ from kubesim.presentation.figures.figure import Message
 from kubesim.presentation.figures.node_views import RUNNING, machine_state
 from kubesim.presentation.figures.timers import Timer
 from kubesim.presentation.picture.entries import short
+from kubesim.sim import DecisionRecord
 
 SOURCES_MAX = 3
 COPIES_MAX = 6
@@ -35,8 +36,9 @@ def draw_configuration(diagram: Diagram) -> None:
     states = {use: _copy(diagram, *use) for use in uses}
     urgent = sorted(uses, key=lambda use: states[use][1] not in ("broken", "stale"))
     sources = _choose_sources(diagram, [each.target for _, each in urgent])
+    failed = [use[1] for use in uses if states[use][1] == "broken"]
     for key in sources:
-        needed = [name for _, each in uses if each.target == key and not each.is_optional for name in each.keys]
+        needed = [name for each in failed if each.target == key for name in each.keys]
         diagram.add_object(key, SHAPES[kind_of(key)], _entries(diagram, key, needed))
     room = COPIES_MAX // max(2, len(diagram.pods))
     for pod in diagram.pods:
@@ -98,13 +100,13 @@ def _copy(diagram: Diagram, pod: PodHistory, use: Reference) -> tuple[Item, Link
     """Returns a container's copy, with the state and the reason of its link."""
     shape = VARIABLE if use.use == VARIABLE else FILE
     title = use.use if use.label else "variables"
-    item = Item(_key(pod, use), shape, f"in {pod.key}", use.label or "all keys", title)
+    item = Item(_key(pod, use), shape, f"in {pod.key}", use.label or "all keys", "volume" if use.use == FILE else title)
     copied, next_sync = _copy_times(diagram.cluster.now, pod, use)
     wait = pod.waits.get(("kubelet.volume", use.volume) if use.volume else ("kubelet.container", use.container))
     reads = pod.reads.get(("volume", use.volume) if use.volume else ("environment", use.container))
     is_blocked = bool(wait and use.target in wait.decision.waits_for) and not (reads and reads.result == "done")
     if is_blocked or (copied is None and use.container not in pod.first_seen):
-        return replace(item, presence="missing"), *_obstacle(diagram, use, is_blocked=is_blocked)
+        return replace(item, presence="missing"), *_obstacle(diagram, use, wait if is_blocked else None)
     is_exact = copied is not None
     if copied is None and use.use != FILE:
         copied = pod.first_seen[use.container]  # Only later changes are known.
@@ -120,7 +122,7 @@ def _copy(diagram: Diagram, pod: PodHistory, use: Reference) -> tuple[Item, Link
         return replace(item, presence="missing"), "idle", "optional" if use.is_optional else ""
     name = (changed or keys)[0]
     if is_exact:
-        item = replace(item, name=_shown_value(use, old, name))
+        item = replace(item, name=_shown_value(use, old, name), title=title)
     if not changed:
         return item, "works", ""
     if diagram.focus.is_asking or is_missing:
@@ -149,16 +151,16 @@ def _copy_times(now: float, pod: PodHistory, use: Reference) -> tuple[float | No
     return synced, Timer("sync", synced, synced + SYNC_SECONDS) if use.use == FILE else None
 
 
-def _obstacle(diagram: Diagram, use: Reference, *, is_blocked: bool) -> tuple[LinkState, str]:
+def _obstacle(diagram: Diagram, use: Reference, wait: DecisionRecord | None) -> tuple[LinkState, str]:
     presence = diagram.objects.presence(use.target)
-    if use.is_optional or (diagram.focus.is_asking and not is_blocked):
+    if use.is_optional or (diagram.focus.is_asking and wait is None):
         return "idle", ""
     if presence == "unrecorded":
-        return ("broken", "cannot be read") if is_blocked else ("idle", "")
+        return ("broken", "cannot be read") if wait else ("idle", "")
     if presence == "missing":
         return "broken", "not found"
-    if not is_blocked:
+    if wait is None:
         return "idle", ""
     data = diagram.objects.data_at(use.target, diagram.cluster.now) or {}
-    absent = [name for name in use.keys if name not in data]
-    return ("broken", f"no key {absent[0]}") if absent else ("waiting", "waits for the retry")
+    absent = [name for name in use.keys if name not in data and name in wait.values["error"]]
+    return ("broken", f"no key {absent[0]}") if absent else WAITING

@@ -16,6 +16,7 @@ from kubesim.presentation.figures.timers import timer_of
 from kubesim.presentation.picture.entries import app_of, by_number, reason_of, short
 
 SOURCES = "sources"
+WAITING: tuple[LinkState, str] = ("waiting", "waits for the retry")  # The cause of the last failure is gone.
 SEVERITY: tuple[LinkState, ...] = ("idle", "works", "waiting", "pulling", "stale", "broken")
 
 

@@ -9,7 +9,7 @@ from itertools import product
 from kubesim.api.image_names import DEFAULT_REGISTRY, normalised, repository_of, split_image
 from kubesim.api.stored import Object
 from kubesim.presentation.figures.cluster_state import node_of
-from kubesim.presentation.figures.dependencies.diagram import SOURCES, Diagram
+from kubesim.presentation.figures.dependencies.diagram import SOURCES, WAITING, Diagram
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory
 from kubesim.presentation.figures.dependencies.references import containers_of, statuses_of
 from kubesim.presentation.figures.dependencies.views import IMAGES, Entry, Item, Limit, LinkState, Presence
@@ -84,6 +84,8 @@ class Images:
         copy = f"{node} {image}"
         state, reason = self._pull(pod, container)
         wait = pod.waits.get(("kubelet.container", container["name"]))
+        if state == "broken" and wait and wait.values.get("secrets") and _has_secrets(diagram, pod):
+            state, reason = WAITING
         if wait and "image" in wait.values and state != "works":
             is_stored = bool(wait.values.get("is_present"))
         else:
@@ -117,6 +119,8 @@ class Images:
                 and _is_listed(diagram.cluster.get(node) or {}, image)
             ):
                 diagram.add(Item(f"{node} {image}", "image", row, _short_name(image), "image"))
+                if sum(each.row.startswith("in registry") for each in diagram.items.values()) < IMAGES_MAX:
+                    self._add_source(diagram, image)
 
     def _pull(self, pod: PodHistory, container: Object) -> tuple[LinkState, str]:
         image = _image_of(container)
@@ -137,7 +141,7 @@ class Images:
             error = reads.fields["error"] if reads else values.get("error", waiting.get("message", ""))
             reason = self._reason(image, error)
             is_pushed = reason == "not found" and self._images.get(image, {}).get("exists")
-            return ("waiting", "waits for the retry") if is_pushed else ("broken", reason)
+            return WAITING if is_pushed else ("broken", reason)
         has_image = status.get("imageID") or waiting.get("reason", "").startswith("CreateContainer")
         return "works" if has_image else "idle", ""
 
@@ -180,6 +184,10 @@ def _add_secret(diagram: Diagram, pod: PodHistory, key: str) -> None:
         diagram.link(pod.key, key, "broken", "not found")
     else:
         diagram.link(pod.key, key, "works" if presence == "present" else "idle")
+
+
+def _has_secrets(diagram: Diagram, pod: PodHistory) -> bool:
+    return all(diagram.objects.get(each.target) for each in pod.needs(IMAGES))
 
 
 def _image_of(container: Object) -> str:

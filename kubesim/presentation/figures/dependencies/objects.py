@@ -27,6 +27,7 @@ class ReferencedObjects:
     def __init__(self, cluster: ClusterState) -> None:
         self.deleted_volumes: deque[Object] = deque(maxlen=DELETED_VOLUMES_MAX)  # Since a PVC was last created.
         self.files: dict[str, list[str]] = {}  # By the key of a PersistentVolume.
+        self.permissions_changed = 0.0  # When a role or a binding was last written.
         self._cluster = cluster
         self._objects: dict[str, dict[str, Object]] = {kind: {} for kind in REFERENCED_KINDS}
         self._versions: dict[str, deque[tuple[float, Data]]] = {}
@@ -49,6 +50,8 @@ class ReferencedObjects:
             if source.fields.get("complete"):
                 self._is_complete = True
                 objects = dict.fromkeys(self._objects[kind]) | objects
+            elif "Role" in kind:
+                self.permissions_changed = moment.seconds
             for key, summary in objects.items():
                 self._store(key, summary)
 

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubesim.api.stored import Object
-from kubesim.presentation.figures.cluster_state import kind_of
 from kubesim.presentation.figures.dependencies.diagram import Diagram
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory
-from kubesim.presentation.figures.dependencies.views import Entry, Item
+from kubesim.presentation.figures.dependencies.views import Entry, Item, LinkState
 from kubesim.presentation.figures.figure import Focus, Message
 
 API_SERVER = "apiserver"
@@ -23,7 +22,9 @@ def draw_permissions(diagram: Diagram) -> None:
         namespace = pod.object["metadata"]["namespace"]
         name = pod.object["spec"].get("serviceAccountName") or "default"
         account = f"ServiceAccount {namespace}/{name}"
-        request = pod.requests.fields if pod.requests else {}
+        # An older response does not follow from the chain that is drawn.
+        is_current = pod.requests and pod.requests.latest >= diagram.objects.permissions_changed
+        request = pod.requests.fields if pod.requests and is_current else {}
         labels = [Entry(each.label) for each in request_messages(pod, request, diagram.focus)] if request else []
         is_denied = request.get("refused_at") == "authorization"
         diagram.add(Item(API_SERVER, "api", "api", "API server", entries=labels, is_locked=is_denied))
@@ -40,7 +41,7 @@ def draw_permissions(diagram: Diagram) -> None:
             diagram.add_object(key, "binding", row="bindings")
             _add_role(diagram, role)
             diagram.link(account, key, "works")
-            diagram.link(key, role, "broken" if diagram.objects.presence(role) == "missing" else "works")
+            diagram.link(key, role, "broken" if is_denied or diagram.objects.presence(role) == "missing" else "works")
         if not bindings and not allowed_by:
             _add_gap(diagram, account, namespace)
 
@@ -89,11 +90,13 @@ def _add_gap(diagram: Diagram, account: str, namespace: str) -> None:
     presence = diagram.objects.presence(f"RoleBinding {namespace}/")
     roles = [key for key in diagram.objects.all("Role") if key.startswith(f"Role {namespace}/")]
     role = next((key for key in diagram.named if key in roles), roles[-1] if roles else "no role")
-    if kind_of(role) == "Role":
-        _add_role(diagram, role)
-    else:
+    state: LinkState = "broken" if presence == "missing" and diagram.pods[0].requests else "idle"
+    if not roles:
         diagram.add(Item(role, "role", "roles", "", "Role", presence))
+        diagram.link(account, role, state)
+        return
+    _add_role(diagram, role)
     if not diagram.focus.is_asking:
         diagram.add(Item("no binding", "binding", "bindings", "", "RoleBinding", presence))
-        diagram.link(account, "no binding", "broken" if presence == "missing" and diagram.pods[0].requests else "idle")
+        diagram.link(account, "no binding", state)
         diagram.link("no binding", role, "idle")

@@ -28,11 +28,13 @@ class Reads:
         self.failed: deque[float] = deque(maxlen=FAILURES_MAX)
         self.recovered: float | None = None  # The first success after those failures.
         self.done: float | None = None  # The latest success.
+        self.latest = 0.0
         self.result = ""
         self.fields: Object = {}
 
     def add(self, seconds: float, result: str, fields: Object) -> None:
         """Adds the start or the end of an attempt."""
+        self.latest = seconds
         self.result = result
         self.fields = fields
         if result == "done":

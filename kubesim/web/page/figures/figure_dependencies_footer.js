@@ -34,8 +34,7 @@ export function drawDependencyFooter(state, sheet) {
 
 /** Each wait is a bar as long as its delay. @param {Attempts} attempts @param {Sheet} sheet @returns {Shapes} */
 function drawAttempts({ title, failed, succeeded, due }, { size, width, now }) {
-  const end = succeeded ?? due;
-  const times = end === undefined ? failed : [...failed, end];
+  const times = [...failed, succeeded ?? due ?? now];
   const last = failed[failed.length - 1];
   const scale = (width - 104) / Math.max(AXIS_SECONDS_MIN, times[times.length - 1] - times[0]);
   /** @param {number} seconds */
@@ -44,7 +43,7 @@ function drawAttempts({ title, failed, succeeded, due }, { size, width, now }) {
     const since = times[index];
     const length = (until - since) * scale;
     const passed = Math.min(length, (now - since) * scale);
-    return group(`wait ${since}`, xOf(since), 36, [
+    return group(`wait ${index}`, xOf(since), 36, [
       box("delay", 0, 0, length, 18, { ...OFF, stroke: "waiting", dash: passed < length ? "5 4" : "none", radius: 3 }),
       box("passed", 0, 0, passed, 18, { fill: "waiting", alpha: 0.35, stroke: "none", radius: 3 }),
       length > size * 2.4 &&

@@ -124,7 +124,11 @@ function paintChip(item, { size }) {
   return [
     box("body", -width / 2, 0, width, height, { ...edge, ...(isImage && { fill: "tint" }), radius: 6 }),
     hasIcon && kindIcon(item.shape, 23 - width / 2, height / 2, isImage ? "accent" : inkOf(item)),
-    label(left, 15, item.title ?? "", { size: Math.min(size, 16), fit, key: "title" }),
+    label(left, 15, item.presence === "unrecorded" ? ABSENCES.unrecorded : (item.title ?? ""), {
+      size: Math.min(size, 16),
+      fit,
+      key: "title",
+    }),
     text(left, 35, item.name, { size, bold: true, colour: inkOf(item), fit, key: "name" }),
     item.shape !== "image" && width > 100 && colourSample(item.name, width / 2 - 24, 35),
     item.isLocked && kindIcon("lock", width / 2 - 19, height / 2, "text", 1.15),
@@ -239,8 +243,11 @@ function paintApiServer(item, { size, isNarrow }) {
     box("body", -width / 2, 0, width, height, { part: item.key }),
     title(size - 4 - width / 2, 23, item.name, { size: size + 2 }),
     path("barrier", bars, { stroke: hasResult ? colour : "wire", weight: 10 }),
-    hasResult && badge("result", x + 38, 98, isOpen ? "tick" : "cross", 1.5),
-    !isNarrow && text(x + 68, 98, "Authorization", { size: 20 }),
+    region("authentication", x + 14, 52, width - 44, 44, { part: "account" }),
+    item.entries?.length && badge("authenticated", x + 38, 74, "tick", 1.3),
+    !isNarrow && text(x + 68, 74, "Authentication", { size: 20 }),
+    hasResult && badge("result", x + 38, 122, isOpen ? "tick" : "cross", 1.3),
+    !isNarrow && text(x + 68, 122, "Authorization", { size: 20 }),
   ];
 }
 

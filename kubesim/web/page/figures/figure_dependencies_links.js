@@ -122,7 +122,7 @@ export function drawRateLimit(registry, { pulls, expiries }, { now, size }) {
   const meter = width * 0.24;
   const colour = isFull ? "failed" : "accent";
   const words =
-    isFull && counted.length ? `full for ${countdown(counted[0] - now)}` : `${counted.length} of ${pulls} pulls`;
+    isFull && counted.length ? `rate limit: ${countdown(counted[0] - now)}` : `${counted.length} of ${pulls} pulls`;
   const style = { size, fit: width * 0.36, ...MIDDLE };
   return group(`limit ${registry.key}`, registry.x, limitTop(registry), [
     card("body", -width / 2, 0, width, LIMIT_HEIGHT, { stroke: "quiet", weight: 2, part: "limit" }),
