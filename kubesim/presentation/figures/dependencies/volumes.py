@@ -12,7 +12,7 @@ from kubesim.presentation.figures.dependencies.diagram import SOURCES, Diagram
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory
 from kubesim.presentation.figures.dependencies.references import CLAIM, Reference
 from kubesim.presentation.figures.dependencies.views import VOLUMES, Entry, Identity, Item, LinkState, Presence
-from kubesim.presentation.picture.entries import short
+from kubesim.presentation.picture.entries import is_of_system, short
 
 VOLUME = "PersistentVolume"
 COLUMNS_MAX = 4
@@ -93,10 +93,12 @@ def _add_unclaimed(diagram: Diagram, volume: Object, presence: Presence) -> None
     uid = field(volume, "spec.claimRef.uid")
     _add_disk(diagram, key, volume, uid or key, presence)
     phase = field(volume, "status.phase")
-    if uid and (phase in ("Released", "Failed") or presence == "deleted"):
+    claim = f"{CLAIM} {field(volume, 'spec.claimRef.namespace')}/{field(volume, 'spec.claimRef.name')}"
+    is_gone = not is_of_system(claim) and diagram.objects.presence(claim) == "missing"
+    if uid and (is_gone or phase in ("Released", "Failed") or presence == "deleted"):
         diagram.add(Item(uid, "claim", SOURCES, volume["spec"]["claimRef"].get("name", ""), "PVC", "deleted"))
         if presence == "present":
-            diagram.link(uid, key, "broken", phase)
+            diagram.link(uid, key, "broken", "" if phase == "Bound" else phase or "")
     _add_plugs(diagram, key, key)
 
 

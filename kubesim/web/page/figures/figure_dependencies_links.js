@@ -90,7 +90,8 @@ export function drawReasons(lines, { size, width: sheetWidth, isNarrow }) {
     const hasBadge = state === "broken" || state === "stale";
     const key = `reason ${start} ${end}`;
     const kind = state === "stale" ? "stale" : "cross";
-    const width = Math.min(280, widthOf(reason, size) + (hasBadge ? 48 : 22));
+    const widest = reason.replace(/ \d s$/, " 00 s"); // A countdown keeps its width, and so its place.
+    const width = Math.min(280, widthOf(widest, size) + (hasBadge ? 48 : 22));
     /** @param {Point} point @param {number} extent */
     const isFree = ([x, y], extent) =>
       taken.every((other) => Math.abs(other.y - y) > 32 || Math.abs(other.x - x) > (other.width + extent) / 2);
