@@ -48,7 +48,7 @@ spec:
           say: >-
             The container of Pod {pod} has a **memory limit**, the most memory that it may use. So far, it uses less
             than half of that.
-          note: 1Mi is a mebibyte, about one megabyte. The **request** is the memory that is reserved for it.
+          note: 1Mi is a mebibyte, about one megabyte. The container's **request** is reserved for it on its node.
         - after: 45s
           mark: memory
           title: A memory leak
@@ -79,7 +79,7 @@ spec:
           say: >-
             The **kubelet**, the agent on the node, restarts the container. The new process uses little memory at first,
             but has the same leak.
-          note: The Pod's last state shows how the previous run ended.
+          note: In `kubectl describe pod`, the last state shows how the previous run ended.
         - see: pod_waits pod
           all: true
           after: 12s

@@ -71,10 +71,8 @@ spec:
     - at: 6m
       kubectl: scale deployment web --replicas=0
       stops:
-        - see: gone pod
-          all: true
-          within: 2s
-          after: 2s
+        - see: cluster-autoscaler.scale-down.unneeded
+          after: 1m
           mark: node/pool-*
           title: The nodes are empty
           say: You scale to zero for the night. The new nodes are empty, but they are still there.
@@ -86,10 +84,7 @@ spec:
                 say: The delay avoids removing a node that is needed again soon, because adding one is slow.
               - text: They must be drained manually
                 say: The Cluster Autoscaler drains nodes itself.
-        - see: cluster-autoscaler.scale-down.unneeded
-          all: true
-          within: 2s
-          after: 3m
+        - after: 3m
           mark: period
           title: Unneeded nodes
           say: >-

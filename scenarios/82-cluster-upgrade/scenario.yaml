@@ -22,7 +22,7 @@ spec:
           mark: requests
           title: An upgrade while in use
           say: >-
-            Customers send requests to {replicas} web servers, and their Pods share the work. You will
+            Customers send requests to {replicas} web servers, one on each node. You will
             upgrade Kubernetes without one failed request.
           note: >-
             An upgrade restarts every component with a new version. kubesim has only one version, and simulates the

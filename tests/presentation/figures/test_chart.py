@@ -51,6 +51,12 @@ def test_the_replicas_follow_the_need_after_the_stabilization_window():
     assert replicas.bands == [Band("stabilization window: 5 min", end=600, seconds=300)]
 
 
+def test_a_metric_changes_in_the_same_frame_as_the_need_that_it_causes():
+    plots = [frame.state.plots for frame in stop_of("autoscaler-load-wave", "The load rises").frames]
+    pairs = {(metric.series[0].label, replicas.series[2].label) for _, metric, replicas in plots}
+    assert pairs == {("measured: 30", "needed: 2"), ("measured: 150", "needed: 10")}
+
+
 def test_a_question_hides_the_stabilization_window_and_its_timer():
     asking = stop_of("autoscaler-load-wave", "The load drops")
     assert not any(frame.state.plots[-1].bands or frame.state.cards[0].timer for frame in asking.frames)
@@ -96,6 +102,9 @@ def test_a_budget_grants_evictions_above_its_minimum_and_refuses_the_others():
     columns = [(each.caption, len(each.blocks)) for each in plot.columns]
     assert columns == [("6 ready", 6), ("G evicted", 6), ("F refused", 5), ("J ready", 6), ("F evicted", 6)]
     assert (plot.limit, labels_of(stop)) == (5, ["evict Pod F"])
+    sent = next(index for index, frame in enumerate(stop.frames) if frame.messages)
+    tops = [blocks_of(frame.state.plots[0].columns[-1])[-1] for frame in stop.frames[sent - 1 : sent + 1]]
+    assert tops == [("F", 1, ""), ("F", 1, "granted")]
 
 
 @pytest.mark.full("library")

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Sequence
 
+from msgspec.structs import replace
+
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
@@ -126,8 +128,8 @@ class Budgets:
             return ()
         label = f"evict Pod {self._cluster.letter_of(self.evicted[key])}"
         budget = self._beside(key)[key]
-        request = Message("budget", "request", label, budget.client)
-        error = Message("budget", "error", TOO_MANY_REQUESTS, budget.client)
+        request = Message("budget", "request", label)
+        error = Message("budget", "error", TOO_MANY_REQUESTS)
         return (request, error) if budget.verdict == "refused" else (request,)
 
     def chart(self, key: str, focus: Focus) -> Chart:
@@ -157,6 +159,21 @@ class Budgets:
         budget.node = node_of(self._cluster.get(pod) or {})
         budget.add_column("evicted" if verdict == "granted" else "refused", pod, verdict)
         self.evicted[key] = pod
+
+
+def before_verdict(chart: Chart) -> Chart:
+    """Returns a chart as it is while the eviction request of its last column travels."""
+    (plot,) = chart.plots
+    *earlier, column = plot.columns
+    *below, block = column.blocks
+    column = replace(column, caption="", blocks=[*below, replace(block, verdict="")])
+    cards = []
+    for card in chart.cards:
+        pods = [
+            replace(pod, state="ready", caption="Ready") if pod and pod.key == block.key else pod for pod in card.pods
+        ]
+        cards.append(replace(card, pods=pods))
+    return replace(chart, plots=[replace(plot, columns=[*earlier, column], room_label="")], cards=cards, refusal=None)
 
 
 def _settings_of(budget: Object) -> tuple[Object | None, int]:

@@ -104,7 +104,7 @@ class Capacity:
         scheduled = self._steps[resource, "scheduled"]
         requested = self._steps[resource, "requested"]
         missing = round(requested.value - scheduled.value, 2)
-        pending = f"Pending: {missing:g}{unit}" if missing else ""
+        pending = f"Pending: {missing:g}{unit}"
         series = [
             scheduled.series("scheduled", "stacked", "running", "request", unit),
             replace(requested.series("", "stacked", "failed", "unscheduled"), label=pending),

@@ -12,7 +12,7 @@ from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.chart.budget import PDB, Budgets
+from kubesim.presentation.figures.chart.budget import PDB, Budgets, before_verdict
 from kubesim.presentation.figures.chart.capacity import Capacity
 from kubesim.presentation.figures.chart.cards import Cards, namespace_of, sibling_of, title_of
 from kubesim.presentation.figures.chart.description import describe_chart
@@ -121,7 +121,10 @@ class ChartFigure(Figure):
 
     @override
     def state_before_messages(self, focus: Focus) -> View | None:
-        return self.state(focus) if self._subject(focus).topic == "quota" else None
+        chart = self.state(focus)
+        if chart.layout == "budget":
+            return before_verdict(chart)
+        return replace(chart, refusal=replace(chart.refusal, label="")) if chart.refusal else None
 
     @override
     def state(self, focus: Focus) -> Chart:

@@ -26,11 +26,12 @@ LAG_SECONDS = 4  # The ready Pods get a line if too few have been ready for this
 
 
 class Metric:
-    """The history of one metric of an HPA, from the HPA's status."""
+    """The history of one metric of an HPA."""
 
     def __init__(self, name: str) -> None:
         self._name = name
         self._field = ""
+        self._has_total = False
         self._target = Steps()
         self._current = Steps()
         self._total = Steps()  # Of a metric that the HPA divides by the number of replicas.
@@ -40,17 +41,22 @@ class Metric:
         """Records the target in the metric's spec, and its value in the HPA's status."""
         target = _source_of(spec).get("target") or {}
         self._field = next((each for each in ("averageUtilization", "averageValue") if each in target), "value")
+        self._has_total = spec.get("type") in ("External", "Object") and self._field == "averageValue"
         self._target.set(now, self._amount(target))
         reported = (each for each in status.get("currentMetrics") or () if _name_of(each) == self._name)
         current = _source_of(next(reported, {})).get("current") or {}
         if self._field not in current:
             self._lost = now if self._lost is None else self._lost
             return
+        self.measure(now, str(current[self._field]), status.get("currentReplicas", 0))
+
+    def measure(self, now: float, quantity: str, replicas: int) -> None:
+        """Records a value, such as `62%` or `37500m`."""
+        amount = self._amount({self._field: quantity.removesuffix("%")})
         self._lost = None
-        self._current.set(now, self._amount(current))
-        if spec.get("type") in ("External", "Object") and self._field == "averageValue":
-            # The HPA has rounded the average.
-            self._total.set(now, float(f"{self._amount(current) * status.get('currentReplicas', 0):.3g}"))
+        self._current.set(now, amount)
+        if self._has_total:
+            self._total.set(now, float(f"{amount * replicas:.3g}"))  # The HPA has rounded the average.
 
     def plots(self, *, with_total: bool) -> Iterator[Plot]:
         """Yields the plot of the value against its target, after that of the total."""
@@ -106,13 +112,17 @@ class Replicas:
 
     def on_decision(self, record: DecisionRecord) -> None:
         """Processes a decision. A stabilization window stays in the chart if its end has caused scaling."""
-        key = record.subject
-        if record.rule.topic != "hpa" or key not in self._metrics:
+        key = sibling_of(record.subject, HPA, record.values.get("hpa", "")) if record.rule.topic == "hpa" else ""
+        if key not in self._metrics:
             return
         now = self._cluster.now
         values = record.values
         if "recommended" in values:
             self._steps[key]["needed"].set(now, values["recommended"])
+        metrics = self._metrics[key]
+        if values.get("metric") in metrics and values.get("metrics") == len(metrics) and not values.get("is_adjusted"):
+            # A stop at this decision comes before the status that has its value.
+            metrics[values["metric"]].measure(now, str(values["usage"]), values["current"])
         window = self._windows.get(key)
         if record.rule.id == "hpa.stabilized":
             seconds = values["window_seconds"]

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from kubesim.presentation.figures.chart.history import Steps, plot_of
 from kubesim.presentation.figures.chart.views import Cross, Plot
 
-INTERVAL_SECONDS = 10
+INTERVAL_SECONDS = 5
 GAP_SECONDS = 30  # After this long without a failure, the next gets a cross. Without a sample, the lines end.
 CROSSES_MAX = 8
 

@@ -94,7 +94,7 @@ class Card(View, frozen=True):
 class Refusal(View, frozen=True):
     """The error that a client has received for the refused block of a plot."""
 
-    label: str
+    label: str  # Empty until the response has arrived.
     card: str
     plot: int = 0
 

@@ -20,7 +20,7 @@ export function drawCard(card, area, { now, isNarrow }) {
   const size = isNarrow ? 13 : 17;
   const inner = width - 2 * PADDING;
   const isTall = height >= TALL_HEIGHT_MIN;
-  const remarkWidth = isTall ? 0 : Math.min(inner * 0.62, tagWidth(remark, size));
+  const remarkWidth = isTall || !remark ? 0 : Math.min(inner * 0.62, tagWidth(remark, size));
   const remarkStyle = { key: "remark", size, bold: true, colour: REMARK_COLOURS[state ?? "absent"] };
   const radius = isNarrow ? 14 : 20;
   const row = height - radius - (isNarrow ? 9 : 14);

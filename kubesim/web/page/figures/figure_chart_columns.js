@@ -31,7 +31,7 @@ export function drawQuota({ plots = [], cards = [], refusal }, area, scene, plac
     const limit = yOf(plot.limit ?? 0);
     const middle = axes.x + axes.width / 2;
     const words = plot.limitLabel ?? "";
-    const labelLeft = axes.right + 7 - Math.min(axes.width, tagWidth(words, size));
+    const labelLeft = axes.right + 5 - Math.min(axes.width, tagWidth(words, size));
     const isCovered = labelLeft + size < left + width && topOf(column, axes) < limit - 1;
     const colour = column.blocks.at(-1)?.verdict ? "failed" : "text";
     const shapes = [
@@ -64,6 +64,7 @@ export function drawQuota({ plots = [], cards = [], refusal }, area, scene, plac
         ]
       : [];
   const sent = travelling(scene) ?? errorOf(refusal.label);
+  if (!sent.label) return shapes;
   return [shapes, drawMessage(sent, [[edge + 2, level], ...detour, [x, lane], [x, y - 4]], [x, lane], area, scene)];
 }
 
@@ -112,9 +113,9 @@ export function drawBudget({ plots = [], client, refusal }, area, scene) {
       room: gutter - 6,
     }),
     drawRoom(plot, columns[last], target + width / 2 + size, area.width, axes),
-    (client || moving) && [
+    client && [
       card("client", right + 24, lane - 20, gutter - 24, 40),
-      text(right + 12 + gutter / 2, lane, moving?.target ?? client ?? "", {
+      text(right + 12 + gutter / 2, lane, client, {
         size,
         bold: true,
         fit: gutter - 32,
@@ -168,7 +169,7 @@ function drawBlocks({ blocks }, x, width, axes, isPresent) {
     const size = key && height > 34 ? axes.size + 5 : axes.size;
     const part = isPresent ? [key ?? "", verdict ?? ""] : [];
     const shapes = [
-      region("halo", -5, -2, width + 10, height + 4, { part }),
+      region("halo", -4, 0, width + 8, height, { part }),
       box("body", 0, gap, width, height - 2 * gap, { radius: Math.min(8, height / 4), ...look }),
       height > size + 3 &&
         text(width / 2, height / 2, block.label, {

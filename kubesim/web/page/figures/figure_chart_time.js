@@ -159,11 +159,11 @@ function drawPeak(band, curves, axes) {
   if (!highest.length) return [];
   const y = axes.yOf(peak);
   const words = `highest: ${peak}`;
-  const x = Math.min(axes.xOf(highest[0].begin), axes.right - tagWidth(words, axes.size));
+  const x = Math.max(axes.x, axes.xOf(highest[highest.length - 1].end) - tagWidth(words, axes.size));
   const outline = highest.map(({ begin, end }) => `M${axes.xOf(begin)} ${y}H${axes.xOf(end)}`).join("");
   return [
     path("peak", outline, { stroke: "waiting", weight: 13 }),
-    tag("peak", x, y + (y + 36 < axes.bottom ? 22 : -22), words, { size: axes.size, colour: "waiting" }),
+    tag("peak", x, y + (y - 36 < axes.y ? 22 : -22), words, { size: axes.size, colour: "waiting" }),
   ];
 }
 
