@@ -44,7 +44,7 @@ export function drawTimePlots({ plots = [] }, area, { now, isNarrow }) {
   const width = area.width - x - (isNarrow ? 136 : 184);
   const xOf = (/** @type {number} */ seconds) => x + (width * percentOf(period, seconds)) / 100;
   const shares = plots.map(({ isMinor }) => (isMinor ? MINOR_SHARE : 1));
-  const unit = (area.height - TIME_AXIS_HEIGHT) / shares.reduce((sum, share) => sum + share);
+  const unit = (area.height - TIME_AXIS_HEIGHT) / shares.reduce((sum, share) => sum + share, 0);
   let y = area.y;
   const drawn = plots.map((plot, index) => {
     const heading = plot.isMinor ? 32 : 58;
