@@ -34,7 +34,7 @@ spec:
         - see: deployment.complete
           after: 5s
           figure: request-path
-          show: [service/web, pod/customer]
+          show: [service/web, pod/customer, without-labels]
           mark: service/web
           title: A name and an address
           say: >-

@@ -38,12 +38,12 @@ spec:
       kubectl: apply -f manifests/mailer.yaml
       stops:
         - see: deployment.complete
-          after: 3s
+          after: 0s
           show: [deployment/shop, service/shop, pod/customer, deployment/shop-mailer, without-endpoints]
           mark: pod/shop-mailer-*
           title: A second application
           say: A colleague deploys a mailer, which sends the shop's emails. Its Pods, {marked}, are ready too.
-        - after: 10s
+        - after: 13s
           mark: requests
           title: Some requests fail
           say: >-

@@ -94,7 +94,7 @@ spec:
               - text: No, it would have completed
                 right: true
                 say: A rollout only checks readiness, and these Pods are ready.
-        - after: 15s
+        - after: 18s
           mark: requests
           title: Recovery
           say: >-

@@ -73,11 +73,11 @@ spec:
       kubectl: patch service shop -p '{"spec":{"selector":{"colour":"blue"}}}'
       stops:
         - see: command
-          mark: service/shop
+          mark: deployment/green
           title: A problem with green
           say: >-
-            A customer reports a problem with the new version. You decide on a **rollback**: the Service must select
-            blue again.
+            All requests now go to green, and a customer reports a problem. You decide on a **rollback**: the Service
+            must select blue again.
           ask:
             question: How many Pods have to start for this rollback?
             choices:

@@ -341,7 +341,9 @@ class Storyboard:
             return figure.highlighted(focus)
         actors = [*_fault_targets(cue), *(each.by.partition("/")[0] for each in cue.selected if each.by)]
         if "traffic" in actors:
-            return ["requests"] if "requests" in focus.shown and "requests" in figure.marks else []
+            return (
+                ["requests"] if "requests" in focus.shown and "requests" in figure.marks else figure.highlighted(focus)
+            )
         return [each for each in map(component_of, actors) if each in figure.marks][:1] or figure.highlighted(focus)
 
     def _words(self, cue: Cue, figure: Figure | None, focus: Focus) -> tuple[Words, Words, Words | None]:

@@ -77,6 +77,8 @@ class Backends:
             Tag(_text(name, value), any(each.get(name) == value for each in labels) if labels else None)
             for name, value in selector_of(self._cluster, key).items()
         ]
+        # Without a ready endpoint, kube-proxy uses terminating ones.
+        is_serving = any(each.service == key and each.pod in endpoints for each in self._subject.requests)
         address = spec.get("externalName") or spec.get("clusterIP", "")
         return ServiceCard(
             key,
@@ -86,7 +88,7 @@ class Backends:
             limited(selector, TAGS_MAX),
             [pod for pod in drawn if endpoints[pod]],
             [pod for pod in drawn if not endpoints[pod]],
-            has_no_endpoints=not any(endpoints.values()) and not spec.get("externalName"),
+            has_no_endpoints=not (any(endpoints.values()) or is_serving or spec.get("externalName")),
         )
 
     def _ports(self, service: str, ports: Sequence[Mapping[str, object]]) -> Tag | None:

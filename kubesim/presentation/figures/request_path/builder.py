@@ -100,7 +100,7 @@ class RequestPathFigure(Figure):
         hidden = {
             "Service": 0 if subject.is_chosen else len(set(user_services(cluster)).difference(subject.services)),
             "Pod": backends.hidden_pods,
-            "policy rule": len(state.policies) - len(policies),
+            "NetworkPolicy object": len(state.policies) - len(policies),
         }
         omitted = ", ".join(f"+{pluralize(count, noun)}" for noun, count in hidden.items() if count)
         return with_room([concealed(replace(state, policies=policies, omitted=omitted), subject.focus)])[0]
@@ -121,6 +121,7 @@ class RequestPathFigure(Figure):
             [each.result for each in history.requests if each is not subject.sending],
             trail_of(drawn, history.to, balancer) if drawn else None,
             is_sending=history.latest is subject.sending,
+            is_earlier=bool(history.latest.path.node) and not history.current_count,
         )
 
     @override

@@ -18,7 +18,7 @@ def concealed(state: PathState, focus: Focus) -> PathState:
     """Returns what a stop may show of a state."""
     if focus.is_asking:
         state = _with_tags(state, lambda tags: [Tag(each.text) for each in tags])
-        state = replace(state, services=[replace(each, unready=()) for each in state.services])
+        state = replace(state, services=[replace(each, unready=()) for each in state.services], is_asking=True)
     if focus.mark != "selector" and any(each in focus.shown for each in PANELS_WITHOUT_LABELS):
         state = replace(_with_tags(state, lambda _: ()), policies=state.policies)
     if WITHOUT_ENDPOINTS not in focus.shown:

@@ -32,7 +32,7 @@ def dns_of(cluster: ClusterState, subject: Subject) -> Dns | None:
     if OUTSIDE in subject.clients or not (is_named or is_used):
         return None
     if lookups:
-        latest = lookups[-1]
+        latest = [*lookups, *(each.path for each in subject.requests if each.path.uses_dns)][-1]
         name = latest.host
         address = latest.address
     else:

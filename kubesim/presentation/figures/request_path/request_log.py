@@ -49,6 +49,7 @@ class FlowHistory:
     number: int
     requests: deque[Request] = field(default_factory=lambda: deque(maxlen=RESULTS_MAX))
     current_count: int = 0  # This many were sent since an object on their path has changed.
+    actor: str = ""  # `traffic/NAME`.
     seconds: float = 0.0
     travelled_seconds: float = 0.0
 
@@ -102,6 +103,7 @@ class RequestLog:
         if fields.get("number") == 1 and key in self._histories:
             self._histories[key].requests.clear()
         self._add(key, client, fields["to"], self._request(path, client, fields["failure"], fields["pod"]))
+        self._histories[key].actor = f"traffic/{fields.get('traffic', '')}"
 
     def _add_of_program(self, path: RequestPath) -> None:
         client = self._client_of(path)

@@ -17,6 +17,7 @@ from kubesim.api.traffic import (
 from kubesim.presentation.figures.request_path.request_log import OUTSIDE, Request
 from kubesim.presentation.figures.request_path.views import End, Trail
 
+LABEL_LENGTH_MAX = 14
 ON_LOOPBACK = "only at 127.0.0.1"
 
 
@@ -27,7 +28,7 @@ def trail_of(request: Request, to: str, balancer: str) -> Trail:
     response = request.result.failure or (path.status if path.port else path.address)
     return Trail(
         end,
-        path.path if uses_ingress(path) else to,
+        _label(path, to),
         response,
         reason if request.result.failure else "",
         is_lost=path.status in (LOST, "timeout"),
@@ -38,6 +39,14 @@ def trail_of(request: Request, to: str, balancer: str) -> Trail:
         service=request.service if path.service or end == "service" else "",
         pod=request.pod if end in ("policy", "pod") else "",
     )
+
+
+def _label(path: RequestPath, to: str) -> str:
+    """An Ingress routes by the path, so a long host name must not displace it."""
+    if not uses_ingress(path):
+        return to
+    url = f"{path.host}{path.path}"
+    return url if len(url) <= LABEL_LENGTH_MAX else f"…{path.path}"
 
 
 def uses_ingress(path: RequestPath) -> bool:

@@ -43,6 +43,7 @@ class Flow(View, frozen=True):
     results: list[Result]
     trail: Trail | None = None
     is_sending: bool = False
+    is_earlier: bool = False  # An object on its path has changed since its latest request.
 
 
 class ClientCard(View, frozen=True):
@@ -165,6 +166,7 @@ class PathState(View, frozen=True):
     dns: Dns | None = None
     entry: Entry | None = None
     is_outside: bool = False  # The clients are outside the cluster.
+    is_asking: bool = False
     hides_endpoints: bool = False
     omitted: str = ""  # `+3 Pods, +1 Service`.
     room: Room | None = None

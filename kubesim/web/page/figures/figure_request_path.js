@@ -2,25 +2,17 @@
 // The path of a request: client, DNS, Ingress rule or load balancer, Service, NetworkPolicy and Pod.
 
 /** @import { Layout } from "./figure_request_path_layout.js" */
-/** @import { Entry, Group, Policy, Service, State } from "./figure_request_path_types.js" */
-/** @import { Point, Scene } from "./figure_types.js" */
+/** @import { Entry, Service, State } from "./figure_request_path_types.js" */
+/** @import { Scene } from "./figure_types.js" */
 
-import {
-  backendShapes,
-  boxAt,
-  clientCard,
-  groupCard,
-  note,
-  policyCard,
-  serviceCard,
-} from "./figure_request_path_cards.js";
+import { barrier, policyLines } from "./figure_request_path_barriers.js";
+import { backendShapes, clientCard, groupCard, note, policyCard, serviceCard } from "./figure_request_path_cards.js";
 import { backdrop, dnsCard, entryCards } from "./figure_request_path_entries.js";
-import { area, centre, layoutOf, wallOf } from "./figure_request_path_layout.js";
+import { area, layoutOf } from "./figure_request_path_layout.js";
 import { requestShapes, resultRows } from "./figure_request_path_requests.js";
 import {
   approach,
   deadEndOf,
-  gateOf,
   into,
   lookupRoute,
   startOf,
@@ -49,9 +41,9 @@ export function drawRequestPath(state, scene) {
     groups.map((each) => groupCard(each, layout)),
     clients.map(({ key }) => clientLines(key, state, layout)),
     entry && entryLines(entry, state, layout),
-    services.map((each) => endpointLines(each, state, layout)),
-    policies.map((each, index) => policyLines(each, index, layout)),
+    policies.map((each, index) => policyLines(each, layout.policies[index], layout)),
     groups.map((each) => each.isIsolated && barrier(each, state, layout)),
+    services.map((each) => endpointLines(each, state, layout)),
     requests.map((each) => each.lines),
     dns && dnsCard(dns, state, layout),
     entry && entryCards(entry, layout),
@@ -116,7 +108,7 @@ function endpointLines({ key, endpoints = [], unready = [], hasNoEndpoints }, st
   const start = layout.back(layout.services[key]);
   const [x, y] = deadEndOf(key, layout);
   const stub = `M${start}L${x},${y}`;
-  if (state.hidesEndpoints) return [path(`stub ${key}`, stub, DASHED), badge(`unknown ${key}`, x, y, "unknown")];
+  if (state.hidesEndpoints) return [path(`stub ${key}`, stub, DASHED), badge(`unknown ${key}`, x, y, "unknown", 1.25)];
   const failed = state.groups.flatMap(({ backends }) =>
     backends.flatMap((each) => (each.hasFailed ? each.pod.key : [])),
   );
@@ -124,7 +116,10 @@ function endpointLines({ key, endpoints = [], unready = [], hasNoEndpoints }, st
     const points = [start, ...approach(pod, state, layout)];
     const hasFailed = failed.includes(pod);
     return [
-      arrow(`${key} ${pod}`, points, { stroke: hasFailed ? "failed" : "wire", weight: 2.5, part: "endpoints" }),
+      arrow(`${key} ${pod}`, points, { stroke: hasFailed ? "failed" : "wire", weight: 2.5 }).map((shape) => ({
+        ...shape,
+        part: "endpoints",
+      })),
       hasFailed && badge(`failed ${key} ${pod}`, ...moved(points[points.length - 1], -14), "cross", isNarrow ? 0.8 : 1),
     ];
   });
@@ -140,55 +135,5 @@ function endpointLines({ key, endpoints = [], unready = [], hasNoEndpoints }, st
       circle(`end ${key}`, x, y, 9, { stroke: "failed", fill: "ground", part: "endpoints" }),
       note(`empty ${key}`, place, "no endpoints", layout),
     ],
-  ];
-}
-
-/** Connects a policy with its barrier, and one that has rules with the opening. @param {Policy} policy @param {number} index @param {Layout} layout */
-function policyLines({ isolates, allows }, index, layout) {
-  const from = centre(layout.policies[index]);
-  return isolates.map((key) => {
-    /** @type {Point[]} */
-    let points;
-    if (key in layout.clients) {
-      const { x, y, width, height } = layout.clients[key];
-      points = layout.isNarrow
-        ? [
-            [0, from[1]],
-            [0, y + height + 6],
-            [x, y + height + 6],
-          ]
-        : [
-            [from[0], 130],
-            [x + width + 6, 130],
-            [x + width + 6, y],
-          ];
-    } else {
-      const { x, y, width, height } = wallOf(key, layout);
-      const [gateX, gateY] = gateOf(key, layout);
-      points = [[Math.min(x + width - 20, Math.max(x + 20, from[0])), layout.isNarrow ? y + height : y]];
-      if (allows.length && !layout.isNarrow)
-        points = [
-          [from[0], 130],
-          [gateX - 40, 130],
-          [gateX - 40, gateY - 22],
-          [gateX, gateY - 22],
-        ];
-    }
-    const stroke = allows.length ? "running" : "waiting";
-    return path(`policy ${index} ${key}`, `M${[from, ...points].join("L")}`, { stroke, weight: 3, dash: "1 7" });
-  });
-}
-
-/** The wall around isolated Pods. It has an opening if a policy allows anything. @param {Group} group @param {State} state @param {Layout} layout */
-function barrier({ key, backends }, { policies, flows }, layout) {
-  const { moved } = layout;
-  const gate = gateOf(key, layout);
-  const isPassed = flows.some(({ trail }) => trail?.end === "pod" && backends.some(({ pod }) => pod.key === trail.pod));
-  const isOpen = isPassed || policies.some(({ isolates, allows }) => allows.length && isolates.includes(key));
-  const posts = [-22, 22].map((side) => `M${moved(gate, -11, side)}L${moved(gate, 11, side)}`);
-  return [
-    boxAt(`wall ${key}`, wallOf(key, layout), { fill: "none", stroke: "waiting", weight: 7, radius: 16 }),
-    isOpen && path(`gap ${key}`, `M${moved(gate, 0, -18)}L${moved(gate, 0, 18)}`, { stroke: "ground", weight: 10 }),
-    isOpen && path(`gate ${key}`, posts.join(""), { stroke: "running", weight: 7 }),
   ];
 }

@@ -54,7 +54,7 @@ export const heading = (key, x, y, fit, { font, line }) => [
 export function clientCard({ key, name, pod: view, tags = [], isIsolated }, layout) {
   const { font, padding, podSize, isNarrow } = layout;
   const { x, y, width, height } = layout.clients[key];
-  const top = (height - 96 - tags.length * 32) / 2;
+  const top = layout.hasClientTags ? Math.max(4, (height - 160) / 2) : (height - 96) / 2;
   const [iconX, iconY] = isNarrow ? [28, 23] : [width / 2, top + 34];
   const barrier = isNarrow ? `M0 ${height + 6}H${width}` : `M${width + 6} 0V${height}`;
   return group(`client ${key}`, x, y, [
@@ -62,7 +62,7 @@ export function clientCard({ key, name, pod: view, tags = [], isIsolated }, layo
     view ? pod(key, iconX, iconY, view, { size: podSize }) : label(iconX, iconY, "client", { size: font, ...MIDDLE }),
     isNarrow
       ? title(56, iconY, name, { size: font, fit: width - 60 })
-      : title(iconX, top + (view ? 78 : 60), name, { size: font, fit: width - 8, ...MIDDLE }),
+      : title(iconX, top + (view ? 54 + podSize / 2 : 60), name, { size: font, fit: width - 8, ...MIDDLE }),
     tagColumn(tags, padding / 2, isNarrow ? 55 : top + 108, width - padding, layout),
     isIsolated && path("barrier", barrier, { stroke: "waiting", weight: 7 }),
   ]);

@@ -12,7 +12,7 @@ import { pod } from "./figure_symbols.js";
 /** What lies below the lines: the cluster's edge, CoreDNS and the ingress controller. @param {State} state @param {Layout} layout */
 export function backdrop(state, layout) {
   const { isOutside, entry, dns } = state;
-  const drop = layout.isNarrow ? 28 : 0;
+  const drop = layout.isNarrow ? layout.entry.y + layout.entry.height - layout.cluster.y : 0;
   const { cluster, font, line, padding } = layout;
   return [
     isOutside && boxAt("cluster", cluster, { fill: "none", stroke: "wire", weight: 3, radius: 16 }),
@@ -24,7 +24,8 @@ export function backdrop(state, layout) {
 
 /** @param {Entry} entry @param {Layout} layout */
 function controllerPanel({ controller }, { entry, font, isNarrow }) {
-  const { x, y } = entry;
+  const { y } = entry;
+  const x = entry.x + (isNarrow ? 108 : 0);
   const size = isNarrow ? 30 : 42;
   const lines = [controller ? "Ingress" : "no ingress", "controller"];
   const colour = controller ? "text" : "failed";
@@ -49,7 +50,7 @@ export function entryCards({ kind, entrances, hidden, balancer }, layout) {
       title(place.x + padding, place.y + line * 1.7, words, { size: font * 1.18, fit }),
     ];
   });
-  const remark = hidden ? `+${hidden} more` : !entrances.length && "no rules";
+  const remark = hidden && `+${hidden} more`;
   const remarkY = isNarrow ? entry.y + 12 : entry.y + entry.height - 14;
   return [
     cards,

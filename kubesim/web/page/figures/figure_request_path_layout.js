@@ -55,6 +55,7 @@ export function layoutOf(state, isNarrow) {
     ...places,
     pods: Object.fromEntries(state.groups.flatMap(podsOf)),
     entrances: entrancePlaces(state, places.entry, isNarrow),
+    hasClientTags: mostTags(state.room.clients) > 0,
     moved,
     /** Where a request enters. @param {Area} place */
     front: (place) => moved(centre(place), -depth(place) / 2),
@@ -77,6 +78,7 @@ function placesInColumns(room, sizes) {
   const { line, resultRow, podSize } = sizes;
   const columns = room.hasEntry ? COLUMNS_WITH_ENTRY : COLUMNS;
   const top = room.hasDns || room.hasPolicies ? TOP_BAND : 0;
+  const edge = room.hasBalancer ? 350 : 280;
   const resultsHeight = (room.flows ?? 0) * resultRow;
   const services = room.services.map(({ tags = 0 }) => (SERVICE_LINES + Math.min(1, tags) + tags * TAG_LINES) * line);
   const least = room.groups.map(({ pods = 0, tags = 0 }) =>
@@ -86,7 +88,7 @@ function placesInColumns(room, sizes) {
   const height = Math.max(WIDE.height - top - resultsHeight - 10, ...needed);
   const stretch = Math.max(1, Math.min(2.2, (height - 40 * least.length) / sum(least)));
   const groups = least.map((each) => each * stretch);
-  const clients = room.clients.map(({ tags = 0 }) => Math.max(room.clients.length > 1 ? 0 : 170, 104 + tags * 32));
+  const clients = room.clients.map(({ tags = 0 }) => Math.max(room.clients.length > 1 ? 0 : 190, 104 + tags * 32));
   /** @param {Slot[]} slots @param {number[]} heights @param {number[]} column */
   const stack = (slots, heights, [x, width]) => {
     const gap = (height - sum(heights)) / slots.length;
@@ -100,13 +102,13 @@ function placesInColumns(room, sizes) {
     services: stack(room.services, services, columns.service),
     groups: stack(room.groups, groups, columns.group),
     dns: area(0, 0, room.hasPolicies ? 240 : WIDE.width - 8, TOP_BAND - 6),
-    balancer: area(36, top + height / 2 - 210, 196, 92),
-    cluster: area(350, 0, WIDE.width - 350, top + height),
+    balancer: area(48, top + height / 2 - 210, 196, 92),
+    cluster: area(edge, 0, WIDE.width - edge, top + height),
     entry: area(268, top + 36, 164, height - 60),
     policies: [area(644, 4, 310, 120), area(320, 4, 310, 120)],
     resultsTop: top + height + 10,
     wallDistance: room.hasEntry ? 20 : 50,
-    laneDistance: 46,
+    laneDistance: 48,
     legLength: room.hasEntry ? 164 : 156,
     stubLength: room.hasEntry ? 50 : 72,
   };
@@ -126,7 +128,7 @@ function narrowPlaces(room, hasFootnote) {
   const clients = row(room.clients.length, 46 + mostTags(room.clients) * TAG_LINES * line, 74);
   const balancer = row(room.hasBalancer, 44, 12);
   const entry = row(room.hasEntry, room.hasBalancer ? 62 : 92, 24);
-  const clusterTop = entry.y + entry.height - 28;
+  const clusterTop = entry.y + (room.hasBalancer ? 34 : 8);
   const serviceHeight = (SERVICE_LINES - 1.2 + mostTags(room.services) * TAG_LINES) * line;
   const services = row(true, serviceHeight, room.hasPolicies ? 66 : 48);
   const groups = row(

@@ -39,7 +39,7 @@ export function requestShapes(flow, state, scene, layout) {
     const route = routes[message.route].length ? routes[message.route] : points;
     signs.push(fittedToken(`${key} moving`, pointAlong(route, message.progress), message.kind, message.label, layout));
   }
-  const isOnlyLookup = trail.end === "dns" && state.dns && !layout.isNarrow;
+  const isOnlyLookup = trail.end === "dns" && state.room.clients.length === 1 && !layout.isNarrow;
   if (!flow.isSending && !isOnlyLookup) signs.push(restingTokens(key, startOf(flow, state, layout), trail, layout));
   const isLastLookup = state.flows.findLast((each) => each.trail?.usesDns && each.trail.end !== "egress") === flow;
   if (!flow.isSending && isLastLookup && !layout.isNarrow) signs.push(lookupTokens(trail, state, layout));
@@ -60,9 +60,11 @@ function lookupTokens({ end, reason, response }, { dns, room }, layout) {
   const { x, y, width } = layout.clients[room.clients[0].key];
   const hasFailed = end === "dns" && reason;
   const middle = Math.max(80, x + width / 2);
+  const answer = hasFailed ? response : dns.address;
+  const distance = (Math.min(layout.legLength, widthOf(`${dns.name}?`)) + widthOf(answer)) / 2 + 28;
   return [
     fittedToken("query", [middle, y - 44], "packet", `${dns.name}?`, layout),
-    token("answer", middle + 164, y - 44, hasFailed ? "error" : "response", hasFailed ? response : dns.address),
+    token("answer", middle + distance, y - 44, hasFailed ? "error" : "response", answer),
   ];
 }
 
@@ -74,7 +76,7 @@ function restingTokens(key, start, { end, label, response, reason, isLost }, lay
   const request = moved(start, isNarrow ? 18 : middle);
   const reply = isNarrow ? moved(start, 50) : moved(start, middle, end === "dns" ? 0 : 38);
   const error = isLost ? "lost" : "error";
-  const way = [moved(start, legLength, 38), moved(start, 2, 38)];
+  const way = [moved(start, legLength - 8, 38), moved(start, 2, 38)];
   return [
     isSent && !isLost && !isNarrow && arrow(`${key} return`, way, { stroke: reason ? "failed" : "accent" }),
     isSent && fittedToken(`${key} request`, request, "packet", label, layout),
@@ -85,10 +87,12 @@ function restingTokens(key, start, { end, label, response, reason, isLost }, lay
 /** @param {string} key @param {Point} point @param {Trail} trail @param {State} state @param {Layout} layout */
 function failure(key, point, trail, state, layout) {
   const service = state.services.find((each) => each.key === trail.service);
-  const isExplained =
-    trail.end === "service" && (service?.isMissing || service?.hasNoEndpoints || state.hidesEndpoints);
+  if (trail.end === "service" && state.hidesEndpoints)
+    return circle(`${key} halo`, ...layout.moved(point, 16), 19, { stroke: "none", part: "failure" });
+  const isExplained = trail.end === "service" && (service?.isMissing || service?.hasNoEndpoints);
+  const isAtEdge = trail.end === "pod" || (trail.end === "service" && !service?.hasNoEndpoints);
   const isFirst = state.flows.find((each) => each.trail?.reason && each.trail.end === trail.end)?.trail === trail;
-  const [x, y] = trail.end === "pod" ? layout.moved(point, -14) : point;
+  const [x, y] = isAtEdge ? layout.moved(point, -14) : point;
   const isInGap = trail.end === "dns" && dnsDeadEnd(state, layout).length > 0;
   const gap = layout.isNarrow ? area(x - 60, y + 44, 120, 0) : area(x - 70, y + 22, 140, 0);
   const place = isInGap ? gap : reasonPlace([x, y], trail, layout);
@@ -103,7 +107,7 @@ function failure(key, point, trail, state, layout) {
 /** @param {Point} cross @param {Trail} trail @param {Layout} layout */
 function reasonPlace([x, y], { end }, { isNarrow, width }) {
   if (isNarrow) {
-    const offsets = { dns: 12, pod: -24, policy: -16, ingress: 12, network: -24, egress: 6, node: -16, service: -16 };
+    const offsets = { dns: 12, pod: -24, policy: -16, ingress: -8, network: -24, egress: 6, node: -16, service: -16 };
     return area(x < width - 140 ? x + 10 : x - 134, y + offsets[end], 124, 0);
   }
   /** @type {Record<Trail["end"], [number, number, number]>} The left, the top and the width. */
@@ -112,8 +116,8 @@ function reasonPlace([x, y], { end }, { isNarrow, width }) {
     egress: [18, -10, 130],
     network: [-100, -42, 100],
     node: [0, 38, 140],
-    ingress: [-75, 24, 150],
-    service: [-168, -44, 170],
+    ingress: [-164, -40, 156],
+    service: [-160, -40, 176],
     policy: [-84, 20, 80],
     pod: [-100, 20, 100],
   };
@@ -125,16 +129,20 @@ function reasonPlace([x, y], { end }, { isNarrow, width }) {
 export function resultRows({ flows }, layout) {
   const { font, width, padding, resultsTop, resultRow, isNarrow } = layout;
   const step = isNarrow ? 18 : 34;
-  const rows = flows.map(({ title, results }, index) => {
+  const rows = flows.map(({ title, results, isEarlier }, index) => {
     const failed = results.filter((each) => each.failure).length;
-    const verdict = failed ? `${failed} of ${results.length} failed` : results.length && `${results.length} succeeded`;
-    const look = { size: font, colour: failed ? "failed" : "quiet", key: "verdict" };
+    const count = failed ? `${failed} of ${results.length} failed` : `${results.length} succeeded`;
+    const verdict = results.length && (isEarlier ? `earlier: ${count}` : count);
+    const opacity = isEarlier ? 0.4 : 1;
+    const look = { size: font, colour: failed && !isEarlier ? "failed" : "quiet", key: "verdict" };
     const left = width - 7 - step * (RESULTS_MAX - 0.5);
     return group(`results ${index}`, 0, resultsTop + index * resultRow, [
-      text(padding, font, title, { size: font, bold: true, fit: 250 }),
+      text(padding, font, title, { size: font, bold: true, fit: isNarrow ? 204 : 250 }),
       verdict &&
         (isNarrow ? text(width - padding, font, verdict, { ...look, ...END }) : text(padding, 40, verdict, look)),
-      results.map((each, place) => group(`${place}`, left + place * step, isNarrow ? 32 : 28, square(each, layout))),
+      results.map((each, place) =>
+        group(`${place}`, left + place * step, isNarrow ? 32 : 28, square(each, layout), { opacity }),
+      ),
     ]);
   });
   return [

@@ -2,7 +2,7 @@
 // The lines between the hops: those that requests can take, and the route of one request.
 
 /** @import { Layout } from "./figure_request_path_layout.js" */
-/** @import { Flow, State, Trail } from "./figure_request_path_types.js" */
+/** @import { Flow, Group, State, Trail } from "./figure_request_path_types.js" */
 /** @import { Point } from "./figure_types.js" */
 
 import { centre, dnsPlaces, wallOf } from "./figure_request_path_layout.js";
@@ -21,6 +21,15 @@ export function stepped(from, to, { level }) {
 /** The opening in the barrier around a group. @param {string} key @param {Layout} layout */
 export const gateOf = (key, layout) => layout.moved(layout.front(wallOf(key, layout)), 0, -GATE_OFFSET);
 
+/** Whether a policy allows anything, or a request has passed. @param {Group} group @param {State} state */
+export const isOpen = (group, state) =>
+  isPassed(group, state) ||
+  state.policies.some(({ isolates, allows }) => allows.length && isolates.includes(group.key));
+
+/** @param {Group} group @param {State} state */
+const isPassed = ({ backends }, { flows }) =>
+  flows.some(({ trail }) => trail?.end === "pod" && backends.some(({ pod }) => pod.key === trail.pod));
+
 /** Where the line of a Service without endpoints ends. @param {string} key @param {Layout} layout */
 export const deadEndOf = (key, { moved, back, services, stubLength }) => moved(back(services[key]), stubLength);
 
@@ -30,7 +39,8 @@ export function approach(key, state, layout, isDropped = false) {
   const group = state.groups.find(({ backends }) => backends.some(({ pod }) => pod.key === key));
   if (!group) return [];
   const gate = gateOf(group.key, layout);
-  if (isDropped) return [moved(gate, -8, 2 * GATE_OFFSET)];
+  if (isDropped || (group.isIsolated && !isOpen(group, state))) return [moved(gate, -8, 2 * GATE_OFFSET)];
+  if (group.isIsolated && state.isAsking && !isPassed(group, state)) return [moved(gate, -18)];
   const hasPort = group.backends.some(({ pod, port }) => pod.key === key && port);
   const socket = isNarrow ? 18 : 52;
   const end = moved(pods[key], -podSize / 2 - 3 - (hasPort ? socket : 0));
@@ -92,7 +102,7 @@ export function routeOf(flow, trail, state, layout) {
   const bend = moved(start, legLength);
   if (trail.end === "network" || trail.end === "dns")
     return [start, state.isOutside ? level(start, front(layout.cluster)) : bend];
-  if (trail.end === "ingress") return [start, level(start, centre(layout.entry))];
+  if (trail.end === "ingress") return [start, level(start, front(layout.entry))];
   const points = trail.usesBalancer ? throughBalancer(start, layout) : [start, bend];
   const last = () => points[points.length - 1];
   const entrance = layout.entrances[trail.rule ?? trail.node ?? ""];
@@ -105,9 +115,10 @@ export function routeOf(flow, trail, state, layout) {
     points.push(
       ...(entrance ? stepped(last(), front(place), layout).slice(1) : into(start, service.key, layout).slice(2)),
     );
-    if (trail.end === "service" && !service.hasNoEndpoints) return points;
+    if (trail.end === "service" && !service.hasNoEndpoints && !state.hidesEndpoints) return points;
     points.push(moved(last(), 20), moved(back(place), -20), back(place));
-    if (trail.end === "service") return [...points, deadEndOf(service.key, layout)];
+    if (trail.end === "service")
+      return [...points, moved(deadEndOf(service.key, layout), state.hidesEndpoints ? -16 : 0)];
   }
   return [...points, ...approach(trail.pod ?? "", state, layout, trail.end === "policy")];
 }

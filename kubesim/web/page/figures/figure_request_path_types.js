@@ -8,7 +8,7 @@
 /** @typedef {{usesDns?: boolean, usesBalancer?: boolean, node?: string, rule?: string, service?: string, pod?: string}} Hops */
 /** @typedef {Hops & {end: End, label: string, response: string, reason?: string, isLost?: boolean}} Trail */
 /** @typedef {{letter?: string, colour?: number, failure?: string}} Result */
-/** @typedef {{client: string, title: string, results: Result[], trail?: Trail, isSending?: boolean}} Flow */
+/** @typedef {{client: string, title: string, results: Result[], trail?: Trail, isSending?: boolean, isEarlier?: boolean}} Flow */
 /** @typedef {{key: string, name: string, pod?: Pod, tags?: Tag[], isIsolated?: boolean}} Client */
 /** @typedef {{name: string, address: string, service?: string, workload?: string, pods?: Pod[]}} Dns */
 /** @typedef {{key: string, object: string, title: string, text: string, service?: string}} Entrance */
@@ -33,6 +33,7 @@
  * @property {Dns} [dns]
  * @property {Entry} [entry]
  * @property {boolean} [isOutside]
+ * @property {boolean} [isAsking]
  * @property {boolean} [hidesEndpoints]
  * @property {string} [omitted]
  */
