@@ -61,8 +61,7 @@ spec:
       kubectl: scale deployment coredns -n kube-system --replicas=0
       stops:
         - see: deleted pod/coredns-*
-          all: true
-          within: 1s
+          after: 0s
           mark: deployment/coredns
           title: CoreDNS is scaled to zero
           say: >-

@@ -33,7 +33,6 @@ spec:
           say: >-
             Pod {marked} is a client of the shop. It will connect through a **Service**: one stable address for a group
             of Pods.
-          note: It has only one container, `shell`.
     - at: 20s
       packet: {from: customer, to: shop, times: 5, answered: 0}
       stops:
@@ -90,8 +89,7 @@ spec:
       kubectl: scale deployment/shop --replicas=0
       stops:
         - see: deleted pod
-          all: true
-          within: 1s
+          after: 0s
           show: [deployment/shop, service/shop, pod/customer, without-endpoints]
           mark: deployment/shop
           title: Scaling to zero

@@ -98,7 +98,6 @@ spec:
           say: >-
             This selector matches too many Pods. With `app=shop,part=web`, a Pod must have both labels, so only the
             shop's Pods would match.
-          note: To fix it yourself, run `kubesim start --scenario find-the-bug`.
   traffic:
     - {name: customer, from: pod/customer, to: shop, at: 20s, rate: 5, answered: {min: 250}}
   expect:

@@ -39,7 +39,7 @@ spec:
           title: Green is the new version
           say: You deploy the new version, `green`, next to the old one and at the same size.
           ask:
-            question: The green Pods also have the label app=shop. Do they receive requests?
+            question: The green Pods also have the label app=shop. Will they receive requests?
             choices:
               - text: Yes, half of them
                 say: The selector also requires colour=blue.

@@ -49,7 +49,8 @@ class Backends:
         for flow in sorted(subject.flows, key=lambda each: each.seconds):
             sent = (each for each in reversed(flow.current()) if each.path.hop in (AT_POD, AT_NETWORK))
             self._outcomes |= {each.pod: each for each in sent if each.pod and each is not subject.sending}
-        self._closed = [each for each in self._outcomes.values() if open_ports(each.path)]
+        shows_ports = subject.focus.mark not in ("selector", "endpoints")
+        self._closed = [each for each in self._outcomes.values() if shows_ports and open_ports(each.path)]
         self._reached = [each.pod for each in subject.requests if each.path.hop != AT_INGRESS and cluster.get(each.pod)]
         self._members = self._group_members()
         important = [self._group_key(key) for key in (*self._reached, *subject.focus.objects)]

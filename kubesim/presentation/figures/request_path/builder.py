@@ -11,8 +11,8 @@ from typing_extensions import override
 from kubesim.api.traffic import AT_EGRESS_POLICY, CLIENT_REQUEST, PROGRAM_REQUEST
 from kubesim.history.moment_order import Moment
 from kubesim.plurals import pluralize
-from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of
-from kubesim.presentation.figures.figure import Figure, Focus, Message
+from kubesim.presentation.figures.cluster_state import ClusterState, View, kind_of, node_of
+from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message
 from kubesim.presentation.figures.request_path.backends import Backends
 from kubesim.presentation.figures.request_path.concealing import PANELS_WITHOUT_LABELS, concealed
 from kubesim.presentation.figures.request_path.description import sentences_of
@@ -125,6 +125,15 @@ class RequestPathFigure(Figure):
         )
 
     @override
+    def with_common_scale(self, frames: list[Frame]) -> list[Frame]:
+        """Between two travelling requests, only the results change. The trails of all requests would flicker."""
+        calm = frames[:1]
+        for frame in frames[1:]:
+            is_held = frame.is_routine and not frame.is_jump and frame is not frames[-1]
+            calm.append(replace(frame, state=_with_results(calm[-1].state, frame.state)) if is_held else frame)
+        return calm
+
+    @override
     def with_common_layout(self, states: Sequence[PathState]) -> Sequence[PathState]:
         return with_room(states)
 
@@ -150,3 +159,12 @@ class RequestPathFigure(Figure):
     @override
     def describe(self, state: PathState, focus: Focus) -> str:
         return " ".join(sentences_of(state)) or "There is no Service, and no request has been sent."
+
+
+def _with_results(held: View, new: View) -> View:
+    assert isinstance(held, PathState)
+    assert isinstance(new, PathState)
+    if [each.title for each in held.flows] != [each.title for each in new.flows]:
+        return new
+    pairs = zip(held.flows, new.flows, strict=True)
+    return replace(held, flows=[replace(flow, trail=earlier.trail) for earlier, flow in pairs])

@@ -15,7 +15,9 @@ PANELS_WITHOUT_LABELS = ("dns", "outside", WITHOUT_LABELS, WITHOUT_ENDPOINTS)
 
 
 def concealed(state: PathState, focus: Focus) -> PathState:
-    """Returns what a stop may show of a state."""
+    """Returns what a stop may show of a state. A reader who explores a live cluster sees all of it."""
+    if focus.is_live:
+        return state
     if focus.is_asking:
         state = _with_tags(state, lambda tags: [Tag(each.text) for each in tags])
         state = replace(state, services=[replace(each, unready=()) for each in state.services], is_asking=True)

@@ -45,7 +45,7 @@ def _label(path: RequestPath, to: str) -> str:
     """An Ingress routes by the path, so a long host name must not displace it."""
     if not uses_ingress(path):
         return to
-    url = f"{path.host}{path.path}"
+    url = f"{to}/" if path.path == "/" else to
     return url if len(url) <= LABEL_LENGTH_MAX else f"…{path.path}"
 
 

@@ -30,8 +30,7 @@ function tagShape(key, x, y, { text: words, matches }, room, { line, isNarrow },
   const half = line / 2;
   const outline = `M0 0L8 ${-half}H${width}V${half}H8z`;
   return group(key, x, y, [
-    path("tag", outline, { fill: isCompared ? verdict : "ground", alpha: isCompared ? 0.12 : 1, stroke, weight: 1.5 }),
-    region("halo", -3, -half - 3, width + 6, line + 6, { part, radius: 6 }),
+    path("tag", outline, { fill: isCompared ? verdict : "ground", alpha: isCompared ? 0.12 : 1, stroke, weight: 1.5, part }),
     isCompared && badge("sign", half + 1, 0, matches ? "tick" : "cross", line / 32),
     text(indent, 0, words, { size, fit: width - indent - 2, key: "words" }),
   ]);
@@ -101,7 +100,7 @@ export function groupCard({ key, workload, note, tags, backends, hidden, listens
   const size = isNarrow ? 13 : 16;
   const { x, y, width, height } = layout.groups[key];
   const left = isNarrow ? padding : 54 + layout.podSize / 2;
-  const top = isNarrow ? 25 : (height - (3.3 + tags.length * TAG_LINES) * line) / 2;
+  const top = isNarrow ? 25 : (height - (3.3 + layout.groupTags(key) * TAG_LINES) * line) / 2;
   const fit = width - left - 6;
   const isBare = backends[0]?.pod.key === workload;
   const remark = [hidden && `+${hidden} more`, listens || (!hidden && note)].filter(Boolean).join(", ");

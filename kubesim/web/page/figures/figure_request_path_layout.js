@@ -56,6 +56,8 @@ export function layoutOf(state, isNarrow) {
     pods: Object.fromEntries(state.groups.flatMap(podsOf)),
     entrances: entrancePlaces(state, places.entry, isNarrow),
     hasClientTags: mostTags(state.room.clients) > 0,
+    /** The number of tags that a group has room for. @param {string} key */
+    groupTags: (key) => mostTags(state.room.groups.filter((slot) => slot.key === key)),
     moved,
     /** Where a request enters. @param {Area} place */
     front: (place) => moved(centre(place), -depth(place) / 2),

@@ -105,7 +105,7 @@ function failure(key, point, trail, state, layout) {
 }
 
 /** @param {Point} cross @param {Trail} trail @param {Layout} layout */
-function reasonPlace([x, y], { end }, { isNarrow, width }) {
+function reasonPlace([x, y], { end }, { isNarrow, width, groups }) {
   if (isNarrow) {
     const offsets = { dns: 12, pod: -24, policy: -16, ingress: -8, network: -24, egress: 6, node: -16, service: -16 };
     return area(x < width - 140 ? x + 10 : x - 134, y + offsets[end], 124, 0);
@@ -119,7 +119,7 @@ function reasonPlace([x, y], { end }, { isNarrow, width }) {
     ingress: [-164, -40, 156],
     service: [-160, -40, 176],
     policy: [-84, 20, 80],
-    pod: [-100, 20, 100],
+    pod: [(Object.values(groups)[0]?.x ?? x) - x - 104, 20, 100],
   };
   const [left, top, room] = places[end];
   return area(x + left, y + top, room, 0);

@@ -127,7 +127,7 @@ export function routeOf(flow, trail, state, layout) {
 export function into(start, key, { services, moved, legLength, isNarrow }) {
   const { x, y, width, height } = services[key];
   /** @type {(value: number, from: number, length: number) => number} */
-  const within = (value, from, length) => Math.min(from + length - 20, Math.max(from + 20, value));
+  const within = (value, from, length) => Math.min(from + length - 14, Math.max(from + 14, value));
   /** @type {Point} */
   const end = isNarrow ? [within(start[0], x, width), y] : [x, within(start[1], y, height)];
   return [start, moved(start, legLength), end];
