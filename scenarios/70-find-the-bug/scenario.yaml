@@ -32,8 +32,8 @@ spec:
           mark: requests
           title: Every request succeeds
           say: >-
-            The Pod `customer` keeps sending requests, which the Service forwards to its Pods, the **endpoints**. All of
-            them succeed.
+            The Pod `customer` keeps sending requests, which the Service forwards to its Pods, the **endpoints**. Every
+            request succeeds.
     - at: 1m
       kubectl: apply -f manifests/mailer.yaml
       stops:

@@ -18,7 +18,7 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.client_requests import Result
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of, kind_of
-from kubesim.presentation.picture.entries import is_of_system
+from kubesim.presentation.picture.entries import is_of_system, short
 from kubesim.sim import Record
 
 OUTSIDE = "outside"
@@ -117,7 +117,7 @@ class RequestLog:
                 to = _common_labels(known.to, to)
                 path = msgspec.structs.replace(path, host=to)
         status = TIMED_OUT if path.status == LOST else path.status
-        has_responded = path.pod and (not path.has_failed or status.startswith("HTTP"))
+        has_responded = path.pod and not path.reason
         responder = f"Pod {path.pod}" if has_responded else ""
         self._add(key, client, to, self._request(path, client, status if path.has_failed else "", responder))
 
@@ -186,7 +186,9 @@ class RequestLog:
         elif change.kind in ("Service", "EndpointSlice"):
             service = next((f"Service {each}" for each in service_of_slice(change.new)), key_of(write))
             for history in self._histories.values():
-                if service == history.latest.service or (service == DNS_SERVICE and history.latest.path.uses_dns):
+                path = history.latest.path
+                is_looked_up = path.uses_dns and (service == DNS_SERVICE or short(service) == path.host)
+                if service == history.latest.service or is_looked_up:
                     history.current_count = 0
 
 

@@ -58,7 +58,7 @@ def subject_of(cluster: ClusterState, log: RequestLog, focus: Focus) -> Subject:
     targets = [key for each in filter(is_target, focus.shown) for key in find_target(each, cluster.keys())]
     named = list(filter(cluster.get, dict.fromkeys(targets or focus.objects)))
     services = _named_services(cluster, named)[:SERVICES_MAX]
-    flows = _flows(log, services, focus.actor)
+    flows = _flows([each for each in log.histories() if services or not _is_obsolete(cluster, each)], services, focus.actor)
     services = services or list(dict.fromkeys(filter(None, map(_service_of, flows))))
     is_direct = any(each.latest.pod and not uses_ingress(each.latest.path) for each in flows)
     if not (services or targets or is_direct):
@@ -80,11 +80,16 @@ def _named_services(cluster: ClusterState, named: Sequence[str]) -> list[str]:
     return [each for each in user_services(cluster) if any(selects(cluster, each, key) for key in named)]
 
 
-def _flows(log: RequestLog, services: Sequence[str], actor: str) -> list[FlowHistory]:
-    flows = [each for each in log.histories() if not services or _service_of(each) in ("", *services)]
+def _flows(histories: Sequence[FlowHistory], services: Sequence[str], actor: str) -> list[FlowHistory]:
+    flows = [each for each in histories if not services or _service_of(each) in ("", *services)]
     flows.sort(key=lambda each: not actor or each.actor != actor)
     on_one_side = [each for each in flows if (each.client == OUTSIDE) == (flows[0].client == OUTSIDE)]
     return sorted(on_one_side[:FLOWS_MAX], key=lambda each: each.number)
+
+
+def _is_obsolete(cluster: ClusterState, flow: FlowHistory) -> bool:
+    """Whether its Service has been deleted since its latest request."""
+    return bool(flow.latest.service) and not flow.current_count and cluster.get(flow.latest.service) is None
 
 
 def _service_of(flow: FlowHistory) -> str:

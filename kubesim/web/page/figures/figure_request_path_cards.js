@@ -79,7 +79,7 @@ export function serviceCard({ key, address = "", ports, selector = [], isMissing
   const row = (lines, name, value, part, colour = "text") => [
     region(part, padding / 2, (lines - 0.5) * line, width - padding, line, { part, radius: 6 }),
     label(padding, lines * line, name, { size }),
-    text(width - padding, lines * line, value, { size, colour, bold: true, fit: fit - widthOf(name, size), ...END }),
+    text(width - padding, lines * line, value, { size, colour, bold: colour !== "text", fit: fit - widthOf(name, size), ...END }),
   ];
   return group(key, x, y, [
     box("card", 0, 0, width, height, isMissing ? { ...OFF, part: key } : selectable(key)),

@@ -90,6 +90,7 @@ function failure(key, point, trail, state, layout) {
   if (trail.end === "service" && state.hidesEndpoints)
     return circle(`${key} halo`, ...layout.moved(point, 16), 19, { stroke: "none", part: "failure" });
   const isExplained = trail.end === "service" && (service?.isMissing || service?.hasNoEndpoints);
+  const isAtPort = state.groups.some(({ backends }) => backends.some((each) => each.pod.key === trail.pod && each.port && each.isClosed));
   const isAtEdge = trail.end === "pod" || (trail.end === "service" && !service?.hasNoEndpoints);
   const isFirst = state.flows.find((each) => each.trail?.reason && each.trail.end === trail.end)?.trail === trail;
   const [x, y] = isAtEdge ? layout.moved(point, -14) : point;
@@ -98,7 +99,7 @@ function failure(key, point, trail, state, layout) {
   const place = isInGap ? gap : reasonPlace([x, y], trail, layout);
   const scale = layout.isNarrow ? 0.9 : 1.25;
   return [
-    isFirst && !isExplained && note(`${key} reason`, place, trail.reason ?? "", layout),
+    isFirst && !isExplained && !isAtPort && note(`${key} reason`, place, trail.reason ?? "", layout),
     badge(`${key} cross ${x} ${y}`, x, y, "cross", scale),
     circle(`${key} halo`, x, y, 15 * scale, { stroke: "none", part: "failure" }),
   ];
