@@ -233,7 +233,9 @@ def spec_of_script(lines: Sequence[Line]) -> StopSpec:
         route, _, result = packets[0].partition(": ")
         sender, _, receiver = route.partition(" → ")
         sent = f"A client sends requests from {sender} to {receiver}."
-        return StopSpec("Requests", say or sent, f"{sent + ' ' if say else ''}The result: {result}.")
+        return StopSpec(
+            "Requests", say or sent, f"{sent + ' ' if say else ''}The result: {result}.", figure="request-path"
+        )
     elif errors:
         title, told = "Command failed", [f"kubectl reports an error: {escape_markdown(errors[0].rstrip('.'))}."]
     else:

@@ -11,6 +11,7 @@ from kubesim.api.resources import INGRESSES, NETWORK_POLICIES, Resource
 from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED, DELETED, MODIFIED
 from kubesim.cluster import SimCluster
+from kubesim.cluster.reader import UnknownKindError
 from kubesim.history.recording import Change
 
 DRAWN_RESOURCES = (INGRESSES, NETWORK_POLICIES)
@@ -29,10 +30,14 @@ class UnobservedObjects:
         return [change for each in resources for change in self._changes_of(each)]
 
     def _changes_of(self, resource: Resource) -> Iterator[Change]:
+        try:
+            current = {each.key: each for each in self._cluster.all(resource)}
+        except UnknownKindError:  # No API server runs.
+            return
         now_ns = self._cluster.sim.clock.now_ns()
         is_initial = resource.kind not in self._known
         known = self._known.get(resource.kind, {})
-        current = self._known[resource.kind] = {each.key: each for each in self._cluster.all(resource)}
+        self._known[resource.kind] = current
         for key, new in current.items():
             old = known.pop(key, None)
             if old is None or old.revision != new.revision:

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.resources import LEASES, PODS
+from kubesim.api.resources import LEASES, NETWORK_POLICIES, PODS
 from kubesim.api.wire import Options
 from kubesim.cluster import SimCluster
 from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
@@ -227,3 +227,28 @@ async def test_the_figure_of_a_service_shows_a_pod_that_it_does_not_select(clust
     created = ("cordon node-1", "create service clusterip web --tcp=80", "run canary --image=nginx")
     assert await unselected_after(*created) == [True]
     assert await unselected_after("label pod canary app=web") == [False]
+
+
+async def test_a_request_is_dropped_at_a_policy_that_the_observer_does_not_watch(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("run web --image=nginx:1.27")
+    await cluster.kubectl.run("expose pod web --port=80")
+    await cluster.kubectl.run("run shell --image=busybox -- sleep 3600")
+    await cluster.run_for(20)
+    viewer = Viewer(cluster, "request-path")
+    policy = {"metadata": {"name": "deny", "namespace": "default"}, "spec": {"podSelector": {}}}
+    await cluster.client.create(
+        NETWORK_POLICIES, {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy"} | policy
+    )
+    await cluster.run_for(1)
+    await cluster.kubectl.run("exec shell -- sh -c 'wget -T 1 web; true'")
+    assert await viewer.labels() == ["DNS", "web"]
+    assert (viewer.state["policies"][0]["name"], viewer.state["flows"][0]["trail"]["end"]) == ("deny", "policy")
+
+    await cluster.kubectl.run("delete networkpolicy deny")
+    await viewer.labels()
+    assert (viewer.state["policies"], viewer.state["flows"][0]["isEarlier"]) == ([], True)
+
+    cluster.faults.crash("apiserver")
+    assert await viewer.labels() == []
+    cluster.faults.restart("apiserver")
+    await cluster.run_for(30)

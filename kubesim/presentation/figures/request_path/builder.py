@@ -139,7 +139,8 @@ class RequestPathFigure(Figure):
 
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
-        return super().highlighted(focus) or ("requests",)
+        subject = subject_of(self.cluster, self._log, focus)
+        return super().highlighted(focus) or (["requests"] if subject.flows else subject.services)
 
     @override
     def values(self, focus: Focus) -> dict[str, Any]:

@@ -13,7 +13,7 @@ import msgspec
 from kubesim.api import meta
 from kubesim.api.services import TERMINAL_PHASES, balancer_addresses, service_of_slice
 from kubesim.api.stored import Object
-from kubesim.api.traffic import AT_API_SERVER, CLIENT_REQUEST, LOST, PROGRAM_REQUEST, RequestPath
+from kubesim.api.traffic import AT_API_SERVER, AT_INGRESS_POLICY, CLIENT_REQUEST, LOST, PROGRAM_REQUEST, RequestPath
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.client_requests import Result
@@ -112,6 +112,8 @@ class RequestLog:
         key = (client, to if path.port else f"lookup of {path.host.partition('.')[0]}")
         known = self._histories.get(key)
         if known and not path.port and known.seconds == self._cluster.now and _continues_search(known.latest, path):
+            if not known.latest.path.has_failed:
+                return
             known.requests.pop()
             if path.has_failed:
                 to = _common_labels(known.to, to)
@@ -128,6 +130,8 @@ class RequestLog:
         is_new_outcome = all(each.result.failure != request.result.failure for each in history.requests)
         if is_new_outcome or now - history.seconds >= TRAVEL_PERIOD_SECONDS:
             self._histories[key] = self._histories.pop(key)
+        if is_new_outcome and request.path.hop == AT_INGRESS_POLICY and not self._cluster.of_kind("NetworkPolicy"):
+            self._expire_all_paths()  # The recording lacks the policy, which may be new.
         if now - request.path.waited_seconds < self._rules_changed_seconds:
             request = request._replace(path=msgspec.structs.replace(request.path, hop=""))
         is_due = not history.current_count or now - history.travelled_seconds >= TRAVEL_PERIOD_SECONDS
@@ -175,14 +179,17 @@ class RequestLog:
         if current := self._cluster.get(key):
             self._owners.update(dict.fromkeys(_addresses(change.kind, current), key))
 
+    def _expire_all_paths(self) -> None:
+        for history in self._histories.values():
+            history.current_count = 0
+
     def _expire_paths(self, write: Write) -> None:
         change = write.change
         if change.kind in ("Ingress", "NetworkPolicy"):
             current = self._cluster.get(key_of(write))
             if not (current and change.old and change.old.object.get("spec") == current.get("spec")):
                 self._rules_changed_seconds = self._cluster.now
-                for history in self._histories.values():
-                    history.current_count = 0
+                self._expire_all_paths()
         elif change.kind in ("Service", "EndpointSlice"):
             service = next((f"Service {each}" for each in service_of_slice(change.new)), key_of(write))
             for history in self._histories.values():
@@ -199,7 +206,7 @@ def namespace_of(key: str) -> str:
 
 def _continues_search(previous: Request, path: RequestPath) -> bool:
     """nslookup sends a query for each domain of the search path. They count as one lookup."""
-    return not previous.path.port and previous.path.has_failed and previous.path.host != path.host
+    return not previous.path.port and previous.path.host != path.host
 
 
 def _common_labels(name: str, other: str) -> str:

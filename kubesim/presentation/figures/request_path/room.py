@@ -16,8 +16,9 @@ POD_PLACES_MAX = 8
 def with_room(states: Sequence[PathState]) -> list[PathState]:
     """Gives the states one layout. Where a column cannot hold everything, each state keeps its own places."""
     room = _room_for(states)
+    has_shared_client = any(len(each.flows) > len(each.clients) for each in states)
     fits = {
-        "clients": len(room.clients) <= FLOWS_MAX,
+        "clients": len(room.clients) <= (1 if has_shared_client else FLOWS_MAX),
         "services": len(room.services) <= SERVICES_MAX,
         "groups": len(room.groups) <= GROUPS_MAX and sum(each.pods for each in room.groups) <= POD_PLACES_MAX,
     }

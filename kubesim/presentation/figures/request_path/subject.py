@@ -58,7 +58,9 @@ def subject_of(cluster: ClusterState, log: RequestLog, focus: Focus) -> Subject:
     targets = [key for each in filter(is_target, focus.shown) for key in find_target(each, cluster.keys())]
     named = list(filter(cluster.get, dict.fromkeys(targets or focus.objects)))
     services = _named_services(cluster, named)[:SERVICES_MAX]
-    flows = _flows([each for each in log.histories() if services or not _is_obsolete(cluster, each)], services, focus.actor)
+    flows = _flows(
+        [each for each in log.histories() if services or not _is_obsolete(cluster, each)], services, focus.actor
+    )
     services = services or list(dict.fromkeys(filter(None, map(_service_of, flows))))
     is_direct = any(each.latest.pod and not uses_ingress(each.latest.path) for each in flows)
     if not (services or targets or is_direct):
@@ -66,7 +68,7 @@ def subject_of(cluster: ClusterState, log: RequestLog, focus: Focus) -> Subject:
     clients = [each.client for each in flows]
     if OUTSIDE in clients or (OUTSIDE in focus.shown and not clients):
         clients = [OUTSIDE]
-    elif targets:
+    elif targets and len(flows) < FLOWS_MAX:
         clients += [key for key in named if _is_client(cluster, key, services)]
     drawn = [_drawn(each, focus) for each in flows]
     return Subject(focus, named, services, list(dict.fromkeys(clients))[:FLOWS_MAX], flows, drawn)

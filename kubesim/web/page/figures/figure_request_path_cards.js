@@ -30,7 +30,13 @@ function tagShape(key, x, y, { text: words, matches }, room, { line, isNarrow },
   const half = line / 2;
   const outline = `M0 0L8 ${-half}H${width}V${half}H8z`;
   return group(key, x, y, [
-    path("tag", outline, { fill: isCompared ? verdict : "ground", alpha: isCompared ? 0.12 : 1, stroke, weight: 1.5, part }),
+    path("tag", outline, {
+      fill: isCompared ? verdict : "ground",
+      alpha: isCompared ? 0.12 : 1,
+      stroke,
+      weight: 1.5,
+      part,
+    }),
     isCompared && badge("sign", half + 1, 0, matches ? "tick" : "cross", line / 32),
     text(indent, 0, words, { size, fit: width - indent - 2, key: "words" }),
   ]);
@@ -79,7 +85,13 @@ export function serviceCard({ key, address = "", ports, selector = [], isMissing
   const row = (lines, name, value, part, colour = "text") => [
     region(part, padding / 2, (lines - 0.5) * line, width - padding, line, { part, radius: 6 }),
     label(padding, lines * line, name, { size }),
-    text(width - padding, lines * line, value, { size, colour, bold: colour !== "text", fit: fit - widthOf(name, size), ...END }),
+    text(width - padding, lines * line, value, {
+      size,
+      colour,
+      bold: colour !== "text",
+      fit: fit - widthOf(name, size),
+      ...END,
+    }),
   ];
   return group(key, x, y, [
     box("card", 0, 0, width, height, isMissing ? { ...OFF, part: key } : selectable(key)),

@@ -63,8 +63,8 @@ function lookupTokens({ end, reason, response }, { dns, room }, layout) {
   const answer = hasFailed ? response : dns.address;
   const distance = (Math.min(layout.legLength, widthOf(`${dns.name}?`)) + widthOf(answer)) / 2 + 28;
   return [
-    fittedToken("query", [middle, y - 44], "packet", `${dns.name}?`, layout),
-    token("answer", middle + distance, y - 44, hasFailed ? "error" : "response", answer),
+    fittedToken("query", [middle, y - 28], "packet", `${dns.name}?`, layout),
+    token("answer", middle + distance, y - 28, hasFailed ? "error" : "response", answer),
   ];
 }
 
@@ -90,10 +90,12 @@ function failure(key, point, trail, state, layout) {
   if (trail.end === "service" && state.hidesEndpoints)
     return circle(`${key} halo`, ...layout.moved(point, 16), 19, { stroke: "none", part: "failure" });
   const isExplained = trail.end === "service" && (service?.isMissing || service?.hasNoEndpoints);
-  const isAtPort = state.groups.some(({ backends }) => backends.some((each) => each.pod.key === trail.pod && each.port && each.isClosed));
+  const isAtPort = state.groups.some(({ backends }) =>
+    backends.some((each) => each.pod.key === trail.pod && each.port && each.isClosed),
+  );
   const isAtEdge = trail.end === "pod" || (trail.end === "service" && !service?.hasNoEndpoints);
   const isFirst = state.flows.find((each) => each.trail?.reason && each.trail.end === trail.end)?.trail === trail;
-  const [x, y] = isAtEdge ? layout.moved(point, -14) : point;
+  const [x, y] = isAtEdge ? layout.moved(point, layout.isNarrow && trail.end === "service" ? -3 : -14) : point;
   const isInGap = trail.end === "dns" && dnsDeadEnd(state, layout).length > 0;
   const gap = layout.isNarrow ? area(x - 60, y + 44, 120, 0) : area(x - 70, y + 22, 140, 0);
   const place = isInGap ? gap : reasonPlace([x, y], trail, layout);
@@ -108,7 +110,8 @@ function failure(key, point, trail, state, layout) {
 /** @param {Point} cross @param {Trail} trail @param {Layout} layout */
 function reasonPlace([x, y], { end }, { isNarrow, width, groups }) {
   if (isNarrow) {
-    const offsets = { dns: 12, pod: -24, policy: -16, ingress: -8, network: -24, egress: 6, node: -16, service: -16 };
+    if (end === "service") return area(width - 176, y + 10, 170, 0);
+    const offsets = { dns: 12, pod: -24, policy: -16, ingress: -8, network: -24, egress: 6, node: -16 };
     return area(x < width - 140 ? x + 10 : x - 134, y + offsets[end], 124, 0);
   }
   /** @type {Record<Trail["end"], [number, number, number]>} The left, the top and the width. */
