@@ -14,6 +14,7 @@ from kubesim.api import meta
 from kubesim.api.services import TERMINAL_PHASES, balancer_addresses, service_of_slice
 from kubesim.api.stored import Object
 from kubesim.api.traffic import AT_API_SERVER, AT_INGRESS_POLICY, CLIENT_REQUEST, LOST, PROGRAM_REQUEST, RequestPath
+from kubesim.api.wire import DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.client_requests import Result
@@ -190,6 +191,10 @@ class RequestLog:
             if not (current and change.old and change.old.object.get("spec") == current.get("spec")):
                 self._rules_changed_seconds = self._cluster.now
                 self._expire_all_paths()
+        elif change.kind == "Pod" and (change.verb == DELETED or change.object["metadata"].get("deletionTimestamp")):
+            for history in self._histories.values():
+                if history.latest.pod == key_of(write):
+                    history.current_count = 0
         elif change.kind in ("Service", "EndpointSlice"):
             service = next((f"Service {each}" for each in service_of_slice(change.new)), key_of(write))
             for history in self._histories.values():
