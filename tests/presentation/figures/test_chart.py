@@ -153,6 +153,7 @@ def test_only_memory_pressure_gets_a_chart(signal, is_chart):
     ) is is_chart
 
 
+@pytest.mark.full("library")
 def test_an_automatic_stop_draws_the_node_in_all_frames_of_an_eviction():
     rows = ({key: value for key, value in row.items() if key != "stops"} for row in lesson_rows("memory-pressure", 1))
     frames = [frame for stop in stops_of(rows)[0] if stop.figure == "chart" for frame in stop.frames]
