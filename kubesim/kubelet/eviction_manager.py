@@ -61,7 +61,6 @@ from kubesim.kubelet.thresholds import (
 )
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import NODE_MEMORY, Container, ContainerState, CriError
-from kubesim.runtime.processes import record_memory
 from kubesim.sim import Decision, Simulation, because
 
 CLEANUP_POLL_NS = 1_000_000_000
@@ -164,7 +163,7 @@ class EvictionManager:
         self._sim.trace.emit(NODE_MEMORY, node=self._node.name, system=system, threshold=min(levels, default=0))
         for uid in self._runtime.pods():
             for container in self._runtime.pod_status(uid).running():
-                record_memory(self._sim, container)
+                self._runtime.record_memory(container)
 
     def _container_changed(self, _pod_uid: str, container: Container) -> None:
         if container.state is ContainerState.RUNNING:

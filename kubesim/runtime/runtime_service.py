@@ -68,6 +68,7 @@ from kubesim.runtime.processes import (
     end,
     memory_at,
     peak_of,
+    record_memory,
 )
 from kubesim.runtime.registry import Registries
 from kubesim.sim import Simulation
@@ -434,6 +435,10 @@ class RuntimeService(ImageService):
         if not container.is_growing or stats.disk_volume:
             return stats
         return stats._replace(disk_bytes=stats.disk_bytes + self.running_container(container).files.layer_bytes())
+
+    def record_memory(self, container: Container) -> None:
+        """Adds the predicted memory usage of a container to the trace."""
+        record_memory(self._sim, container)
 
     def container_peak(self, container: Container) -> Peak:
         """The upper bound of a container's resource usage."""
