@@ -46,7 +46,7 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     student.until(f"{FRAME}.querySelector('.next') && ({FRAME}.defaultView.confirm = () => true, true)")
     browser.run(f"{FRAME}.querySelector('.next').click()")
     student.sees("Chapter 2 of 10")
-    assert "2/22" in unstarted.kubesim("course")
+    assert "2/24" in unstarted.kubesim("course")
 
     browser.open(f"{root}?lesson=node-failure&course=control-plane&stop=7")
     student.click("Try it yourself")
