@@ -328,12 +328,13 @@ function backend(
   const options = { size: font, fit: isNarrow ? 190 : 122, ...(side < 0 && END) };
   const left = side * (podSize / 2 + 8);
   const caption = view.state === "ready" || !ip ? "" : view.caption;
+  const first = isUnselected ? view.suffix : ip || view.caption;
   const second = isUnselected ? "not selected" : result || caption;
   const colour = result ? (isFailed ? "failed" : "running") : "quiet";
   return [
     pod(view.key, x, y, view, { size: podSize, part: [view.key, `target ${ip}`] }),
     group(`address ${view.key}`, x, y, [
-      label(left, second ? -font * 0.62 : 0, ip || view.caption, { ...options, key: "ip" }),
+      label(left, second ? -font * 0.62 : 0, first, { ...options, key: "ip" }),
       second && text(left, font * 0.62, second, { ...options, bold: Boolean(result), colour }),
     ]),
   ];
