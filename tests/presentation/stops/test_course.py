@@ -46,3 +46,10 @@ def test_the_manual_lists_every_figure_with_its_marks():
     rows = re.findall(r"^\| `([a-z-]+)` \| .+ \| (`.+`) \|$", manual, re.MULTILINE)
     listed = {name: tuple(re.findall("[a-z-]+", marks)) for name, marks in rows}
     assert listed == {name: figure.marks for name, figure in FIGURES.items()}
+
+
+def test_no_lesson_or_practice_refers_to_where_it_is_shown():
+    """A terminal and a page show the same sentences."""
+    medium = re.compile(r"\b(?:(?:a|the) (?:browser|figure|drawing|terminal(?! phase))|draws|drawn)\b", re.IGNORECASE)
+    paths = [*library().values(), *(Path(__file__).parents[3] / "courses" / "practice").iterdir()]
+    assert [str(path) for path in paths if medium.search(" ".join(path.read_text("utf-8").split()))] == []
