@@ -4,6 +4,7 @@ import pytest
 
 from kubesim.api.node_records import NODE_RECORDS
 from kubesim.lessons.scenario import find_scenario
+from kubesim.presentation.figures.kubelet.container_history import ContainerHistory
 from kubesim.presentation.stops.storyboard import stops_of
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
 
@@ -52,6 +53,14 @@ def test_probes_and_signals_end_a_run_before_the_application_has_started():
     assert [(each.label, each.at) for each in lane.actions[1:]] == [("SIGTERM", 15), ("SIGKILL", 17)]
     assert [(each.label, each.at) for each in lane.exits] == [("killed", 17)]
     assert [(each.label, round(each.ended - each.began)) for each in lane.brackets] == [("needs 40 s to start", 40)]
+
+
+@pytest.mark.parametrize(("then", "seconds"), [("touch /up", 30), ("touch /other", 0), ("rm /up", 0), ("echo done", 0)])
+def test_a_sleep_is_a_slow_start_only_before_the_probed_file_is_created(then, seconds):
+    spec = {"command": ["sh", "-c", f"sleep 30; {then}"], "livenessProbe": {"exec": {"command": ["cat", "/up"]}}}
+    container = ContainerHistory(spec, is_init=False)
+    container.start(0, 0, ready_after=0)
+    assert container.running.startup_seconds == seconds
 
 
 def test_a_startup_probe_has_a_deadline_and_passed_probes_are_merged():

@@ -11,6 +11,7 @@ from kubesim.api.conditions import condition
 from kubesim.api.services import MIRROR_POD
 from kubesim.api.stored import Object
 from kubesim.api.wire import DELETED
+from kubesim.controllers.job.backoff import get_remaining_time
 from kubesim.history.decision_text import format_seconds
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
@@ -29,8 +30,6 @@ from kubesim.presentation.picture.entries import is_of_system, owner_of, short
 from kubesim.sim import DecisionRecord, Record
 
 DELETED_MAX = 100  # The histories of this many deleted objects are kept.
-JOB_BACK_OFF_SECONDS = 10
-JOB_BACK_OFF_SECONDS_MAX = 600
 SHUTTING_DOWN = "shutting down"
 SHUTDOWN_RULES = ("kubelet.node.shutting-down", "kubelet.termination.node-shutdown")
 POD_KINDS: dict[str, SpanKind] = {"ready": "good", "stopped": "failed", "notReady": "unknown"}
@@ -47,6 +46,7 @@ class PodHistory(msgspec.Struct, eq=False):
     containers: dict[str, ContainerHistory]
     is_static: bool
     letter: str  # That of its first object.
+    is_initial: bool = False  # It is older than the history, so `created` is only when that began.
     statuses: list[Span] = []
     deletions: list[float] = []
     finished: float | None = None  # When its phase became Succeeded or Failed.
@@ -78,7 +78,6 @@ class NodeHistory(msgspec.Struct):
     grace: Span | None = None
     toleration: Span | None = None
     shutdown_seconds: float = 0
-    pods: dict[str, PodHistory] = {}
 
 
 class ClusterHistory:
@@ -92,6 +91,7 @@ class ClusterHistory:
         self.nodes: defaultdict[str, NodeHistory] = defaultdict(NodeHistory)
         self.schedules: dict[str, DecisionRecord] = {}  # The first decision about each CronJob's present schedule.
         self.outages: dict[str, list[Span]] = {}  # By host or process.
+        self._by_node: dict[str, dict[str, PodHistory]] = {}  # Pods can outlast their Node object.
         self._stopped: set[str] = set()
         self._deleted: deque[str] = deque()
         self._unlinked: list[PodHistory] = []
@@ -129,12 +129,15 @@ class ClusterHistory:
         spans = self.outages.get(target)
         return spans[-1].label if spans and spans[-1].ended is None else ""
 
+    def _is_powered_off(self, pod: PodHistory) -> bool:
+        return self.outage(short(pod.node)) == POWERED_OFF
+
     def _follow_faults(self) -> None:
         for target in sorted(self._stopped - self.cluster.stopped):
             close(self.outages[target], self.now)
         for target in sorted(self.cluster.stopped - self._stopped):
             process, _, node = target.partition("/")
-            is_node = f"Node {target}" in self.nodes
+            is_node = self.cluster.get(f"Node {target}") is not None
             if not self.outage(target):
                 self._begin_outage(target, POWERED_OFF if is_node else f"{process} is down")
             if is_node and not self._has_records:
@@ -149,7 +152,7 @@ class ClusterHistory:
 
     def _interrupt(self, node: str, *, ends_runs: bool) -> None:
         """A kubelet keeps its timers only in memory."""
-        for pod in self.nodes[f"Node {node}"].pods.values():
+        for pod in self._by_node.get(f"Node {node}", {}).values():
             for container in pod.containers.values():
                 close(container.waits, self.now)
                 close(container.hooks, self.now)
@@ -180,7 +183,8 @@ class ClusterHistory:
         if pod := self.pods.get(record.uid) or self.by_key.get(record.subject):
             pod.is_terminated |= rule in (*SHUTDOWN_RULES, "kubelet.static.manifest-removed")
             pod.is_terminated &= rule != "kubelet.static.run"
-            if container := pod.containers.get(record.decision.part):
+            is_obsolete = self.outage(record.by) or self._is_powered_off(pod)  # A live figure replays old decisions.
+            if not is_obsolete and (container := pod.containers.get(record.decision.part)):
                 container.follow_decision(round(record.time_ns / 1e9, DIGITS), record)
         elif job := self.jobs.get(record.subject):
             self._follow_job_wait(job, record)
@@ -200,14 +204,15 @@ class ClusterHistory:
         if job.waits and job.waits[-1].ended == due:
             return
         if record.rule.id == "job.back-off":
-            began = max((pod.finished for pod in job.pods if pod.finished is not None), default=self.now)
+            seconds = get_remaining_time(record.values["failures"], last_failure=0, now=0)
+            ends = (pod.finished for pod in job.pods if pod.finished is not None and not pod.is_initial)
+            began = max(ends, default=due - seconds)
             close(job.waits, began)
-            seconds = min(JOB_BACK_OFF_SECONDS << (record.values["failures"] - 1), JOB_BACK_OFF_SECONDS_MAX)
             append(job.waits, back_off(began, due, seconds))
         elif record.rule.id == "ttl-after-finished.waiting":
             close(job.waits, self.now)
-            seconds = format_seconds(record.values["ttl_seconds"])
-            append(job.waits, Span("wait", self.now, due, f"deleted after {seconds}", seconds, is_minor=True))
+            ttl = format_seconds(record.values["ttl_seconds"])
+            append(job.waits, Span("wait", self.now, due, f"deleted after {ttl}", ttl, is_minor=True))
 
     def _follow_write(self, write: Write) -> None:
         kind = write.change.kind
@@ -215,7 +220,7 @@ class ClusterHistory:
             return
         is_deleted = write.change.verb == DELETED
         if kind == "Pod":
-            self._follow_pod(key, write.change.object, is_deleted=is_deleted)
+            self._follow_pod(key, write.change.object, is_deleted=is_deleted, is_initial=write.change.initial)
         elif kind == "Job":
             self._follow_job(key, write.change.object, is_deleted=is_deleted)
         elif is_deleted:
@@ -224,7 +229,7 @@ class ClusterHistory:
         elif kind == "Node":
             self._follow_node(key, write.change.object)
 
-    def _follow_pod(self, key: str, obj: Object, *, is_deleted: bool) -> None:
+    def _follow_pod(self, key: str, obj: Object, *, is_deleted: bool, is_initial: bool) -> None:
         metadata = obj["metadata"]
         static_uid = (metadata.get("annotations") or {}).get(MIRROR_POD)
         uid = static_uid or metadata.get("uid", key)
@@ -232,16 +237,19 @@ class ClusterHistory:
         if uid not in self.pods:
             owners = (owner_of(obj), key)
             self.pods[uid] = PodHistory(view, obj, owners, self.now, _containers_of(obj), bool(static_uid), view.letter)
+            self.pods[uid].is_initial = is_initial
             self._unlinked.append(self.pods[uid])
         pod = self.by_key[key] = self.pods[uid]
         pod.view, pod.object, pod.is_gone = view, obj, is_deleted
         pod.is_terminated |= view.state == "terminating" and not pod.is_static
         if pod.node:
-            self.nodes[pod.node].pods[uid] = pod
+            self._by_node.setdefault(pod.node, {})[uid] = pod
         status = obj.get("status") or {}
         for each in (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())):
             if container := pod.containers.get(each.get("name")):
                 container.follow_status(self.now, each)
+                if is_initial and self._is_powered_off(pod):
+                    container.end(self.now)
         if pod.finished is None and status.get("phase") in ("Succeeded", "Failed"):
             pod.finished = self.now
         caption = "Pending" if view.caption == "starting" else view.caption
@@ -290,8 +298,10 @@ class ClusterHistory:
             del self.jobs[oldest]
         elif (pod := self.pods.get(oldest)) and pod.is_gone:
             del self.pods[oldest]
-            if pod.node in self.nodes:
-                self.nodes[pod.node].pods.pop(oldest, None)
+            neighbours = self._by_node.get(pod.node, {})
+            neighbours.pop(oldest, None)
+            if not neighbours:
+                self._by_node.pop(pod.node, None)
             if self.by_key.get(pod.view.key) is pod:
                 del self.by_key[pod.view.key]
 

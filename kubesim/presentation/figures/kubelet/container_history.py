@@ -20,7 +20,7 @@ from kubesim.sim import DecisionRecord
 KEPT_MAX = 40  # Of each kind of entry in a history.
 RUNS_MAX = 12
 PROBES = ("startup", "liveness", "readiness")
-LEADING_SLEEP = re.compile(r"\s*sleep (\d{1,6})s? *(?:;|&&|\n)\s*(?!exit\b)\S")
+SLOW_START = re.compile(r"\s*sleep (?P<seconds>\d{1,6})s? *(?:;|&&|\n)\s*touch (?P<file>[^\s;&]+)")
 STOPPING = "kubelet.container.stopping"
 PRE_STOP = "kubelet.container.pre-stop"
 SIGKILL = "kubelet.stop.sigkill"
@@ -73,10 +73,14 @@ class ContainerHistory:
         append(self.runs, Run(number, now, ready_after is not None, seconds, [(now, is_ready)]), RUNS_MAX)
 
     def _initial_sleep(self) -> float:
-        """A probed script that begins with `sleep` stands for an application that starts slowly."""
+        """A script that sleeps before it creates the file that a probe checks is an application that starts slowly."""
         words = [*(self.spec.get("command") or ()), *(self.spec.get("args") or ())]
-        found = LEADING_SLEEP.match(words[-1]) if words and any(map(self.probe, PROBES)) else None
-        return float(found[1]) if found else 0
+        found = SLOW_START.match(words[-1] or "") if words else None
+        if found is None:
+            return 0
+        commands = ((self.probe(kind).get("exec") or {}).get("command") or () for kind in PROBES)
+        is_probed = any(found["file"] in str(word).split() for command in commands for word in command)
+        return float(found["seconds"]) if is_probed else 0
 
     def end(self, now: float, code: int | None = None, reason: str = "") -> None:
         """Ends the present run, if there is one."""

@@ -48,13 +48,15 @@ def time_of_day(history: ClusterHistory, subject: Subject) -> float | None:
 
 def _job_lanes(key: str, job: JobHistory) -> list[Lane]:
     colour = job.pods[0].view.colour if job.pods else 0
-    first, *others = _pack(Lane(key, key, colour=colour, is_gone=job.deleted is not None), map(_attempt, job.pods))
+    observed = [pod for pod in job.pods if not (pod.is_initial and pod.finished == pod.created)]
+    first, *others = _pack(Lane(key, key, colour=colour, is_gone=job.deleted is not None), map(_attempt, observed))
     exits = [*first.exits, *filter(None, [job.result])]
     if job.deleted is not None:
         exits.append(Exit(job.deleted, "deleted", is_failure=True))
     letters: dict[float, list[str]] = {}
     for pod in job.pods:
-        letters.setdefault(pod.created, []).append(pod.view.letter)
+        if not pod.is_initial:
+            letters.setdefault(pod.created, []).append(pod.view.letter)
     actions = [
         Action("start", at, f"Pod {each[0]}" if len(each) == 1 else f"{len(each)} Pods") for at, each in letters.items()
     ]

@@ -13,6 +13,7 @@ from kubesim.presentation.figures.kubelet.views import Group, Lane, Timeline
 SECONDS_MIN = 1.5
 LIVE_SECONDS_MIN = 60
 HISTORY_SECONDS_MAX = 900  # Unless there is a schedule.
+FUTURE_SECONDS_MAX = 600  # A later deadline would leave no room for what has happened.
 PROBED_SECONDS = 120  # On a longer axis, probes at the usual periods do not fit side by side.
 PROBES_MIN = 6
 QUIET_SECONDS = 25  # The axis leaves out a longer period before the first incident.
@@ -76,7 +77,7 @@ def _probed_since(lane: Lane, now: float) -> float:
 
 def _deadlines(lane: Lane, now: float) -> Iterator[float]:
     yield from (span.ended for span in lane.spans if span.kind == "wait" and span.ended and not span.is_minor)
-    yield from (bracket.ended for bracket in lane.brackets if not bracket.is_over)
+    yield from (each.ended for each in lane.brackets if not each.is_over and each.ended - now <= FUTURE_SECONDS_MAX)
     yield from (action.at for action in lane.actions)
     yield from [check.at for check in lane.checks if check.at > now][:2]
 
@@ -100,6 +101,7 @@ def with_rows(group: Group, begin: float) -> Group:
         needs = {
             "actions": actions or interventions,
             "interventions": interventions,
+            "probes": checks,
             "exits": any(each.label and each.at >= begin for each in lane.exits) or lane.tally,
             "brackets": any(each.began >= begin or each.part == "deadline" for each in lane.brackets),
         }

@@ -61,7 +61,8 @@ def _pod_lanes(pod: PodHistory, subject: Subject, focus: Focus, now: float) -> I
         runs = container.runs
         starts = [Action("start", run.began, "restart" if run.number else "start") for run in runs if run.is_recorded]
         brackets = list(_brackets(pod, container, now))
-        if runs and subject.outage is not None and pod.created >= subject.outage:
+        could_replace = not pod.is_initial and pod.node not in subject.nodes
+        if runs and could_replace and subject.outage is not None and pod.created >= subject.outage:
             label = f"{format_seconds(runs[0].began - subject.outage)} until it runs"
             brackets.append(Bracket("start-time", subject.outage, runs[0].began, label))
         is_named = not pod.owners[0] and not place
@@ -96,7 +97,7 @@ def _true_view(pod: PodHistory, now: float) -> PodView:
     containers = [each for each in pod.containers.values() if _role(each) != "init"]
     running = [run for each in pod.containers.values() if (run := each.running)]
     latest = [each.runs[-1] for each in containers if each.runs and not each.is_init]
-    if running and pod.is_terminated:
+    if pod.is_terminated and any(run.grace or not run.is_recorded for run in running):
         return replace(pod.view, state="terminating", caption="terminating")
     if not running and latest and pod.finished is not None and all(run.code == 0 for run in latest):
         return replace(pod.view, state="completed", caption="completed")

@@ -10,6 +10,7 @@ import msgspec
 from kubesim.presentation.figures.cluster_state import kind_of
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, PodHistory
+from kubesim.presentation.figures.kubelet.layout import HISTORY_SECONDS_MAX
 from kubesim.presentation.figures.targets import find_target, is_target
 from kubesim.presentation.picture.entries import short
 
@@ -46,7 +47,11 @@ def choose_subject(history: ClusterHistory, focus: Focus) -> Subject:
     outage = _latest_outage(history, nodes)
 
     def is_wanted(pod: PodHistory) -> bool:
-        if pod.node in nodes or pod.view.key in owners:
+        if pod.view.key in owners:
+            return True
+        if pod.is_gone and history.now - pod.deletions[-1] > HISTORY_SECONDS_MAX:
+            return False
+        if pod.node in nodes:
             return True
         is_replacement = outage is not None and pod.created >= outage
         return not owners.isdisjoint(pod.owners) and (is_replacement or not nodes)
@@ -68,7 +73,7 @@ def _default_keys(history: ClusterHistory, focus: Focus) -> list[str]:
         latest = (pod for key in keys if key in history.jobs for pod in history.jobs[key].pods[-1:])
         return [*keys, *(pod.view.key for pod in latest if restarts_in_place(pod))]
     scheduled = (pod for pod in history.pods.values() if pod.node)
-    pod = max(scheduled, key=lambda each: _urgency(each, focus), default=None)
+    pod = max(scheduled, key=_urgency, default=None)
     if pod is None:
         return list(history.schedules)[-1:]
     workload = pod.owners[1]
@@ -80,16 +85,22 @@ def restarts_in_place(pod: PodHistory) -> bool:
     return bool(pod.object["spec"].get("restartPolicy") == "OnFailure")
 
 
-def _urgency(pod: PodHistory, focus: Focus) -> tuple[bool, bool, bool, float]:
+def _urgency(pod: PodHistory) -> tuple[bool, bool, float]:
     has_restarted = any(len(each.runs) > 1 for each in pod.containers.values())
     is_troubled = pod.finished is None and (has_restarted or pod.view.state != "ready")
-    return pod.view.key in focus.objects, not pod.is_gone, is_troubled, pod.created
+    return not pod.is_gone, is_troubled, pod.created
 
 
 def _fit(candidates: Sequence[PodHistory], focus: Focus, nodes: Sequence[str], limit: int) -> list[PodHistory]:
     """Returns the most urgent Pods that have room, oldest first."""
+
+    def rank(pod: PodHistory) -> tuple[float, ...]:
+        is_named = pod.view.key in focus.objects[:1]  # The sentence of an automatic stop is about the first one.
+        is_active = pod.finished is None and not pod.is_gone
+        return is_named, pod.view.key in focus.objects, is_active, *_urgency(pod)
+
     chosen: list[PodHistory] = []
-    for pod in sorted(candidates, key=lambda each: _urgency(each, focus), reverse=True):
+    for pod in sorted(candidates, key=rank, reverse=True):
         together = [*chosen, pod]
         groups = {*nodes, *(each.node for each in together)}
         has_room = sum(len(each.containers) for each in together) <= CONTAINERS_MAX and len(groups) <= GROUPS_MAX

@@ -89,7 +89,7 @@ class Lane(View, frozen=True):
     tally: Sequence[Result] = ()  # A Job's Pods, up to its completions or its limit.
     is_stale: bool = False
     is_gone: bool = False
-    # It keeps room for `actions`, `exits` and `brackets`. With `interventions`, the actions are more than one start.
+    # It keeps room for `actions`, `probes`, `exits` and `brackets`. `interventions` are more actions than one start.
     rows: Sequence[str] = ()
 
 

@@ -1,0 +1,63 @@
+"""The figure `kubelet` of a running cluster, which can be opened at any time."""
+
+import json
+
+from kubesim.serve.dashboard.live_figures import LiveFigures
+from tests.serve.dashboard.test_live_figure import Viewer
+
+
+async def run_pod(cluster, name, script, **spec):
+    overrides = json.dumps({"spec": {"nodeName": "node-1", **spec}})
+    await cluster.kubectl.run(f"run {name} --image=busybox:1.36 --overrides='{overrides}' -- sh -c '{script}'")
+    await cluster.run_for(5)
+
+
+def lanes_of(viewer):
+    return viewer.state["groups"][-1]["lanes"]
+
+
+async def test_nothing_runs_on_a_node_that_was_powered_off_earlier(cluster):
+    await run_pod(cluster, "good", "sleep 999")
+    await run_pod(cluster, "bad", "exit 1")
+    cluster.faults.crash("node-1")
+    viewer = Viewer(cluster, "kubelet", LiveFigures(cluster, ["node-1"], lambda: None), "node/node-1")
+    assert viewer.update["description"].endswith(
+        "(powered off). A, good, good: nothing runs. B, bad, bad: nothing runs."
+    )
+
+
+async def test_the_earlier_pods_of_a_job_are_only_counted(cluster):
+    await cluster.kubectl.run("create job report --image=busybox:1.36 -- false")
+    await cluster.run_for(25)
+    (lane,) = lanes_of(Viewer(cluster, "kubelet", subject="job/report"))
+    assert (lane["detail"], lane["actions"], lane["exits"]) == ("2 of 7 tries failed", [], [])
+    assert [(each["brief"], round(each["ended"] - each["began"])) for each in lane["spans"]] == [("20 s", 20)]
+
+
+async def test_a_deleted_pod_keeps_running_while_its_kubelet_is_down(cluster):
+    viewer = Viewer(cluster, "kubelet")
+    await run_pod(cluster, "app", "sleep 999")
+    cluster.faults.crash("kubelet/node-1")
+    await cluster.kubectl.run("delete pod app")
+    await viewer.labels()
+    assert [each["lanes"][0]["pod"]["state"] for each in viewer.state["groups"]] == ["terminating", "ready"]
+
+
+async def test_the_axis_does_not_reach_a_distant_deadline(cluster):
+    viewer = Viewer(cluster, "kubelet")
+    await run_pod(cluster, "app", "sleep 999", terminationGracePeriodSeconds=3600)
+    await cluster.kubectl.run("delete pod app")
+    await viewer.labels()
+    assert (len(lanes_of(viewer)[0]["brackets"]), round(viewer.state["end"] - viewer.state["begin"])) == (1, 60)
+
+
+async def test_completed_pods_do_not_displace_a_running_one_and_deleted_ones_leave(cluster):
+    viewer = Viewer(cluster, "kubelet", subject="node/node-1")
+    await run_pod(cluster, "app", "sleep infinity")
+    for name in "bcde":
+        await run_pod(cluster, name, "true", restartPolicy="Never")
+    await viewer.labels()
+    assert [lane["name"] for lane in lanes_of(viewer)] == ["app", "c", "d", "e"]
+    await cluster.kubectl.run("delete pod b c d e")
+    await viewer.labels(1300)
+    assert [lane["name"] for lane in lanes_of(viewer)] == ["app"]
