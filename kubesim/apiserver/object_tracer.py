@@ -1,4 +1,4 @@
-"""Adds summaries of Secrets, PersistentVolumes and RBAC objects to the trace, for the figure of dependencies.
+"""Adds objects to the trace that figures draw, but that the recorder does not watch.
 
 They come from the watch cache, because another watch would change the timing of a run. Of a Secret's data, they have
 only the keys, and which of them have changed. Upstream has no counterpart.
@@ -6,7 +6,7 @@ only the keys, and which of them have changed. Upstream has no counterpart.
 
 from __future__ import annotations
 
-from kubesim.api.dependency_records import REFERENCED_KINDS, REFERENCED_OBJECTS
+from kubesim.api.dependency_records import NETWORK_KINDS, REFERENCED_KINDS, REFERENCED_OBJECTS
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.watch_cache import WatchCache
 from kubesim.sim import Trace
@@ -16,7 +16,7 @@ BOOTSTRAP_LABEL = "kubernetes.io/bootstrapping"
 
 
 def trace_objects(trace: Trace, cache: WatchCache) -> None:
-    """Traces the objects of a watch cache, if Pods depend on their kind."""
+    """Traces the objects of a watch cache, if figures need their kind."""
     kind = cache.resource.kind
     if kind not in REFERENCED_KINDS or cache.resource.custom:
         return
@@ -42,6 +42,8 @@ def _is_built_in(stored: Stored) -> bool:
 
 def _summary(stored: Stored, previous: Stored | None) -> Object:
     obj = stored.object
+    if obj["kind"] in NETWORK_KINDS:
+        return obj
     summary = {name: obj[name] for name in FIELDS if name in obj}
     summary["metadata"] = {"name": stored.name, "namespace": stored.namespace}
     if data := obj.get("data"):

@@ -11,6 +11,7 @@ from typing import Literal
 import msgspec
 
 from kubesim.api.conditions import is_ready
+from kubesim.api.dependency_records import NETWORK_KINDS, REFERENCED_OBJECTS
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.flags.extra_config import DEFAULTS
@@ -20,7 +21,7 @@ from kubesim.history.recording.moments import Write
 from kubesim.presentation.picture.actors import LINK, POWER
 from kubesim.presentation.picture.entries import TROUBLE, app_of, by_number, is_of_system, owner_of, reason_of, short
 from kubesim.presentation.picture.revisions import REVISION_KINDS, Revisions, revision_key, revision_number
-from kubesim.sim import DecisionRecord
+from kubesim.sim import DecisionRecord, Record
 from kubesim.sim.network import ANY
 
 WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
@@ -59,6 +60,7 @@ class ClusterState:
         self.latest_workload = ""  # The workload that was created or had its spec changed last.
         self._objects: dict[str, dict[str, Object]] = {}  # By kind, in the order of their creation.
         self._user_objects: dict[str, dict[str, Object]] = {}  # Those outside the system namespaces.
+        self._watched_kinds: set[str] = set()  # Those with a write. Only used for membership tests.
         self._pod_views: dict[str, PodView] = {}  # Computed on demand, and kept until the Pod changes.
         self._names: dict[str, tuple[str, str]] = {}  # The letter and suffix of each Pod, also after its deletion.
         self._owners: dict[str, str] = {}  # The controller of each existing Pod outside the system namespaces.
@@ -75,6 +77,8 @@ class ClusterState:
         source = moment.source
         if isinstance(source, Write):
             self._store(source)
+        elif isinstance(source, Record) and source.event == REFERENCED_OBJECTS:
+            self._store_unwatched(source.fields)
         elif isinstance(source, DecisionRecord):
             self._decisions.setdefault(source.subject, {})[source.rule.topic] = source
         elif isinstance(source, Line) and source.verb in POWER:
@@ -166,6 +170,7 @@ class ClusterState:
         if change.kind == "Event":
             return
         key = key_of(write)
+        self._watched_kinds.add(change.kind)
         known = self._objects.setdefault(change.kind, {})
         current = None if change.verb == DELETED else change.object
         self._pod_views.pop(key, None)
@@ -191,6 +196,23 @@ class ClusterState:
         elif change.kind in WORKLOAD_KINDS and current is not None and not owner_of(current):
             is_new_spec = change.old is None or change.old.object.get("spec") != current.get("spec")
             self.latest_workload = key if is_new_spec else self.latest_workload
+
+    def _store_unwatched(self, fields: Object) -> None:
+        kind = fields["of"]
+        if kind not in NETWORK_KINDS or kind in self._watched_kinds:
+            return
+        objects = {f"{kind} {name}": each for name, each in fields["objects"].items()}
+        if fields.get("complete"):
+            objects = dict.fromkeys(self.of_kind(kind)) | objects
+        known = self._objects.setdefault(kind, {})
+        of_users = self._user_objects.setdefault(kind, {})
+        for key, obj in objects.items():
+            if obj is None:
+                known.pop(key, None)
+                of_users.pop(key, None)
+                self._remember_deleted(key)
+            else:
+                known[key] = of_users[key] = obj
 
     def _remember_deleted(self, key: str) -> None:
         self._deleted.append(key)

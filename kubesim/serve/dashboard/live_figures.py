@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterable
 from operator import itemgetter
 
 from kubesim.api.stored import Object
-from kubesim.api.traffic import PROGRAM_REQUEST
 from kubesim.apiserver.kubectl_tracer import KUBECTL_READS
 from kubesim.cluster import SimCluster
 from kubesim.history.moment_order import Moment, Source
@@ -23,7 +22,6 @@ from kubesim.presentation.picture.layout import FIGURE
 from kubesim.presentation.picture.view_model import position_of
 from kubesim.scheduler import attempt_recorder
 from kubesim.serve.dashboard.live_figure import LiveFigure, is_needed_by
-from kubesim.serve.dashboard.unobserved_objects import UnobservedObjects
 from kubesim.sim import Clock, DecisionRecord, Record
 
 PENDING_MAX = 2000  # With more unread moments, the older ones are processed without frames.
@@ -49,7 +47,6 @@ class LiveFigures:
         self._builders: dict[str, Figure] = {}
         self._withdraw_details: dict[str, Callable[[], None]] = {}
         self._pending: list[tuple[tuple[int, int, int], Moment]] = []
-        self._unobserved = UnobservedObjects(cluster)
         present = present_of(cluster)
         for moment in present:
             self._state.observe(moment)
@@ -91,7 +88,6 @@ class LiveFigures:
     def process(self) -> None:
         """Computes the frames of what has happened since the last call."""
         self._state.flags = self._cluster.extra_config
-        self._add_unobserved()
         if not self._cluster.observer.has_pending:  # A decision must follow the changes that it refers to.
             size = sum(len(self._cluster.observer.latest.get(kind, ())) for kind in ("Pod", "Node"))
             self._process(drawn=max(1, DRAWN_OBJECTS_MAX // (size + 1)))
@@ -116,11 +112,6 @@ class LiveFigures:
         events |= {KUBECTL_READS} if name == "list-and-watch" else set()
         self._withdraw_details[name] = self._cluster.sim.trace.enable_details(events)
 
-    def _add_unobserved(self) -> None:
-        for change in self._unobserved.changes():
-            write = with_origin(change, self._cluster.sim.trace)
-            self._pending.append((position_of(write), Moment(change.time_ns / 1e9, write)))
-
     def _on_event(self, event: moments.Moment | DecisionRecord) -> None:
         source: Source
         if isinstance(event, Write | DecisionRecord):
@@ -131,8 +122,6 @@ class LiveFigures:
             source = fault_line(event)
         elif any(event.event in builder.events for builder in self._builders.values()):
             source = event
-            if event.event == PROGRAM_REQUEST:  # It must follow the rules that it has passed.
-                self._add_unobserved()
         else:
             self.default = event.fields["name"] if event.event == FIGURE else self.default
             return

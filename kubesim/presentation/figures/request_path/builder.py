@@ -8,6 +8,7 @@ from typing import Any
 from msgspec.structs import replace
 from typing_extensions import override
 
+from kubesim.api.dependency_records import REFERENCED_OBJECTS
 from kubesim.api.traffic import AT_EGRESS_POLICY, CLIENT_REQUEST, PROGRAM_REQUEST
 from kubesim.history.moment_order import Moment
 from kubesim.plurals import pluralize
@@ -32,7 +33,7 @@ class RequestPathFigure(Figure):
     """The hops between clients and Pods. The network has recorded which of them each request passed."""
 
     name = "request-path"
-    events = (CLIENT_REQUEST, PROGRAM_REQUEST)
+    events = (CLIENT_REQUEST, PROGRAM_REQUEST, REFERENCED_OBJECTS)
     marks = ("requests", "failure", "dns", "addresses", "external-ip", "node-ports", "selector", "ports", "endpoints")
     panels = ("requests", *PANELS_WITHOUT_LABELS)
     objects_max = 6
@@ -47,7 +48,8 @@ class RequestPathFigure(Figure):
 
     @override
     def is_routine(self, moment: Moment) -> bool:
-        return isinstance(moment.source, Record) and self._log.travelling is None
+        source = moment.source
+        return isinstance(source, Record) and source.event != REFERENCED_OBJECTS and self._log.travelling is None
 
     @override
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
@@ -165,7 +167,7 @@ class RequestPathFigure(Figure):
 def _with_results(held: View, new: View) -> View:
     assert isinstance(held, PathState)
     assert isinstance(new, PathState)
-    if [each.title for each in held.flows] != [each.title for each in new.flows]:
+    if [(each.client, each.title) for each in held.flows] != [(each.client, each.title) for each in new.flows]:
         return new
     pairs = zip(held.flows, new.flows, strict=True)
     return replace(held, flows=[replace(flow, trail=earlier.trail) for earlier, flow in pairs])

@@ -67,10 +67,7 @@ def _ingress(cluster: ClusterState, subject: Subject) -> Entry:
             rules.setdefault(key, Entrance(key, ingress, "ignored: class", route.rule))
         else:
             rules[key] = Entrance(key, ingress, route.host or short(ingress), route.path or "/", backend_of(route))
-    taken = {rule_key(each.path.rule, each.service): each for each in subject.requests if each.path.ingress}
-    for key, request in taken.items():  # A recording has Ingresses only if a stop names one.
-        ingress = f"Ingress {request.path.ingress}"
-        rules.setdefault(key, Entrance(key, ingress, short(ingress), request.path.rule, request.service))
+    taken = [rule_key(each.path.rule, each.service) for each in subject.requests if each.path.ingress]
     relevant = [key for key, rule in rules.items() if rule.service in subject.services]
     shown = first_with(list(rules), [*taken, *relevant], ENTRANCES_MAX)
     controller = next((cluster.pod_view(key) for key in cluster.all("Pod") if is_controller(cluster, key)), None)

@@ -11,9 +11,10 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubesim.api import meta
+from kubesim.api.dependency_records import NETWORK_KINDS, REFERENCED_OBJECTS
 from kubesim.api.services import TERMINAL_PHASES, balancer_addresses, service_of_slice
 from kubesim.api.stored import Object
-from kubesim.api.traffic import AT_API_SERVER, AT_INGRESS_POLICY, CLIENT_REQUEST, LOST, PROGRAM_REQUEST, RequestPath
+from kubesim.api.traffic import AT_API_SERVER, CLIENT_REQUEST, LOST, PROGRAM_REQUEST, RequestPath
 from kubesim.api.wire import DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
@@ -73,6 +74,7 @@ class RequestLog:
         self._histories: dict[tuple[str, str], FlowHistory] = {}
         self._owners: dict[str, str] = {}  # The Pod, Service or Node with each address.
         self._count = 0
+        self._rules: dict[str, Object | None] = {}  # The spec of each Ingress and NetworkPolicy.
         self._rules_changed_seconds = 0.0
 
     def histories(self) -> list[FlowHistory]:
@@ -86,6 +88,8 @@ class RequestLog:
         if isinstance(source, Write):
             self._index_addresses(source)
             self._expire_paths(source)
+        elif isinstance(source, Record) and source.event == REFERENCED_OBJECTS and source.fields["of"] in NETWORK_KINDS:
+            self._compare_rules()
         elif isinstance(source, Record) and source.event in (CLIENT_REQUEST, PROGRAM_REQUEST):
             try:
                 path = msgspec.convert(source.fields.get("hops", {}), RequestPath)
@@ -98,9 +102,11 @@ class RequestLog:
 
     def _add_scripted(self, path: RequestPath, fields: Mapping[str, Any]) -> None:
         key = (fields["client"], fields["to"])
-        if not path.hop:
+        if path.hop:
+            client = self._client_of(path)
+        else:
             path = RequestPath(host=fields["to"].partition("/")[0].partition(":")[0])
-        client = self._client_of(path) if path.hop else self._client_named(fields["client"])
+            client = self._histories[key].client if key in self._histories else self._client_named(fields["client"])
         if fields.get("number") == 1 and key in self._histories:
             self._histories[key].requests.clear()
         self._add(key, client, fields["to"], self._request(path, client, fields["failure"], fields["pod"]))
@@ -131,8 +137,6 @@ class RequestLog:
         is_new_outcome = all(each.result.failure != request.result.failure for each in history.requests)
         if is_new_outcome or now - history.seconds >= TRAVEL_PERIOD_SECONDS:
             self._histories[key] = self._histories.pop(key)
-        if is_new_outcome and request.path.hop == AT_INGRESS_POLICY and not self._cluster.of_kind("NetworkPolicy"):
-            self._expire_all_paths()  # The recording lacks the policy, which may be new.
         if now - request.path.waited_seconds < self._rules_changed_seconds:
             request = request._replace(path=msgspec.structs.replace(request.path, hop=""))
         is_due = not history.current_count or now - history.travelled_seconds >= TRAVEL_PERIOD_SECONDS
@@ -180,20 +184,27 @@ class RequestLog:
         if current := self._cluster.get(key):
             self._owners.update(dict.fromkeys(_addresses(change.kind, current), key))
 
-    def _expire_all_paths(self) -> None:
+    def _compare_rules(self) -> None:
+        rules = {key: obj.get("spec") for kind in NETWORK_KINDS for key, obj in self._cluster.of_kind(kind).items()}
+        if rules == self._rules:
+            return
+        self._rules = rules
+        self._rules_changed_seconds = self._cluster.now
         for history in self._histories.values():
             history.current_count = 0
 
     def _expire_paths(self, write: Write) -> None:
         change = write.change
-        if change.kind in ("Ingress", "NetworkPolicy"):
-            current = self._cluster.get(key_of(write))
-            if not (current and change.old and change.old.object.get("spec") == current.get("spec")):
-                self._rules_changed_seconds = self._cluster.now
-                self._expire_all_paths()
-        elif change.kind == "Pod" and (change.verb == DELETED or change.object["metadata"].get("deletionTimestamp")):
+        if change.kind in NETWORK_KINDS:
+            self._compare_rules()
+        elif change.kind == "Pod":
+            key = key_of(write)
+            metadata = change.object["metadata"]
+            is_deleted = change.verb == DELETED or metadata.get("deletionTimestamp")
+            has_new_labels = change.old and change.old.object["metadata"].get("labels") != metadata.get("labels")
             for history in self._histories.values():
-                if history.latest.pod == key_of(write):
+                target = history.latest.pod
+                if (is_deleted and key == target) or (has_new_labels and key in (history.client, target)):
                     history.current_count = 0
         elif change.kind in ("Service", "EndpointSlice"):
             service = next((f"Service {each}" for each in service_of_slice(change.new)), key_of(write))

@@ -91,13 +91,17 @@ const hasAddress = ({ balancer }) => Boolean(balancer) && balancer !== "<pending
 /** @param {Entry} entry @param {State} state @param {Layout} layout */
 function entryLines(entry, state, layout) {
   const { front, back } = layout;
+  const trails = state.flows.flatMap(({ trail, isSending }) => (trail && !isSending ? trail : []));
   return entry.entrances.map(({ key, service }) => {
     const place = layout.entrances[key];
     const target = state.services.find((each) => each.key === service);
     const look = target?.isMissing ? DASHED : {};
+    const passing = trails.filter(({ rule, node }) => (rule ?? node) === key);
+    const isEntered = passing.some((each) => each.usesBalancer);
+    const isLeft = passing.some((each) => each.service === service);
     return [
-      hasAddress(entry) && arrow(`to ${key}`, stepped(back(layout.balancer), front(place), layout)),
-      target && arrow(`from ${key}`, stepped(back(place), front(layout.services[target.key]), layout), look),
+      hasAddress(entry) && !isEntered && arrow(`to ${key}`, stepped(back(layout.balancer), front(place), layout)),
+      target && !isLeft && arrow(`from ${key}`, stepped(back(place), front(layout.services[target.key]), layout), look),
     ];
   });
 }

@@ -7,7 +7,7 @@
 
 import { centre, dnsPlaces, wallOf } from "./figure_request_path_layout.js";
 
-export const GATE_OFFSET = 36; // Allowed requests pass a barrier on one side of its middle; others hit the other side.
+const GATE_OFFSET = 36; // Allowed requests pass a barrier on one side of its middle; others hit the other side.
 
 /** A line with two bends, halfway between the points, unless they are nearly level. @param {Point} from @param {Point} to @param {Layout} layout @returns {Point[]} */
 export function stepped(from, to, { level }) {
@@ -119,8 +119,17 @@ export function routeOf(flow, trail, state, layout) {
     points.push(moved(last(), 20), moved(back(place), -20), back(place));
     if (trail.end === "service")
       return [...points, moved(deadEndOf(service.key, layout), state.hidesEndpoints ? -16 : 0)];
+  } else if (trail.pod && state.services.length) {
+    points.push(...around(last(), state.services[0].key, layout));
   }
   return [...points, ...approach(trail.pod ?? "", state, layout, trail.end === "policy")];
+}
+
+/** A request to a Pod's own address does not pass a Service. @param {Point} from @param {string} key @param {Layout} layout */
+function around(from, key, { services, moved, level, back }) {
+  const place = services[key];
+  const beside = moved([place.x, place.y], 0, -14);
+  return [level(beside, from), level(beside, moved(back(place), 20))];
 }
 
 /** From a client to the nearest point of a Service. @param {Point} start @param {string} key @param {Layout} layout @returns {Point[]} */
