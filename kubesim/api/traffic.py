@@ -115,6 +115,9 @@ class RequestPath(msgspec.Struct, frozen=True, omit_defaults=True):
     waited_seconds: float = 0.0  # For a scenario's request that has timed out.
 
 
+LazyPaths = list[Callable[[], RequestPath]]  # Heavy traffic computes the paths of only a sample of its requests.
+
+
 class Connection(msgspec.Struct, frozen=True):
     """A new connection. `source` is the sender's address: a Pod, a node or an external client.
 
@@ -132,7 +135,7 @@ class Connection(msgspec.Struct, frozen=True):
     trace: bool = False  # Whether each hop is recorded.
     probing: bool = False  # Only a trace, which leaves no state in a kernel and no line in a container's log.
     hidden: bool = False  # Whether the picture and the log of failures omit it, because no user or program sent it.
-    paths: list[RequestPath] | None = None  # Receives its path, for a sender that records the request itself.
+    paths: LazyPaths | None = None  # Receives its path, for a sender that records the request itself.
 
 
 class Hop(msgspec.Struct, frozen=True):
@@ -194,7 +197,7 @@ class Name(msgspec.Struct, frozen=True):
     searches: tuple[str, ...] | None = None
     dots: int = 5  # `ndots`: a name with at least this many dots is first tried without the search path.
     hidden: bool = False  # As in `Connection`.
-    paths: list[RequestPath] | None = None  # As in `Connection`.
+    paths: LazyPaths | None = None  # As in `Connection`.
     is_query: bool = False  # Whether a DNS tool has sent it, so that no connection follows.
 
 

@@ -42,16 +42,20 @@ class PathLog:
         name = self._names.get(ends, "") if is_http else self._names.pop(ends, "")
         if connection.paths is None and not self._has_room(*ends, connection.port, reply.outcome, reply.code):
             return
-        attempt = failed_connection(node, connection, replace(reply, service=service or reply.service, body=b""), "")
-        if name and not is_http:
-            attempt = replace(attempt, host=name)
-        path = replace(
-            self._path_of(attempt, connection),
-            has_failed=is_failure(reply),
-            uses_dns=name == attempt.host,
-            entry=entry if entry != node else "",
-            rule=reply.route.rule if reply.route else "",
-        )
+
+        def path() -> RequestPath:
+            outcome = replace(reply, service=service or reply.service, body=b"")
+            attempt = failed_connection(node, connection, outcome, "")
+            if name and not is_http:
+                attempt = replace(attempt, host=name)
+            return replace(
+                self._path_of(attempt, connection),
+                has_failed=is_failure(reply),
+                uses_dns=name == attempt.host,
+                entry=entry if entry != node else "",
+                rule=reply.route.rule if reply.route else "",
+            )
+
         self._report(path, connection)
 
     def note_lookup(self, node: str, question: Name, found: Addresses) -> None:
@@ -66,7 +70,7 @@ class PathLog:
         elif question.paths is not None or self._has_room(question.source, question.name, found.reason):
             path = self._path_of(replace(failed_lookup(node, question, found, ""), address=address), question)
             status = "resolved" if address else path.status
-            self._report(replace(path, status=status, has_failed=not address, uses_dns=True), question)
+            self._report(lambda: replace(path, status=status, has_failed=not address, uses_dns=True), question)
 
     def _path_of(self, attempt: Attempt, message: Connection | Name) -> RequestPath:
         if message.paths is None:
@@ -89,9 +93,9 @@ class PathLog:
             target_port=end.port,
         )
 
-    def _report(self, path: RequestPath, message: Connection | Name) -> None:
+    def _report(self, path: Callable[[], RequestPath], message: Connection | Name) -> None:
         if message.paths is None:
-            self._sim.trace.publish(PROGRAM_REQUEST, hops=msgspec.to_builtins(path))
+            self._sim.trace.publish(PROGRAM_REQUEST, hops=msgspec.to_builtins(path()))
         else:
             message.paths.append(path)
 

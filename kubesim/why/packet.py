@@ -28,9 +28,9 @@ from kubesim.api.traffic import (
     Connection,
     Hop,
     HttpCall,
+    LazyPaths,
     Name,
     Reply,
-    RequestPath,
     kernel_of,
 )
 from kubesim.api.wire import DELETED, Options
@@ -99,7 +99,7 @@ async def trace_packet(
     namespace: str = "default",
     *,
     hidden: bool = False,
-    paths: list[RequestPath] | None = None,
+    paths: LazyPaths | None = None,
 ) -> PacketTrace:
     """Sends one request from `source` (a Pod, a node or "outside") to `target`. The picture omits a `hidden` one.
 
@@ -138,7 +138,7 @@ async def look_up(
     *,
     hidden: bool,
     asks_cluster: bool = True,
-    paths: list[RequestPath] | None = None,
+    paths: LazyPaths | None = None,
 ) -> tuple[Name, Addresses]:
     """Resolves a name as a program of the sender would: with a Pod's /etc/hosts and /etc/resolv.conf.
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Self
 import msgspec
 from pydantic import Field, model_validator
 
-from kubesim.api.traffic import CLIENT_REQUEST, LOST, RequestPath
+from kubesim.api.traffic import CLIENT_REQUEST, LOST, LazyPaths
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.lessons.scenario.model import Model
 from kubesim.sim import Trace
@@ -46,7 +46,7 @@ async def send(cluster: SimCluster, step: PacketStep) -> str:
     """
     from kubesim.why.packet import trace_packet  # Most scenarios send none.
 
-    paths: list[list[RequestPath]] = [[] for _ in range(step.times)]
+    paths: list[LazyPaths] = [[] for _ in range(step.times)]
     traces = [await trace_packet(cluster, step.from_, step.to, step.namespace, paths=each) for each in paths]
     _record(cluster.sim.trace, step, traces, paths)
     said = f"{step.from_} → {step.to}: {summary(traces)}"
@@ -56,7 +56,7 @@ async def send(cluster: SimCluster, step: PacketStep) -> str:
     return said
 
 
-def _record(trace: Trace, step: PacketStep, packets: list[PacketTrace], paths: list[list[RequestPath]]) -> None:
+def _record(trace: Trace, step: PacketStep, packets: list[PacketTrace], paths: list[LazyPaths]) -> None:
     if CLIENT_REQUEST not in trace.details:
         return
     for number, packet in enumerate(packets[:RECORDED_MAX], 1):
@@ -69,11 +69,13 @@ def _record(trace: Trace, step: PacketStep, packets: list[PacketTrace], paths: l
         )
 
 
-def hops_field(paths: list[RequestPath], waited_seconds: float = 0.0) -> dict[str, object]:
+def hops_field(paths: LazyPaths, waited_seconds: float = 0.0) -> dict[str, object]:
     """The field `hops` of a request's record, if the network has reported its path."""
     if not paths:
         return {}
-    path = msgspec.structs.replace(paths[-1], waited_seconds=waited_seconds) if waited_seconds else paths[-1]
+    path = paths[-1]()
+    if waited_seconds:
+        path = msgspec.structs.replace(path, waited_seconds=waited_seconds)
     return {"hops": msgspec.to_builtins(path)}
 
 

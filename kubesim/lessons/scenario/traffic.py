@@ -26,9 +26,9 @@ from kubesim.api.traffic import (
     Addresses,
     Connection,
     HttpCall,
+    LazyPaths,
     Name,
     Reply,
-    RequestPath,
     kernel_of,
 )
 from kubesim.cluster import SimCluster
@@ -230,7 +230,7 @@ class Load:
         """Sends one request, including its DNS lookup, and records the result."""
         self.report.sent += 1
         started = self._now()
-        paths: list[RequestPath] = []
+        paths: LazyPaths = []
         try:
             async with asyncio.timeout(self.traffic.timeout):
                 failure, reply = await self._exchange(paths)
@@ -254,7 +254,7 @@ class Load:
         self.report.latencies.append(self._now() - started)
         self._note_recovery()
 
-    def _record(self, failure: str, reply: Reply | None, paths: list[RequestPath]) -> None:
+    def _record(self, failure: str, reply: Reply | None, paths: LazyPaths) -> None:
         """Adds a sample of the results to the recording, with the counts of all."""
         trace = self._cluster.sim.trace
         if CLIENT_REQUEST not in trace.details or self._now() < self._next_sample:
@@ -271,7 +271,7 @@ class Load:
         }
         trace.emit(CLIENT_REQUEST, client=client, to=short_url(self.traffic.to), pod=pod, failure=failure, **more)
 
-    async def _exchange(self, paths: list[RequestPath]) -> tuple[str, Reply | None]:
+    async def _exchange(self, paths: LazyPaths) -> tuple[str, Reply | None]:
         node, source, namespace = self._sender()
         network = self._cluster.sim.network
         address = self._host
