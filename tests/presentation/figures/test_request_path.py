@@ -34,7 +34,17 @@ STEPS = {
     "loop": in_shell("for i in $(seq 15); do wget -qO- site/loop; done"),
     "packet": {"packet": {"from": "node-1", "to": "site", "times": 3}},
     "typo": {"kubectl": """patch service site -p '{"spec":{"selector":{"app":"sight"}}}'"""},
+    "no replicas": {"kubectl": "create deployment sight --image=nginx:1.27 --replicas=0"},
+    "policies": {"kubectl": ["set selector service site app=site", "apply -f policies.json"]},
+    "dropped": in_shell("wget -T 1 -qO- site"),
+    "new label": {"kubectl": "label pods -l app=shell role=friend"},
+    "alias": {"kubectl": """patch service site -p '{"spec":{"type":"ExternalName","externalName":"a.example"}}'"""},
 }
+
+
+def policy(name, **spec):
+    header = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy"}
+    return header | {"metadata": {"name": name}, "spec": {"podSelector": {}, **spec}}
 
 
 def scenario_of(steps):
@@ -57,6 +67,9 @@ def scenario_of(steps):
 def rows(tmp_path_factory):
     path = tmp_path_factory.mktemp("paths") / "scenario.yaml"
     path.write_text(json.dumps(scenario_of(STEPS)))
+    friends = {"from": [{"podSelector": {"matchLabels": {"role": "friend"}}}]}
+    policies = [policy("deny"), policy("deny-again"), policy("friends", ingress=[friends])]
+    path.with_name("policies.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": policies}))
     return rows_of(path, seed=1)
 
 
@@ -121,9 +134,30 @@ def test_a_selector_that_matches_nothing_is_compared_with_the_closest_labels(sto
     assert [each.tags for each in state.groups] == [[Tag("app=site", matches=False)]]
 
 
+def test_a_correct_selector_without_pods_is_not_compared_with_other_pods(stops):
+    groups = final_state(stops["no replicas"]).groups
+    assert [(each.workload, each.note) for each in groups] == [("Deployment default/sight", "no Pods")]
+
+
+def test_policies_that_no_stop_names_are_drawn_and_one_with_rules_is_preferred(stops):
+    state = final_state(stops["policies"])
+    assert ([each.name for each in state.policies], state.omitted) == (["deny", "friends"], "+1 NetworkPolicy object")
+    assert state.room.has_footnote
+
+
+def test_a_new_label_on_the_client_removes_the_trail_of_its_dropped_request(stops):
+    assert final_state(stops["dropped"]).flows[0].trail.end == "policy"
+    assert final_state(stops["new label"]).flows[0].trail is None
+
+
+def test_an_external_name_service_selects_no_pods(stops):
+    (service,) = final_state(stops["alias"]).services
+    assert (service.address, service.selector) == ("a.example", [])
+
+
 def test_a_recording_without_hops_has_results_but_no_trail(rows):
     old = [row | {"fields": row["fields"] | {"hops": {}}} if "record" in row else row for row in rows]
-    (flow,) = final_state(stops_of(old)[0][-2]).flows
+    (flow,) = final_state(stops_of(old)[0][list(STEPS).index("packet")]).flows
     assert (flow.client, len(flow.results), flow.trail) == ("Node node-1", 3, None)
 
 

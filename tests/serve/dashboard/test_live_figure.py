@@ -229,6 +229,19 @@ async def test_the_figure_of_a_service_shows_a_pod_that_it_does_not_select(clust
     assert await unselected_after("label pod canary app=web") == [False]
 
 
+async def test_an_ingress_that_is_older_than_the_dashboard_is_drawn_until_it_is_deleted(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create ingress door --rule=/cart=shop:80")
+    await cluster.run_for(1)
+    viewer = Viewer(cluster, "request-path", subject="Ingress default/door")
+    overview = Viewer(cluster, "cluster", viewer.figures)
+    assert [each["text"] for each in viewer.state["entry"]["entrances"]] == ["/cart"]
+    assert [each["key"] for each in overview.state["objects"]] == ["Ingress default/door"]
+    await cluster.kubectl.run("delete ingress door")
+    await viewer.labels()
+    await overview.labels()
+    assert (viewer.state.get("entry"), overview.state["objects"]) == (None, [])
+
+
 async def test_a_request_is_dropped_at_a_policy_that_the_observer_does_not_watch(cluster: SimCluster) -> None:
     await cluster.kubectl.run("run web --image=nginx:1.27")
     await cluster.kubectl.run("expose pod web --port=80")

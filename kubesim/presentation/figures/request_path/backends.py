@@ -109,11 +109,19 @@ class Backends:
         keys = [pod for key in workloads for pod in cluster.pods_of(key) or [key]]
         for service, endpoints in self._endpoints.items():
             selected = [key for key in cluster.of_kind("Pod") if key in endpoints or selects(cluster, service, key)]
-            keys += selected if selected or workloads else self._closest_pods(service)
+            if not (selected or workloads):
+                selected = self._matching_workloads(service) or self._closest_pods(service)
+            keys += selected
         members: dict[str, list[str]] = {}
         for key in dict.fromkeys([*keys, *self._reached]):
             members.setdefault(self._group_key(key), []).append(key)
         return members
+
+    def _matching_workloads(self, service: str) -> list[str]:
+        """Returns the workloads whose Pod template matches. The selector is then correct, even without Pods."""
+        cluster = self._cluster
+        keys = (key for kind in WORKLOAD_KINDS for key in cluster.of_kind(kind))
+        return [key for key in keys if selects(cluster, service, key) and cluster.workload_of(key) == key]
 
     def _closest_pods(self, service: str) -> list[str]:
         """Returns the Pods whose labels are most similar to a selector that matches none."""

@@ -22,7 +22,7 @@ from kubesim.presentation.figures.request_path.request_log import OUTSIDE, FlowH
 from kubesim.presentation.figures.request_path.room import with_room
 from kubesim.presentation.figures.request_path.subject import Subject, subject_of, user_services
 from kubesim.presentation.figures.request_path.trails import trail_of
-from kubesim.presentation.figures.request_path.views import ClientCard, Flow, PathState
+from kubesim.presentation.figures.request_path.views import ClientCard, Flow, PathState, PolicyCard
 from kubesim.presentation.picture.entries import counts, short
 from kubesim.sim import Record
 
@@ -98,7 +98,7 @@ class RequestPathFigure(Figure):
             from kubesim.presentation.figures.request_path.policies import with_policies  # It imports kube-proxy.
 
             state = with_policies(cluster, state)
-        policies = sorted(state.policies, key=lambda each: each.key not in subject.named)[:POLICIES_MAX]
+        policies = _most_relevant(state.policies, [*subject.named, *subject.focus.objects])
         hidden = {
             "Service": 0 if subject.is_chosen else len(set(user_services(cluster)).difference(subject.services)),
             "Pod": backends.hidden_pods,
@@ -162,6 +162,12 @@ class RequestPathFigure(Figure):
     @override
     def describe(self, state: PathState, focus: Focus) -> str:
         return " ".join(sentences_of(state)) or "There is no Service, and no request has been sent."
+
+
+def _most_relevant(policies: Sequence[PolicyCard], named: Sequence[str]) -> list[PolicyCard]:
+    """Prefers named policies, then those with rules, because a barrier without them is drawn closed."""
+    kept = sorted(policies, key=lambda each: (each.key not in named, not each.allows))[:POLICIES_MAX]
+    return [each for each in policies if each in kept]
 
 
 def _with_results(held: View, new: View) -> View:

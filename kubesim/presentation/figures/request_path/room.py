@@ -36,6 +36,7 @@ def _room_for(states: Sequence[PathState]) -> Room:
         has_balancer=any(state.entry and state.entry.balancer for state in states),
         has_dns=any(state.dns for state in states),
         has_policies=any(state.policies or any(each.is_isolated for each in state.groups) for state in states),
+        has_footnote=any(state.omitted for state in states),
     )
 
 

@@ -136,8 +136,9 @@ def labels_of(cluster: ClusterState, key: str) -> Mapping[str, str]:
 
 
 def selector_of(cluster: ClusterState, service: str) -> Mapping[str, str]:
-    """Returns the selector of a Service."""
-    return field(cluster.get(service) or {}, "spec.selector") or {}
+    """Returns the selector of a Service. That of an ExternalName Service has no effect."""
+    spec = (cluster.get(service) or {}).get("spec") or {}
+    return {} if spec.get("type") == "ExternalName" else spec.get("selector") or {}
 
 
 def selects(cluster: ClusterState, service: str, key: str) -> bool:

@@ -153,6 +153,7 @@ class Room(View, frozen=True):
     has_balancer: bool = False
     has_dns: bool = False
     has_policies: bool = False
+    has_footnote: bool = False
 
 
 class PathState(View, frozen=True):

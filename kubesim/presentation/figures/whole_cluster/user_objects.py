@@ -51,15 +51,18 @@ class UserObjects:
         elif isinstance(source, Write):
             key = key_of(source)
             self._requested.pop(key, None)
-            if (obj := self._cluster.get(key)) and _is_created_by_user(key, obj):
-                self.recorded[key] = None
-            else:
-                self.recorded.pop(key, None)
+            self._update_recorded(key)
 
     def all(self) -> list[str]:
         """Returns their keys, including those that can only be counted."""
         summarized = (key for known in self._summarized.values() for key in known.values())
         return [*self.recorded, *(key for key in (*summarized, *self._requested) if not self._cluster.get(key))]
+
+    def _update_recorded(self, key: str) -> None:
+        if (obj := self._cluster.get(key)) and _is_created_by_user(key, obj):
+            self.recorded[key] = None
+        else:
+            self.recorded.pop(key, None)
 
     def _observe_request(self, fields: Mapping[str, Any]) -> None:
         writes = fields.get("writes") or []
@@ -76,6 +79,8 @@ class UserObjects:
 
     def _observe_summaries(self, fields: Mapping[str, Any]) -> None:
         known = self._summarized.setdefault(fields["of"], {})
+        for name in (*(known if fields.get("complete") else ()), *fields["objects"]):
+            self._update_recorded(f"{fields['of']} {name}")
         if fields.get("complete"):
             known.clear()
         for name, summary in fields["objects"].items():

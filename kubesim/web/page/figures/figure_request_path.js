@@ -31,7 +31,7 @@ export const requestPathSlowdown = ({ flows }) =>
 /** @param {State} state @param {Scene} scene */
 export function drawRequestPath(state, scene) {
   const layout = layoutOf(state, scene.isNarrow);
-  const { width, height, font, isNarrow } = layout;
+  const { width, height, font } = layout;
   const { clients, services, groups, policies, dns, entry, omitted } = state;
   const requests = state.flows.map((flow) => requestShapes(flow, state, scene, layout));
   const isEmpty = !clients.length && !services.length && !groups.length && !entry && !dns;
@@ -53,7 +53,7 @@ export function drawRequestPath(state, scene) {
     groups.map(({ backends }) => backends.map((each) => backendShapes(each, layout))),
     requests.map((each) => each.signs),
     resultRows(state, layout),
-    omitted && label(width - 12, isNarrow ? height - 8 : layout.resultsTop - 6, omitted, { size: font, ...END }),
+    omitted && label(width - 12, height - font * 0.6, omitted, { size: font, ...END }),
   ];
   return { width, height, shapes };
 }

@@ -38,7 +38,7 @@ const mostTags = (slots) => Math.max(0, ...slots.map(({ tags = 0 }) => tags));
 
 /** @param {State} state @param {boolean} isNarrow */
 export function layoutOf(state, isNarrow) {
-  const places = isNarrow ? narrowPlaces(state.room, Boolean(state.omitted)) : widePlaces(state.room);
+  const places = isNarrow ? narrowPlaces(state.room) : widePlaces(state.room);
   /** Moves a point in the direction of travel, and across it. @type {(point: Point, along: number, across?: number) => Point} */
   const moved = ([x, y], along, across = 0) => (isNarrow ? [x + across, y + along] : [x + along, y + across]);
   /** @param {Area} place */
@@ -81,7 +81,7 @@ function placesInColumns(room, sizes) {
   const columns = room.hasEntry ? COLUMNS_WITH_ENTRY : COLUMNS;
   const top = room.hasDns || room.hasPolicies ? TOP_BAND : 0;
   const edge = room.hasBalancer ? 350 : 280;
-  const resultsHeight = (room.flows ?? 0) * resultRow;
+  const resultsHeight = (room.flows ?? 0) * resultRow + (room.hasFootnote ? line : 0);
   const services = room.services.map(({ tags = 0 }) => (SERVICE_LINES + Math.min(1, tags) + tags * TAG_LINES) * line);
   const least = room.groups.map(({ pods = 0, tags = 0 }) =>
     Math.max(pods * (podSize + 10) + 12, (GROUP_LINES + tags * TAG_LINES) * line),
@@ -116,8 +116,8 @@ function placesInColumns(room, sizes) {
   };
 }
 
-/** @param {Room} room @param {boolean} hasFootnote */
-function narrowPlaces(room, hasFootnote) {
+/** @param {Room} room */
+function narrowPlaces(room) {
   const { line, width, resultRow } = NARROW_SIZES;
   let bottom = 0;
   /** Reserves the next row, if it is needed. @param {unknown} isNeeded @param {number} height @param {number} gap */
@@ -142,7 +142,7 @@ function narrowPlaces(room, hasFootnote) {
   const weights = room.groups.map(({ pods = 0 }) => Math.max(3, pods));
   return {
     ...NARROW_SIZES,
-    height: bottom + (room.flows ?? 0) * resultRow + (hasFootnote ? line : 0),
+    height: bottom + (room.flows ?? 0) * resultRow + (room.hasFootnote ? line : 0),
     clients: sideBySide(room.clients, clients),
     services: sideBySide(room.services, services),
     groups: sideBySide(room.groups, groups, weights),

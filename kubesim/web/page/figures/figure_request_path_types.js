@@ -19,7 +19,7 @@
 /** @typedef {{pod: Pod, port?: number, isClosed?: boolean, openPort?: string, hasFailed?: boolean}} Backend */
 /** @typedef {{key: string, workload: string, note: string, tags: Tag[], backends: Backend[], hidden?: number, listens?: string, isIsolated?: boolean}} Group */
 /** @typedef {{key: string, pods?: number, tags?: number}} Slot */
-/** @typedef {{hasEntry?: boolean, hasBalancer?: boolean, hasDns?: boolean, hasPolicies?: boolean}} Parts */
+/** @typedef {{hasEntry?: boolean, hasBalancer?: boolean, hasDns?: boolean, hasPolicies?: boolean, hasFootnote?: boolean}} Parts */
 /** @typedef {Parts & {clients: Slot[], services: Slot[], groups: Slot[], flows?: number}} Room */
 
 /**
