@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.resources import LEASES, NETWORK_POLICIES, PODS
+from kubesim.api.resources import LEASES, NETWORK_POLICIES, POD_TEMPLATES, PODS
 from kubesim.api.wire import Options
 from kubesim.cluster import SimCluster
 from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
@@ -148,9 +148,11 @@ async def test_what_a_user_creates_is_drawn_or_counted_in_the_same_layout(cluste
 async def test_an_object_of_a_kind_that_is_not_recorded_is_counted_until_it_is_deleted(cluster: SimCluster) -> None:
     viewer = Viewer(cluster, "cluster")
     await cluster.kubectl.run("create namespace team")
-    await cluster.kubectl.run("create ingress shop -n team --rule=shop/=shop:80")
+    header = {"apiVersion": "v1", "kind": "PodTemplate", "metadata": {"name": "shop", "namespace": "team"}}
+    template = {"spec": {"containers": [{"name": "shop", "image": "nginx"}]}}
+    await cluster.client.create(POD_TEMPLATES, header | {"template": template})
     await viewer.labels()
-    assert viewer.state["otherObjects"] == "1 Ingress"
+    assert viewer.state["otherObjects"] == "1 PodTemplate"
     await cluster.kubectl.run("delete namespace team")
     await viewer.labels(10)
     assert "otherObjects" not in viewer.state
