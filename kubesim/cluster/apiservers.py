@@ -19,7 +19,7 @@ from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.session import Session
 from kubesim.api.wire import ClientCertificate, Request, Response, Transport, WatchStream
 from kubesim.apiserver import ApiServer
-from kubesim.client.balanced import BalancedTransport
+from kubesim.client.balanced import CONNECTED, BalancedTransport
 from kubesim.client.gate import Gate
 from kubesim.client.in_process import InProcessTransport
 from kubesim.client.loop_detector import LoopDetector
@@ -91,6 +91,7 @@ class ApiServers(ApiServerEndpoint):
         self.on_selected: list[Callable[[ApiServer], None]] = []  # Called when `server` changes.
         self.on_none_running: list[Callable[[], None]] = []  # Called when the last server stops.
         self.between: dict[str, Callable[[Transport], Transport]] = {}  # By source: a transport wrapper.
+        sim.trace.snapshots[f"{CONNECTED}/kubectl"] = self._emit_selection
 
     def servers(self) -> list[ApiServer]:
         """The running servers."""
@@ -184,8 +185,14 @@ class ApiServers(ApiServerEndpoint):
             if self.server is usable[0]:
                 return
             self.server = usable[0]
+            self._emit_selection()
         for callback in self.on_selected:
             callback(self.running())
+
+    def _emit_selection(self) -> None:
+        if self._endpoints and self.server and CONNECTED in self._sim.trace.details:
+            servers = [each.name for each in self._endpoints]
+            self._sim.trace.emit(CONNECTED, client="kubectl", new=self.server.name, servers=servers)
 
     def _notify_none_running(self) -> None:
         for callback in self.on_none_running:

@@ -96,8 +96,8 @@ spec:
           mark: client
           title: The fix
           say: >-
-            You change the registration, so that it skips the **namespace** (the group of objects) in which the webhook
-            runs.
+            The webhook checks even the **namespace** (the group of objects) in which it runs. You send a change to its
+            registration that excludes this namespace.
         - mark: client
           title: The fix needs admission
           say: This change is a request, too. It must pass the same stages.

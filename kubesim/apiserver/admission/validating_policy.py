@@ -91,6 +91,8 @@ class ValidatingPolicies(PolicyPlugin[CompiledPolicy]):
                     if warning not in attributes.context.warnings:
                         attributes.context.warnings.append(warning)
             denials += [(invocation, decision) for decision in failures]
+        if (progress := attributes.context.progress) and not progress.notes:
+            attributes.trace("no policy matches")
         if denials:
             raise _denial_error(attributes, *denials[0])
 
@@ -108,6 +110,7 @@ class ValidatingPolicies(PolicyPlugin[CompiledPolicy]):
                 return [], []
         except EvaluationError as error:
             return ([Decision(error.text)] if invocation.fails_closed else []), []
+        attributes.trace(f"evaluated {invocation.policy.name}")
         decisions = []
         for rule in compiled.rules:
             try:

@@ -77,7 +77,10 @@ def kinds_named_by(stops: Sequence[Stop]) -> dict[str, Resource | None]:
 
     selected = [stop.see.partition(" ")[2].strip() for stop in stops]
     shown = [each for stop in stops for each in (stop.mark, *(stop.show or ())) if is_target(each)]
-    return kinds_of_targets([*selected, *shown])
+    kinds = kinds_of_targets([*selected, *shown])
+    if "validatingadmissionpolicy" in kinds:  # Without its bindings, a policy would be drawn as not enforced.
+        kinds |= kinds_of_targets(["validatingadmissionpolicybinding"])
+    return kinds
 
 
 def kinds_of_targets(targets: Iterable[str]) -> dict[str, Resource | None]:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Literal
 
 from kubesim.api.conditions import condition
 from kubesim.api.quantity import milli
 from kubesim.api.stored import Object
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, kind_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, kind_of, node_of
 from kubesim.presentation.picture.entries import counts, short, slice_of
 
 PODS_MAX = 4  # In one fact. The number of further Pods takes the place of one.
@@ -16,6 +17,11 @@ LABELS_MAX = 2
 IMAGE = "image"
 POD_SECURITY = "pod-security.kubernetes.io/"
 REPLICATED_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController")
+MIRROR = "kubernetes.io/config.mirror"
+# The words of a waiting container's long message that give the cause.
+CAUSE = re.compile(
+    r"toomanyrequests|access denied|no basic auth|unauthorized|manifest unknown|not found|couldn't find key \S+", re.I
+)
 
 Tone = Literal["text", "waiting", "failed", "running"]
 
@@ -131,6 +137,10 @@ def _cron_job(subject: Subject) -> Iterator[Fact]:
 def _pod(subject: Subject) -> Iterator[Fact]:
     statuses = (*(subject.status.get("initContainerStatuses") or ()), *(subject.status.get("containerStatuses") or ()))
     yield Fact("phase", subject.status.get("phase", "Pending"))
+    if MIRROR in (subject.obj["metadata"].get("annotations") or {}):
+        yield Fact("owner", f"Node {short(node_of(subject.obj))}")
+        yield Fact("UID", subject.obj["metadata"].get("uid", "")[:8])
+        yield from (Fact("container ID", each.get("containerID", "").rpartition("/")[2][:8]) for each in statuses[:1])
     init_containers = subject.spec.get("initContainers") or ()
     sidecars = {each["name"] for each in init_containers if each.get("restartPolicy") == "Always"}
     for status in statuses:
@@ -143,7 +153,10 @@ def _pod(subject: Subject) -> Iterator[Fact]:
             is_ready = status.get("ready")
             yield Fact(name, "running" if is_ready else "not ready", "running" if is_ready else "waiting")
         else:
-            yield Fact(name, (state.get("waiting") or {}).get("reason", "waiting"), "waiting")
+            waiting = state.get("waiting") or {}
+            yield Fact(name, waiting.get("reason", "waiting"), "waiting")
+            if cause := CAUSE.search(waiting.get("message", "")):
+                yield Fact("", cause[0], "failed")
     if restarts := sum(each.get("restartCount", 0) for each in statuses):
         yield Fact("restarts", str(restarts))
     for last in filter(None, ((each.get("lastState") or {}).get("terminated") for each in statuses)):
@@ -151,6 +164,22 @@ def _pod(subject: Subject) -> Iterator[Fact]:
     for ended in filter(None, ((each.get("state") or {}).get("terminated") for each in statuses)):
         if ended.get("reason") == "Error" and ended.get("message"):
             yield Fact("message", " ".join(ended["message"][:60].split()))
+    yield from _pod_settings(subject)
+
+
+def _pod_settings(subject: Subject) -> Iterator[Fact]:
+    if grace := subject.obj["metadata"].get("deletionGracePeriodSeconds"):
+        yield Fact("grace period", f"{grace} s")
+    yield from (Fact("pull Secret", each.get("name", "")) for each in subject.spec.get("imagePullSecrets") or ())
+    for container in subject.spec.get("containers") or ():
+        for rule in container.get("restartPolicyRules") or ():
+            codes = rule.get("exitCodes") or {}
+            label = "exit" if codes.get("operator") == "In" else "exit not"
+            yield Fact(f"{label} {', '.join(map(str, codes.get('values') or ()))}", f"→ {rule.get('action', '')}")
+        if hook := (container.get("lifecycle") or {}).get("preStop"):
+            action = f"sleep {hook['sleep'].get('seconds', 0)}" if hook.get("sleep") else "HTTP request"
+            command = " ".join((hook.get("exec") or {}).get("command") or ()).removeprefix("sh -c ")
+            yield Fact("preStop hook", command[:60] or action)
 
 
 def _node(subject: Subject) -> Iterator[Fact]:
@@ -230,6 +259,17 @@ def _claim(subject: Subject) -> Iterator[Fact]:
     yield _phase(subject.status)
     yield Fact("volume", _volume_name(subject.spec.get("volumeName", "")) or "none")
     yield Fact("access", ", ".join(subject.spec.get("accessModes") or ()))
+    uid = subject.obj["metadata"].get("uid")  # A provisioned disk is named after it.
+    for key, node in subject.cluster.of_kind("Node").items():
+        if uid and any(each["name"].endswith(uid) for each in (node.get("status") or {}).get("volumesAttached") or ()):
+            yield Fact("attached to", short(key))
+    pods = subject.neighbours("Pod").items()
+    users = [subject.cluster.letter_of(key) or short(key) for key, pod in pods if short(subject.key) in _claims(pod)]
+    yield Fact("used by Pods", ", ".join(users) if 0 < len(users) <= PODS_MAX else str(len(users)))
+
+
+def _claims(pod: Object) -> list[str]:
+    return [(each.get("persistentVolumeClaim") or {}).get("claimName", "") for each in pod["spec"].get("volumes") or ()]
 
 
 def _volume_name(name: str) -> str:

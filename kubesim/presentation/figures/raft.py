@@ -175,14 +175,16 @@ class RaftFigure(Figure):
         last = latest["last"]
         first = max(1, min(last, max(each["last"] for each in members) - ENTRIES_MAX + 1))
         is_healthy = all(each["role"] != "stopped" for each in members)
+        has_quorum = any(map(self._reaches_quorum, self._members))
         hides_quorum = is_healthy and (focus.is_asking or focus.mark == "members")
+        hides_quorum |= focus.is_asking and not has_quorum and focus.mark != "quorum"
         return RaftState(
             [self._view(each, first, last) for each in members],
             first,
             last,
             latest["newest"].replace("/registry/", ""),
             0 if hides_quorum else quorum_of(members),
-            any(map(self._reaches_quorum, self._members)),
+            has_quorum,
         )
 
     def _view(self, member: Object, first: int, last: int) -> MemberView:

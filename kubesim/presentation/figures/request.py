@@ -102,9 +102,10 @@ class RequestFigure(Figure):
         number, fields = self._selected(focus)
         return replace(self._state_at(number, fields, END), reply=_reply(fields), check=self._check(focus, fields))
 
-    def _check(self, focus: Focus, fields: Fields) -> AdmissionCheck | None:
+    def _check(self, focus: Focus, fields: Fields, mark: int = END) -> AdmissionCheck | None:
         recent = (each for _, each in self._requests if _is_of_user(each))
-        check = check_of(self.cluster, focus.shown, fields, recent)
+        pending = self._write_of(fields) if mark < END else None
+        check = check_of(self.cluster, focus.shown, fields, recent, pending)
         return concealed(check) if check and focus.is_asking else check
 
     @override
@@ -114,8 +115,10 @@ class RequestFigure(Figure):
             return []
         last = min(MARKS.index(focus.mark) if focus.mark in MARKS else END, _last_mark(fields))
         first = min(self._reached[1] + 1, last) if self._reached[0] == number else 0
-        check = self._check(focus, fields)
-        states = [replace(self._state_at(number, fields, mark), check=check) for mark in range(first, last + 1)]
+        states = [
+            replace(self._state_at(number, fields, mark), check=self._check(focus, fields, mark))
+            for mark in range(first, last + 1)
+        ]
         self._shown = states[-1]
         self._reached = (number, last)
         frames = [Frame(self.cluster.now, state) for state in states if focus.mark or focus.objects]

@@ -114,4 +114,32 @@ def test_a_pod_security_level_refuses_new_pods_but_not_a_stored_one():
 def test_a_webhook_is_drawn_with_its_pods_and_the_namespaces_that_it_selects():
     stops, _ = lesson_stops("webhook-down", seed=1)
     assert [len(final_state(stops[title]).check.servers) for title in ("A deadlock", "Recovery")] == [0, 1]
-    assert lanes_of(stops["Recovery"]) == {"pods in default": True, "pods in guard": False}
+    assert lanes_of(stops["The fix"]) == {"create pods in default": True, "create pods in guard": True}
+    assert lanes_of(stops["Recovery"]) == {"create pods in default": True, "create pods in guard": False}
+
+
+@pytest.mark.parametrize(
+    ("command", "is_skipped"),
+    [("create configmap b", False), ("create configmap exempt", True), ("label configmap a x=y", True)],
+)
+def test_a_request_that_a_policy_skips_has_a_lane_without_a_barrier(tmp_path, command, is_skipped):
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["configmaps"]}
+    policy = {
+        "matchConstraints": {"resourceRules": [rule]},
+        "matchConditions": [{"name": "a", "expression": "object.metadata.name != 'exempt'"}],
+        "validations": [{"expression": "true"}],
+    }
+    head = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": "p"}}
+    for name, spec in {"Policy": policy, "PolicyBinding": {"policyName": "p", "validationActions": ["Deny"]}}.items():
+        (tmp_path / f"{name}.json").write_text(json.dumps(head | {"kind": f"ValidatingAdmission{name}", "spec": spec}))
+    before = ["apply -f Policy.json -f PolicyBinding.json", "create configmap a"]
+    show = ["validatingadmissionpolicy/p"]
+    stop = last_stop(tmp_path, before, command, show=show, see="request configmap", all=True)
+    assert lanes_of(stop) == {"create some configmaps": True} | ({"this request": False} if is_skipped else {})
+
+
+def test_a_check_changes_only_when_the_request_that_changes_it_is_stored(tmp_path):
+    command = "label namespace a pod-security.kubernetes.io/enforce=baseline"
+    stop = last_stop(tmp_path, ["create namespace a"], command, show=["namespace/a"], where={"verb": "patch"})
+    states = [frame.state for frame in stop.frames if frame.state.check]
+    assert {(each.outcome, each.check.lanes[0].is_checked) for each in states} == {("", False), ("stored", True)}

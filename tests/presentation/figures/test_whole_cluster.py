@@ -161,7 +161,32 @@ def test_a_pod_card_has_only_what_the_api_stores_and_names_its_sidecar(stops):
         (f"run a --image=busybox --overrides='{overrides}' -- sleep 1000", {"show": ["pod/a"]}),
         ("delete pod a --wait=false", {}),
     )
-    assert list(facts_of(final_state(stop).objects[0])) == ["status", "phase", "proxy (sidecar)", "a"]
+    assert list(facts_of(final_state(stop).objects[0])) == ["status", "phase", "proxy (sidecar)", "a", "grace period"]
+
+
+def test_a_signal_is_shown_on_the_node_and_several_changed_facts_are_not_highlighted(stops):
+    _, stop = stops(
+        ("run a --image=busybox -- sleep 1000", {"show": ["pod/a"]}), ("delete pod a --wait=false", {"mark": "pod/a"})
+    )
+    assert (final_state(stop).nodes[0].problem, final_state(stop).objects[0].main_fact) == ("A: SIGTERM", None)
+
+
+def test_a_pod_card_names_a_missing_key(stops):
+    commands = ["create configmap a --from-literal=x=1", f"{CREATE} --replicas=0", "set env deploy/web --from=cm/a"]
+    commands += ["delete configmap a", "create configmap a", "scale deploy/web --replicas=1"]
+    (stop,) = stops((commands, {"show": ["pod/*"]}))
+    assert facts_of(final_state(stop).objects[0])[""] == "couldn't find key x"
+
+
+def test_the_binding_of_an_add_on_is_not_counted_as_a_users_object(stops):
+    create = "create clusterrolebinding of-{0} --clusterrole=view --serviceaccount={0}:a"
+    (stop,) = stops((list(map(create.format, ("default", "kube-system"))), {}))
+    assert final_state(stop).other_objects == "1 ClusterRoleBinding"
+
+
+def test_a_workload_without_pods_has_none_ready_although_its_status_is_stale(stops):
+    *_, stop = stops((CREATE, {}), ({"stop": "controller-manager"}, {}), ("delete pods --all", {}))
+    assert final_state(stop).objects[0].replicas.ready == 0
 
 
 @pytest.mark.parametrize(
@@ -183,6 +208,7 @@ def test_the_clients_of_a_crashed_api_server_move_to_the_other_one():
     assert states[0].servers == [Server("apiserver-0", "stopped"), Server("apiserver-1")]
     assert [state.components["controller-manager"].link for state in states] == links
     assert [state.nodes[1].link for state in states] == links
+    assert [state.components["clients"].link.server for state in states[1:]] == ["apiserver-1", "apiserver-0"]
 
 
 def test_etcd_is_full_until_its_alarm_is_disarmed():

@@ -121,7 +121,7 @@ class ObjectCards:
         cluster = self._cluster
         owned = self._owned_pods(key)
         # The status lags behind the Pods that are drawn beside it. System Pods are not drawn.
-        ready = sum(cluster.pod_state(pod) == "ready" for pod in owned) if owned else reported
+        ready = reported if is_of_system(key) else sum(cluster.pod_state(pod) == "ready" for pod in owned)
         if max(desired, ready) > SLOTS_MAX or is_of_system(key):
             return Replicas(desired, ready)
         active = [pod for pod in owned if _is_active(cluster.get(pod) or {})][:SLOTS_MAX]

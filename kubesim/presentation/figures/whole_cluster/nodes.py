@@ -32,6 +32,12 @@ SELECTED_NODES_MAX = 4  # Of a larger cluster, including the summary of the othe
 PODS_MAX = 9  # On each node.
 ZONE = "topology.kubernetes.io/zone"
 NODES_REQUESTED = "cluster-autoscaler.scale-up.add-nodes"
+PROBE_FAILURES = ("kubelet.container.startup-failing", "kubelet.probe.liveness-failed", "kubelet.probe.kill")
+TERMINATION_STEPS = {
+    "kubelet.container.pre-stop": "preStop hook",
+    "kubelet.container.stopping": "SIGTERM",
+    "kubelet.stop.sigkill": "SIGKILL",
+}
 
 
 class NodeCards:
@@ -74,6 +80,8 @@ class NodeCards:
         for process in ("runtime", "kube-proxy"):
             if machine == RUNNING and f"{process}/{name}" in cluster.stopped:
                 machine = f"{process} stopped"
+        is_about_pods = machine == RUNNING and any(each.startswith("pod/") for each in focus.shown)
+        actions = (_kubelet_action(cluster, pod) for pod in pods if is_about_pods and pod.key in focus.objects)
         return NodeCard(
             key,
             name,
@@ -84,7 +92,7 @@ class NodeCards:
             link,
             len(pods) - sum(map(bool, places)),
             _barrier(cluster, key),
-            _problem(pods),
+            next(filter(None, actions), _problem(pods)),
             ((cluster.get(key) or {})["metadata"].get("labels") or {}).get(ZONE, ""),
             timer_of(cluster, key) if has_timer else None,
             is_restarted=not focus.is_live and f"kubelet/{name}" in self._control_plane.restarted,
@@ -120,6 +128,19 @@ def _barrier(cluster: ClusterState, key: str) -> str:
         return "cordoned"
     taint = evicting or taint_of(cluster, key, "NoSchedule")
     return f"taint: {taint}" if taint not in ("", "unschedulable") else ""  # That taint lags behind the field.
+
+
+def _kubelet_action(cluster: ClusterState, pod: PodView) -> str:
+    """Returns what a Pod's card cannot show, because the API does not store it: a failed probe, or a signal."""
+    for record in sorted(cluster.decisions(pod.key), key=lambda each: -each.number):
+        if record.rule.topic == "kubelet.restart":
+            break
+        if record.rule.id in TERMINATION_STEPS and pod.state == "terminating":
+            return f"{pod.letter}: {TERMINATION_STEPS[record.rule.id]}"
+        if record.rule.id in PROBE_FAILURES:
+            threshold = record.values["threshold"]
+            return f"{pod.letter}: probe failure {record.values.get('failures', threshold)} of {threshold}"
+    return ""
 
 
 def _problem(pods: Sequence[PodView]) -> str:

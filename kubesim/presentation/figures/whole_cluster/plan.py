@@ -122,11 +122,12 @@ def _with_main_facts(states: Sequence[WholeCluster]) -> Iterator[WholeCluster]:
 
 
 def _main_fact(card: ObjectCard, before: ObjectCard) -> int | None:
-    """Returns the fact that reports a failure, or else the one that has changed last."""
+    """Returns the fact that reports a failure, or else that of the last change, if it concerned only one."""
     if failed := [index for index, fact in enumerate(card.facts) if fact.tone == "failed"]:
         return failed[0]
     if before.is_missing or card.replicas != before.replicas:
         return None
     if card.facts == before.facts:
         return before.main_fact
-    return next((index for index, fact in enumerate(card.facts) if fact not in before.facts), None)
+    changed = [index for index, fact in enumerate(card.facts) if fact not in before.facts]
+    return changed[0] if len(changed) == 1 else None

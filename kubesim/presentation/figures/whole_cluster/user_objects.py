@@ -96,6 +96,9 @@ def _is_created_by_user(key: str, obj: Object) -> bool:
     kind = kind_of(key)
     if kind in IGNORED_KINDS or (kind, short(key)) in BUILT_IN or is_of_system(key) or owner_of(obj):
         return False
+    subjects = obj.get("subjects") if kind == "ClusterRoleBinding" else None
+    if subjects and all(each.get("namespace") == "kube-system" for each in subjects):
+        return False  # It belongs to an add-on.
     metadata = obj["metadata"]
     if not metadata.get("namespace") and metadata["name"].startswith(SYSTEM_PREFIXES):
         return False

@@ -33,7 +33,7 @@ class NodeCard(View, frozen=True):
     link: Link
     hidden_pods: int = 0
     barrier: str = ""  # `cordoned`, or its taint.
-    problem: str = ""  # The most frequent problem of its Pods: `B, C: CrashLoopBackOff`.
+    problem: str = ""  # The most frequent problem of its Pods: `B, C: CrashLoopBackOff`. Or a probe or signal.
     zone: str = ""
     timer: Timer | None = None
     is_restarted: bool = False  # Its kubelet.

@@ -47,7 +47,8 @@ const EMPTY_NODE_HEIGHT = 170;
 const POD_SIZE_MAX = 68;
 const CLIENT_GAP = 26;
 const NARROW_HEIGHT_MAX = 600;
-const NARROW_COLUMNS_MAX = 3;
+const NARROW_COLUMNS_MAX = 4;
+const ROW_GAP = 14; // It separates a barrier from the name of the node above.
 const CARD_LINES = [5, 4, 3, 2];
 export const LIST_ROWS = 3;
 export const NOTES_MAX = 2;
@@ -150,7 +151,7 @@ const footerHeight = (width, sizes) => (NOTES_MAX + (isSlim(width, sizes) ? 2 : 
 function nodeAreas({ zones = [], hasOtherNodes, pods = 0 }, sizes, top, room) {
   const { isNarrow, line } = sizes;
   const count = Math.max(1, zones.length + (hasOtherNodes ? 1 : 0));
-  const rows = isNarrow && count > NARROW_COLUMNS_MAX ? 2 : 1;
+  const rows = isNarrow && (count > NARROW_COLUMNS_MAX || hasOtherNodes) ? 2 : 1;
   const margin = zones.some(Boolean) ? sizes.padding / 2 : 0;
   const row = area(margin, top, sizes.width - 2 * margin, 0);
   const areas = columns(row, Math.ceil(count / rows), sizes.padding + margin, NODE_WIDTH_MAX);
@@ -163,7 +164,7 @@ function nodeAreas({ zones = [], hasOtherNodes, pods = 0 }, sizes, top, room) {
     ? needed
     : Math.max(needed, Math.min(pods ? NODE_HEIGHT_MAX : EMPTY_NODE_HEIGHT, room - zoneName));
   const nodes = Array.from({ length: count }, (_, index) =>
-    area(areas[Math.floor(index / rows)].x, top + (index % rows) * (height + (zoneName || 6)), width, height),
+    area(areas[Math.floor(index / rows)].x, top + (index % rows) * (height + (zoneName || ROW_GAP)), width, height),
   );
   /** @param {number} index */
   const beginsGroup = (index) => zones[index] !== zones[index - 1] || (rows > 1 && index % rows === 0);

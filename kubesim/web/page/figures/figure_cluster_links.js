@@ -21,13 +21,13 @@ const HOURGLASS = "M-4.5-6h9l-9 12h9z";
 function pointsOf(area, link, { servers = [] }, layout) {
   if (area.y > layout.nodes[0].y) return undefined; // It would cross the nodes above.
   const x = middleOf(area);
-  const place = servers.findIndex(({ name, problem }) => (link.server ? name === link.server : !problem));
-  const server = layout.servers[Math.max(0, place)];
-  const end = server ? server.x + (server.width * x) / layout.width : x;
+  const server = layout.servers[servers.findIndex(({ name }) => name === link.server)];
+  const isUnknown = layout.servers.length && !server; // Then the arrow ends before it reaches any.
+  const end = server ? middleOf(server) + (server.width / 2) * (x / layout.width - 0.5) : x;
   const [from, to] = area.y < layout.store.y ? [bottomOf(area), layout.store.y] : [area.y, bottomOf(layout.store)];
   return [
     [x, from],
-    [end, to],
+    [end, isUnknown ? to + (from - to) / 4 : to],
   ];
 }
 
@@ -54,6 +54,7 @@ export function links(state, layout) {
   const toServer = (key, area, link) =>
     (link.server || !servers.length) && linkLine(key, pointsOf(area, link, state, layout), link);
   const toEtcd = servers.map(({ name, problem }, index) => {
+    if (problem && servers.length > 2) return []; // Its cross could cover the next server.
     const { x, width } = layout.servers[index];
     const y = store.y + store.height * (servers.length > 2 ? 0.8 + (index % 3) * 0.07 : 0.5);
     const ends = x < store.x ? [x + width, store.x] : [x, store.x + store.width];

@@ -56,7 +56,9 @@ function factRows(object, layout) {
 function heading({ kind, name, replicas, isMissing }, { x, y, width }, { font, isNarrow }) {
   const kindWidth = Math.min(width * (replicas ? 0.4 : 0.66), widthOf(kind, font) * 0.95);
   const [left, middle] = isNarrow ? [x + kindWidth + 8, y + 14] : [x, y + 35];
-  const count = replicas ? `${replicas.ready}/${replicas.desired} ready` : "";
+  const hasRoom = widthOf(`${name} 0/0 ready`, font) < x + width - left;
+  const unit = hasRoom ? " ready" : "";
+  const count = replicas ? `${replicas.ready}/${replicas.desired}${unit}` : "";
   const fit = x + width - left - widthOf(count, font);
   return [
     label(x, y + 14, kind, { size: font, fit: isNarrow ? kindWidth + 4 : width }),

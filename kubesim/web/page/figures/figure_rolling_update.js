@@ -137,7 +137,7 @@ function trafficRows({ traffic: rows }, { traffic: { x, y, row, step }, width, f
 function progressDeadline({ deadline }, now, { deadline: { x, y, width }, font }) {
   if (!deadline) return [];
   const { seconds, due } = deadline;
-  const share = due ? Math.min(1, 1 - (due - now) / seconds) : 1;
+  const share = due ? Math.max(0, Math.min(1, 1 - (due - now) / seconds)) : 1;
   const colour = due ? "waiting" : "failed";
   return group("deadline", x, y, [
     region("outline", -font / 2, -font, width + font * 1.7, font * 3.3, { part: "deadline" }),
