@@ -80,7 +80,7 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     student.until(f"{FRAME}.querySelector('.next') && ({FRAME}.defaultView.confirm = () => true, true)")
     browser.run(f"{FRAME}.querySelector('.next').click()")
     student.until("location.search.startsWith('?experiment=election-timeout&course=control-plane')")
-    browser.open(f"{root}?experiment=autoscaling&course=control-plane")
+    browser.open(f"{root}?experiment=liveness-probe&course=control-plane")
     student.click("Continue")
     student.sees("What you have learned")
 

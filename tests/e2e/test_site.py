@@ -89,6 +89,7 @@ def test_an_embedded_recording_is_small_and_becomes_a_live_cluster_at_the_moment
         student.sees("Back to live", FRAME)
 
 
+@pytest.mark.full("browser")
 def test_a_database_runs_sql(address: str, student: Student) -> None:
     student.open(f"{address}?sandbox")
     student.type("kubesim pause; kubectl run db --image=mysql:8 --env=MYSQL_ALLOW_EMPTY_PASSWORD=1", "pod/db created")
