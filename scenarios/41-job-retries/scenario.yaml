@@ -37,8 +37,8 @@ spec:
           mark: run
           title: Three Jobs
           say: >-
-            A **Job** runs Pods until enough of them have finished successfully. The programs of flaky and hopeless
-            always fail, and that of good works.
+            A **Job** runs Pods until enough of them have finished successfully. The programs of `flaky` and `hopeless`
+            always fail, and that of `good` works.
           note: "`backoffLimit` is the number of retries."
           ask:
             question: The Job flaky has backoffLimit 3. How many Pods will it create?
@@ -48,18 +48,18 @@ spec:
           after: 0s
           title: No retry
           say: >-
-            The Job hopeless fails after its first Pod. Its **podFailurePolicy** says that exit code 42 means invalid
+            The Job `hopeless` fails after its first Pod. Its **podFailurePolicy** says that exit code 42 means invalid
             input, which no retry can fix.
         - after: 2s
           mark: back-off
           title: A delay before the retry
           say: >-
-            The first Pod of flaky has failed too, but with an ordinary error. The controller waits 10 seconds, and then
-            creates a new Pod.
+            The first Pod of `flaky` has failed too, but with an ordinary error. The controller waits 10 seconds, and
+            then creates a new Pod.
         - see: job.finished job/good
           after: 0s
           title: A Job completes
-          say: The Job good has run two Pods at a time. Enough of them have succeeded, so it is Complete.
+          say: The Job `good` has run two Pods at a time. Enough of them have succeeded, so it is Complete.
           note: "`ttlSecondsAfterFinished` has started a timer that will delete it."
         - see: job.back-off job/flaky
           where: {failures: 3}
@@ -67,7 +67,7 @@ spec:
           mark: back-off
           title: The delay doubles
           say: >-
-            {failures:#Pod} of flaky have failed. The delay, called **backoff**, doubles each time: 10, 20, and now 40
+            {failures:#Pod} of `flaky` have failed. The delay, called **backoff**, doubles each time: 10, 20, and now 40
             seconds.
           note: It grows to at most ten minutes.
         - see: job.outcome.backoff-limit
@@ -90,7 +90,8 @@ spec:
           after: 1s
           title: Cleanup
           say: >-
-            The timer has deleted the Job good with its Pods. The failed Jobs have no such setting, so their Pods stay.
+            The timer has deleted the Job `good` with its Pods. The failed Jobs have no such setting, so their
+            Pods stay.
   expect:
     - eventually:
         get: job/hopeless

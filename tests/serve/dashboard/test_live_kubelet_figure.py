@@ -61,3 +61,19 @@ async def test_completed_pods_do_not_displace_a_running_one_and_deleted_ones_lea
     await cluster.kubectl.run("delete pod b c d e")
     await viewer.labels(1300)
     assert [lane["name"] for lane in lanes_of(viewer)] == ["app"]
+
+
+async def test_the_ttl_of_a_failed_job_does_not_cover_the_reason(cluster):
+    viewer = Viewer(cluster, "kubelet", subject="job/report")
+    await cluster.kubectl.run("create job report --image=busybox:1.36 -- false")
+    await cluster.kubectl.run("""patch job report -p '{"spec": {"backoffLimit": 0, "ttlSecondsAfterFinished": 60}}'""")
+    await viewer.labels(10)
+    assert viewer.update["description"].endswith("tries failed: last result Failed: BackoffLimitExceeded.")
+
+
+async def test_a_schedule_is_drawn_in_its_time_zone(cluster):
+    viewer = Viewer(cluster, "kubelet", subject="cronjob/report")
+    await cluster.kubectl.run("create cronjob report --image=busybox:1.36 --schedule='* * * * *' -- true")
+    await cluster.kubectl.run("""patch cronjob report -p '{"spec": {"timeZone": "Asia/Tokyo"}}'""")
+    await viewer.labels(70)
+    assert [each["label"] for each in lanes_of(viewer)[0]["checks"] if each["result"] == "passed"] == ["18:01"]

@@ -61,7 +61,8 @@ def _job_lanes(key: str, job: JobHistory) -> list[Lane]:
         Action("start", at, f"Pod {each[0]}" if len(each) == 1 else f"{len(each)} Pods") for at, each in letters.items()
     ]
     detail, tally = _tally(job)
-    spans = [*first.spans, *job.waits]
+    has_failed = job.result is not None and job.result.is_failure  # The reason takes the place of the TTL.
+    spans = [*first.spans, *(wait for wait in job.waits if not (has_failed and wait.is_minor))]
     first = replace(first, name=short(key), detail=detail, tally=tally, spans=spans, exits=exits, actions=actions)
     return [first, *others]
 

@@ -164,7 +164,7 @@ function actions(place, axis, write, isStart) {
       [axis.x(at), y - half - 1],
     ];
     const style = { stroke: colour, weight: isStart ? 2 : 3, dash: kind === "plan" ? "3 6" : "none" };
-    const sides = isStart ? [0] : [1, -1];
+    const sides = isStart ? [0] : [1, -0.5, -1];
     return [
       arrow(`${kind} ${shown.length - index}`, points, style),
       isLatest && write(axis.x(at), label, colour, sides),

@@ -51,7 +51,7 @@ const AXIS_HEIGHT = 28;
 const WIRE_HEIGHT = 40;
 const HEADER_GROWTH = 12;
 const GAP = 8;
-const PROBE_MARGIN = 15; // The label of a probe is above its sign.
+const PROBE_MARGIN = 9; // The label of a probe is above its sign.
 const STRETCH_MAX = 6;
 const NARROW_STRETCH_MAX = 2.6;
 const EPSILON = 0.0011; // Times are rounded to milliseconds.
@@ -120,7 +120,7 @@ function stack(groups, rows, axis, stretch) {
 function placeLane(lane, rows, top, { line, bar }, stretch) {
   const margin = 9 * stretch - 3;
   const half = (bar * (0.6 + 0.4 * stretch)) / 2;
-  const rail = top + line + (rows.includes("probes") ? Math.max(margin, PROBE_MARGIN) : margin);
+  const rail = top + margin + line + (rows.includes("probes") ? PROBE_MARGIN : 0);
   const y = half + (rows.includes("actions") ? rail + 18 * stretch - 2 : top + margin);
   const below = y + half + (rows.includes("exits") ? line : 0);
   const bracket = below + 7 + 3 * stretch;
