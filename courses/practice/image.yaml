@@ -56,12 +56,12 @@ spec:
   because: The API server stores the Pod first, without checking its image. The kubelet, the agent on the node, pulls
     the image later.
   ask:
-    question: What happens to the Pod typo if you wait?
+    question: When does the kubelet stop retrying the pull for the Pod typo?
     choices:
-      - text: It is deleted after three attempts
+      - text: After 20 attempts, when it deletes the Pod
         say: A failed pull does not delete the Pod.
-      - text: The kubelet keeps retrying, with longer delays
+      - text: Only when a pull succeeds, or you delete the Pod
         right: true
-        say: That is ImagePullBackOff.
-      - text: It moves to another node
+        say: ImagePullBackOff means that it waits between attempts, up to five minutes.
+      - text: After an hour, when the Pod moves to another node
         say: A Pod stays on the same node for its whole lifetime.

@@ -9,9 +9,8 @@ from typing import Literal
 
 from kubesim.api.dependency_records import DEPENDENCY_READ
 from kubesim.kubelet.pod_state import PodState
+from kubesim.kubelet.volume_sources import TOKEN_VOLUME
 from kubesim.sim import Trace
-
-TOKEN_VOLUME = "kube-api-access-"  # Nearly every Pod has one.
 
 
 def trace_read(

@@ -27,9 +27,21 @@ def problems_of(state):
     return [(each.state, each.reason) for each in state.links if each.state not in ("works", "idle")]
 
 
+def run_pod(name, volumes=(), **container):
+    containers = [{"name": name, "image": "nginx:1.27", **container}]
+    spec = {"nodeName": "node-1", "containers": containers, "volumes": volumes}
+    return f"run {name} --image=nginx:1.27 --overrides='{json.dumps({'spec': spec})}'"
+
+
 def run_with(source):
-    spec = {"containers": [{"name": "web", "image": "nginx:1.27", "envFrom": [source]}]}
-    return f"run web --image=nginx:1.27 --overrides='{json.dumps({'spec': spec})}'"
+    return run_pod("web", envFrom=[source])
+
+
+@pytest.fixture
+async def figures(cluster):
+    live = LiveFigures(cluster, (), lambda: None)
+    yield live
+    live.stop()
 
 
 def describe(figures, subject=""):
@@ -149,3 +161,43 @@ async def test_a_pod_that_cannot_pull_is_drawn_and_healthy_ones_are_counted(clus
     assert "to image shop:2: broken (not found)." in describe(figures)
     assert describe(figures).endswith("Not shown: +3 Pods.")
     figures.stop()
+
+
+async def test_a_failed_pull_is_over_when_another_pod_has_pulled_the_image(cluster, figures):
+    cluster.registries.delete("shop:2")
+    await cluster.kubectl.run(run_pod("first", image="shop:2"))
+    await cluster.run_for(2)
+    cluster.registries.publish("shop:2")
+    await cluster.kubectl.run(run_pod("second", image="shop:2"))
+    await cluster.run_for(20)
+    assert "From Pod A on node-1 to image shop:2 on node-1: works." in describe(figures)
+    assert "to image shop:2: works." in describe(figures)
+
+
+async def test_the_name_of_an_image_is_not_the_reason_for_a_failed_pull(cluster, figures):
+    cluster.registries.down("example.com")
+    await cluster.kubectl.run(run_pod("login", image="example.com/authentication:1"))
+    await cluster.run_for(2)
+    assert "to image authentication:1: broken (unreachable)." in describe(figures)
+
+
+@pytest.mark.parametrize(
+    ("is_optional", "line"),
+    [(True, "volume /site to ConfigMap site: idle (optional)."), (False, "file b to ConfigMap site: stale.")],
+)
+async def test_only_the_files_of_a_required_config_map_outlast_it(cluster, figures, is_optional, line):
+    volume = {"name": "site", "configMap": {"name": "site", "optional": is_optional}}
+    await cluster.kubectl.run("create configmap site --from-literal=a=b")
+    await cluster.kubectl.run(run_pod("web", [volume], volumeMounts=[{"name": "site", "mountPath": "/site"}]))
+    await cluster.run_for(5)
+    await cluster.kubectl.run("delete configmap site")
+    await cluster.run_for(60)
+    assert line in describe(figures)
+
+
+async def test_a_config_map_in_another_namespace_is_named_with_it(cluster, figures):
+    await cluster.kubectl.run("create namespace other")
+    await cluster.kubectl.run("create configmap site -n other")
+    await cluster.kubectl.run(run_with({"configMapRef": {"name": "site"}}))
+    await cluster.run_for(5)
+    assert "ConfigMap site: missing. ConfigMap other/site." in describe(figures)

@@ -146,7 +146,7 @@ class DependenciesFigure(Figure):
         subjects = selection.related(self.cluster, pods, focus.objects) or selection.related(self.cluster, pods, named)
         topic = next((each for each in focus.shown if each in TOPICS), "")
         topic = topic or selection.choose_topic(subjects or pods, named)
-        candidates = [pod for pod in pods if selection.has_topic(pod, topic)] or subjects
+        candidates = [pod for pod in pods if pod.has_topic(topic)] or subjects
         chosen = selection.choose_pods(candidates, subjects, topic)
         diagram = Diagram(self.cluster, self._objects, focus, chosen, named)
         diagram.count_hidden(len(pods) - len(chosen), "Pod")
@@ -154,8 +154,8 @@ class DependenciesFigure(Figure):
 
     def _tabs(self, current: str) -> list[Tab]:
         pods = self._pods.by_key.values()
-        broken = set(map(selection.blocked_by, pods))
-        used = [each for each in TOPICS if each == current or any(selection.has_topic(pod, each) for pod in pods)]
+        broken = {pod.blocked_by for pod in pods}
+        used = [each for each in TOPICS if each == current or any(pod.has_topic(each) for pod in pods)]
         return [Tab(topic, topic in broken) for topic in used] if len(used) > 1 else []
 
     def _attempts(self, pods: Sequence[PodHistory], topic: str) -> Attempts | None:

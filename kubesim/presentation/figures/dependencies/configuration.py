@@ -110,12 +110,13 @@ def _copy(diagram: Diagram, pod: PodHistory, use: Reference) -> tuple[Item, Link
     is_exact = copied is not None
     if copied is None and use.use != FILE:
         copied = pod.first_seen[use.container]  # Only later changes are known.
-    old = None if copied is None else diagram.objects.data_at(use.target, copied)
+    # The files of a required object outlast it, and those of an optional one are removed at the next sync.
+    old = None if copied is None else diagram.objects.data_at(use.target, copied, ignores_deletion=not use.is_optional)
     is_missing = diagram.objects.presence(use.target) == "missing"
     may_miss_sync = next_sync is not None and machine_state(diagram.cluster, node_of(pod.object)) != RUNNING
     if old is None or may_miss_sync or not (old or is_exact):
-        return item, "idle" if is_missing else "works", ""  # The contents of the copy are not known.
-    new = {} if is_missing else diagram.objects.data_at(use.target, diagram.cluster.now) or {}
+        return item, "idle" if is_missing or may_miss_sync else "works", ""  # The copy's contents are not known.
+    new = diagram.objects.data_at(use.target, diagram.cluster.now) or {}
     keys = use.keys or tuple({**old, **new})
     changed = [name for name in keys if old.get(name) != new.get(name)]
     if not changed and not any(name in old for name in keys):
@@ -125,7 +126,7 @@ def _copy(diagram: Diagram, pod: PodHistory, use: Reference) -> tuple[Item, Link
         item = replace(item, name=_shown_value(use, old, name), title=title)
     if not changed:
         return item, "works", ""
-    if diagram.focus.is_asking or is_missing:
+    if diagram.focus.is_asking or (is_missing and not use.is_optional):
         return item, "stale", ""
     if next_sync is None:
         return item, "stale", "until restart" if use.use == VARIABLE else "never synced"

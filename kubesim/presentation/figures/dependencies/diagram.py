@@ -49,7 +49,13 @@ class Diagram:
 
     def add_object(self, key: str, shape: str, entries: Sequence[Entry] = (), row: str = SOURCES) -> None:
         """Adds an API object, which may be missing."""
-        self.add(Item(key, shape, row, short(key), kind_of(key), self.objects.presence(key), entries=entries))
+        self.add(Item(key, shape, row, self.name_of(key), kind_of(key), self.objects.presence(key), entries=entries))
+
+    def name_of(self, key: str) -> str:
+        """Returns an object's name, with its namespace if a Pod of the diagram is in another one."""
+        path = key.partition(" ")[2]
+        namespace, _, name = path.rpartition("/")
+        return name if all(pod.object["metadata"].get("namespace") == namespace for pod in self.pods) else path
 
     def link(self, start: str, end: str, state: LinkState, reason: str = "") -> None:
         """Adds a link. If two Pods share it, it has the worse state."""

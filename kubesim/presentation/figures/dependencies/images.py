@@ -18,12 +18,12 @@ from kubesim.presentation.figures.figure import Message
 IMAGES_MAX = 4
 UNUSED_IMAGES_MAX = 2
 EXAMPLES = ("nginx", "redis", "postgres", "python")  # Docker Hub has them before any node has pulled one.
-# What the errors of the three runtimes have in common.
+# What the errors of the three runtimes have in common. They quote the image's name, so single words come last.
 REASONS = {
+    "dial tcp|Service Unavailable|Timeout exceeded|deadline exceeded": "unreachable",
     "toomanyrequests|Too Many Requests": "toomanyrequests",
     "not found|manifest unknown|name unknown": "not found",
     "denied|[Uu]nauthorized|authoriz|authentic|credentials|password": "access denied",
-    "dial tcp|[Uu]navailable|timeout|deadline": "unreachable",
 }
 WITHOUT_PULL = {
     "kubelet.container.never-pull": "pull policy Never",
@@ -136,13 +136,14 @@ class Images:
             return "works", ""
         if result == "started" or (not result and "pulling" in rule):
             return "pulling", "pulling"
-        if result == "failed" or (wait and "image" in wait.values) or "Image" in waiting.get("reason", ""):
+        has_image = status.get("imageID") or waiting.get("reason", "").startswith("CreateContainer")
+        has_failed = result == "failed" and not has_image  # The kubelet may have pulled it for another Pod since.
+        if has_failed or (wait and "image" in wait.values) or "Image" in waiting.get("reason", ""):
             values = wait.values if wait else {}
             error = reads.fields["error"] if reads else values.get("error", waiting.get("message", ""))
             reason = self._reason(image, error)
             is_pushed = reason == "not found" and self._images.get(image, {}).get("exists")
             return WAITING if is_pushed else ("broken", reason)
-        has_image = status.get("imageID") or waiting.get("reason", "").startswith("CreateContainer")
         return "works" if has_image else "idle", ""
 
     def _reason(self, image: str, error: str) -> str:

@@ -30,7 +30,7 @@ class ReferencedObjects:
         self.permissions_changed = 0.0  # When a role or a binding was last written.
         self._cluster = cluster
         self._objects: dict[str, dict[str, Object]] = {kind: {} for kind in REFERENCED_KINDS}
-        self._versions: dict[str, deque[tuple[float, Data]]] = {}
+        self._versions: dict[str, deque[tuple[float, Data | None]]] = {}  # None is a deletion.
         self._is_complete = False  # Only a simulation has summaries, and it records all kinds that Pods refer to.
 
     def observe(self, moment: Moment) -> None:
@@ -40,8 +40,8 @@ class ReferencedObjects:
             change = source.change
             if change.kind == "PersistentVolumeClaim" and change.old is None:
                 self.deleted_volumes.clear()
-            elif change.kind == "ConfigMap" and change.verb != DELETED:
-                self._add_version(key_of(source), self._data_of(change.object))
+            elif change.kind == "ConfigMap":
+                self._add_version(key_of(source), None if change.verb == DELETED else self._data_of(change.object))
             elif change.kind in self._objects and not is_of_system(key_of(source)):
                 self._store(key_of(source), None if change.verb == DELETED else change.object)
         elif isinstance(source, Record) and source.event == REFERENCED_OBJECTS:
@@ -74,11 +74,13 @@ class ReferencedObjects:
             return "present"
         return "missing" if self._is_complete else "unrecorded"
 
-    def data_at(self, key: str, seconds: float) -> Data | None:
-        """Returns the last data that a ConfigMap or Secret had up to a time; None if that is no longer known."""
+    def data_at(self, key: str, seconds: float, *, ignores_deletion: bool = False) -> Data | None:
+        """Returns the data that a ConfigMap or Secret had at a time; None if that is no longer known."""
         versions = self._versions.get(key, ())
-        initial: Data | None = {} if len(versions) < VERSIONS_MAX else None
-        return next((data for since, data in reversed(versions) if since <= seconds), initial)
+        for since, data in reversed(versions):
+            if since <= seconds and not (data is None and ignores_deletion):
+                return data or {}
+        return {} if len(versions) < VERSIONS_MAX else None
 
     @staticmethod
     def _data_of(config_map: Object) -> Data:
@@ -91,6 +93,8 @@ class ReferencedObjects:
             self.files.pop(key, None)
             if (last := known.pop(key, None)) and kind == "PersistentVolume":
                 self.deleted_volumes.append(last)
+            elif kind == "Secret":
+                self._add_version(key, None)
             return
         known[key] = obj
         if kind == "Secret":
@@ -98,7 +102,7 @@ class ReferencedObjects:
             changed = dict.fromkeys(obj.get("changed", ()), str(self._cluster.now))
             self._add_version(key, {name: old.get(name, "") for name in obj.get("data") or ()} | changed)
 
-    def _add_version(self, key: str, data: Data) -> None:
+    def _add_version(self, key: str, data: Data | None) -> None:
         versions = self._versions.pop(key, None) or deque(maxlen=VERSIONS_MAX)
         if not versions or versions[-1][1] != data:
             versions.append((self._cluster.now, data))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from functools import cached_property
 
+from kubesim.api.conditions import condition
 from kubesim.api.dependency_records import DEPENDENCY_READ
 from kubesim.api.stored import Object
 from kubesim.api.wire import DELETED
@@ -12,8 +13,8 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import key_of
 from kubesim.presentation.figures.dependencies.references import Reference, references_of, statuses_of
-from kubesim.presentation.figures.dependencies.views import CONFIGURATION, IMAGES, PERMISSIONS
-from kubesim.presentation.picture.entries import is_of_system
+from kubesim.presentation.figures.dependencies.views import CONFIGURATION, IMAGES, PERMISSIONS, VOLUMES
+from kubesim.presentation.picture.entries import is_of_system, reason_of
 from kubesim.sim import DecisionRecord, Effect, Record
 
 REQUEST = "api_request"
@@ -58,14 +59,36 @@ class PodHistory:
         self.first_seen: dict[str, float] = {}  # When the status first had each container's current run.
         self._runs: dict[str, str] = {}
         self.waits: dict[tuple[str, str], DecisionRecord] = {}  # By the topic of the rule, and the part.
+        self._blocked_by: str | None = None  # It is cached, because each state asks every Pod.
 
     def update(self, pod: Object, seconds: float) -> None:
         """Processes a new version of the Pod."""
         self.object = pod
+        self._blocked_by = None
         for name, status in statuses_of(pod).items():
             if (run := status.get("containerID")) and run != self._runs.get(name):
                 self._runs[name] = run
                 self.first_seen[name] = seconds
+
+    def add_decision(self, decision: DecisionRecord) -> None:
+        """Begins or ends a wait."""
+        self._blocked_by = None
+        self.waits.pop(decision.slot[1:], None)
+        if decision.rule.effect in (Effect.WAITS, Effect.REFUSES):
+            self.waits[decision.slot[1:]] = decision
+
+    def add_read(self, seconds: float, result: str, fields: Object) -> None:
+        """Processes the record of a read or a request."""
+        self._blocked_by = None
+        reads = self.reads.setdefault((fields.get("what", REQUEST), fields.get("part", "")), Reads())
+        reads.add(seconds, result, fields)
+
+    @property
+    def blocked_by(self) -> str:
+        """The topic of what it cannot get; "" if it has everything."""
+        if self._blocked_by is None:
+            self._blocked_by = self._find_blocked_topic()
+        return self._blocked_by
 
     @cached_property
     def references(self) -> list[Reference]:
@@ -77,6 +100,10 @@ class PodHistory:
         """Its requests to the API server."""
         return self.reads.get((REQUEST, ""))
 
+    def has_topic(self, topic: str) -> bool:
+        """Whether it has something to draw in a topic."""
+        return topic == IMAGES or topic in self._topics or (topic == PERMISSIONS and self.requests is not None)
+
     def needs(self, topic: str) -> list[Reference]:
         """Returns its references of one topic."""
         return [each for each in self.references if each.topic == topic]
@@ -86,6 +113,27 @@ class PodHistory:
         if what == "volume":
             return next((each.topic for each in self.references if each.volume == part), "")
         return {"image": IMAGES, "environment": CONFIGURATION, REQUEST: PERMISSIONS}[what]
+
+    @cached_property
+    def _topics(self) -> set[str]:
+        return {each.topic for each in self.references}
+
+    def _find_blocked_topic(self) -> str:
+        for (rule_topic, part), wait in self.waits.items():
+            if rule_topic == "kubelet.volume":
+                return self.topic_of("volume", part)
+            if wait.rule.id == "kubelet.container.missing-config":
+                return CONFIGURATION
+            if "image" in wait.values and wait.rule.id != "kubelet.container.pulling":
+                return IMAGES
+        if self.requests and self.requests.result == "failed":
+            return PERMISSIONS
+        if "volume" in condition(self.object, "PodScheduled").get("message", "").lower():
+            return VOLUMES
+        reason = reason_of(self.object.get("status") or {})
+        if reason == "CreateContainerConfigError" and self.needs(CONFIGURATION):
+            return CONFIGURATION
+        return IMAGES if "Image" in reason else ""
 
 
 class PodHistories:
@@ -103,14 +151,11 @@ class PodHistories:
             self._store(source, moment.seconds)
         elif isinstance(source, DecisionRecord) and source.rule.topic in RULE_TOPICS:
             if (pod := self.by_key.get(source.subject)) and source.uid in ("", pod.uid):
-                pod.waits.pop(source.slot[1:], None)
-                if source.rule.effect in (Effect.WAITS, Effect.REFUSES):
-                    pod.waits[source.slot[1:]] = source
+                pod.add_decision(source)
         elif isinstance(source, Record) and (pod := self.subject_of(source)):
             fields = source.fields
             result = fields.get("result", "failed" if fields.get("refused_at") == "authorization" else "done")
-            reads = pod.reads.setdefault((fields.get("what", REQUEST), fields.get("part", "")), Reads())
-            reads.add(moment.seconds, result, fields)
+            pod.add_read(moment.seconds, result, fields)
             self.latest_result = result
 
     def subject_of(self, record: Record) -> PodHistory | None:

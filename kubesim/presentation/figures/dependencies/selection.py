@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubesim.api.conditions import condition
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, kind_of, node_of
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory
 from kubesim.presentation.figures.dependencies.references import CLAIM
 from kubesim.presentation.figures.dependencies.views import CONFIGURATION, IMAGES, PERMISSIONS, TOPICS, VOLUMES
-from kubesim.presentation.picture.entries import reason_of
 
 NODES_MAX = 3
 PODS_MAX = {IMAGES: 5, CONFIGURATION: 3, VOLUMES: 4, PERMISSIONS: 1}
@@ -18,30 +16,6 @@ TOPIC_OF_KIND = {
     **dict.fromkeys((CLAIM, "PersistentVolume", "VolumeAttachment"), VOLUMES),
     **dict.fromkeys(("ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"), PERMISSIONS),
 }
-
-
-def has_topic(pod: PodHistory, topic: str) -> bool:
-    """Whether a Pod has something to draw in a topic."""
-    return topic == IMAGES or bool(pod.needs(topic)) or (topic == PERMISSIONS and pod.requests is not None)
-
-
-def blocked_by(pod: PodHistory) -> str:
-    """Returns the topic of what a Pod cannot get; "" if it has everything."""
-    for (rule_topic, part), wait in pod.waits.items():
-        if rule_topic == "kubelet.volume":
-            return pod.topic_of("volume", part)
-        if wait.rule.id == "kubelet.container.missing-config":
-            return CONFIGURATION
-        if "image" in wait.values and wait.rule.id != "kubelet.container.pulling":
-            return IMAGES
-    if pod.requests and pod.requests.result == "failed":
-        return PERMISSIONS
-    if "volume" in condition(pod.object, "PodScheduled").get("message", "").lower():
-        return VOLUMES
-    reason = reason_of(pod.object.get("status") or {})
-    if reason == "CreateContainerConfigError" and pod.needs(CONFIGURATION):
-        return CONFIGURATION
-    return IMAGES if "Image" in reason else ""
 
 
 def related(cluster: ClusterState, pods: Sequence[PodHistory], keys: Sequence[str]) -> list[PodHistory]:
@@ -59,8 +33,9 @@ def choose_topic(pods: Sequence[PodHistory], keys: Sequence[str]) -> str:
         if kind_of(key) in TOPIC_OF_KIND:
             uses = (each.topic for pod in pods for each in pod.references if each.target == key)
             return next(uses, TOPIC_OF_KIND[kind_of(key)])
-    used = (topic for pod in reversed(pods) for topic in TOPICS[1:] if has_topic(pod, topic))
-    return next(filter(None, map(blocked_by, reversed(pods))), "") or next(used, IMAGES)
+    used = (topic for pod in reversed(pods) for topic in TOPICS[1:] if pod.has_topic(topic))
+    blocked = (pod.blocked_by for pod in reversed(pods))
+    return next(filter(None, blocked), "") or next(used, IMAGES)
 
 
 def choose_pods(pods: Sequence[PodHistory], subjects: Sequence[PodHistory], topic: str) -> list[PodHistory]:
@@ -68,7 +43,7 @@ def choose_pods(pods: Sequence[PodHistory], subjects: Sequence[PodHistory], topi
     named = {pod.key for pod in subjects}
     chosen: dict[str, str] = {}
     newest_first = reversed(pods)
-    for pod in sorted(newest_first, key=lambda each: (each.key not in named, blocked_by(each) != topic)):
+    for pod in sorted(newest_first, key=lambda each: (each.key not in named, each.blocked_by != topic)):
         node = node_of(pod.object)
         if node:
             has_room = len({*chosen.values(), node} - {""}) <= NODES_MAX

@@ -74,7 +74,8 @@ def _add_claim(diagram: Diagram, key: str) -> None:
     note = ", ".join(field(claim, "spec.accessModes") or ())
     if field(claim, "metadata.deletionTimestamp"):
         note = "Terminating"
-    diagram.add(Item(key, "claim", SOURCES, short(key), "PVC", diagram.objects.presence(key), note, column=column))
+    name = diagram.name_of(key)
+    diagram.add(Item(key, "claim", SOURCES, name, "PVC", diagram.objects.presence(key), note, column=column))
     if volume := volume_of(diagram.cluster, key):
         presence = diagram.objects.presence(volume)
         _add_disk(diagram, volume, diagram.objects.get(volume) or {}, column, presence)
