@@ -38,7 +38,8 @@ BASIC_RULES = ("daemonset.sync-nodes", "attach-detach.attach", "endpoints.some-r
 # The kubelet reports their outcome later, in a write of the Pod's status that names no decision.
 REPORTED_RULES = (
     "kubelet.admission.", "kubelet.container.crash-loop", "kubelet.container.image-pull", "kubelet.probe.",
-    "kubelet.restart.", "kubelet.stop.", "kubelet.termination.",
+    "kubelet.restart.", "kubelet.stop.", "kubelet.termination.", "kubelet.container.missing-config",
+    "kubelet.container.invalid-image", "kubelet.container.never-pull", "kubelet.container.pull-secret-missing",
 )  # fmt: skip
 # Bookkeeping, and decisions that only repeat what another decision says.
 ROUTINE_RULES = (

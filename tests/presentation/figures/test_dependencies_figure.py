@@ -201,3 +201,13 @@ async def test_a_config_map_in_another_namespace_is_named_with_it(cluster, figur
     await cluster.kubectl.run(run_with({"configMapRef": {"name": "site"}}))
     await cluster.run_for(5)
     assert "ConfigMap site: missing. ConfigMap other/site." in describe(figures)
+
+
+def test_an_automatic_stop_shows_the_status_that_its_sentence_names(tmp_path):
+    step = {"at": "0s", "kubectl": run_with({"configMapRef": {"name": "site"}})}
+    spec = {"title": "Site", "cluster": {"nodes": 1}, "until": "15s", "steps": [step]}
+    scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "site"}, "spec": spec}
+    path = tmp_path / "site.yaml"
+    path.write_text(json.dumps(scenario))
+    [stop] = [each for each in stops_of(rows_of(path))[0] if each.figure == "dependencies"]
+    assert "Pod A on node-1: CreateContainerConfigError." in stop.description

@@ -14,8 +14,8 @@ export function drawDependencyFooter(state, sheet) {
   const { size, width, footer, height, isNarrow } = sheet;
   const hasNames = Boolean(state.identities?.length);
   const pitch = isNarrow ? 94 : 156;
-  const countY = state.hasFooter ? footer + 14 : height - 14;
-  const isCountCovered = isNarrow && !state.hasFooter && state.tabs?.length;
+  const countY = state.hasFooter && !hasNames ? footer + 14 : height - 14;
+  const isCountCovered = isNarrow && (hasNames || !state.hasFooter) && state.tabs?.length;
   return [
     hasNames && group("names", 0, footer, drawIdentities(state, sheet)),
     !hasNames && state.attempts && group("attempts", 0, footer, drawAttempts(state.attempts, sheet)),

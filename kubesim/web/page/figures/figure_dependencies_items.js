@@ -140,7 +140,7 @@ function paintRegistry(item, { size }) {
   const { width, height } = item;
   const words = `${item.title}: ${item.name}${isAbsent(item) ? " (down)" : ""}`;
   return [
-    box("body", -width / 2, 0, width, height, { ...(isAbsent(item) && OFF), radius: 26, part: "registry" }),
+    box("body", -width / 2, 0, width, height, { ...(isAbsent(item) && OFF), radius: 26, part: [item.key, "registry"] }),
     kindIcon("registry", 32 - width / 2, height - 23, "text", 1.2),
     title(56 - width / 2, height - 23, words, { size: size + 2, fit: width - 66, key: "name" }),
   ];
@@ -221,10 +221,10 @@ function paintDisk(item, { size }) {
 }
 
 /** @type {Painter} */
-function paintPlug({ width, height, name }, { size }) {
+function paintPlug({ key, width, height, name }, { size }) {
   const hasName = width > 120;
   return [
-    region("halo", -width / 2 - 5, -5, width + 10, height + 10, { part: "attachment" }),
+    region("halo", -width / 2 - 5, -5, width + 10, height + 10, { part: [key, "attachment"] }),
     box("body", -width / 2, 0, width, height, { fill: "running", stroke: "running", radius: 6 }),
     kindIcon("plug", hasName ? 20 - width / 2 : 0, height / 2, "ground"),
     hasName && text(14, height / 2, name, { size, bold: true, colour: "ground", ...MIDDLE }),

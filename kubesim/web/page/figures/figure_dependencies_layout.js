@@ -55,7 +55,8 @@ const MARGIN_HEIGHT = 32; // For the tabs, and the count of what is hidden.
 
 /** @param {Dependencies} state @param {boolean} isNarrow @param {number} now @returns {Sheet} */
 export function sheetOf(state, isNarrow, now) {
-  const hasMargin = Boolean(state.tabs?.length) || !state.hasFooter;
+  const hasCountBelowNames = Boolean(state.identities?.length && state.hidden);
+  const hasMargin = Boolean(state.tabs?.length) || !state.hasFooter || hasCountBelowNames;
   const below = (state.hasFooter ? FOOTER_HEIGHT : 0) + (hasMargin ? MARGIN_HEIGHT : 0);
   const narrowHeight = state.items.some((item) => item.limit) ? 510 : NARROW_HEIGHTS[state.topic];
   const height = isNarrow ? narrowHeight + below : WIDE.height;

@@ -67,7 +67,7 @@ export function routeLink(link, placed, sheet) {
   if (registry?.limit) {
     const x = registry.x + (from[0] - registry.x) * 0.3;
     const top = limitTop(registry);
-    const exit = verticalCurve([(registry.x + to[0]) / 2, top + LIMIT_HEIGHT - 4], to);
+    const exit = verticalCurve([registry.x, top + LIMIT_HEIGHT - 4], to);
     const isRefused = link.reason === "toomanyrequests";
     curve = [...verticalCurve(below, [x, top + 4]), ...(isRefused ? [] : exit)];
   }
@@ -123,7 +123,7 @@ export function drawRateLimit(registry, { pulls, expiries }, { now, size }) {
   const meter = width * 0.24;
   const colour = isFull ? "failed" : "accent";
   const words =
-    isFull && counted.length ? `rate limit: ${countdown(counted[0] - now)}` : `${counted.length} of ${pulls} pulls`;
+    isFull && counted.length ? `limited for ${countdown(counted[0] - now)}` : `${counted.length} of ${pulls} pulls`;
   const style = { size, fit: width * 0.36, ...MIDDLE };
   return group(`limit ${registry.key}`, registry.x, limitTop(registry), [
     card("body", -width / 2, 0, width, LIMIT_HEIGHT, { stroke: "quiet", weight: 2, part: "limit" }),
