@@ -21,21 +21,14 @@ spec:
       kubectl: apply -f manifests/dictionary.yaml
       stops:
         - see: kubelet.container.started
-          after: 100ms
+          after: 3s
           figure: kubelet
           show: [pod/dictionary-*, api]
-          mark: kubelet
-          title: The kubelet
-          say: >-
-            Every node runs an agent, the **kubelet**. It sees in the API that Pod {pod} is bound to its node, has the
-            **container runtime** start the container, and reports the status.
-          note: The control plane only stores and changes objects. It never starts a container itself.
-        - after: 3s
           mark: start-time
           title: A slow start
           say: >-
-            The container runs, but its application first loads a dictionary, which takes {start_time:duration}. The
-            kubelet cannot see that, and has already reported the Pod as Ready.
+            The **kubelet**, the agent on each node, has the **container runtime** start the container of Pod {pod}. It
+            reports the Pod as Ready, although the application needs {start_time:duration} to load a dictionary.
           note: >-
             To learn more about an application, the kubelet needs a **probe**: a command or a request that tests it.
         - see: kubelet.probe.liveness-failed

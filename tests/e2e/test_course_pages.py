@@ -67,7 +67,7 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     browser.open(f"{root}?lesson=quota&stop=4")
     student.click("Try it yourself")
     student.click("Replace it")
-    student.sees("ResourceQuota in team", FRAME)
+    student.sees("in namespace team", FRAME)
     student.sees("~ $", FRAME)
     browser.run(f"{FRAME}.querySelector('.screen textarea').focus()")
     browser.type("ls manifests")
