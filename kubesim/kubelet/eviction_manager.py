@@ -160,7 +160,7 @@ class EvictionManager:
         levels = [self._memory - each.quantity(self._memory) for each in thresholds if each.signal == MEMORY]
         reserves = [each.quantity(allocatable) for each in thresholds if each.signal == ALLOCATABLE_MEMORY]
         levels += [system + allocatable - reserve for reserve in reserves]
-        self._sim.trace.emit(NODE_MEMORY, node=self._node.name, system=system, threshold=min(levels, default=0))
+        self._sim.trace.publish(NODE_MEMORY, node=self._node.name, system=system, threshold=min(levels, default=0))
         for uid in self._runtime.pods():
             for container in self._runtime.pod_status(uid).running():
                 self._runtime.record_memory(container)

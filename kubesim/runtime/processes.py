@@ -338,7 +338,7 @@ def record_memory(sim: Simulation, container: Container) -> None:
     now = (sim.clock.now_ns() - container.started_ns) / NANOSECONDS_PER_SECOND
     changes = (point.after_seconds for point in behaviour.usage if point.after_seconds > now)
     ages = [now, *(age for seconds in changes for age in (max(now, seconds - 0.001), seconds))]
-    sim.trace.emit(
+    sim.trace.publish(
         CONTAINER_MEMORY,
         pod_uid=container.pod_uid,
         container=container.name,

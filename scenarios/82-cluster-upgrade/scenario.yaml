@@ -30,8 +30,9 @@ spec:
         - mark: apiserver
           title: The control plane first
           say: >-
-            The **control plane** manages the cluster. It is upgraded before the **kubelets**, the agents on the nodes.
-          note: It consists of the API server, the scheduler, the controller manager and etcd.
+            Each node's agent, the **kubelet**, connects to the API server. That is part of the **control plane**, which
+            is upgraded first.
+          note: Its other parts are the scheduler, the controller manager and etcd.
           ask:
             question: Why is the control plane upgraded first?
             choices:

@@ -92,7 +92,7 @@ class Storyboard:
         self._unobserved: list[Moment] = []  # The latest moments, which the figures have not observed yet.
         self._printed: list[tuple[int, Line]] = []  # The commands of the step and their output, with their indexes.
         self._command = self._earlier_command = ""  # The latest command now, and at the previous stop.
-        self._error: Frame | None = None  # The last frame with an error response.
+        self._errors: dict[str, Frame] = {}  # By figure: the last frame with an error response.
         self._seconds = 0.0
         self._last_stop: StopSpec | None = None  # The conclusion of a counterexample.
         self._has_stop = self._has_lines = False
@@ -238,7 +238,7 @@ class Storyboard:
         figure = self._figures.get(name)
         frames: Sequence[Frame] = ()
         if self._draws and figure:
-            frames = self._with_refusal(cue, self._draw(moments, figure, focus, cue.seconds))
+            frames = self._with_refusal(cue, name, self._draw(moments, figure, focus, cue.seconds))
         else:
             self._observe(moments)
         self._cluster.now = cue.seconds
@@ -302,19 +302,19 @@ class Storyboard:
         self._cluster.now = seconds
         return figure.with_common_scale(recorder.finish(seconds))
 
-    def _with_refusal(self, cue: Cue, frames: list[Frame]) -> list[Frame]:
+    def _with_refusal(self, cue: Cue, figure: str, frames: list[Frame]) -> list[Frame]:
         """An automatic stop that explains a refusal repeats the response if the stop of the command has shown it."""
         if cue.place is not None:
             return frames
         errors = [frame for frame in frames if any(each.kind == "error" for each in frame.messages)]
         if errors:
-            self._error = errors[-1]
+            self._errors[figure] = errors[-1]
         elif (
-            self._error
-            and cue.seconds - self._error.now <= INSTANT_SECONDS
+            (error := self._errors.get(figure))
+            and cue.seconds - error.now <= INSTANT_SECONDS
             and is_refusal(cue.selected[0].type if cue.selected else "")
         ):
-            return [*frames, Frame(cue.seconds, frames[-1].state, self._error.messages)]
+            return [*frames, Frame(cue.seconds, frames[-1].state, error.messages)]
         return frames
 
     def _focus_of(self, cue: Cue, moments: Sequence[Moment]) -> Focus:

@@ -22,11 +22,15 @@ def is_needed_by(builder: Figure, moment: Moment) -> bool:
     return not isinstance(moment.source, Record) or moment.source.event in builder.events
 
 
-class LiveFigure:
-    """Computes the frames of one subject while it has readers. Other subjects share its builder.
+def focus_of(subject: str) -> Focus:
+    """`subject` is an object's key, such as `Node node-7`, or a stop's `show` joined by commas."""
+    if " " in subject:
+        return Focus((subject,), is_live=True)
+    return Focus(shown=tuple(filter(None, subject.split(","))), is_live=True)
 
-    `subject` is an object's key, such as `Node node-7`, or a stop's `show` joined by commas.
-    """
+
+class LiveFigure:
+    """Computes the frames of one subject while it has readers. Other subjects share its builder."""
 
     def __init__(self, builder: Figure, subject: str = "") -> None:
         self.name = builder.name
@@ -35,10 +39,7 @@ class LiveFigure:
         self.count = 0  # Of all frames so far.
         self.builder = builder
         self._cluster = builder.cluster
-        if " " in subject:
-            self._focus = Focus((subject,), is_live=True)
-        else:
-            self._focus = Focus(shown=tuple(filter(None, subject.split(","))), is_live=True)
+        self._focus = focus_of(subject)
         self._frames: deque[Frame] = deque(maxlen=FRAMES_KEPT)
         self._description = ""
         self._add(Frame(self._cluster.now, builder.state(self._focus)))

@@ -20,8 +20,9 @@ from kubesim.presentation.picture.entries import owner_of
 from kubesim.presentation.picture.heartbeats import HEARTBEAT, is_heartbeat
 from kubesim.presentation.picture.layout import FIGURE
 from kubesim.presentation.picture.view_model import position_of
+from kubesim.presentation.stops.figure_choice import figure_that_draws
 from kubesim.scheduler import attempt_recorder
-from kubesim.serve.dashboard.live_figure import LiveFigure, is_needed_by
+from kubesim.serve.dashboard.live_figure import LiveFigure, focus_of, is_needed_by
 from kubesim.sim import Clock, DecisionRecord, Record
 
 PENDING_MAX = 2000  # With more unread moments, the older ones are processed without frames.
@@ -162,7 +163,7 @@ class FigureReader:
     def read(self) -> Object | None:
         """Returns the new frames, or None. `isFirst` marks the present state of a figure that has just been opened."""
         self._figures.process()
-        name = self._figures.resolve(self._choice)
+        name = figure_that_draws(self._figures.resolve(self._choice), focus_of(self._subject))
         figure = self._figure
         is_first = figure is None or figure.name != name
         if figure is None or is_first:

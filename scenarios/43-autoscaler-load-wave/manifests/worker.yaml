@@ -24,7 +24,7 @@ metadata:
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: worker}
   minReplicas: 2
-  maxReplicas: 10
+  maxReplicas: 12
   metrics:
     - type: External
       external:

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kubesim.presentation.figures.chart.history import STEPS_MAX, Steps
+from kubesim.presentation.figures.chart.history import STEPS_MAX, Steps, value_at
 from kubesim.presentation.figures.chart.views import Band, Refusal
 from kubesim.presentation.stops.figure_choice import figure_for
 from kubesim.presentation.stops.storyboard import stops_of
@@ -43,7 +43,7 @@ def test_the_replicas_follow_the_need_after_the_stabilization_window():
     assert series_of(total) == {"total: 60": [(15, 60), (120, 300), (300, 60)]}
     assert list(series_of(average)) == ["measured: 30", "target: 30"]
     assert series_of(replicas) == {
-        "max: 10": [(0, 10)],
+        "max: 12": [(0, 12)],
         "replicas: 2": [(0, 2), (120, 4), (135, 8), (150, 10), (600, 2)],
         "needed: 2": [(15, 2), (120, 10), (300, 2)],
         "min: 2": [(0, 2)],
@@ -158,6 +158,35 @@ def test_an_automatic_stop_draws_the_node_in_all_frames_of_an_eviction():
     rows = ({key: value for key, value in row.items() if key != "stops"} for row in lesson_rows("memory-pressure", 1))
     frames = [frame for stop in stops_of(rows)[0] if stop.figure == "chart" for frame in stop.frames]
     assert {frame.state.plots[0].title for frame in frames} == {"All Pods on node-1"}
+
+
+def test_pods_that_become_ready_one_by_one_get_a_line(record):
+    commands = [WEB + "0"]
+    scale = [
+        {"at": f"{count}s", "kubectl": f"scale deploy web --replicas={count}", "stops": []} for count in range(1, 7)
+    ]
+    scale[-1]["stops"] = [{"title": "T", "say": "S.", "after": "5s", "figure": "chart", "show": ["replicas"]}]
+    probe = {
+        "name": "nginx",
+        "readinessProbe": {"tcpSocket": {"port": 80}, "initialDelaySeconds": 2, "periodSeconds": 1},
+    }
+    patch = json.dumps({"spec": {"template": {"spec": {"containers": [probe]}}}})
+    commands.append(f"patch deploy web -p '{patch}'")
+    (only,), _ = stops_of(record([], steps=[{"at": "0s", "kubectl": commands, "stops": []}, *scale], until="12s"))
+    assert list(series_of(final_state(only).plots[0])) == ["replicas: 6", "ready: 6"]
+
+
+def test_the_oom_kills_of_a_node_are_in_the_order_of_time(record):
+    commands = [WEB + "0", "set resources deploy web --limits=memory=30Mi", "scale deploy web --replicas=2"]
+    stop = {"after": "15s", "figure": "chart", "show": ["node/node-1"]}
+    cluster = {"nodes": 1, "images": {"nginx:1.27": {"leak": "5Mi"}}}
+    (only,), _ = stops_of(record(commands, stop, cluster=cluster, until="16s"))
+    times = [each.point[0] for each in final_state(only).plots[0].crosses]
+    assert (len(times), times) == (4, sorted(times))
+
+
+def test_a_line_has_a_value_before_between_and_after_its_points():
+    assert [value_at([(1, 5), (1, 6), (3, 10)], 1, seconds) for seconds in range(5)] == [5, 6, 8, 10, 11]
 
 
 def test_a_history_is_bounded_and_keeps_the_last_value_of_an_instant():

@@ -5,7 +5,9 @@ import re
 
 import pytest
 
-from kubesim.presentation.stops.figure_choice import figure_for
+from kubesim.presentation.stops.experiment import MINOR_TYPES, OUTAGE, RECOVERY
+from kubesim.presentation.stops.figure_choice import FIGURE_OF_NEWS, figure_for
+from kubesim.presentation.stops.occurrences import known_types
 from kubesim.presentation.stops.storyboard import stops_of
 from tests.presentation.stops.lessons import final_state, labels_of, rows_of
 from tests.presentation.stops.rows import decision, end, line, record, step
@@ -32,13 +34,13 @@ def titled(stops, title):
 
 
 def captions(stop):
-    return [pod.caption for node in final_state(stop).nodes for pod in node.pods if pod]
+    return [(lane.pod.state, lane.exits[-1].label) for group in final_state(stop).groups for lane in group.lanes]
 
 
 def test_a_stop_about_a_crash_shows_the_crashed_pod(stops):
     found = stops(CREATE % 1, until="40s", images={"app:1": {"runsFor": "5s", "exitCode": 1}})
-    assert [captions(each) for each in titled(found, "Container restart")] == [["Error"]]
-    assert [captions(each) for each in titled(found, "CrashLoopBackOff")] == [["CrashLoopBackOff"]] * 2
+    assert [captions(each) for each in titled(found, "Container restart")] == [[("stopped", "exit 1")]]
+    assert [captions(each) for each in titled(found, "CrashLoopBackOff")] == [[("stopped", "exit 1")]] * 2
 
 
 def test_a_stop_about_a_node_pressure_eviction_shows_the_evicted_pod(stops):
@@ -98,6 +100,19 @@ def test_a_refused_pod_of_a_controller_is_drawn_at_its_stage_of_the_request(stop
     found = stops("label namespace default pod-security.kubernetes.io/enforce=restricted", CREATE % 1, until="12s")
     stop = titled(found, "Request rejected")[0]
     assert (stop.figure, final_state(stop).outcome, stop.highlighted) == ("request", "refused", ("validating",))
+
+
+def test_a_refusal_does_not_repeat_the_message_of_another_figure(stops):
+    found = stops("create quota q --hard=pods=0", {"kubectl": "run a --image=app:1", "refused": "quota"}, until="7s")
+    (stop,) = titled(found, "Request rejected")
+    assert (stop.figure, final_state(stop).refusal.label) == ("chart", "403 Forbidden")
+    assert {each.route for frame in stop.frames for each in frame.messages} <= {"quota"}
+
+
+def test_each_prefix_that_chooses_a_figure_matches_a_type_of_news():
+    types = [*known_types(), OUTAGE, RECOVERY, *MINOR_TYPES]
+    prefixes = [prefix for each in FIGURE_OF_NEWS.values() for prefix in each]
+    assert [prefix for prefix in prefixes if not any(each.startswith(prefix) for each in types)] == []
 
 
 def test_a_figure_is_not_chosen_for_a_recording_without_its_records():

@@ -19,6 +19,7 @@ from kubesim.sim import DecisionRecord
 
 PDB = "PodDisruptionBudget"
 TOO_MANY_REQUESTS = "429 TooManyRequests"
+DECISION_AGE_SECONDS_MAX = 1  # A live figure begins with the latest decisions, however old they are.
 COLUMNS_MAX = 5
 PODS_MAX = 12  # More Pods are one block.
 
@@ -32,7 +33,7 @@ class Budget:
         self.settings = _settings_of(obj)
         self.client = ""
         self.node = ""  # Of the latest eviction.
-        pods = cluster.all("Pod").items()
+        pods = cluster.of_kind("Pod").items()
         namespace = namespace_of(key)
         self.healthy = {name: None for name, pod in pods if namespace_of(name) == namespace and self.counts(pod)}
         self.columns: deque[Column] = deque(maxlen=COLUMNS_MAX)
@@ -56,7 +57,8 @@ class Budget:
         has_block = bool(verdict) or pod in self.healthy
         if len(self.healthy) > PODS_MAX:
             count = len(self.healthy) - 1 if pod in self.healthy else len(self.healthy)
-            blocks = [Block(f"{count} Pods", count, cluster.colour_of(next(iter(self.healthy))))]
+            label = f"{count} others" if has_block else f"{count} Pods"
+            blocks = [Block(label, count, cluster.colour_of(next(iter(self.healthy))))]
         else:
             blocks = [self._block(key) for key in sorted(self.healthy, key=cluster.letter_of) if key != pod]
         blocks += [self._block(pod, verdict)] if has_block else []
@@ -112,7 +114,8 @@ class Budgets:
     def on_decision(self, record: DecisionRecord) -> None:
         """Adds a column if the eviction of a healthy Pod is refused."""
         self.evicted = {}
-        if record.rule.id == "eviction.refused":
+        is_new = self._cluster.now - record.time_ns / 1e9 <= DECISION_AGE_SECONDS_MAX
+        if record.rule.id == "eviction.refused" and is_new:
             name = sibling_of(record.subject, PDB, record.values.get("budget", ""))
             if (budget := self._beside(name).get(name)) and record.subject in budget.healthy:
                 self._add_eviction(name, record.subject, record.values.get("client", ""), "refused")

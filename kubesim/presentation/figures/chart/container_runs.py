@@ -11,7 +11,7 @@ import msgspec
 
 from kubesim.api.quantity import value
 from kubesim.api.stored import Object
-from kubesim.presentation.figures.chart.history import MEBIBYTE, STEPS_MAX
+from kubesim.presentation.figures.chart.history import MEBIBYTE, STEPS_MAX, value_at
 from kubesim.presentation.figures.chart.views import Point
 from kubesim.presentation.figures.cluster_state import ClusterState, node_of
 from kubesim.presentation.picture.entries import short
@@ -39,13 +39,9 @@ class Run(msgspec.Struct):
     def cut(self, seconds: float) -> None:
         """Drops the curve after a time."""
         past = [point for point in self.points if point[0] <= seconds] or self.points[:1]
-        since, used = past[-1]
-        slope = self.slope
-        for later, amount in self.points[len(past) :][:1]:
-            slope = (amount - used) / (later - since)
         if len(past) > STEPS_MAX:  # Each request can add to the memory.
             past = [*past[:-1:2], past[-1]]
-        self.points = [*past, (seconds, used + slope * (seconds - since))]
+        self.points = [*past, (seconds, value_at(self.points, self.slope, seconds))]
         self.slope = 0
 
     def changes(self) -> Iterator[tuple[float, float, float]]:
@@ -96,6 +92,10 @@ class ContainerRuns:
         """Returns the runs in the order of their start."""
         running = (run for runs in self._running.values() for run in runs.values())
         return sorted([*self._ended, *running], key=lambda run: run.points[0][0])
+
+    def has_any(self, workload: str) -> bool:
+        """Whether a container of a workload runs, or has run recently."""
+        return any(run.workload == workload for run in self.all())
 
     def on_curve(self, fields: Object) -> None:
         """Processes the record of a container's memory from now on."""

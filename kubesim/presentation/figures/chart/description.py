@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubesim.presentation.figures.chart.views import Card, Chart, Plot, Series
+from kubesim.presentation.figures.chart.history import value_at
+from kubesim.presentation.figures.chart.views import Card, Chart, Plot
 from kubesim.presentation.figures.node_views import describe_pods
 
 
@@ -26,22 +27,13 @@ def _facts(plot: Plot, now: float) -> Iterator[str]:
         if series.slope is None:
             yield series.label
             continue
-        amount = _value_at(series, now)
+        amount = value_at(series.points, series.slope, round(now, 3))
         yield series.label and f"{series.label}: {amount - below:.0f}{plot.unit}"
         below = amount if series.style == "stacked" else 0
     yield ", then ".join(each.label for each in plot.crosses if each.label)
     yield from dict.fromkeys(band.label for band in plot.bands if band.end is None or band.end > now)
     yield ", then ".join(column.caption for column in plot.columns)
     yield plot.limit_label
-
-
-def _value_at(series: Series, now: float) -> float:
-    past = [point for point in series.points if point[0] <= round(now, 3)] or series.points[:1]
-    since, amount = past[-1]
-    slope = series.slope or 0
-    for later, next_amount in series.points[len(past) :][:1]:
-        slope = (next_amount - amount) / (later - since) if later > since else 0
-    return amount + slope * (now - since)
 
 
 def _describe_card(card: Card) -> str:

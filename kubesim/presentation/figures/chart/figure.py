@@ -14,7 +14,7 @@ from kubesim.history.narration.events import Line
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.chart.budget import PDB, Budgets, before_verdict
 from kubesim.presentation.figures.chart.capacity import Capacity
-from kubesim.presentation.figures.chart.cards import Cards, namespace_of, sibling_of, title_of
+from kubesim.presentation.figures.chart.cards import REPLICATED_KINDS, Cards, namespace_of, sibling_of, title_of
 from kubesim.presentation.figures.chart.description import describe_chart
 from kubesim.presentation.figures.chart.memory import OOM_BACK_OFF, PLOTS_MAX, Memory
 from kubesim.presentation.figures.chart.quota import QUOTA, REFUSALS, Quotas
@@ -162,8 +162,18 @@ class ChartFigure(Figure):
         if "memory" not in focus.shown and (subject := next(self._candidates(targets, focus), None)):
             return subject
         owners = list(dict.fromkeys(cluster.workload_of(key) for key in keys if kind_of(key) in MEMORY_KINDS))
-        latest = cluster.latest_workload or next(reversed(cluster.all("Pod")), "")
-        return Subject("memory", list(filter(cluster.get, owners)) or owners[:1] or [latest])
+        owners = list(filter(cluster.get, owners)) or owners[:1] or [self._latest_workload()]
+        may_show_replicas = focus.is_live and "memory" not in focus.shown and kind_of(owners[0]) in REPLICATED_KINDS
+        if may_show_replicas and not any(map(self._memory.runs.has_any, owners)):
+            return Subject("replicas", owners)
+        return Subject("memory", owners)
+
+    def _latest_workload(self) -> str:
+        """If the latest workload has been deleted, that of the newest Pod takes its place."""
+        cluster = self.cluster
+        if cluster.get(cluster.latest_workload):
+            return cluster.latest_workload
+        return cluster.workload_of(next(reversed(cluster.all("Pod")), cluster.latest_workload))
 
     def _candidates(self, targets: Sequence[str], focus: Focus) -> Iterator[Subject]:
         """Yields the subjects for a stop without a panel, the most specific first."""

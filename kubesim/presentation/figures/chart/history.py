@@ -25,10 +25,6 @@ class Steps:
         """The present value."""
         return self.points[-1][1] if self.points else 0
 
-    def at(self, seconds: float) -> float:
-        """Returns the value at a time; 0 before the first change."""
-        return next((value for since, value in reversed(self.points) if since <= seconds), 0)
-
     def set(self, seconds: float, value: float) -> None:
         """Records the value from a time on."""
         point = (round(seconds, 3), round(value, 3))
@@ -56,6 +52,19 @@ class Periods:
             self.bands.append(Band(self._label, seconds))
         elif is_open and not is_true:
             self.bands[-1] = replace(self.bands[-1], end=seconds)
+
+
+def value_at(points: Sequence[Point], slope: float, seconds: float) -> float:
+    """Returns the value of a line that continues with `slope` after its last point."""
+    since, amount = points[0]
+    if seconds < since:
+        return amount
+    for later, next_amount in points:
+        if later > seconds:
+            slope = (next_amount - amount) / (later - since)
+            break
+        since, amount = later, next_amount
+    return amount + slope * (seconds - since)
 
 
 def plot_of(

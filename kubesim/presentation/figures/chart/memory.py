@@ -148,12 +148,13 @@ def _capped(plot: Plot, capacity: float) -> Plot:
     """A fast leak has exceeded its node's memory when the simulated OOM killer acts. Its line ends at the capacity."""
     if not capacity:
         return plot
+    crosses = sorted(plot.crosses, key=lambda cross: cross.point)  # The page labels the last one.
     killed = {cross.point: (cross.point[0], min(capacity, cross.point[1])) for cross in plot.crosses}
     return replace(
         plot,
         top=min(plot.top, capacity),
         series=[replace(each, points=[killed.get(point, point) for point in each.points]) for each in plot.series],
-        crosses=[replace(each, point=killed[each.point]) for each in plot.crosses],
+        crosses=[replace(each, point=killed[each.point]) for each in crosses],
     )
 
 

@@ -174,8 +174,17 @@ class Replicas:
 
 
 def _has_lagged(ready: Steps, replicas: Steps, now: float) -> bool:
-    times = [*sorted({seconds for seconds, _ in (*ready.points, *replicas.points)}), now]
-    return any(end - begin >= LAG_SECONDS and ready.at(begin) < replicas.at(begin) for begin, end in pairwise(times))
+    ready_at = dict(ready.points)
+    desired_at = dict(replicas.points)
+    actual = desired = lag = 0.0
+    for begin, end in pairwise([*sorted(ready_at | desired_at), now]):
+        actual = ready_at.get(begin, actual)
+        desired = desired_at.get(begin, desired)
+        is_known = begin >= ready.points[0][0]  # Its oldest steps may have been dropped.
+        lag = lag + end - begin if is_known and actual < desired else 0
+        if lag >= LAG_SECONDS:
+            return True
+    return False
 
 
 def _source_of(metric: Object) -> Object:

@@ -50,7 +50,7 @@ const FIGURE_OF_COMPONENT = {
 const FIGURES = {
   cluster: { title: "Select a component to see how it works." },
   chart: {
-    title: "Replicas, memory, quotas and budgets",
+    title: "Replicas, memory, quotas and PodDisruptionBudgets",
     tables: "controller-manager",
     isEmpty: (state) => !state.plots?.length,
     advice: ["Create a workload to see its memory over time:", CREATE],
