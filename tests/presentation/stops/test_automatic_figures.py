@@ -34,13 +34,14 @@ def titled(stops, title):
 
 
 def captions(stop):
-    return [(lane.pod.state, lane.exits[-1].label) for group in final_state(stop).groups for lane in group.lanes]
+    api, node = final_state(stop).groups
+    return [api.lanes[0].spans[-1].label, node.lanes[0].exits[-1].label]
 
 
 def test_a_stop_about_a_crash_shows_the_crashed_pod(stops):
     found = stops(CREATE % 1, until="40s", images={"app:1": {"runsFor": "5s", "exitCode": 1}})
-    assert [captions(each) for each in titled(found, "Container restart")] == [[("stopped", "exit 1")]]
-    assert [captions(each) for each in titled(found, "CrashLoopBackOff")] == [[("stopped", "exit 1")]] * 2
+    assert [captions(each) for each in titled(found, "Container restart")] == [["Error", "exit 1"]]
+    assert [captions(each) for each in titled(found, "CrashLoopBackOff")] == [["CrashLoopBackOff", "exit 1"]] * 2
 
 
 def test_a_stop_about_a_node_pressure_eviction_shows_the_evicted_pod(stops):
