@@ -44,7 +44,7 @@ def state_after_crash(tmp_path, target, replicas=1):
 
 
 def test_the_kubelet_receives_a_pod_starts_its_container_and_reports_it():
-    assert labels_of(stop_at(PROBES, "The kubelet")) == ["Pod A is bound to node-1", "start", "Pod A: Ready"]
+    assert labels_of(stop_at(PROBES, "A slow start")) == ["Pod A is bound to node-1", "start", "Pod A: Ready"]
 
 
 def test_probes_and_signals_end_a_run_before_the_application_has_started():
