@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from kubesim.presentation.figures.node_views import POWERED_OFF, RUNNING, describe_pods
 from kubesim.presentation.figures.whole_cluster.views import NodeCard, ObjectCard, WholeCluster
+from kubesim.presentation.picture.actors import CLIENTS
 
 
 def describe_cluster(state: WholeCluster) -> Iterator[str]:
@@ -14,9 +15,8 @@ def describe_cluster(state: WholeCluster) -> Iterator[str]:
         if component.problem:
             yield f"{name}: {component.problem}."
         yield from (f"{each.name}: {each.problem}." for each in component.members if each.problem)
-    links = {name: each.link for name, each in state.components.items()} | {
-        each.name: each.link for each in state.nodes
-    }
+    links = {name: each.link for name, each in state.components.items() if name != CLIENTS}
+    links |= {each.name: each.link for each in state.nodes}
     for server in state.servers:
         clients = ", ".join(name for name, link in links.items() if link.server == server.name)
         yield f"Connected to {server.name} ({server.problem or RUNNING}): {clients or 'none'}."

@@ -50,9 +50,9 @@ function linkLine(key, points, { state = "open", server }, scale = 1) {
 export function links(state, layout) {
   const { components, servers = [] } = state;
   const { store } = layout;
-  /** @param {string} key @param {Area} area @param {Link} link */
+  /** kubectl keeps no connection to one of several servers. @param {string} key @param {Area} area @param {Link} link */
   const toServer = (key, area, link) =>
-    (link.server || !servers.length) && linkLine(key, pointsOf(area, link, state, layout), link);
+    (!servers.length || (link.server && key !== "clients")) && linkLine(key, pointsOf(area, link, state, layout), link);
   const toEtcd = servers.map(({ name, problem }, index) => {
     if (problem && servers.length > 2) return []; // Its cross could cover the next server.
     const { x, width } = layout.servers[index];
