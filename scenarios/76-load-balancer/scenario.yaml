@@ -91,7 +91,7 @@ spec:
           mark: external-ip
           title: The external IP works
           say: A request from outside to `{to}` reaches Pod {pod}. This is the address to give to users.
-          note: With MetalLB, one of the nodes accepts the packets for this address.
+          note: With MetalLB, one node accepts the packets for this address, without using its node port.
         - mark: addresses
           title: Each type adds an address
           say: >-

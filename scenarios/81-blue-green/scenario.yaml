@@ -76,8 +76,8 @@ spec:
           mark: deployment/green
           title: A problem with green
           say: >-
-            All requests now go to green, and a customer reports a problem. You decide on a **rollback**: the Service
-            must select blue again.
+            All requests now go to green, and a customer reports wrong prices. You decide on a **rollback**: the
+            Service must select blue again.
           ask:
             question: How many Pods have to start for this rollback?
             choices:

@@ -65,7 +65,7 @@ def _allowed(
             matches = (is_peer(peer, _end(cluster, each), _end(cluster, own), namespace_labels) for each in others)
             yield Tag(_describe_peer(peer), any(matches) if others else None)
         if ports := [_describe_port(each) for each in rule.get("ports") or ()]:
-            yield Tag(f"port {', '.join(dict.fromkeys(ports))}")
+            yield Tag(f"on port {', '.join(dict.fromkeys(ports))}")
 
 
 def _describe_port(port: Object) -> str:

@@ -3,7 +3,7 @@
 
 /** @import { Layout } from "./figure_request_path_layout.js" */
 /** @import { Entry, Service, State } from "./figure_request_path_types.js" */
-/** @import { Scene } from "./figure_types.js" */
+/** @import { Point, Scene } from "./figure_types.js" */
 
 import { barrier, policyLines } from "./figure_request_path_barriers.js";
 import { backendShapes, clientCard, groupCard, note, policyCard, serviceCard } from "./figure_request_path_cards.js";
@@ -96,14 +96,19 @@ function entryLines(entry, state, layout) {
     const place = layout.entrances[key];
     const target = state.services.find((each) => each.key === service);
     const look = target?.isMissing ? DASHED : {};
-    const passing = trails.filter(({ rule, node }) => (rule ?? node) === key);
-    const isEntered = passing.some((each) => each.usesBalancer);
-    const isLeft = passing.some((each) => each.service === service);
+    const isEntered = trails.some((each) => each.node === key);
+    const isReached = trails.some((each) => each.service === service && (each.rule || each.node));
     return [
-      hasAddress(entry) && !isEntered && arrow(`to ${key}`, stepped(back(layout.balancer), front(place), layout)),
-      target && !isLeft && arrow(`from ${key}`, stepped(back(place), front(layout.services[target.key]), layout), look),
+      hasAddress(entry) && wire(`to ${key}`, stepped(back(layout.balancer), front(place), layout), isEntered),
+      target && wire(`from ${key}`, stepped(back(place), front(layout.services[target.key]), layout), isReached, look),
     ];
   });
+}
+
+/** An arrow, without its head if a trail covers its end. @param {string} key @param {Point[]} points @param {boolean} isCovered */
+function wire(key, points, isCovered, look = {}) {
+  const [line, head] = arrow(key, points, look);
+  return [line, !isCovered && head];
 }
 
 /** A line to each endpoint, with a cross if its latest request has failed. @param {Service} service @param {State} state @param {Layout} layout */
