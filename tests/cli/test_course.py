@@ -47,7 +47,7 @@ def test_courses_and_topics_name_only_existing_steps() -> None:
         assert len(steps) == len(set(steps) & set(placed))
     minutes = {course["name"]: course["minutes"] for course in overview(CourseProgress())["courses"]}
     assert (list(minutes), minutes["first-class"]) == (["first-class", "ckad", "cka", "control-plane"], 180)
-    assert minutes["control-plane"] == 180
+    assert minutes["control-plane"] == 200
 
 
 def test_the_page_of_the_first_class_is_up_to_date() -> None:
@@ -102,21 +102,21 @@ def test_progress_and_chapter_numbers_of_0_3_0_keep_their_meaning(call: Call, ho
 def test_an_experiment_is_done_only_when_a_run_meets_its_goals(
     call: Call, tiny: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    tiny.write_text(tiny.read_text().replace("name: tiny", "name: autoscaling"))
+    tiny.write_text(tiny.read_text().replace("name: tiny", "name: liveness-probe"))
     module = import_module("kubesim.lessons.scenario.library")
     files_in = module.files_in
     monkeypatch.setattr(
         module,
         "files_in",
-        lambda *place: files_in(*place) | ({"autoscaling": tiny} if place[0].name == "experiments" else {}),
+        lambda *place: files_in(*place) | ({"liveness-probe": tiny} if place[0].name == "experiments" else {}),
     )
-    started = call("course", "start", "control-plane", "autoscaling")
-    assert (started.code, "9. Scaling (step 2 of 2)" in started.out) == (0, True)
+    started = call("course", "start", "control-plane", "liveness-probe")
+    assert (started.code, "10. The kubelet (step 2 of 2)" in started.out) == (0, True)
     refused = call("course", "next")
-    assert (refused.code, "`kubesim run experiment/autoscaling`" in refused.out) == (1, True)
-    assert "Steps left: 22;" in call("course", "next", "--skip").out
-    call("run", "autoscaling", "--set", "replicas=3")
-    assert "Steps left: 21;" in call("course", "next").out
+    assert (refused.code, "`kubesim run experiment/liveness-probe`" in refused.out) == (1, True)
+    assert "Steps left: 24;" in call("course", "next", "--skip").out
+    call("run", "liveness-probe", "--set", "replicas=3")
+    assert "Steps left: 23;" in call("course", "next").out
 
 
 def test_an_experiment_has_no_cluster_for_a_classroom(call: Call) -> None:
@@ -140,7 +140,7 @@ def test_completed_steps_have_a_check_mark(call: Call) -> None:
         f"   liveness-probe        medium  Experiment: {title_in(file_of('experiment/liveness-probe'))}\n\n"
         "1 of 2 done. `kubesim course` lists the guided courses.\n"
     )
-    assert [each["done"] for each in json.loads(call("course", "-o", "json").out)] == [0, 1, 0, 0]
+    assert [each["done"] for each in json.loads(call("course", "-o", "json").out)] == [0, 1, 0, 1]
     assert " ✔ lesson/eager-liveness-probe " in call("course", "ckad").out
 
 
