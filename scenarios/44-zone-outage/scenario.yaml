@@ -7,7 +7,8 @@ spec:
   tags: [zone, topologySpreadConstraints, high availability, eviction, taint]
   about: |
     Six Pods are spread over three zones with two nodes each. Zone b loses power. Its nodes stop sending heartbeats,
-    become NotReady and are tainted one at a time. Five minutes later, their Pods are replaced in the other zones.
+    become NotReady and get a NoExecute taint, one at a time. Five minutes later, their Pods are replaced
+    in the other zones.
   seed: 1
   parameters:
     returnAt: {title: When the zone returns, default: 10m, min: 1m, max: 11m}
@@ -35,11 +36,11 @@ spec:
             A **zone** is a group of nodes that can fail together, such as a data center. This cluster has the zones a,
             b and c.
         - after: 5s
-          mark: pod/web-*
+          mark: scheduler
           title: The Pods are spread
           say: >-
             The Deployment has a **topology spread constraint**, which makes the scheduler prefer the zone with the
-            fewest of its Pods.
+            fewest of its Pods. As a result, all zones have the same number.
           note: With `ScheduleAnyway`, as here, this is only a preference. `DoNotSchedule` would enforce it.
           ask:
             question: Zone b loses power. How many of the six Pods keep serving?
@@ -56,23 +57,24 @@ spec:
           mark: node/b-*
           title: Zone b loses power
           say: >-
-            Both nodes are off, but the API still shows them as Ready. The control plane waits 50 seconds for a
-            **heartbeat**, a node's regular sign of life.
+            Both nodes are off, but the API still shows them and their Pods as Ready. A grace period of 50 seconds has
+            been running since each node's last **heartbeat**, its regular report.
         - see: pod_unready pod
           all: true
           within: 2s
           after: 0s
           mark: deployment/web
           title: The failure is detected
-          say: The nodes are marked Unknown, and Pods {pods} as not ready. {ready} of the {replicas} Pods still serve.
+          say: >-
+            When its grace period ends, each node is marked Unknown and gets a NoSchedule **taint**, which blocks new
+            Pods. Only {ready} of the {replicas} Pods are still ready.
         - see: taint-eviction.countdown
-          all: true
-          after: 1m
+          after: 5s
           mark: node/b-*
           title: One node at a time
           say: >-
-            Each node gets a **taint**, a mark that removes its Pods after {seconds:duration}. One Pod has more time
-            left, because only one node of a zone is tainted every 10 seconds.
+            A second taint, **NoExecute**, evicts a node's Pods after {seconds:duration}. Only one node of a zone gets
+            it every 10 seconds, so the other node still has only NoSchedule.
         - see: pod_ready pod
           all: true
           after: 5s

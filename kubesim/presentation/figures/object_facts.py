@@ -17,6 +17,7 @@ LABELS_MAX = 2
 IMAGE = "image"
 POD_SECURITY = "pod-security.kubernetes.io/"
 REPLICATED_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController")
+ZONE = "topology.kubernetes.io/zone"
 MIRROR = "kubernetes.io/config.mirror"
 # The words of a waiting container's long message that give the cause.
 CAUSE = re.compile(
@@ -36,6 +37,8 @@ class Fact(View, frozen=True):
     pods: list[PodView] | None = None
     gate: Literal["open", "closed"] | None = None  # For requests.
     is_detail: bool = False  # A lesson shows it only if it changes.
+    maximum: float | None = None  # Of a field in a schema.
+    rejected: float | None = None  # A value above that maximum.
 
 
 class Subject:
@@ -113,7 +116,11 @@ def _workload(subject: Subject) -> Iterator[Fact]:
         yield Fact("condition", "ReplicaFailure", "failed")
     elif (progressing := condition(subject.obj, "Progressing")).get("status") == "False":
         yield Fact("", progressing.get("reason", ""), "failed")
-    yield Fact(IMAGE, image_of(subject.spec.get("template") or {}), is_detail=True)
+    template = subject.spec.get("template") or {}
+    constraints = (template.get("spec") or {}).get("topologySpreadConstraints") or ()
+    if any(each.get("topologyKey") == ZONE for each in constraints):
+        yield Fact("spread by", "zone")
+    yield Fact(IMAGE, image_of(template), is_detail=True)
 
 
 def _job(subject: Subject) -> Iterator[Fact]:
@@ -355,7 +362,10 @@ def _definition(subject: Subject) -> Iterator[Fact]:
         fields = ((schema.get("properties") or {}).get("spec") or {}).get("properties") or {}
         for name, field in fields.items():
             if "maximum" in field:
-                yield Fact(name, f"{'<' if field.get('exclusiveMaximum') else '≤'} {field['maximum']}")
+                sign = "<" if field.get("exclusiveMaximum") else "≤"
+                maximum = field["maximum"]
+                has_bar = isinstance(maximum, int | float) and maximum > 0
+                yield Fact(name, f"{sign} {maximum}", maximum=maximum if has_bar else None)
 
 
 def _admission_policy(subject: Subject) -> Iterator[Fact]:

@@ -136,11 +136,45 @@ def test_a_restarted_scheduler_waits_for_its_lease(stops):
     assert (crashed.link.state, restarted.link.state, restarted.timer.due) == ("broken", "open", 20)
 
 
-def test_each_node_of_a_failed_zone_has_a_separate_eviction_timer():
+def test_only_the_node_with_a_no_execute_taint_has_an_eviction_timer():
     state = state_at("zone-outage", "One node at a time")
-    first, second = sorted(pod.timer.due for node in state.nodes for pod in node.details.values() if pod.timer)
-    assert second - first == pytest.approx(10, abs=0.5)
+    timers = {node.taint_effect: pod.timer for node in state.nodes if node.barrier for pod in node.details.values()}
+    assert timers["NoSchedule"] is None
+    assert timers["NoExecute"].due - timers["NoExecute"].began == pytest.approx(300)
     assert state.plan.zones == list("aabbcc")
+
+
+@pytest.fixture
+def create_website(tmp_path):
+    """Returns the commands that create a CRD, and a Website with two of at most five replicas."""
+    spec = {"type": "object", "properties": {"replicas": {"type": "integer", "maximum": 5}}}
+    schema = {"type": "object", "properties": {"spec": spec, "status": spec}}
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
+    names = {"kind": "Website", "plural": "websites"}
+    definition = {"group": "a.io", "scope": "Namespaced", "names": names, "versions": [version]}
+    objects = [
+        ("apiextensions.k8s.io/v1", "CustomResourceDefinition", "websites.a.io", definition),
+        ("a.io/v1", "Website", "a", {"replicas": 2}),
+    ]
+    for api, kind, name, content in objects:
+        manifest = {"apiVersion": api, "kind": kind, "metadata": {"name": name}, "spec": content}
+        (tmp_path / f"{kind}.yaml").write_text(json.dumps(manifest), encoding="utf-8")
+    return [f"apply -f {kind}.yaml" for _, kind, _, _ in objects]
+
+
+def test_a_custom_resource_has_no_controller_after_a_delay_and_until_its_status_is_written(stops, create_website):
+    commands = [*create_website, "get websites", """patch website a --type=merge -p '{"status": {"replicas": 0}}'"""]
+    _, *found = stops(*((command, {"show": ["website/a"]}) for command in commands))
+    cards = [final_state(stop).objects[0] for stop in found]
+    assert [card.has_no_controller for card in cards] == [False, True, False]
+    assert [card.replicas.ready for card in cards] == [None] * 3
+
+
+@pytest.mark.full("library")
+def test_a_crd_shows_a_rejected_value_only_with_the_error():
+    states = [state_at("custom-resource", title) for title in ("Validation still works", "Only the kind returns")]
+    facts = [state.objects[1].facts[-1] for state in states]
+    assert [(fact.maximum, fact.rejected) for fact in facts] == [(5, 9), (5, None)]
 
 
 def test_a_node_is_shutting_down_until_its_kubelet_has_terminated_the_pods(stops):

@@ -16,6 +16,7 @@ from kubesim.presentation.figures.figure import Focus, Places
 from kubesim.presentation.figures.object_facts import REPLICATED_KINDS, facts_of, pod_label_facts
 from kubesim.presentation.figures.targets import OBJECTS_MAX, find_target, is_target
 from kubesim.presentation.figures.timers import Timer, timer_of
+from kubesim.presentation.figures.whole_cluster.custom_resources import DEFINITION, CustomResources
 from kubesim.presentation.figures.whole_cluster.user_objects import UserObjects
 from kubesim.presentation.figures.whole_cluster.views import ObjectCard, Replicas
 from kubesim.presentation.picture.entries import counts, is_of_system, owner_of, short
@@ -35,11 +36,13 @@ class ObjectCards:
         self._cluster = cluster
         self._places = Places(OBJECTS_MAX)
         self._user_objects = UserObjects(cluster)
+        self._custom = CustomResources(cluster)
         self._slots: dict[str, dict[str, int]] = {}  # By workload and Pod.
 
     def observe(self, moment: Moment) -> None:
         """Processes the next moment."""
         self._user_objects.observe(moment)
+        self._custom.observe(moment)
         if isinstance(moment.source, Write) and not self._cluster.get(key := key_of(moment.source)):
             self._slots.pop(key, None)
 
@@ -90,8 +93,14 @@ class ObjectCards:
         facts = facts_of(cluster, key, obj)
         if kind_of(key) in REPLICATED_KINDS and any(kind_of(each) in SELECTING_KINDS for each in shown):
             facts += pod_label_facts(obj)
+        if kind_of(key) == DEFINITION:
+            facts = self._custom.with_rejected_values(obj, facts)
         leads_to = [each for each in shown if self._leads_to(key, obj, each)]
-        return ObjectCard(key, kind, short(key), facts, self._replicas(key, obj), leads_to=leads_to)
+        replicas = self._replicas(key, obj)
+        if replicas and replicas.slots:
+            facts = [fact for fact in facts if fact.label != "replicas"]
+        is_ignored = bool(replicas and replicas.desired) and self._custom.has_no_controller(key)
+        return ObjectCard(key, kind, short(key), facts, replicas, leads_to=leads_to, has_no_controller=is_ignored)
 
     def _timer(self, key: str) -> Timer | None:
         if kind_of(key) in ("Pod", "Node"):
@@ -102,7 +111,7 @@ class ObjectCards:
         return timer
 
     def _leads_to(self, key: str, obj: Object, other: str) -> bool:
-        if kind_of(key) == "CustomResourceDefinition":
+        if kind_of(key) == DEFINITION:
             return bool(obj["spec"]["names"]["kind"] == kind_of(other))
         if kind_of(key) == "ValidatingAdmissionPolicyBinding":
             return other == f"ValidatingAdmissionPolicy {obj['spec'].get('policyName')}"
@@ -122,11 +131,12 @@ class ObjectCards:
         owned = self._owned_pods(key)
         # The status lags behind the Pods that are drawn beside it. System Pods are not drawn.
         ready = reported if is_of_system(key) else sum(cluster.pod_state(pod) == "ready" for pod in owned)
+        count = ready if owned or kind_of(key) in REPLICATED_KINDS else None
         if max(desired, ready) > SLOTS_MAX or is_of_system(key):
-            return Replicas(desired, ready)
+            return Replicas(desired, count)
         active = [pod for pod in owned if _is_active(cluster.get(pod) or {})][:SLOTS_MAX]
         slots = self._assign_slots(key, active, max(desired, len(active)))
-        return Replicas(desired, ready, [cluster.pod_view(pod) if pod else None for pod in slots])
+        return Replicas(desired, count, [cluster.pod_view(pod) if pod else None for pod in slots])
 
     def _owned_pods(self, key: str) -> list[str]:
         cluster = self._cluster
@@ -149,7 +159,7 @@ class ObjectCards:
 
 def lines_of(card: ObjectCard) -> int:
     """Returns the height of a card below its name."""
-    lines = sum(POD_LINES if fact.pods or fact.gate else 1 for fact in card.facts)
+    lines = sum(POD_LINES if fact.pods or fact.gate or fact.maximum else 1 for fact in card.facts)
     lines += POD_LINES if card.replicas else 0
     return lines + 1 if card.timer or card.is_missing else lines
 

@@ -32,14 +32,18 @@ def describe_cluster(state: WholeCluster) -> Iterator[str]:
 def _describe_card(card: ObjectCard) -> str:
     words = ((each.label, *(pod.letter for pod in each.pods or ()), each.value) for each in card.facts)
     facts = [" ".join(filter(None, each)) for each in words]
-    if card.replicas:
+    facts += (f"{each.label} {each.rejected:g} rejected" for each in card.facts if each.rejected)
+    if card.has_no_controller:
+        facts.append("no controller")
+    if card.replicas and card.replicas.ready is not None:
         facts.insert(0, f"ready {card.replicas.ready} of {card.replicas.desired}")
     existence = "does not exist" if card.is_missing else "exists"
     return f"{card.kind} {card.name}: {', '.join(facts) or existence}."
 
 
 def _describe_node(node: NodeCard) -> str:
-    facts = [node.status, node.barrier, node.zone and f"zone {node.zone}"]
+    effect = node.taint_effect if node.barrier.startswith("taint") else ""
+    facts = [node.status, node.barrier, effect, node.zone and f"zone {node.zone}"]
     if node.machine != RUNNING:
         facts.append(node.machine)
     elif node.link.state != "open":

@@ -21,7 +21,7 @@ from kubesim.presentation.figures.node_views import (
     status_of,
     taint_of,
 )
-from kubesim.presentation.figures.object_facts import image_of
+from kubesim.presentation.figures.object_facts import ZONE, image_of
 from kubesim.presentation.figures.timers import timer_of
 from kubesim.presentation.figures.whole_cluster.views import NodeCard, PodDetail
 from kubesim.presentation.picture.entries import app_of, reason_of, short
@@ -30,7 +30,6 @@ from kubesim.sim import DecisionRecord
 NODES_MAX = 6  # A cluster of up to this many nodes is shown whole.
 SELECTED_NODES_MAX = 4  # Of a larger cluster, including the summary of the others.
 PODS_MAX = 9  # On each node.
-ZONE = "topology.kubernetes.io/zone"
 NODES_REQUESTED = "cluster-autoscaler.scale-up.add-nodes"
 PROBE_FAILURES = ("kubelet.container.startup-failing", "kubelet.probe.liveness-failed", "kubelet.probe.kill")
 TERMINATION_STEPS = {
@@ -95,6 +94,7 @@ class NodeCards:
             next(filter(None, actions), _problem(pods)),
             ((cluster.get(key) or {})["metadata"].get("labels") or {}).get(ZONE, ""),
             timer_of(cluster, key) if has_timer else None,
+            next((effect for effect in ("NoExecute", "NoSchedule") if taint_of(cluster, key, effect)), ""),
             is_restarted=not focus.is_live and f"kubelet/{name}" in self._control_plane.restarted,
         )
 

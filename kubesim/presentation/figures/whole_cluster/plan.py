@@ -34,6 +34,7 @@ def plan_for(states: Sequence[WholeCluster], components: Collection[str]) -> Pla
         max((len(state.clients) or 1 for state in states if state.clients is not None), default=0),
         has_unscheduled=any(state.unscheduled_count for state in states),
         has_other_objects=any(state.other_objects for state in states),
+        has_missing_controller=any(card.has_no_controller for state in states for card in state.objects),
         has_other_nodes=any(state.other_nodes for state in states),
     )
 
@@ -46,6 +47,7 @@ def live_plan(state: WholeCluster) -> Plan:
         pods=PODS_MAX,
         has_unscheduled=True,
         has_other_objects=True,
+        has_missing_controller=False,
         is_live=True,
     )
 

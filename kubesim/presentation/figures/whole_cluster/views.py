@@ -36,6 +36,7 @@ class NodeCard(View, frozen=True):
     problem: str = ""  # The most frequent problem of its Pods: `B, C: CrashLoopBackOff`. Or a probe or signal.
     zone: str = ""
     timer: Timer | None = None
+    taint_effect: str = ""
     is_restarted: bool = False  # Its kubelet.
     place: int = 0
 
@@ -44,7 +45,7 @@ class Replicas(View, frozen=True):
     """A slot for each desired Pod, followed by the surplus Pods. A large workload has no slots."""
 
     desired: int
-    ready: int
+    ready: int | None  # None for a custom resource that owns no Pods.
     slots: Sequence[PodView | None] = ()
 
 
@@ -59,6 +60,7 @@ class ObjectCard(View, frozen=True):
     timer: Timer | None = None
     leads_to: Sequence[str] = ()  # The other cards whose objects it owns, defines or binds.
     is_missing: bool = False
+    has_no_controller: bool = False
     is_subject: bool = False
     main_fact: int | None = None  # It is highlighted instead of the replicas or the card.
     place: int = 0
@@ -77,6 +79,7 @@ class Plan(View, frozen=True):
     has_other_objects: bool = False
     has_other_nodes: bool = False
     has_images: bool = False  # The image of a workload changes, so each Pod shows its image.
+    has_missing_controller: bool = False
     is_live: bool = False
 
 

@@ -5,7 +5,7 @@
 /** @import { Scene } from "./figure_types.js" */
 
 import { clientRows } from "./figure_cluster_clients.js";
-import { controlPlane } from "./figure_cluster_components.js";
+import { controlPlane, missingController } from "./figure_cluster_components.js";
 import { layoutOf } from "./figure_cluster_layout.js";
 import { cardArrows, links, ownerLines, routeOf } from "./figure_cluster_links.js";
 import { nodeBoxes, nodeContents, zoneFrames } from "./figure_cluster_nodes.js";
@@ -32,11 +32,12 @@ export function drawCluster(state, { isNarrow, now, messages: sent }) {
   const recent = all.filter((call) => call.progress < 1 || now - (call.sent ?? now) <= ARROW_SECONDS);
   const calls = recent.slice(isNarrow || state.servers ? -1 : 0);
   const shapes = [
-    zoneFrames(layout),
+    zoneFrames(state, layout),
     controlPlane(state, calls, layout, now),
     nodeBoxes(state, layout),
     links(state, layout),
     state.objects.map((object) => objectCard(object, layout, now)),
+    missingController(state, layout),
     cardArrows(state, layout),
     ownerLines(state, layout),
     state.nodes.map((node) => nodeContents(node, state, layout, now)),

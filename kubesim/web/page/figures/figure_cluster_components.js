@@ -33,6 +33,26 @@ export function controlPlane(state, calls, layout, now) {
   ];
 }
 
+/** The empty place of a custom resource's controller. @param {State} state @param {Layout} layout */
+export function missingController({ objects, unscheduledCount }, layout) {
+  const { missingController: area, store, font, heading, isNarrow } = layout;
+  const object = objects.find(({ hasNoController }) => hasNoController);
+  if (!area || !object) return [];
+  const card = layout.objects[object.place ?? 0];
+  const x = middleOf(area);
+  const y = area.y + area.height / 2;
+  const isClear = !isNarrow && !unscheduledCount && x > store.x + heading * 7;
+  const end = isClear && Math.abs(x - middleOf(card)) < card.width / 2 ? card.y : store.y;
+  const style = { fit: area.width - 4, ...MIDDLE };
+  return [
+    box("missing controller", area.x, area.y, area.width, area.height, { ...OFF, stroke: "failed" }),
+    title(x, y - font * 0.66, "No controller", { size: heading - 1, colour: "failed", ...style }),
+    label(x, y + font * 0.75, `for ${object.kind}`, { size: font, ...style }),
+    path("missing link", `M${x} ${bottomOf(area)}V${end}`, { stroke: "failed", weight: 2.5, dash: "4 6" }),
+    badge("not reconciled", x, (bottomOf(area) + store.y) / 2, "cross"),
+  ];
+}
+
 /** @param {string} key @param {string} part @param {Area} area @param {boolean} isOff */
 function frame(key, part, { x, y, width, height }, isOff) {
   const off = isOff && { ...OFF, stroke: "failed" };

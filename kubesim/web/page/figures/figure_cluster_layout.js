@@ -36,7 +36,8 @@ const NARROW_SIZES = {
   client: 56,
 };
 /** The shares of the top row. @type {Record<string, number>} */
-const COMPONENT_WIDTHS = { clients: 62, scheduler: 80, "controller-manager": 150, etcd: 70 };
+const COMPONENT_WIDTHS = { missingController: 110, clients: 62, scheduler: 80, "controller-manager": 150, etcd: 70 };
+const NARROW_COMPONENTS_MAX = 3; // Including a missing controller.
 const COMPONENT_WIDTH_MAX = 290;
 const SERVER_WIDTH = 160;
 const CARD_WIDTH_MAX = 520;
@@ -72,8 +73,9 @@ export function layoutOf(plan, isNarrow) {
 /** @param {Plan} plan @param {Sizes} sizes @param {number} linesMax @returns {Layout} */
 function stacked(plan, sizes, linesMax) {
   const link = sizes.link * (plan.servers && !plan.isLive ? 1.5 : 1);
-  const components = topRow(plan, sizes);
-  const middle = storeAreas(plan, sizes, Object.keys(components).length ? sizes.component + link : 0, linesMax);
+  const row = topRow(plan, sizes);
+  const { missingController, ...components } = row;
+  const middle = storeAreas(plan, sizes, Object.keys(row).length ? sizes.component + link : 0, linesMax);
   const top = bottomOf(middle.store) + link;
   const clientsHeight = (plan.clients ?? 0) * sizes.client;
   const below = clientsHeight && clientsHeight + CLIENT_GAP;
@@ -84,6 +86,7 @@ function stacked(plan, sizes, linesMax) {
     ...middle,
     height: Math.max(bottom + below, sizes.isNarrow ? 0 : WIDE.height),
     components,
+    missingController,
     nodes,
     zones,
     grid: gridOf(plan, nodes[0], sizes),
@@ -99,8 +102,9 @@ function columns(room, count, gap, widthMax = Infinity) {
 }
 
 /** @param {Plan} plan @param {Sizes} sizes @returns {Record<string, Area>} */
-function topRow({ components = [], servers }, { isNarrow, width, component }) {
+function topRow({ components = [], servers, hasMissingController }, { isNarrow, width, component }) {
   const names = components.filter((name) => name in COMPONENT_WIDTHS && !(servers && name === "etcd"));
+  if (hasMissingController && (!isNarrow || names.length < NARROW_COMPONENTS_MAX)) names.unshift("missingController");
   if (!isNarrow) {
     const areas = columns(area(0, 0, width, component), names.length, 14, COMPONENT_WIDTH_MAX);
     return Object.fromEntries(names.map((name, index) => [name, areas[index]]));

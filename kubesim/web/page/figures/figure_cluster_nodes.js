@@ -4,29 +4,51 @@
 /** @import { Area, Layout, Node, State } from "./figure_cluster_types.js" */
 
 import { bottomOf, isSlim, middleOf, NOTES_MAX } from "./figure_cluster_layout.js";
-import { failureNote, noteLine, restartNote, running, timerNote } from "./figure_cluster_notes.js";
+import { failureNote, fitsWithSymbol, noteLine, restartNote, running, timerNote } from "./figure_cluster_notes.js";
 import { listsPods } from "./figure_cluster_pods.js";
 import { otherNodes, STATUS_COLOURS, stripedBar } from "./figure_nodes.js";
 import { box, END, label, MIDDLE, OFF, text, title, widthOf } from "./figure_shapes.js";
 import { badge, timer as timerRing } from "./figure_symbols.js";
 
+/** @type {Record<string, string>} */
+const EFFECT_COLOURS = { NoSchedule: "unknown", NoExecute: "failed" };
 const BOLD_CHARACTER_WIDTH = 0.7; // Of a wide font, in font sizes.
 
-/** @param {Layout} layout */
-export function zoneFrames({ zones, font, line }) {
-  return zones.map((zone, index) => [
+/** @param {State} state @param {Layout} layout */
+export function zoneFrames(state, layout) {
+  return layout.zones.map((zone, index) => [
     box(`zone ${index}`, zone.x, zone.y, zone.width, zone.height, {
       fill: "line",
       alpha: 0.6,
       stroke: "wire",
       radius: 16,
     }),
-    title(middleOf(zone), bottomOf(zone) - line * 0.62, `zone ${zone.name}`, {
-      size: font,
-      fit: zone.width - 12,
-      ...MIDDLE,
-    }),
+    zoneCaption(zone, state, layout),
   ]);
+}
+
+/** A zone's name and a tally of its Pods, if all are drawn. Like the scheduler, it ignores terminating Pods. @param {Area & {name: string}} zone @param {State} state @param {Layout} layout */
+function zoneCaption(zone, { nodes, otherNodes: summary }, { font, line, padding, isNarrow }) {
+  const members = nodes.filter((node) => node.zone === zone.name);
+  const pods = members.flatMap((node) => node.pods).filter((view) => view && view.state !== "terminating");
+  const name = `zone ${zone.name}`;
+  const unit = pods.length === 1 ? "Pod" : "Pods";
+  const words = isNarrow ? name : `${name}: ${pods.length} ${unit}`;
+  const y = bottomOf(zone) - line * 0.62;
+  const step = font + 3;
+  const left = padding + widthOf(words, font) + 4;
+  if (summary || members.some((node) => node.hiddenPods) || left + pods.length * step > zone.width)
+    return title(middleOf(zone), y, name, { size: font, fit: zone.width - 12, ...MIDDLE });
+  return [
+    title(zone.x + padding, y, words, { size: font }),
+    pods.map((_, index) =>
+      box(`tally ${zone.x} ${zone.y} ${index}`, zone.x + left + index * step, y - font / 2, step - 3, font, {
+        fill: "quiet",
+        stroke: "none",
+        radius: 4,
+      }),
+    ),
+  ];
 }
 
 /** The nodes, those that are booting, and the summary of the others. @param {State} state @param {Layout} layout */
@@ -65,7 +87,7 @@ export function nodeContents(node, state, layout, now) {
   const isStale = node.machine === "powered off" && status === "Ready";
   const timer = !node.pods.length && !layout.isNarrow && running(node.timer, now);
   return [
-    node.barrier && barrier(key, node.barrier, area, layout),
+    node.barrier && barrier(node, area, layout),
     timer &&
       timerRing(`timer ${key}`, middleOf(area), (area.y + nameY) / 2, timer.due - now, timer.due - timer.began, {
         radius: 36,
@@ -92,26 +114,39 @@ export function nodeContents(node, state, layout, now) {
 function notesOf(node, layout, now) {
   const isListed = listsPods(node, layout);
   const podTimers = isListed ? [] : Object.values(node.details).map((each) => each.timer);
+  const timer = [node.timer, ...podTimers].find((each) => running(each, now));
+  const countdown = timerNote(timer, now);
   const notes = [
     node.machine !== "running" && failureNote(node.machine),
     node.hiddenPods && { words: `+${node.hiddenPods} more`, colour: "quiet" },
     !isListed && node.problem && { words: node.problem, colour: "failed" },
-    timerNote(
-      [node.timer, ...podTimers].find((each) => running(each, now)),
-      now,
-    ),
+    countdown,
     node.link.state === "noHeartbeats" && failureNote("no heartbeats"),
     node.isRestarted && restartNote("kubelet restarted"),
   ];
-  return notes.flatMap((note) => note || []).slice(0, NOTES_MAX);
+  const shown = notes.flatMap((note) => note || []).slice(0, NOTES_MAX);
+  if (!timer || !countdown || shown.at(-1) !== countdown) return shown;
+  const { width } = layout.nodes[0];
+  if (!isSlim(width, layout) || fitsWithSymbol(countdown.words, layout.font, width - 1.5 * layout.padding))
+    return shown;
+  // A slim node has the timer's label on a separate line, if its last row of Pods is free.
+  const { cells } = layout.grid;
+  const hasRoom = node.pods.length && node.pods.every((_, index) => cells[index].y < cells[cells.length - 1].y);
+  return [
+    ...shown.slice(0, -1),
+    { ...countdown, words: `${countdown.brief} left` },
+    ...(hasRoom ? [{ words: timer.label, colour: countdown.colour }] : []),
+  ];
 }
 
-/** @param {string} key @param {string} words @param {Area} area @param {Layout} layout */
-function barrier(key, words, area, { barrier: room, font }) {
-  const colour = words === "cordoned" ? "waiting" : "unknown";
+/** @param {Node} node @param {Area} area @param {Layout} layout */
+function barrier({ key, barrier: words = "", taintEffect = "" }, area, { barrier: room, font }) {
+  const isCordon = words === "cordoned";
+  const colour = isCordon ? "waiting" : EFFECT_COLOURS[taintEffect];
   const { x, width } = area;
   const y = area.y - 4;
-  const shown = widthOf(words, font) < width - 20 ? words : words.split(":")[0];
+  const choices = isCordon ? [] : [`${words}:${taintEffect}`, words, taintEffect];
+  const shown = choices.find((each) => widthOf(each, font) < width - 20) ?? words.split(":")[0];
   const plate = widthOf(shown, font) + 10;
   return [
     stripedBar(key, x, y, width, room, colour),

@@ -36,13 +36,16 @@ export function restartNote(words) {
   return { words, brief: "restarted", colour: "running", symbol };
 }
 
+/** @param {string} words @param {number} size */
+const lengthOf = (words, size) => widthOf(words, size) * 0.9;
+/** @param {string} words @param {number} size @param {number} fit */
+export const fitsWithSymbol = (words, size, fit) => lengthOf(words, size) + size * 1.5 <= fit;
+
 /** @param {string} key @param {Note} note @param {number} x @param {number} y @param {{size: number, fit: number, isCentred?: boolean}} options */
 export function noteLine(key, { words, brief = words, colour, symbol }, x, y, { size, fit, isCentred }) {
-  /** @param {string} some */
-  const lengthOf = (some) => widthOf(some, size) * 0.9;
-  const shown = lengthOf(words) + size * 1.5 <= fit ? words : brief;
-  const indent = symbol && lengthOf(shown) + size * 1.5 <= fit ? size * 1.5 : 0;
-  const left = isCentred ? x - Math.min(fit, lengthOf(shown) + indent) / 2 : x;
+  const shown = fitsWithSymbol(words, size, fit) ? words : brief;
+  const indent = symbol && fitsWithSymbol(shown, size, fit) ? size * 1.5 : 0;
+  const left = isCentred ? x - Math.min(fit, lengthOf(shown, size) + indent) / 2 : x;
   return [
     indent && group(`symbol ${key}`, left + size * 0.55, y, symbol, { scale: size / SYMBOL_SIZE, motion: "" }),
     text(left + indent, y, shown, { size, colour, fit: fit - indent, key: `note ${key}` }),

@@ -9,6 +9,7 @@ import { arrow, box, card, END, label, OFF, path, region, text, widthOf } from "
 import { badge, pod } from "./figure_symbols.js";
 
 const SLOT_GAP = 7;
+const MAXIMUM_SHARE = 0.5; // Of a row's width.
 const UNSELECTABLE = { object: undefined, name: undefined, pod: undefined }; // The keyboard visits each Pod only once.
 
 /** @param {ObjectCard} object @param {Layout} layout @param {number} now */
@@ -25,7 +26,7 @@ export function objectCard(object, layout, now) {
     card(`card ${key}`, area.x, area.y, area.width, area.height, { part: main ? undefined : key, ...meaning }),
     main && region(`main ${key}`, main.x - 5, main.y, main.width + 10, main.height, { part: key, radius: 7 }),
     heading(object, { ...last, y: area.y }, layout),
-    rows.map(({ fact, index, row }) => factLine(`${key} ${index}`, fact, row, layout)),
+    rows.map(({ fact, index, row }) => (fact.maximum ? limitLine : factLine)(`${key} ${index}`, fact, row, layout)),
     note &&
       noteY > area.y + layout.cardHeading &&
       noteLine(`card ${key}`, note, last.x, noteY, { size: layout.font, fit: last.width }),
@@ -45,7 +46,7 @@ function factRows(object, layout) {
   const last = lastRow(object, layout);
   let y = layout.objects[object.place ?? 0].y + layout.cardHeading;
   const rows = object.facts.map((fact, index) => {
-    const row = { ...last, y, height: layout.line * (fact.pods || fact.gate ? 2 : 1) };
+    const row = { ...last, y, height: layout.line * (fact.pods || fact.gate || fact.maximum ? 2 : 1) };
     y += row.height;
     return { fact, index, row };
   });
@@ -53,12 +54,13 @@ function factRows(object, layout) {
 }
 
 /** @param {ObjectCard} object @param {Area} area @param {Layout} layout */
-function heading({ kind, name, replicas, isMissing }, { x, y, width }, { font, isNarrow }) {
+function heading({ kind, name, replicas, isMissing, hasNoController }, { x, y, width }, { font, isNarrow }) {
   const kindWidth = Math.min(width * (replicas ? 0.4 : 0.66), widthOf(kind, font) * 0.95);
   const [left, middle] = isNarrow ? [x + kindWidth + 8, y + 14] : [x, y + 35];
   const hasRoom = widthOf(`${name} 0/0 ready`, font) < x + width - left;
   const unit = hasRoom ? " ready" : "";
-  const count = replicas ? `${replicas.ready}/${replicas.desired}${unit}` : "";
+  const ready = replicas && replicas.ready !== null ? `${replicas.ready}/${replicas.desired}${unit}` : "";
+  const count = hasNoController ? "no status" : ready;
   const fit = x + width - left - widthOf(count, font);
   return [
     label(x, y + 14, kind, { size: font, fit: isNarrow ? kindWidth + 4 : width }),
@@ -69,9 +71,10 @@ function heading({ kind, name, replicas, isMissing }, { x, y, width }, { font, i
       fit,
     }),
     replicas &&
+      count &&
       text(x + width, middle, count, {
         size: font,
-        colour: replicas.ready < replicas.desired ? "waiting" : "quiet",
+        colour: (replicas.ready ?? 0) < replicas.desired ? "waiting" : "quiet",
         ...END,
       }),
   ];
@@ -97,7 +100,7 @@ function replicaRow(object, { desired, ready }, row, layout) {
   const { key } = object;
   const slots = slotsOf(object, layout);
   if (desired && !slots.length)
-    return factLine(key, { label: "Pods", value: "", share: Math.min(1, ready / desired) }, row, layout);
+    return factLine(key, { label: "Pods", value: "", share: Math.min(1, (ready ?? 0) / desired) }, row, layout);
   const limit = desired ? slots[desired - 1].end : row.x - 2;
   const hasRoom = slots.length === desired && row.x + row.width - limit > layout.font * 6;
   return [
@@ -154,6 +157,30 @@ function factLine(key, { label: name, value, tone = "text", share, gate, pods = 
         fit: width - nameWidth - 8,
         ...END,
       }),
+  ];
+}
+
+/** A field's range ends at a barrier, and a rejected value goes beyond it. @param {string} key @param {Fact} fact @param {Area} area @param {Layout} layout */
+function limitLine(key, { label: name, value, maximum = 1, rejected }, { x, y, width, height }, { font }) {
+  const allowed = width * MAXIMUM_SHARE;
+  const [wordsY, barY] = [y + height * 0.25, y + height * 0.72];
+  const end = x + Math.min(width - 10, (allowed * (rejected ?? 0)) / maximum);
+  const bar = { stroke: "none", radius: 2 };
+  return [
+    label(x, wordsY, `${name} ${value}`, { size: font, fit: rejected ? allowed : width }),
+    box(`allowed ${key}`, x, barY - 5, allowed, 10, { ...bar, fill: "wire" }),
+    rejected && [
+      box(`excess ${key}`, x + allowed, barY - 5, Math.max(0, end - x - allowed), 10, { ...bar, fill: "failed" }),
+      badge(`rejected ${key}`, end, barY, "cross", font / 20),
+      text(x + width, wordsY, `${rejected} rejected`, {
+        size: font,
+        bold: true,
+        colour: "failed",
+        fit: width - allowed - 8,
+        ...END,
+      }),
+    ],
+    path(`maximum ${key}`, `M${x + allowed} ${barY - font / 2}v${font}`, { stroke: "text", weight: 5 }),
   ];
 }
 

@@ -7,7 +7,7 @@
 import { isSlim, LIST_ROWS, middleOf } from "./figure_cluster_layout.js";
 import { noteLine, running, shareLeft, timerNote } from "./figure_cluster_notes.js";
 import { group, MIDDLE, text, widthOf } from "./figure_shapes.js";
-import { pod, ring } from "./figure_symbols.js";
+import { badge, pod, ring } from "./figure_symbols.js";
 
 /** @type {Record<string, string>} */
 const CAPTION_COLOURS = { stopped: "failed", starting: "waiting", notReady: "unknown" };
@@ -37,7 +37,11 @@ export function podsOf(node, layout, now) {
     if (!view) return null;
     const [x, y] = centreOf(node, index, layout);
     const detail = node.details[view.letter];
-    const symbol = pod(view.key, x, y, view, { size, motion: "travels" });
+    const isStale = node.machine === "powered off" && view.state === "ready";
+    const symbol = [
+      pod(view.key, x, y, view, { size, motion: "travels" }),
+      isStale && badge(`stale ${view.key}`, x + size / 2 - 2, y - size / 2 + 2, "stale", Math.min(1, size / 46)),
+    ];
     if (listsPods(node, layout)) return [symbol, podRow(view, detail, [x + cells[0].width / 2, y], layout, now)];
     const timer = running(detail.timer, now);
     if (timer && size > layout.smallPod)

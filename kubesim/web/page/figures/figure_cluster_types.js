@@ -9,12 +9,12 @@
 /** @typedef {{name: string, problem?: string}} Server */
 /** @typedef {{link: Link, problem?: string, members?: Server[], timer?: Timer, isRestarted?: boolean}} Component */
 /** @typedef {{name: string, status?: string, image?: string, restarts?: number, timer?: Timer}} PodDetail */
-/** @typedef {{key: string, name: string, status: string, machine: string, pods: (Pod | null)[], details: Record<string, PodDetail>, link: Link, hiddenPods?: number, barrier?: string, problem?: string, timer?: Timer, isRestarted?: boolean, place?: number}} Node */
-/** @typedef {{label: string, value: string, tone?: string, share?: number, gate?: "open" | "closed", pods?: Pod[]}} Fact */
-/** @typedef {{desired: number, ready: number, slots?: (Pod | null)[]}} Replicas */
-/** @typedef {{key: string, kind: string, name: string, facts: Fact[], replicas?: Replicas, timer?: Timer, leadsTo?: string[], isMissing?: boolean, isSubject?: boolean, mainFact?: number, place?: number}} ObjectCard */
+/** @typedef {{key: string, name: string, status: string, machine: string, pods: (Pod | null)[], details: Record<string, PodDetail>, link: Link, hiddenPods?: number, barrier?: string, taintEffect?: string, zone?: string, problem?: string, timer?: Timer, isRestarted?: boolean, place?: number}} Node */
+/** @typedef {{label: string, value: string, tone?: string, share?: number, gate?: "open" | "closed", pods?: Pod[], maximum?: number, rejected?: number}} Fact */
+/** @typedef {{desired: number, ready: number | null, slots?: (Pod | null)[]}} Replicas */
+/** @typedef {{key: string, kind: string, name: string, facts: Fact[], replicas?: Replicas, timer?: Timer, leadsTo?: string[], isMissing?: boolean, hasNoController?: boolean, isSubject?: boolean, mainFact?: number, place?: number}} ObjectCard */
 /** @typedef {{route: string, results: {letter?: string, colour?: number, failure?: string}[], failure: string}} Client */
-/** @typedef {{components?: string[], servers?: number, cardLines?: number[], zones?: string[], pods?: number, clients?: number, hasUnscheduled?: boolean, hasOtherObjects?: boolean, hasOtherNodes?: boolean, hasImages?: boolean, isLive?: boolean}} Plan */
+/** @typedef {{components?: string[], servers?: number, cardLines?: number[], zones?: string[], pods?: number, clients?: number, hasUnscheduled?: boolean, hasOtherObjects?: boolean, hasOtherNodes?: boolean, hasImages?: boolean, hasMissingController?: boolean, isLive?: boolean}} Plan */
 /**
  * @typedef {object} State
  * @property {Record<string, Component>} components
@@ -53,6 +53,7 @@
  * @typedef {object} Areas
  * @property {number} height
  * @property {Record<string, Area>} components Those of the top row.
+ * @property {Area} [missingController] It is in the top row too.
  * @property {Area} store It contains the cards. It is the API server, or etcd if there are several API servers.
  * @property {Area[]} servers
  * @property {Area} unscheduled
