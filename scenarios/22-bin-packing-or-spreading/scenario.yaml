@@ -54,8 +54,8 @@ spec:
           mark: score
           title: Score
           say: >-
-            Then it **scores** the nodes. For the next Pod, {pod}, the node that already has a Pod gets the fewest
-            points.
+            Then it **scores** the nodes. For the next Pod, {pod}, it chooses {chosen}: an empty node gets more points
+            than one that already has a Pod.
           note: >-
             NodeResourcesFit gives points for free resources, and PodTopologySpread for having fewer Pods of the same
             application.

@@ -98,8 +98,8 @@ spec:
           mark: requests
           title: Recovery
           say: >-
-            Every request succeeds again. The bug affected only about one request in five, and version 1 never stopped
-            running.
+            Every request succeeds again. The bug affected only the requests that reached the canary, and version 1
+            never stopped running.
   traffic:
     - name: during
       from: node-1

@@ -96,6 +96,7 @@ class NodeFailure(View, frozen=True):
     controllers: list[str]  # Those that have acted since the failure.
     outage: Outage | None
     are_controllers_stopped: bool = False
+    hides_grace: bool = False  # A question about heartbeats must not show when a failure will be detected.
 
 
 class NodeFailureFigure(Figure):
@@ -228,6 +229,7 @@ class NodeFailureFigure(Figure):
             list(self._controllers),
             outage,
             not self.cluster.stopped.isdisjoint(("controller-manager", "control-plane")),
+            hides_grace=focus.is_asking and outage is None and focus.mark == "heartbeats",
         )
 
     def _desired(self, workload: str, default: int) -> int:

@@ -170,6 +170,8 @@ class RaftFigure(Figure):
         members = list(self._members.values())
         if not members:
             return RaftState([], notice=NO_MEMBERS)
+        if focus.is_asking and focus.mark != "logs":
+            members = list(map(_conceal_uncommitted, members))
         # Raft compares the last terms first: a partitioned leader can have a longer log that is out of date.
         latest = max(members, key=lambda each: (term_at(each, each["last"]), each["last"]))
         last = latest["last"]
@@ -244,3 +246,10 @@ class RaftFigure(Figure):
         if state.quorum:
             sentences.append(f"A quorum is {state.quorum}." if state.has_quorum else "There is no quorum.")
         return " ".join(sentences or state.notice)
+
+
+def _conceal_uncommitted(member: Object) -> Object:
+    """Omits the entries that would reveal that a partitioned leader cannot commit."""
+    if member["role"] == "leader" and member.get("cut") and member["last"] > member["commit"]:
+        return member | {"last": member["commit"], "newest": ""}
+    return member

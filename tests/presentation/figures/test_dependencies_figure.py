@@ -55,7 +55,7 @@ def test_only_a_mounted_file_follows_its_config_map():
     stop = stop_of("changed-configuration", "Only the file changes")
     assert [name for name, _ in items_of(final_state(stop), "variable", "file")] == ["red", "blue", "red"]
     assert stop.output == ["variable red, file blue, subPath red"]
-    assert problems_of(final_state(stop)) == [("stale", "until restart"), ("stale", "never synced")]
+    assert problems_of(final_state(stop)) == [("stale", "until restart"), ("stale", "until restart")]
     assert [each.timer.due for each in stop.frames[0].state.items if each.timer] == [60]
 
 

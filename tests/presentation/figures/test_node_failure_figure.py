@@ -108,3 +108,10 @@ def test_a_rollback_does_not_recolour_pods():
 def test_a_replica_set_keeps_its_replicas_until_the_deployment_controller_scales_it():
     stops, _ = lesson_stops("controller-manager-down")
     assert [final_state(stops[title]).desired for title in ("A node fails", "The failure is noticed")] == [3, 5]
+
+
+@pytest.mark.full("library")
+@pytest.mark.parametrize(("lesson", "titles"), [("kubelet-down", ["Kubelets report"]), ("node-failure", [])])
+def test_only_a_question_before_the_failure_hides_the_grace_period(lesson, titles):
+    stops, _ = lesson_stops(lesson, seed=1)
+    assert [title for title in list(stops)[:4] if final_state(stops[title]).hides_grace] == titles

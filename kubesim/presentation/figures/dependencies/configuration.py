@@ -129,7 +129,7 @@ def _copy(diagram: Diagram, pod: PodHistory, use: Reference) -> tuple[Item, Link
     if diagram.focus.is_asking or (is_missing and not use.is_optional):
         return item, "stale", ""
     if next_sync is None:
-        return item, "stale", "until restart" if use.use == VARIABLE else "never synced"
+        return item, "stale", "until restart"
     return replace(item, timer=next_sync, next_name=_shown_value(use, new, name)), "stale", "sync"
 
 

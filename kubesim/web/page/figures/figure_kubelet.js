@@ -62,11 +62,7 @@ function frame(place, places, axis) {
   return [
     box("panel", 0, top, axis.width, bottom - top, { part: content.key === "api" ? "api" : undefined }),
     isWaiting && label(axis.left, (top + place.header + bottom) / 2, "no new Pod yet", { size: axis.font }),
-    rails.map(({ lane, rail }) =>
-      path(`rail ${lane.key}`, `M${axis.trunk} ${top + place.header - 4}V${rail - 8}q0 8 8 8H${railEnd(lane, axis)}`, {
-        weight: 1.5,
-      }),
-    ),
+    rails.map((each) => path(`rail ${each.lane.key}`, railLine(each, place, axis), { weight: 1.5 })),
     content.actor ? components(place, axis) : title(axis.trunk - 6, top + 18, content.title, { size: axis.font + 2 }),
     objects.map((object) =>
       together(
@@ -95,12 +91,53 @@ function together([first, ...others], isOutlined, axis) {
 const railEnd = ({ checks = [], actions = [] }, { x, now }) =>
   x(Math.max(now, ...[...checks, ...actions].map(({ at }) => at)));
 
-/** The component that acts, with its runtime or its manifest file. @param {GroupPlace} place @param {Axis} axis */
-function components({ group: content, top, header }, { font, isNarrow, width }) {
-  const { key, actor = "", runtime, manifest, down = [] } = content;
+/** The line has a gap for each outage. @param {LanePlace} lanePlace @param {GroupPlace} place @param {Axis} axis */
+function railLine({ lane, rail }, place, axis) {
+  const gaps = visibleSpans(place.group.outages, axis)
+    .filter(({ kind }) => kind === "off")
+    .map((span) => extentOf(span, axis))
+    .sort(([a], [b]) => a - b);
+  let line = `M${trunkStart(place, axis).join("L")}V${rail - 8}q0 8 8 8`;
+  let reached = axis.left;
+  for (const [left, right] of gaps) {
+    line += `H${Math.max(reached, left)}`;
+    reached = Math.max(reached, right);
+    line += `M${reached} ${rail}`;
+  }
+  return `${line}H${railEnd(lane, axis)}`;
+}
+
+/**
+ * The lines leave the runtime if the row of the outages gives them room. Probes come from the kubelet itself.
+ * @param {GroupPlace} place @param {Axis} axis @returns {Point[]}
+ */
+function trunkStart({ group: content, top, header, lanes }, axis) {
+  const y = top + header - 4;
+  const hasProbes = lanes.some(({ rows }) => rows.includes("probes"));
+  if (!content.runtime || !content.hasOutages || hasProbes) return [[axis.trunk, y]];
+  const x = headerOf(content.actor ?? "", axis).next + axis.font;
+  return [
+    [x, y],
+    [x, y + axis.line],
+    [axis.trunk, y + axis.line],
+  ];
+}
+
+/** The sizes of the components. The second one begins at `next`. @param {string} actor @param {Axis} axis */
+function headerOf(actor, { font, isNarrow }) {
   const size = isNarrow ? font : font + 3;
-  const [y, height] = [top + 4 + (header - 2) / 2, header - 10];
   const padding = isNarrow ? 14 : 28;
+  const left = isNarrow ? 5 : 12;
+  const right = left + widthOf(actor, size) + padding;
+  return { size, padding, left, right, next: right + (isNarrow ? 28 : 64) };
+}
+
+/** The component that acts, with its runtime or its manifest file. @param {GroupPlace} place @param {Axis} axis */
+function components({ group: content, top, header }, axis) {
+  const { isNarrow, width } = axis;
+  const { key, actor = "", runtime, manifest, down = [] } = content;
+  const { size, padding, left, right, next } = headerOf(actor, axis);
+  const [y, height] = [top + 4 + (header - 2) / 2, header - 10];
   /** @type {(part: string, x: number, words: string, isDown: boolean) => import("./figure_types.js").Shapes} */
   const component = (part, x, words, isDown) => {
     const length = widthOf(words, size) + padding;
@@ -110,9 +147,6 @@ function components({ group: content, top, header }, { font, isNarrow, width }) 
       isDown && badge(`${part} down`, x + length, y - height / 2 + 4, "cross", 0.85),
     ];
   };
-  const left = isNarrow ? 5 : 12;
-  const right = left + widthOf(actor, size) + padding;
-  const next = right + (isNarrow ? 28 : 64);
   const file = manifest && (isNarrow ? "manifest file" : `a file in ${manifest}`);
   const second = file || runtime;
   const end = second ? next + widthOf(second, size) + padding : right;
@@ -217,13 +251,13 @@ function routeOf({ route, kind, target, progress, label: words, sent = 0 }, plac
     const rest = [WIRE_X + 24 + widthOf(words) / 2, (places[0].bottom + places[1].top) / 2];
     return { points: kind === "watch" ? points : points.reverse(), rest };
   }
-  for (const { top, header, lanes } of progress < 1 ? places : []) {
-    const place = lanes.find(({ lane }) => lane.key === target);
+  for (const groupPlace of progress < 1 ? places : []) {
+    const place = groupPlace.lanes.find(({ lane }) => lane.key === target);
     if (!place) continue;
     const y = place.rows.includes("actions") ? place.rail : place.top;
     /** @type {Point[]} */
     const points = [
-      [axis.trunk, top + header - 4],
+      ...trunkStart(groupPlace, axis),
       [axis.trunk, y],
       [axis.x(axis.now), y],
       [axis.x(axis.now), place.y - place.half],

@@ -151,6 +151,13 @@ function branches({ lane, y, half }, axis) {
   });
 }
 
+/** A label above a deadline's line would seem to name it. @param {number} at @param {string} label @param {LanePlace} place @param {Axis} axis */
+function signalSides(at, label, { lane }, axis) {
+  const distances = (lane.brackets ?? []).map(({ ended }) => (ended - at) * axis.scale);
+  const isAboveLine = distances.some((each) => each > SLIVER_WIDTH && each < widthOf(label, axis.font));
+  return isAboveLine ? [-0.5, -1, 1] : [1, -0.5, -1];
+}
+
 /** Only the latest action of each name is labelled. @param {LanePlace} place @param {Axis} axis @param {Write} write @param {boolean} isStart */
 function actions(place, axis, write, isStart) {
   const { lane, rail: top, y, half } = place;
@@ -164,7 +171,7 @@ function actions(place, axis, write, isStart) {
       [axis.x(at), y - half - 1],
     ];
     const style = { stroke: colour, weight: isStart ? 2 : 3, dash: kind === "plan" ? "3 6" : "none" };
-    const sides = isStart ? [0] : [1, -0.5, -1];
+    const sides = isStart ? [0] : signalSides(at, label ?? "", place, axis);
     return [
       arrow(`${kind} ${shown.length - index}`, points, style),
       isLatest && write(axis.x(at), label, colour, sides),

@@ -35,6 +35,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod, timer, token } from "./figure
  * @property {(Pod | null)[]} unscheduled
  * @property {string[]} controllers
  * @property {boolean} [areControllersStopped]
+ * @property {boolean} [hidesGrace]
  * @property {{began: number, scale: number, noticed?: number, tainted?: number, tolerated?: number} | null} outage
  */
 
@@ -103,7 +104,7 @@ export function drawNodeFailure(state, scene) {
     region("heartbeats", 2, gapY - 26, width - 4, 52, { part: "heartbeats" }),
     state.nodes.map((node, index) => [
       nodeObject(node, left(index), layout),
-      countdown(node, left(index), state, scene.now, layout),
+      !state.hidesGrace && countdown(node, left(index), state, scene.now, layout),
       heartbeat(node, left(index), scene.now, layout),
       nodeMachine(node, left(index), layout),
     ]),

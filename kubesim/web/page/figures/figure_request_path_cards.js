@@ -118,7 +118,7 @@ export function groupCard({ key, workload, note, tags, backends, hidden, listens
   const remark = [hidden && `+${hidden} more`, listens || (!hidden && note)].filter(Boolean).join(", ");
   return [
     group(`group ${key}`, x, y, [
-      box("card", 0, 0, width, height, { ...(!isBare && selectable(workload)), ...(!backends.length && OFF) }),
+      box("card", 0, 0, width, height, isBare ? {} : selectable(workload)),
       isNarrow
         ? title(left, top + 1.6 * line, nameOf(workload), { size: 14, fit })
         : heading(workload, left, top, fit, layout),

@@ -79,11 +79,13 @@ function coreDns(dns, state, layout) {
   const { font, line, isNarrow } = layout;
   const size = isNarrow ? 26 : 42;
   const left = place.x + size * 1.7;
+  // Without a ready endpoint, kube-proxy uses terminating ones.
+  const serving = pods.some((view) => view.state === "ready") ? "ready" : "terminating";
   const shapes = pods.map((view, index) => {
     const x = place.x + size * 0.85;
     const y = place.y + place.height * (0.27 + 0.46 * index);
     return [
-      view.state === "ready" &&
+      view.state === serving &&
         arrow(`to ${view.key}`, [
           [server.x + server.width, centre(server)[1]],
           [x - size / 2 - 2, y],
@@ -94,7 +96,7 @@ function coreDns(dns, state, layout) {
   return [
     boxAt("namespace", layout.dns, { ...OFF, fill: "none" }),
     label(server.x, line * 0.65, "namespace kube-system", { size: font }),
-    boxAt("coredns", place, { ...selectable(workload), ...(!pods.length && OFF) }),
+    boxAt("coredns", place, selectable(workload)),
     heading(workload, left, place.y + (isNarrow ? 0 : line * 0.7), 130, layout),
     !pods.length && label(left, place.y + line * 3.2, "no Pods", { size: font }),
     pods.length &&

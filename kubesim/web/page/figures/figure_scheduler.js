@@ -262,10 +262,19 @@ function nodeRow(node, state, height, layout) {
   ];
 }
 
-/** A bound Pod that is too narrow for its letter is drawn beside the bar. @param {Row} node @param {State} state @param {Layout} layout */
-function smallSubject({ small }, { subject }, { bar, queue }) {
+/** A bound Pod that is too narrow for its letter is enlarged, inside the bar if there is room. @param {Row} node @param {State} state @param {Layout} layout */
+function smallSubject({ small, smallShare, pods: requests, limit }, { subject }, { bar, queue, font }) {
   const view = small.find(({ key }) => key === subject?.pod.key);
-  return view && pod(view.key, bar.x + bar.width + queue.pod, bar.y, view, { size: queue.pod });
+  const used = requests.reduce((sum, { share }) => sum + share, smallShare) * bar.width + 3;
+  const hasRoom = used + queue.pod <= limit * bar.width;
+  const x = hasRoom ? used + queue.pod / 2 : bar.width + queue.pod;
+  const remark = smallShare ? "drawn larger" : "requests 0";
+  const left = used + queue.pod + font / 2;
+  if (!view) return [];
+  return [
+    pod(view.key, bar.x + x, bar.y, view, { size: queue.pod }),
+    left + widthOf(remark, font) <= limit * bar.width && label(bar.x + left, bar.y, remark, { size: font }),
+  ];
 }
 
 /** The Pods that bin packing would put on the node. @param {Row} node @param {Layout} layout */

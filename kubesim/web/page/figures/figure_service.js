@@ -328,7 +328,8 @@ function backend(
   const options = { size: font, fit: isNarrow ? 190 : 122, ...(side < 0 && END) };
   const left = side * (podSize / 2 + 8);
   const caption = view.state === "ready" || !ip ? "" : view.caption;
-  const first = isUnselected ? view.suffix : ip || view.caption;
+  const address = result && caption === "deleted" ? "" : ip; // Of two lines, the result takes one.
+  const first = isUnselected ? view.suffix : address || view.caption;
   const second = isUnselected ? "not selected" : result || caption;
   const colour = result ? (isFailed ? "failed" : "running") : "quiet";
   return [
