@@ -26,8 +26,8 @@ spec:
           mark: node/node-2
           title: A node needs maintenance
           say: >-
-            node-2 needs maintenance, so you will **drain** it: remove its Pods. They belong to a Deployment and a
-            DaemonSet.
+            node-2 needs maintenance, so you will **drain** it: move its work to other nodes. Its Pods belong to a
+            Deployment and a DaemonSet.
           note: >-
             A **Deployment** keeps a number of identical Pods, its **replicas**, running. A **DaemonSet** runs one Pod
             on every node.

@@ -53,8 +53,8 @@ spec:
           mark: needed
           title: The load rises
           say: >-
-            Each worker has {usage} messages, so {recommended} workers are needed. The HPA scales only to {replicas} at
-            first.
+            The HPA measured {usage} messages for each worker, so {recommended} workers are needed. It scales only to
+            {replicas} at first.
           note: By default, one step can at most double the replicas, or raise them to four.
         - see: hpa.tolerance hpa
           after: 10s

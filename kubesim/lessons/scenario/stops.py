@@ -37,8 +37,8 @@ class Stop(Model):
     )
     show: list[str] | None = Field(
         None,
-        description="For the figure `cluster`: up to three objects as `KIND/NAME`, and a panel. Default: those of the "
-        "previous stop, and at first the workloads.",
+        description="The [subject of the figure](figures.md): objects as `KIND/NAME`, and a panel. Default: that of "
+        "the previous stop.",
     )
     output: bool = Field(False, description="Show the output of the latest kubectl command on the page.")
     ask: Question | None = Field(None, description="A question about what happens next.")

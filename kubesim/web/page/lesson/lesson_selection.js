@@ -55,7 +55,7 @@ export async function showSelection(key, letter, details, stop) {
 /** @param {unknown} error */
 export function showLoadError(error) {
   openDialog("The details cannot be loaded");
-  $("selection-body").replaceChildren(make("p", {}, `Check your connection, and try again. (${error})`));
+  $("selection-body").replaceChildren(make("p", {}, `Check your connection, and reload the page. (${error})`));
 }
 
 /** @param {(string | Node)[]} heading */

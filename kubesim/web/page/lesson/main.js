@@ -167,5 +167,5 @@ $("lesson-button").onclick = () => {
 $("lesson-title").textContent = data.title || data.name;
 $("lesson-settings").replaceChildren(...(run?.labels ?? []).map((text) => make("li", {}, text)));
 $("lesson-failures").replaceChildren(...data.failures.map((/** @type {string} */ text) => make("li", {}, text)));
-if (details) await loadInspector(); // Printing cannot wait for it.
 await recall();
+if (details) await loadInspector().catch(showLoadError); // Printing cannot wait for it.
