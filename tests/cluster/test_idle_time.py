@@ -16,7 +16,7 @@ from kubesim.api.resources import JOBS, LEASES, NODES
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.stored_past import StoredHistory
-from kubesim.lessons.scenario import library, load_scenario, runner
+from kubesim.lessons.scenario import library, load_scenario, staged_run
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
@@ -99,7 +99,7 @@ def resource_metric(name, average):
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", list(library()))
 def test_a_lesson_is_the_same_with_and_without_skipping(name, monkeypatch):
-    monkeypatch.setattr(runner, "HEARTBEAT_RUN_SECONDS_MAX", 0)  # Otherwise only long scenarios skip.
+    monkeypatch.setattr(staged_run, "HEARTBEAT_RUN_SECONDS_MAX", 0)  # Otherwise only long scenarios skip.
 
     async def play(*, skips):
         lines = []

@@ -37,7 +37,7 @@ def test_every_stop_is_readable_and_its_movement_can_be_drawn(window: Browser, t
     window.until(STOP)
     window.run(CHECKS)
     numbers = list(range(1, count_stops(window) + 1))
-    audited = numbers if name in COURSE else [1]  # axe-core is slow, and the course has every figure and control.
+    audited = numbers if name in COURSE else [1]  # axe-core is slow, and the course has every control.
     problems = []
     for (width, height), theme, text_size_min in ((PHONE, "dark", 12.5), (LAPTOP, "light", 14)):
         window.resize(width, height)
