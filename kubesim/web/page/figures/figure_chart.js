@@ -32,7 +32,8 @@ export function drawChart(chart, scene) {
   ];
   const draw = { time: drawTimePlots, quota: drawQuota, budget: drawBudget }[layout];
   const shapes = [
-    group("heading", 0, 0, heading, key ? { object: key, name: chart.title } : {}),
+    group("heading", 0, 0, heading),
+    key && region("subject", 0, 0, titleWidth, 28, { object: key, name: chart.title }),
     cards.map((card, index) => drawCard(card, places[index], scene)),
     plots.length > 0 && group(`plots of ${chart.title}`, 0, 0, draw(chart, area, scene, places)),
   ];

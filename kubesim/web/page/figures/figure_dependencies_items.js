@@ -269,6 +269,10 @@ const SELECTABLE_SHAPES = ["node", "config", "claim"]; // The page has the detai
 /** @param {Placed} item @param {Sheet} sheet @param {"glides" | ""} motion */
 export function drawDependencyItem(item, sheet, motion = "glides") {
   const isSelectable = SELECTABLE_SHAPES.includes(item.shape) && (!item.presence || item.shape === "node");
-  const meaning = isSelectable && { object: item.key, name: `${item.title ?? "Node"} ${item.name}` };
-  return group(item.key, item.x, item.y, (PAINTERS[item.shape] ?? paintDocument)(item, sheet), { motion, ...meaning });
+  const meaning = { object: item.key, name: `${item.title ?? "Node"} ${item.name}` };
+  const shapes = [
+    (PAINTERS[item.shape] ?? paintDocument)(item, sheet),
+    isSelectable && region("button", -item.width / 2, 0, item.width, item.height, meaning),
+  ];
+  return group(item.key, item.x, item.y, shapes, { motion });
 }

@@ -157,7 +157,7 @@ function components({ group: content, top, header }, axis) {
   ];
   const isBroken = down.length > 0;
   const sheet = `M${next} ${y - height / 2}H${end - 12}l12 12V${y + height / 2}H${next}zM${end - 12} ${y - height / 2}v12h12`;
-  const meaning = key.startsWith("Node ") ? { object: key, name: key } : {};
+  const titleWidth = Math.min(width - end - 20, widthOf(content.title, size));
   return [
     second &&
       arrow("link", file ? link.reverse() : link, {
@@ -170,7 +170,9 @@ function components({ group: content, top, header }, axis) {
       path("manifest", sheet, { fill: "ground", stroke: "quiet", part: "manifest" }),
       text((next + end) / 2, y, file, { size, ...MIDDLE }),
     ],
-    group("title", 0, 0, title(end + 14, y, content.title, { size, fit: width - end - 20 }), meaning),
+    title(end + 14, y, content.title, { size, fit: width - end - 20 }),
+    key.startsWith("Node ") &&
+      region("title", end + 14, y - height / 2, titleWidth, height, { object: key, name: key }),
   ];
 }
 
@@ -184,7 +186,11 @@ function heading({ lane, y, rows }, { trunk, pod: size, left, font, line, isNarr
   const step = isNarrow ? 12 : 23;
   return [
     lane.pod && pod("pod", trunk + 8 + size / 2, y, lane.pod, { size }),
-    group("words", 0, 0, words, name && !object.startsWith("Pod ") ? { object, name: object } : {}),
+    group("words", 0, 0, words),
+    name &&
+      object &&
+      !object.startsWith("Pod ") &&
+      region("name", x, y - font, options.fit, 2 * font, { object, name: object }),
     rows.includes("exits") &&
       tally.map((result, index) =>
         resultSign(`tally ${index}`, x + (index + 0.4) * step, y + offset + line, result, step / 26),
