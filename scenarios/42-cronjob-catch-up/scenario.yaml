@@ -80,7 +80,7 @@ spec:
         - see: created job
           after: 15s
           mark: run
-          title: One run is made up
+          title: One missed run starts
           say: >-
             The restarted controller creates one Job, for the most recent missed time. The three earlier runs are
             skipped.

@@ -131,8 +131,9 @@ def _label(resources: str, rules: Sequence[Object], *, is_filtered: bool) -> str
     operations = dict.fromkeys(each.lower() for rule in rules for each in rule.get("operations") or ())
     is_general = ANY in operations or {"create", "update"}.issubset(operations)
     is_partial = is_filtered or any(rule.get("resourceNames") for rule in rules)
-    words = ("" if is_general else ", ".join(operations), "some" if is_partial else "", resources)
-    return " ".join(filter(None, words))
+    verbs = "" if is_general else ", ".join(operations)
+    objects = f"some {resources}" if is_partial else resources
+    return f"{verbs} {objects}".strip()
 
 
 def _webhook(

@@ -11,7 +11,7 @@ from kubesim.history.where import CheckError, target_of
 from kubesim.presentation.figures.cluster_state import kind_of
 from kubesim.presentation.picture.entries import is_of_system, short
 
-# The `show` of a stop can name this many objects, and one panel.
+# Unless its figure says otherwise, the `show` of a stop can name this many objects, and one panel.
 OBJECTS_MAX = 3
 PANELS = ("requests", "memory", "replicas")
 

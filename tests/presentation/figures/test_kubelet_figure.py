@@ -126,7 +126,7 @@ def test_the_back_off_of_a_job_belongs_to_its_controller():
 
 @pytest.mark.full("library")
 def test_a_late_job_belongs_to_the_last_missed_time():
-    (lane,) = lanes_at("cronjob-catch-up", "One run is made up")
+    (lane,) = lanes_at("cronjob-catch-up", "One missed run starts")
     assert [each.label for each in lane.checks if each.result == "passed"] == ["9:05", "9:25"]
 
 

@@ -63,7 +63,8 @@ def value_at(points: Sequence[Point], slope: float, seconds: float) -> float:
         if later > seconds:
             slope = (next_amount - amount) / (later - since)
             break
-        since, amount = later, next_amount
+        since = later
+        amount = next_amount
     return amount + slope * (seconds - since)
 
 

@@ -111,7 +111,8 @@ class Quotas:
                 pod = cluster.pod_view(key)
                 blocks.append(Block(pod.letter, _scaled(name, amount), pod.colour, key, "", pod.state != "ready"))
                 left -= amount
-        blocks += [Block("others" if len(blocks) == PODS_MAX else "", _scaled(name, left))] if left else []
+        if left:
+            blocks.append(Block("others" if len(blocks) == PODS_MAX else "", _scaled(name, left)))
         blocks += [refused] if refused else []
         limit = _scaled(name, milli(hard))
         return Plot(

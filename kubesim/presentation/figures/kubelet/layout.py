@@ -123,7 +123,8 @@ def _with_common_axes(states: Sequence[Timeline]) -> Iterator[Timeline]:
     shortest = 0.0
     for state in states:
         begin, end = periods[-1] if periods else (-math.inf, math.inf)
-        begin, end = min(begin, state.begin), max(end, state.end)
+        begin = min(begin, state.begin)
+        end = max(end, state.end)
         shortest = min(shortest, state.end - state.begin)
         is_kept = periods and end == periods[-1][1] and end - begin <= KEPT_ZOOM_MAX * (state.end - state.begin)
         if is_kept or end - begin <= ZOOM_MAX * shortest:

@@ -84,8 +84,9 @@ def _node_ports(cluster: ClusterState, subject: Subject) -> Entry | None:
     port = next((each.path.port for each in entered if each.path.port in ports), ports[0] if ports else 0)
     forwards = port and (entered or not subject.focus.is_asking)
     nodes = cluster.node_keys()
+    port_label = f":{port}" if port else "no node port"
     entrances = [
-        Entrance(node, node, short(node), f":{port}" if port else "no node port", key if forwards else "")
+        Entrance(node, node, short(node), port_label, key if forwards else "")
         for node in first_with(nodes, [each.node for each in subject.requests], ENTRANCES_MAX)
     ]
     has_balancer = field(service, "spec.type") == "LoadBalancer" and OUTSIDE in subject.clients

@@ -33,7 +33,8 @@ class CustomResources:
         """Processes the next moment."""
         source = moment.source
         if isinstance(source, Line) and source.text.startswith(REFUSED):
-            self._error, self._error_time = source.text, moment.seconds
+            self._error = source.text
+            self._error_time = moment.seconds
         elif isinstance(source, Write):
             key = key_of(source)
             obj = self._cluster.get(key)
