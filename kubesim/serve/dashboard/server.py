@@ -117,7 +117,7 @@ class Dashboard:
         if request.method == "POST":
             most = TYPED_BYTES_MAX if path.startswith(("do/terminal", "do/yaml")) else BODY_BYTES_MAX
             return as_json(await self._do(path, await body_of(request, most)))
-        if path == "":
+        if path in ("", "dashboard.html"):
             return page_file(live_page(self._name), "text/html")
         if path == "cluster":
             return await send_in_chunks(request, await self._news.everything(), HEADERS)
