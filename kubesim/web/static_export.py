@@ -22,7 +22,7 @@ from kubesim.history.narration.events import What
 from kubesim.history.narration.formats import clock
 from kubesim.plurals import pluralize
 from kubesim.presentation.picture.beats import headline_of, is_news
-from kubesim.presentation.picture.entries import SIGN_WORDS, Headline, Node, Pod, by_number, clock_of, short
+from kubesim.presentation.picture.entries import Headline, Node, Pod, by_number, clock_of, short
 from kubesim.presentation.picture.overview import Picture
 
 # Fewer frames would skip steps, and more would be too fast to read.
@@ -50,6 +50,10 @@ NAMES = ("ground", "panel", "line", "text", "quiet", "running", "waiting", "endi
 COLOURS = {
     "light": "ffffff f6f7f9 d9dde3 1b1f24 59636e 2f7d5b 9a6410 6b7280 c0392b 6d4fa3",
     "dark": "14171c 1c2027 343b45 e8eaed a3adb8 5fbb91 e2ab52 9aa3af f1806f b49be3",
+}
+POD_COLOURS = {  # Those of the figures, by `Pod.colour`.
+    "light": "6b7280 2f7d5b 6d4fa3 0f6f8f a23b72 66701a 8a5a3c",
+    "dark": "9aa3af 5fbb91 b49be3 62c1e0 ee8fbf bcc85e d6a585",
 }
 COLOUR_OF = {"believed": "running", "ended": "ending"}
 RING = "M-4.5 0a4.5 4.5 0 1 0 9 0a4.5 4.5 0 1 0-9 0"
@@ -153,6 +157,7 @@ def svg_of(frames: Sequence[Frame], title: str, theme: str = "auto") -> str:
 def colours(theme: str) -> str:
     """Returns the CSS rules of a theme. Class names have a prefix, because the SVG may be inlined in a page."""
     given = dict(zip(NAMES, COLOURS[theme].split(), strict=True))
+    given |= {f"pod-{number}": value for number, value in enumerate(POD_COLOURS[theme].split())}
     rules = "".join(f".ks-{name}{{fill:#{value};color:#{value}}}" for name, value in given.items())
     return rules + f".ks-ground,.ks-panel{{stroke:#{given['line']}}}"
 
@@ -257,8 +262,9 @@ def pods_drawn(pods: list[Pod], most: int, left: float, top: float, width: float
     form, across, _ = grid(most, width)
     if form == "numbers":
         for row, (sign, count) in enumerate(sorted(Counter(pod.sign for pod in pods).items())):
+            words = " or ".join(sorted({pod.word for pod in pods if pod.sign == sign}))
             yield mark(left + 8, top + row * MARK + 8, sign) + text(
-                left + 20, top + row * MARK + 12, f"{count} {SIGN_WORDS.get(sign, sign)}", "text"
+                left + 20, top + row * MARK + 12, f"{count} {words}", "text", room=width - 30
             )
         return
     step = (width - 2 * GAP + 4) / across
@@ -269,12 +275,12 @@ def pods_drawn(pods: list[Pod], most: int, left: float, top: float, width: float
             continue
         x = left + column * step
         y = top + row * (POD_HEIGHT + 4)
+        name = f"{pod.letter} {pod.app} {pod.suffix}"
         tint = 0 if pod.sign in ("believed", "ending") else 0.12
-        yield box(
-            x, y, step - 4, POD_HEIGHT, pod.sign, f'fill-opacity="{tint}" stroke="currentColor" stroke-opacity=".5"'
-        )
-        yield mark(x + 11, y + 13, pod.sign) + text(x + 21, y + 17, f"{pod.app} {pod.suffix}", "text", room=step - 25)
-        detail = "shows Ready" if pod.sign == "believed" else pod.detail
+        look = f'fill-opacity="{tint}" stroke="currentColor" stroke-opacity=".5"'
+        yield box(x, y, step - 4, POD_HEIGHT, f"pod-{pod.colour}", look)
+        yield mark(x + 11, y + 13, pod.sign) + text(x + 21, y + 17, name, "text", room=step - 25)
+        detail = pod.image if pod.sign == "running" else pod.word
         yield text(x + 6, y + 33, detail, "quiet", 10, room=step - 10)
 
 
@@ -327,10 +333,7 @@ def markdown_of(data: Object, title: str, seconds: float) -> str:
     for key, pods in frame.picture.on.items():
         node = frame.picture.nodes.get(key)
         state = ", ".join(filter(None, (node.word, clock_of(node, seconds)))) if node else ""
-        named = ", ".join(
-            f"{short(name)} ({pod.detail if pod.sign == 'failed' else SIGN_WORDS.get(pod.sign, pod.sign)})"
-            for name, pod in pods.items()
-        )
+        named = ", ".join(f"{pod.letter} {short(name)} ({pod.word})" for name, pod in pods.items())
         rows += [f"| {plain(short(key)) or 'none yet'} | {state} | {plain(named)} |"] * bool(node or pods)
     return "\n".join(rows) + "\n"
 

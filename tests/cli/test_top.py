@@ -22,8 +22,9 @@ from kubesim.cli.top.app import Top
 from kubesim.cli.top.rows import rows
 from kubesim.cluster import SimCluster
 from kubesim.extras import install_advice
-from kubesim.presentation.picture.entries import node_of, pod_of
+from kubesim.presentation.picture.entries import node_of
 from kubesim.presentation.picture.overview import Picture
+from kubesim.presentation.picture.pods import PodIdentities, pod_entry
 from kubesim.serve.daemon.control_api import PREFIX, Control
 from kubesim.serve.errors import ServiceError
 from kubesim.sim import SimLoop
@@ -223,7 +224,9 @@ def test_a_large_cluster_is_shown_with_one_line_per_node() -> None:
     node = node_of({"metadata": {}}, has_power=True, is_cut=False)
     objects: dict[str, Any] = {f"Node node-{number}": node for number in range(1, 201)}
     objects |= {
-        f"Pod default/web-{number}": pod_of({"metadata": {"name": "web"}, "spec": {"nodeName": f"node-{number}"}}, {})
+        f"Pod default/web-{number}": pod_entry(
+            "", {"metadata": {"name": "web"}, "spec": {"nodeName": f"node-{number}"}}, PodIdentities()
+        )
         for number in range(1, 201)
     }
     picture = Picture(to_builtins(objects))

@@ -10,8 +10,9 @@ from msgspec import to_builtins
 
 from kubesim.api.stored import Object
 from kubesim.history.recording import read_recording
-from kubesim.presentation.picture.entries import Headline, node_of, pod_of
+from kubesim.presentation.picture.entries import Headline, node_of
 from kubesim.presentation.picture.overview import Picture
+from kubesim.presentation.picture.pods import PodIdentities, pod_entry
 from kubesim.web import data_of
 from kubesim.web.static_export import Frame, animation_frames, frame_at, markdown_of, svg_of
 
@@ -48,8 +49,8 @@ def test_a_drawing_of_any_cluster_fits_on_a_page(nodes: int, pods: int) -> None:
     """Many Pods are drawn as marks and then as numbers, and many nodes as tiles."""
     entries: Object = {f"Node n{n}": node_of({"metadata": {}}, has_power=True, is_cut=False) for n in range(nodes)}
     for n in range(pods):
-        entries[f"Pod default/p{n}"] = pod_of(
-            {"metadata": {"name": "p"}, "spec": {"nodeName": nodes and f"n{n % nodes}"}}, {}
+        entries[f"Pod default/p{n}"] = pod_entry(
+            "", {"metadata": {"name": "p"}, "spec": {"nodeName": nodes and f"n{n % nodes}"}}, PodIdentities()
         )
     svg = svg_of([Frame(0, Picture(to_builtins(entries)), Headline())], "")
     assert float(ElementTree.fromstring(svg).attrib["height"]) < 720
@@ -64,5 +65,5 @@ def test_user_text_is_escaped_for_xml_and_markdown(data: Object) -> None:
 def test_markdown_ends_at_the_requested_time(data: Object) -> None:
     told = markdown_of(data, "", 95)
     assert "| 1:00.0 | fault | **crash node-2** |  |" in told
-    assert "| node-2 | shows Ready, down, no heartbeat for 41 s | web-" in told
+    assert "| node-2 | shows Ready, down, no heartbeat for 41 s | A web-" in told
     assert "is now Ready=Unknown" not in told

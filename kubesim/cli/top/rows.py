@@ -14,7 +14,7 @@ from textual.widgets.option_list import Option
 
 from kubesim.cli.top.signs import SIGNS, joined, plain, sign
 from kubesim.plurals import pluralize
-from kubesim.presentation.picture.entries import SIGN_WORDS, Node, Pod, clock_of, short
+from kubesim.presentation.picture.entries import Node, Pod, clock_of, short
 from kubesim.presentation.picture.overview import Picture
 
 PROCESSES = ("controller-manager", "scheduler")
@@ -89,7 +89,7 @@ def signs(states: list[str]) -> Iterator[Content]:
 def pod_rows(pods: Mapping[str, Pod]) -> Iterator[Row]:
     """A line for each Pod."""
     for key, pod in pods.items():
-        yield Row(key, joined("  ", sign(pod.sign), f" {short(key)}  ", quiet(SIGN_WORDS.get(pod.sign, pod.sign))))
+        yield Row(key, joined("  ", sign(pod.sign), f" {pod.letter} {short(key)}  ", quiet(pod.word)))
 
 
 def heading(text: str) -> Row:

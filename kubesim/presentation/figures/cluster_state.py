@@ -5,12 +5,9 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import product
-from string import ascii_uppercase
-from typing import Literal
 
 import msgspec
 
-from kubesim.api.conditions import is_ready
 from kubesim.api.dependency_records import NETWORK_KINDS, REFERENCED_OBJECTS
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED
@@ -19,18 +16,14 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line, name_of
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.picture.actors import LINK, POWER
-from kubesim.presentation.picture.entries import TROUBLE, app_of, by_number, is_of_system, owner_of, reason_of, short
-from kubesim.presentation.picture.revisions import REVISION_KINDS, Revisions, revision_key, revision_number
+from kubesim.presentation.picture.entries import PodState, by_number, is_of_system, owner_of
+from kubesim.presentation.picture.pods import DELETED_MAX, PodIdentities, state_of
+from kubesim.presentation.picture.revisions import REVISION_KINDS
 from kubesim.sim import DecisionRecord, Record
 from kubesim.sim.network import ANY
 
 WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
-OTHER_WORKLOAD = 0  # The colour of Pods that a figure is not about.
-NAMED_COLOURS = {"green": 1, "blue": 3}  # A workload named `web-blue` must not be drawn in green.
 OWNERS_MAX = 4
-DELETED_MAX = 2000  # The letters and decisions of this many deleted objects are remembered.
-
-PodState = Literal["ready", "starting", "notReady", "terminating", "stopped", "completed"]
 
 
 class View(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
@@ -62,12 +55,8 @@ class ClusterState:
         self._user_objects: dict[str, dict[str, Object]] = {}  # Those outside the system namespaces.
         self._watched_kinds: set[str] = set()  # Those with a write. Only used for membership tests.
         self._pod_views: dict[str, PodView] = {}  # Computed on demand, and kept until the Pod changes.
-        self._names: dict[str, tuple[str, str]] = {}  # The letter and suffix of each Pod, also after its deletion.
+        self._identities = PodIdentities()
         self._owners: dict[str, str] = {}  # The controller of each existing Pod outside the system namespaces.
-        self._letters_used = 0
-        self._colours: dict[str, int] = {}
-        self._templates: dict[str, str] = {}  # The ReplicaSet or ControllerRevision of each Pod.
-        self._revisions = Revisions()
         self._decisions: dict[str, dict[str, DecisionRecord]] = {}  # By object and topic.
         self._deleted: deque[str] = deque()
 
@@ -142,15 +131,15 @@ class ClusterState:
 
     def letter_of(self, key: str) -> str:
         """Returns the letter of a Pod; "" for a system Pod or any other key."""
-        return self._names.get(key, ("", ""))[0]
+        return self._identities.letter_of(key)
 
     def suffix_of(self, key: str) -> str:
         """Returns the end of a Pod's name, or all of it if no controller generated it."""
-        return self._names.get(key, ("", short(key)))[1]
+        return self._identities.suffix_of(key)
 
     def colour_of(self, key: str) -> int:
         """Returns the colour of a Pod, a ReplicaSet or a ControllerRevision. A rollback does not change it."""
-        return self._colours.get(self._templates.get(key, "")) or self._colours.get(key, OTHER_WORKLOAD)
+        return self._identities.colour_of(key)
 
     def pod_state(self, key: str) -> PodState:
         """Returns the state of an existing Pod."""
@@ -178,6 +167,7 @@ class ClusterState:
             known.pop(key, None)
             self._user_objects.get(change.kind, {}).pop(key, None)
             self._owners.pop(key, None)
+            self._identities.remove(key)
             self._remember_deleted(key)
         else:
             known[key] = current
@@ -187,13 +177,11 @@ class ClusterState:
             self._user_objects.setdefault(change.kind, {})[key] = current
         if change.kind == "Pod" and current is not None:
             self._owners[key] = owner if kind_of(owner := owner_of(current)) in WORKLOAD_KINDS else ""
+        if change.verb == ADDED:
+            self._identities.add(key, change.object)
         if change.kind in REVISION_KINDS and change.verb == ADDED:
-            app = short(owner_of(change.object) or key)
-            self._colours[key] = self._next_colour(app, revision_number(change.object))
             self._pod_views.clear()  # Its Pods may have been observed first.
-        if change.kind == "Pod" and change.verb == ADDED:
-            self._add_pod(key, change.object)
-        elif change.kind in WORKLOAD_KINDS and current is not None and not owner_of(current):
+        if change.kind in WORKLOAD_KINDS and current is not None and not owner_of(current):
             is_new_spec = change.old is None or change.old.object.get("spec") != current.get("spec")
             self.latest_workload = key if is_new_spec else self.latest_workload
 
@@ -217,23 +205,7 @@ class ClusterState:
     def _remember_deleted(self, key: str) -> None:
         self._deleted.append(key)
         if len(self._deleted) > DELETED_MAX and self.get(oldest := self._deleted.popleft()) is None:
-            for known in (self._names, self._colours, self._templates, self._decisions):
-                known.pop(oldest, None)
-            if kind_of(oldest) in REVISION_KINDS:  # Pods that it has left behind lose its colour.
-                self._pod_views.clear()
-
-    def _add_pod(self, key: str, pod: Object) -> None:
-        app, suffix = app_of(pod)
-        is_generated = suffix and kind_of(owner_of(pod)) != "StatefulSet"
-        self._names[key] = letter_for(self._letters_used), suffix if is_generated else short(key)
-        self._letters_used += 1
-        # Pods without a controller have no revision, and share one colour.
-        self._colours[key] = self._next_colour(app if owner_of(pod) else "", 0)
-        self._templates[key] = revision_key(pod)
-
-    def _next_colour(self, app: str, revision: int) -> int:
-        colour = 1 + self._revisions.colour_of(app, revision)
-        return NAMED_COLOURS.get(app.rpartition("-")[2], colour) if revision <= 1 else colour
+            self._decisions.pop(oldest, None)
 
 
 def key_of(write: Write) -> str:
@@ -250,31 +222,3 @@ def node_of(pod: Object) -> str:
     """Returns the key of a Pod's Node; "" if it is not scheduled."""
     name = (pod.get("spec") or {}).get("nodeName")
     return f"Node {name}" if name else ""
-
-
-def letter_for(number: int) -> str:
-    """`A` to `Z` for the first Pods, then `A2` to `Z2`, and so on."""
-    round_number, place = divmod(number, len(ascii_uppercase))
-    return f"{ascii_uppercase[place]}{round_number + 1 if round_number else ''}"
-
-
-def state_of(pod: Object) -> tuple[PodState, str]:
-    """Returns the state of a Pod according to the API, and a caption in kubectl's words."""
-    status = pod.get("status") or {}
-    waiting = reason_of(status)
-    if pod["metadata"].get("deletionTimestamp"):
-        return "terminating", "Terminating"
-    if status.get("phase") == "Succeeded":
-        return "completed", "Completed"
-    if status.get("phase") == "Failed":
-        return "stopped", str(status.get("reason") or reason_of(status, "terminated") or "Failed")
-    if is_ready(pod):
-        return "ready", "Ready"
-    if TROUBLE.search(waiting):
-        return "stopped", waiting
-    if status.get("phase") != "Running":
-        return "starting", "starting" if node_of(pod) else "Pending"
-    if failure := reason_of(status, "terminated"):
-        return "stopped", failure
-    is_overruled = all(each.get("ready") for each in status.get("containerStatuses") or ())
-    return "notReady" if is_overruled else "starting", "not ready"

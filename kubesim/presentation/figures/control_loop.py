@@ -15,19 +15,12 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
 from kubesim.presentation.figures.client_cache import CONTROLLER_MANAGER, ClientCache
-from kubesim.presentation.figures.cluster_state import (
-    WORKLOAD_KINDS,
-    ClusterState,
-    PodView,
-    View,
-    key_of,
-    kind_of,
-    state_of,
-)
+from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, PodView, View, key_of, kind_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.write_labels import label_of
 from kubesim.presentation.picture.entries import owner_of
+from kubesim.presentation.picture.pods import state_of
 from kubesim.sim import DecisionRecord
 
 PODS_MAX = 10

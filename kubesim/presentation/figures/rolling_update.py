@@ -15,11 +15,12 @@ from kubesim.controllers.deployment.plan import Limits, resolve_limits
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, state_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of
 from kubesim.presentation.figures.control_loop import is_active, replicas_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.traffic_rows import TrafficRow, TrafficRows
 from kubesim.presentation.picture.entries import owner_of
+from kubesim.presentation.picture.pods import state_of
 from kubesim.presentation.picture.revisions import revision_number
 
 PODS_MAX = 10  # If the upper limit is higher, the stacks are bars.

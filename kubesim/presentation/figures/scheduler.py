@@ -16,7 +16,7 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording import ATTEMPT
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
-from kubesim.presentation.figures.cluster_state import OTHER_WORKLOAD, ClusterState, PodView, View, key_of, node_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message
 from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.scheduling_rules import (
@@ -33,6 +33,7 @@ from kubesim.presentation.figures.scheduling_rules import (
     required_labels,
 )
 from kubesim.presentation.picture.entries import AMOUNT_MAX, by_number, has_terminated, short, total_requests
+from kubesim.presentation.picture.pods import OTHER_WORKLOAD
 from kubesim.sim import Record
 
 ROWS_MAX = 5

@@ -18,17 +18,10 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line, name_of
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
-from kubesim.presentation.figures.cluster_state import (
-    OTHER_WORKLOAD,
-    ClusterState,
-    PodView,
-    View,
-    key_of,
-    kind_of,
-    node_of,
-)
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message, MessageKind, Places
 from kubesim.presentation.picture.entries import app_of, by_number, has_terminated, is_of_system, short, slice_of
+from kubesim.presentation.picture.pods import OTHER_WORKLOAD
 from kubesim.presentation.picture.services import service_entry
 from kubesim.sim import Record
 

@@ -7,7 +7,6 @@ adds the inside of each component for the web page, with one builder per compone
 from kubesim.presentation.picture.actors import POWER
 from kubesim.presentation.picture.beats import headline_of, is_news, news_of
 from kubesim.presentation.picture.entries import (
-    SIGN_WORDS,
     ClusterSummary,
     Countdown,
     Headline,
@@ -18,7 +17,6 @@ from kubesim.presentation.picture.entries import (
     clock_of,
     is_of_system,
     node_of,
-    pod_of,
     short,
     total_requests,
 )
@@ -26,7 +24,6 @@ from kubesim.presentation.picture.overview import Picture, PictureBuilder, show
 
 __all__ = [
     "POWER",
-    "SIGN_WORDS",
     "ClusterSummary",
     "Countdown",
     "Headline",
@@ -42,7 +39,6 @@ __all__ = [
     "is_of_system",
     "news_of",
     "node_of",
-    "pod_of",
     "short",
     "show",
     "total_requests",

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from typing import Literal
 
 import msgspec
 
-from kubesim.api.conditions import condition, is_ready
+from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of
 from kubesim.api.quantity import milli
 from kubesim.api.services import TERMINAL_PHASES
@@ -15,12 +15,11 @@ from kubesim.api.stored import Object
 from kubesim.history.narration.events import name_of
 from kubesim.history.narration.formats import span
 
-TROUBLE = re.compile(r"BackOff|^Err|Error$")
 WHOLE = "Cluster"  # The key of the cluster's summary entry.
 NODE_STATES = {"True": ("running", "Ready"), "False": ("failed", "NotReady")}
 AMOUNT_MAX = 2**53  # A Pod can request more than a JSON number represents exactly.
-DETAILS = {"ending": "Terminating", "ended": "Completed", "unknown": "Unknown"}
-SIGN_WORDS = {"believed": "shows Ready", "ending": "terminating", "ended": "completed"}
+
+PodState = Literal["ready", "starting", "notReady", "terminating", "stopped", "completed"]
 
 
 class Part(msgspec.Struct, frozen=True, rename="camel", tag=True):
@@ -36,23 +35,26 @@ class Countdown(msgspec.Struct, frozen=True):
 
 
 class Pod(Part, frozen=True):
-    """The view of a Pod.
-
-    `state` is running, waiting, ending, ended, failed or unknown. `sign` is the same, except that it is "believed" if
-    the Pod still shows as Ready on a node that is powered off.
-    """
+    """The view of a Pod, which `pods.pod_entry` builds."""
 
     node: str  # `Node node-1`, or "" if it is not scheduled.
-    state: str
-    sign: str
+    letter: str
+    colour: int
+    state: PodState
+    caption: str  # `Ready`, `Pending`, `CrashLoopBackOff`.
+    sign: str  # The symbol of its state; "believed" if it still shows as Ready on a node that is powered off.
     app: str  # The name that the user chose: `web` for web-f5cd4cc65-krrfl.
     suffix: str  # The generated suffix: `krrfl`.
     cpu: int  # The CPU request in millicores.
     memory: int  # The memory request in bytes.
-    detail: str  # Its problem, or otherwise its image.
+    image: str
     owner: str = ""  # Its controller: `ReplicaSet default/web-f5cd4cc65`.
     revision: int = 0  # The revision of its workload's Pod template; 0 if it has none.
-    colour: int | None = None  # See `Revisions.colour_of`.
+
+    @property
+    def word(self) -> str:
+        """The caption, for a view that does not draw the API's state and the actual state separately."""
+        return "shows Ready" if self.sign == "believed" else self.caption
 
 
 class Node(Part, frozen=True):
@@ -145,34 +147,6 @@ def node_of(obj: Object, *, has_power: bool, is_cut: bool) -> Node:
     return Node(ready, sign, word, has_power, is_cut, min(cpu, AMOUNT_MAX), min(memory, AMOUNT_MAX), zone, taints)
 
 
-def pod_of(obj: Object, troubled: Mapping[str, Node]) -> Pod:
-    """Builds the entry for a Pod. It depends on the Pod's node if that is unhealthy."""
-    metadata = obj["metadata"]
-    spec = obj.get("spec") or {}
-    status = obj.get("status") or {}
-    home = f"Node {spec['nodeName']}" if spec.get("nodeName") else ""
-    node = troubled.get(home)
-    waiting = reason_of(status)
-    phase = status.get("phase")
-    if phase == "Succeeded":
-        state = "ended"
-    elif metadata.get("deletionTimestamp"):
-        state = "ending"
-    elif phase == "Failed" or TROUBLE.search(waiting):
-        state = "failed"
-    elif is_ready(obj):
-        state = "running"
-    else:
-        state = "unknown" if phase == "Running" and not waiting and node and node.ready == "Unknown" else "waiting"
-    sign = "believed" if state == "running" and node and not node.has_power else state
-    cpu, memory = (0 if phase in TERMINAL_PHASES else total_requests(spec, name) for name in ("cpu", "memory"))
-    image = next((each.get("image", "") for each in spec.get("containers") or ()), "").rpartition("/")[2]
-    detail = trouble_of(status) if state in ("waiting", "failed") else DETAILS.get(state, image)
-    return Pod(
-        home, state, sign, *app_of(obj), min(cpu, AMOUNT_MAX), min(memory // 1000, AMOUNT_MAX), detail, owner_of(obj)
-    )
-
-
 def has_terminated(pod: Object) -> bool:
     """Whether a Pod's phase is Succeeded or Failed."""
     return (pod.get("status") or {}).get("phase") in TERMINAL_PHASES
@@ -207,12 +181,6 @@ def total_requests(spec: Object, resource: str) -> int:
     inits = spec.get("initContainers") or ()
     together = (*(spec.get("containers") or ()), *(each for each in inits if each.get("restartPolicy") == "Always"))
     return max(sum(map(of, together)), of(spec), *map(of, inits))
-
-
-def trouble_of(status: Object) -> str:
-    """`Evicted`, `ImagePullBackOff`, `not ready`."""
-    phase = "not ready" if status.get("phase") == "Running" else status.get("phase", "Pending")
-    return str(status.get("reason") or reason_of(status, "terminated") or reason_of(status) or phase)
 
 
 def reason_of(status: Object, state: str = "waiting") -> str:

@@ -44,10 +44,10 @@ from kubesim.presentation.picture.entries import (
     is_of_system,
     node_of,
     owner_of,
-    pod_of,
     short,
     slice_of,
 )
+from kubesim.presentation.picture.pods import PodIdentities, pod_entry
 from kubesim.presentation.picture.revisions import REVISION_KINDS, Revisions
 
 SCALED = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")  # They say how many Pods they should have.
@@ -67,6 +67,7 @@ class PictureBuilder:
         self._turn = 0
         self._objects: dict[str, Object] = {}  # Nodes and Pods, whose entries also depend on other state.
         self._revisions = Revisions()
+        self._identities = PodIdentities()
         self._off = set(off)
         self._cut = set[str]()
         self._waits: dict[str, Countdown] = {}
@@ -87,6 +88,10 @@ class PictureBuilder:
         obj = None if change.verb == "DELETED" else change.object
         if (is_of_system(key) and kind != "Pod") or key == APISERVER:
             return {}
+        if obj is None:
+            self._identities.remove(key)
+        elif change.verb == "ADDED":
+            self._identities.add(key, obj)
         for pod in self._revisions.update(key, obj) if kind in REVISION_KINDS else ():
             self._pod(pod)
         if kind in ("Node", "Pod"):
@@ -148,23 +153,24 @@ class PictureBuilder:
         node = node_of(obj, has_power=short(key) not in self._off, is_cut=key in self._cut)
         if wait is not None:
             is_untainted = isinstance(old, Node) and old.evicts and not node.evicts
-            staying = any(pod.state not in ("ending", "ended") for pod in self._users_pods(key))
+            staying = any(pod.state not in ("terminating", "completed") for pod in self._users_pods(key))
             if node.ready != "Unknown" if wait.why == "silence" else staying and not is_untainted:
                 self._waits[key] = wait
                 node = replace(node, wait=wait)
         self._put(key, node)
         if node.wait or node.sign != "running":
             self._troubled[key] = node
-        if not isinstance(old, Node) or (old.ready, old.has_power) != (node.ready, node.has_power):
+        if not isinstance(old, Node) or old.has_power != node.has_power:
             for pod in list(self._on.get(key, ())):
                 self._pod(pod)
 
     def _pod(self, key: str) -> None:
         obj = self._objects.get(key)
-        pod = None if obj is None else pod_of(obj, self._troubled)
         revision = self._revisions.track_pod(key, obj)
-        if pod is not None and not is_of_system(key):
-            pod = replace(pod, revision=revision, colour=self._revisions.colour_of(pod.app, revision))
+        pod = None
+        if obj is not None:
+            has_power = (obj.get("spec") or {}).get("nodeName") not in self._off
+            pod = pod_entry(key, obj, self._identities, revision=revision, has_power=has_power)
         if isinstance(old := self._put(key, pod), Pod):
             self._on[old.node].pop(key)
             self._signs[old.sign].pop(key, None)
@@ -175,10 +181,10 @@ class PictureBuilder:
         if is_of_system(key):
             return  # System Pods are shown only on request and are not counted.
         self._signs[pod.sign][key] = pod
-        is_over = pod.state in ("ending", "ended") or (pod.owner and has_terminated(obj))
+        is_over = pod.state in ("terminating", "completed") or (pod.owner and has_terminated(obj))
         is_wanted = not is_over and pod.owner.partition(" ")[0] not in SCALED  # Otherwise its workload counts it.
-        self._score(key, (int(pod.state == "running"), int(is_wanted)))
-        if pod.state == "ending" and pod != old and pod.node in self._waits:
+        self._score(key, (int(pod.state == "ready"), int(is_wanted)))
+        if pod.state == "terminating" and pod != old and pod.node in self._waits:
             if condition(obj, "DisruptionTarget").get("reason") == "DeletionByTaintManager":
                 del self._waits[pod.node]  # The toleration has expired, even if a DaemonSet's Pod stays.
             self._node(pod.node)
@@ -247,7 +253,7 @@ class PictureBuilder:
     def _resting(self, off: list[str]) -> Headline:
         """Returns the headline for a cluster without a countdown. Problems that need attention come first."""
         failed = islice(self._signs["failed"].items(), BROKEN_MAX + 1)
-        found = sorted(f"Pod {short(key)}: {pod.detail}" for key, pod in failed)
+        found = sorted(f"Pod {short(key)}: {pod.caption}" for key, pod in failed)
         found += [f"{short(key)} is powered off" if key in self._objects else f"{key} is not running" for key in off]
         found += sorted(f"{short(key)} is not Ready" for key, node in self._troubled.items() if node.has_power)
         broken = f"{'; '.join(found[:BROKEN_MAX])}{' …' * (len(found) > BROKEN_MAX)}." if found else ""

@@ -1,4 +1,4 @@
-"""The revision of the Pod template from which each Pod was created, and the colour in which it is drawn."""
+"""The revision of the Pod template from which each Pod was created."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from kubesim.api.stored import Object
 from kubesim.history.narration.events import name_of
 from kubesim.presentation.picture.entries import owner_of, short
 
-COLOURS = 6
 REVISION_KINDS = ("ReplicaSet", "ControllerRevision")
 
 
@@ -18,11 +17,10 @@ class Revisions:
         self._numbers: dict[str, int] = {}
         self._pods: dict[str, dict[str, None]] = {}  # The Pods of each revision, as an ordered set.
         self._revision_of: dict[str, str] = {}
-        self._apps: dict[str, int] = {}  # Numbered in the order of their appearance.
 
     def update(self, key: str, obj: Object | None) -> list[str]:
-        """Processes a change to a ReplicaSet or a ControllerRevision. Returns the Pods whose number has changed."""
-        before = self._numbers.pop(key, 0)
+        """Processes a change to a ReplicaSet or a ControllerRevision. Returns the Pods that it affects."""
+        before = self._numbers.pop(key, None)
         if obj is None:
             return []
         self._numbers[key] = revision_number(obj)
@@ -39,11 +37,6 @@ class Revisions:
         revision = self._revision_of[key] = revision_key(pod)
         self._pods.setdefault(revision, {})[key] = None
         return self._numbers.get(revision, 0)
-
-    def colour_of(self, app: str, revision: int) -> int:
-        """Each revision takes the next colour. Apps start two colours apart, so that one rollout shares none."""
-        number = self._apps.setdefault(app, len(self._apps))
-        return (2 * number + 2 * number // COLOURS + max(0, revision - 1)) % COLOURS
 
 
 def revision_number(obj: Object) -> int:

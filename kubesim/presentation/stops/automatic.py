@@ -17,7 +17,7 @@ from kubesim.history.moment_order import Moment, StepStart
 from kubesim.history.narration.events import REFUSED, Fact, Line, What, name_of
 from kubesim.history.narration.meaning import facts_of_change
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.cluster_state import state_of
+from kubesim.presentation.picture.pods import state_of
 from kubesim.presentation.stops.news import (
     CONSEQUENCES,
     RECOVERIES,

@@ -1,8 +1,8 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubesim.presentation.figures.cluster_state import letter_for
 from kubesim.presentation.figures.figure import Places
+from kubesim.presentation.picture.pods import letter_for
 
 KEYS = st.lists(st.sampled_from("abcdefgh"), unique=True)
 

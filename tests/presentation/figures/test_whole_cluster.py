@@ -6,9 +6,9 @@ from itertools import pairwise
 import pytest
 
 from kubesim.lessons.scenario import library
-from kubesim.presentation.figures.cluster_state import NAMED_COLOURS
 from kubesim.presentation.figures.control_plane import Link, Server
 from kubesim.presentation.figures.targets import find_target
+from kubesim.presentation.picture.pods import NAMED_COLOURS
 from kubesim.presentation.stops.storyboard import stops_of
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 

@@ -15,7 +15,7 @@ from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
-from kubesim.presentation.figures.cluster_state import ClusterState, key_of, node_of, state_of
+from kubesim.presentation.figures.cluster_state import ClusterState, key_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message
 from kubesim.presentation.figures.kubelet.api_lanes import api_groups
 from kubesim.presentation.figures.kubelet.client_lanes import REQUESTS, ClientLanes
@@ -28,6 +28,7 @@ from kubesim.presentation.figures.kubelet.subject import API, choose_subject
 from kubesim.presentation.figures.kubelet.views import Lane, Timeline
 from kubesim.presentation.figures.node_views import RUNNING, machine_state
 from kubesim.presentation.picture.entries import owner_of, short
+from kubesim.presentation.picture.pods import state_of
 from kubesim.sim import DecisionRecord, Record
 
 LANE_MARKS = ("run", "probes", "signal", "exit", "back-off", "deadline", "start-time", "policy", "rule", "plan")

@@ -3,13 +3,15 @@
 import { make, mark } from "../shared/dom.js";
 import { nameOf } from "./objects.js";
 import { componentsOf } from "./run.js";
-import { clock, span, stateName } from "../shared/words.js";
+import { clock, span } from "../shared/words.js";
 
 const LANES_MAX = 8; // More nodes are drawn by zone, and only a few of those that a fault struck by themselves.
 const PART_LABELS = { clients: "clients", "controller-manager": "controllers", scheduler: "scheduler" };
 const STRUCK_MAX = 3;
 const SILENCE_SECONDS_MIN = 30; // From so long on a silence is named.
-const STATES = ["running", "waiting", "unknown", "failed", "ending"];
+const STATE_NAMES = { running: "Ready", waiting: "starting", unknown: "not ready", failed: "stopped", ending: "Terminating" };
+const STATES = Object.keys(STATE_NAMES);
+const barOf = (sign) => (sign === "believed" ? "running" : sign); // The lane shows that the node is powered off.
 const BAR_MAX = 7, GAP = 2, PAD = 4, AXIS = 34, LANES_HEIGHT = 96, PART_HEIGHT = 11; // Like all numbers here sixteenths of a rem, so that the drawing grows with the text.
 const sixteenth = () => parseFloat(getComputedStyle(document.documentElement).fontSize) / 16;
 
@@ -112,12 +114,13 @@ export class Timeline {
     this.run.beats.forEach((_, number) => {
       const { pods } = this.run.pictures[number + 1];
       const x = this.#end(number);
-      for (const [name, { node, state }] of pods) {
+      for (const [name, { node, sign, letter, caption }] of pods) {
         if (node && !wanted.has(node)) continue;
+        const state = barOf(sign);
         const now = open.get(name);
-        if (now?.node === node && now?.state === state) continue;
+        if (now?.node === node && now?.caption === caption && now?.state === state) continue;
         close(name, x);
-        if (node) open.set(name, { name, node, state, from: x });
+        if (node) open.set(name, { name, node, state, letter, caption, from: x });
       }
       for (const name of [...open.keys()]) if (!pods.has(name)) close(name, x);
     });
@@ -147,7 +150,7 @@ export class Timeline {
       const home = new Set(members.map((node) => node.key));
       const counts = this.run.beats.map((_, number) => {
         const found = Object.fromEntries(STATES.map((state) => [state, 0]));
-        for (const pod of this.run.pictures[number + 1].pods.values()) if (home.has(pod.node) && pod.state in found) found[pod.state] += 1;
+        for (const pod of this.run.pictures[number + 1].pods.values()) if (home.has(pod.node) && barOf(pod.sign) in found) found[barOf(pod.sign)] += 1;
         return found;
       });
       const most = Math.max(1, ...counts.map((count) => STATES.reduce((sum, state) => sum + count[state], 0)));
@@ -159,7 +162,7 @@ export class Timeline {
         return STATES.filter((state) => count[state]).map((state) => {
           const size = (count[state] / most) * (height - 4);
           y -= size;
-          return { label: `${count[state]} Pods`, state, from, to, y, height: size, isArea: true };
+          return { label: `${count[state]} Pods, ${STATE_NAMES[state]}`, state, from, to, y, height: size, isArea: true };
         });
       });
       return { label: zone ? `zone ${zone}` : "all nodes", nodes: [...home], bars, height };
@@ -181,7 +184,7 @@ export class Timeline {
     for (const bar of bars) {
       const x = bar.from * this.width;
       const inset = bar.isArea ? 0 : bar.state.startsWith("end") ? bar.height / 3 : 0;
-      lane.append(make("rect", { x, y: bar.y + inset, width: Math.max(1.5, bar.to * this.width - x - (bar.isArea ? 0 : 1)), height: Math.max(1, bar.height - 2 * inset), rx: bar.isArea ? 0 : 2, class: `bar is-${bar.state}${bar.isArea ? " is-area" : ""}` }, make("title", {}, `${bar.label ?? nameOf(bar.name)}, ${stateName(bar.state)}`)));
+      lane.append(make("rect", { x, y: bar.y + inset, width: Math.max(1.5, bar.to * this.width - x - (bar.isArea ? 0 : 1)), height: Math.max(1, bar.height - 2 * inset), rx: bar.isArea ? 0 : 2, class: `bar is-${bar.state}${bar.isArea ? " is-area" : ""}` }, make("title", {}, bar.label ?? `${bar.letter} ${nameOf(bar.name)}, ${bar.caption}`)));
     }
     this.drawing.append(lane);
   }

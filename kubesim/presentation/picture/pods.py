@@ -1,0 +1,149 @@
+"""A Pod's letter, colour, state and caption, which are the same in the figures, the panel, the exports and `top`."""
+
+from __future__ import annotations
+
+import re
+from string import ascii_uppercase
+
+from kubesim.api.conditions import is_ready
+from kubesim.api.stored import Object
+from kubesim.presentation.picture.entries import (
+    AMOUNT_MAX,
+    Pod,
+    PodState,
+    app_of,
+    has_terminated,
+    is_of_system,
+    owner_of,
+    reason_of,
+    short,
+    total_requests,
+)
+from kubesim.presentation.picture.revisions import REVISION_KINDS, revision_key, revision_number
+
+TROUBLE = re.compile(r"BackOff|^Err|Error$")
+DELETED_MAX = 2000  # This many deleted objects are remembered.
+COLOURS = 6  # They are numbered from 1.
+OTHER_WORKLOAD = 0  # The colour of system Pods, and of Pods that a figure is not about.
+NAMED_COLOURS = {"green": 1, "blue": 3}  # A workload named `web-blue` must not be drawn in green.
+# The symbol of each state, where there is no room for the shape that a figure draws.
+SIGNS: dict[PodState, str] = {
+    "ready": "running",
+    "starting": "waiting",
+    "notReady": "unknown",
+    "terminating": "ending",
+    "stopped": "failed",
+    "completed": "ended",
+}
+
+
+class PodIdentities:
+    """Assigns letters and colours in the order in which objects are created. System Pods have neither."""
+
+    def __init__(self) -> None:
+        self._names: dict[str, tuple[str, str]] = {}  # The letter and suffix of each Pod.
+        self._letters_used = 0
+        self._colours: dict[str, int] = {}
+        self._templates: dict[str, str] = {}  # The ReplicaSet or ControllerRevision of each Pod.
+        self._apps: dict[str, int] = {}  # Numbered in the order of their appearance.
+        self._deleted: dict[str, None] = {}  # An ordered set.
+
+    def add(self, key: str, obj: Object) -> None:
+        """Processes the creation of an object of any kind."""
+        if is_of_system(key):
+            return
+        self._deleted.pop(key, None)
+        kind = key.partition(" ")[0]
+        if kind == "Pod":
+            self._add_pod(key, obj)
+        elif kind in REVISION_KINDS:
+            self._colours[key] = self._next_colour(short(owner_of(obj) or key), revision_number(obj))
+
+    def remove(self, key: str) -> None:
+        """Processes the deletion of an object. A figure can still draw it, so it is forgotten only later."""
+        if key not in self._colours:
+            return
+        self._deleted[key] = None
+        if len(self._deleted) > DELETED_MAX:
+            oldest = next(iter(self._deleted))
+            for known in (self._deleted, self._names, self._colours, self._templates):
+                known.pop(oldest, None)
+
+    def letter_of(self, key: str) -> str:
+        """Returns the letter of a Pod; "" for a system Pod or any other key."""
+        return self._names.get(key, ("", ""))[0]
+
+    def suffix_of(self, key: str) -> str:
+        """Returns the end of a Pod's name, or all of it if no controller generated it."""
+        return self._names.get(key, ("", short(key)))[1]
+
+    def colour_of(self, key: str) -> int:
+        """Returns the colour of a Pod, a ReplicaSet or a ControllerRevision. A rollback does not change it."""
+        return self._colours.get(self._templates.get(key, "")) or self._colours.get(key, OTHER_WORKLOAD)
+
+    def _add_pod(self, key: str, pod: Object) -> None:
+        app, suffix = app_of(pod)
+        is_generated = suffix and not owner_of(pod).startswith("StatefulSet ")
+        self._names[key] = letter_for(self._letters_used), suffix if is_generated else short(key)
+        self._letters_used += 1
+        # Pods without a controller have no revision, and share one colour.
+        self._colours[key] = self._next_colour(app if owner_of(pod) else "", 0)
+        self._templates[key] = revision_key(pod)
+
+    def _next_colour(self, app: str, revision: int) -> int:
+        """Each revision takes the next colour. Apps start two colours apart, so that one rollout shares none."""
+        number = self._apps.setdefault(app, len(self._apps))
+        colour = 1 + (2 * number + 2 * number // COLOURS + max(0, revision - 1)) % COLOURS
+        return NAMED_COLOURS.get(app.rpartition("-")[2], colour) if revision <= 1 else colour
+
+
+def letter_for(number: int) -> str:
+    """`A` to `Z` for the first Pods, then `A2` to `Z2`, and so on."""
+    round_number, place = divmod(number, len(ascii_uppercase))
+    return f"{ascii_uppercase[place]}{round_number + 1 if round_number else ''}"
+
+
+def state_of(pod: Object) -> tuple[PodState, str]:
+    """Returns the state of a Pod according to the API, and a caption in kubectl's words."""
+    status = pod.get("status") or {}
+    waiting = reason_of(status)
+    if pod["metadata"].get("deletionTimestamp"):
+        return "terminating", "Terminating"
+    if status.get("phase") == "Succeeded":
+        return "completed", "Completed"
+    if status.get("phase") == "Failed":
+        return "stopped", str(status.get("reason") or reason_of(status, "terminated") or "Failed")
+    if is_ready(pod):
+        return "ready", "Ready"
+    if TROUBLE.search(waiting):
+        return "stopped", waiting
+    if status.get("phase") != "Running":
+        return "starting", "starting" if (pod.get("spec") or {}).get("nodeName") else "Pending"
+    if failure := reason_of(status, "terminated"):
+        return "stopped", failure
+    is_overruled = all(each.get("ready") for each in status.get("containerStatuses") or ())
+    return "notReady" if is_overruled else "starting", "not ready"
+
+
+def pod_entry(key: str, pod: Object, identities: PodIdentities, *, revision: int = 0, has_power: bool = True) -> Pod:
+    """Builds a Pod's entry in the overview. `has_power` is about its node."""
+    spec = pod.get("spec") or {}
+    state, caption = state_of(pod)
+    app, suffix = app_of(pod)
+    requesting = {} if has_terminated(pod) else spec
+    image = next((each.get("image", "") for each in spec.get("containers") or ()), "")
+    return Pod(
+        node=f"Node {spec['nodeName']}" if spec.get("nodeName") else "",
+        letter=identities.letter_of(key),
+        colour=identities.colour_of(key),
+        state=state,
+        caption=caption,
+        sign="believed" if state == "ready" and not has_power else SIGNS[state],
+        app=app,
+        suffix=suffix,
+        cpu=min(total_requests(requesting, "cpu"), AMOUNT_MAX),
+        memory=min(total_requests(requesting, "memory") // 1000, AMOUNT_MAX),
+        image=image.rpartition("/")[2],
+        owner=owner_of(pod),
+        revision=revision,
+    )
