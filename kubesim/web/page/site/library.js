@@ -3,6 +3,7 @@
 import { $ } from "../shared/dom.js";
 import { showChapters } from "./chapters.js";
 import { addressOf, fetched, link, stepAddress } from "./link.js";
+import { onwardInTopic } from "./onward.js";
 import { entitle, offer } from "./panels.js";
 import { doneSteps, markDone } from "./progress.js";
 
@@ -49,6 +50,12 @@ export function leadOn() {
   const href = next ? stepAddress(next.id, course) : addressOf(`course=${course}&end`);
   Object.assign($("onward"), { hidden: false, textContent: label, title: next?.title ?? "", href, onclick: leave });
   return { label, action };
+}
+
+// The same outside a course.
+export function leadOnInTopic() {
+  const { label, query } = onwardInTopic(all.topics, link.step);
+  return { label, action: () => location.assign(addressOf(query)) };
 }
 
 export async function showLibrary() {

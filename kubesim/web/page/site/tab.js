@@ -181,6 +181,9 @@ async function askBeforeLoading(label) {
   Object.assign($("take"), { hidden: true, title, textContent });
 }
 
+// Sets the label and the action of the main button at a recording's last stop.
+const setOnward = (player, detail) => player.dispatchEvent(new CustomEvent("onward", { detail }));
+
 async function showStep() {
   const lesson = await loadLesson();
   const wantsCluster = link.cluster !== null || (!link.stop && link.course === null && keptClusters().includes(link.step));
@@ -193,16 +196,22 @@ async function showStep() {
   }
   const isInCourse = !isEmbedded && library.showPosition();
   if (isInCourse) savePosition(link.stop);
-  if (shown) return isInCourse && (await shown).dispatchEvent(new CustomEvent("onward", { detail: library.leadOn() }));
+  if (shown) return setOnward(await shown, isInCourse ? library.leadOn() : library.leadOnInTopic());
   if (link.cluster !== null) chooseCluster(clusterKey(link.stop, link.cluster));
   return showCluster(library.item.title, { seconds: 0, ...lesson?.stops[link.stop - 1], ...(link.seconds && { seconds: link.seconds }) });
+}
+
+async function showSharedRecording(lesson) {
+  const player = await showRecording(lesson);
+  const control = $("take").hidden ? $("library") : $("take");
+  if (!isEmbedded) setOnward(player, { label: control.textContent, action: () => control.click() });
 }
 
 async function showShared() {
   if (!link.sharedStops) return showCluster("A shared cluster", { seconds: link.seconds });
   const lesson = await unpackedText(link.sharedStops).catch(() => undefined);
   if (!lesson) return tell("This link is truncated or corrupted. Ask for it again, and copy all of it.");
-  if (link.cluster === null) return showRecording(lesson);
+  if (link.cluster === null) return showSharedRecording(lesson);
   chooseCluster(clusterKey(link.stop, link.cluster));
   const { seconds = 0, figure, subject } = lesson.stops[link.stop - 1] ?? {};
   return showCluster(lesson.title, { seconds, figure, subject });
@@ -226,7 +235,7 @@ async function showRun() {
   const stop = stops[link.stop - 1];
   if (link.cluster !== null && stop) return showCluster(title, { ...stop, seconds: timeOr(stop.seconds), settings });
   const player = await showRecording({ title, stops }, { ...run, recording });
-  player.dispatchEvent(new CustomEvent("onward", { detail: { label: "Settings", action: () => location.assign(experimentAddress()) } }));
+  setOnward(player, { label: "Settings", action: () => location.assign(experimentAddress()) });
 }
 
 async function showExperiment() {
