@@ -89,6 +89,34 @@ def start(name: str, profile_name: str, home: Path) -> None:
     click.echo(f"node {name} is started")
 
 
+@node.command()
+@click.argument("name", shell_complete=names_in("nodes"))
+@profile_options
+def disconnect(name: str, profile_name: str, home: Path) -> None:
+    """Cut the link between a node and the control plane. Its containers keep running, and other nodes reach them.
+
+    \b
+    Example:
+      kubesim node disconnect node-2
+    """
+    ask(existing_profile(home, profile_name), "POST", f"nodes/{name}/disconnect")
+    click.echo(f"node {name} is disconnected from the control plane")
+
+
+@node.command()
+@click.argument("name", shell_complete=names_in("nodes"))
+@profile_options
+def reconnect(name: str, profile_name: str, home: Path) -> None:
+    """Restore the link between a node and the control plane.
+
+    \b
+    Example:
+      kubesim node reconnect node-2
+    """
+    ask(existing_profile(home, profile_name), "POST", f"nodes/{name}/reconnect")
+    click.echo(f"node {name} is connected to the control plane")
+
+
 @node.command("crash-runtime")
 @click.argument("name", shell_complete=names_in("nodes"))
 @profile_options

@@ -21,8 +21,8 @@ from kubesim.serve.profiles.profile import Profile
 from kubesim.sim.clock import wall_now
 
 COMMANDS = (
-    "why", "explain-schedule", "trace-packet", "etcd get", "node stop", "node start", "component stop",
-    "component start", "pause", "resume", "step", "speed", "clock",
+    "why", "explain-schedule", "trace-packet", "etcd get", "node stop", "node start", "node disconnect",
+    "node reconnect", "component stop", "component start", "pause", "resume", "step", "speed", "clock",
 )  # fmt: skip
 # The options of these commands, except those that name a file, a context or a profile.
 OPTIONS = (

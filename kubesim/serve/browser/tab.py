@@ -28,6 +28,7 @@ from kubesim.serve.browser.problems import problems_in
 from kubesim.serve.browser.tab_cluster import TabCluster, file_for
 from kubesim.serve.browser.terminal import CommandLine, Post, describe_error
 from kubesim.serve.checkpoint.state import encode
+from kubesim.serve.control.actions import list_actions
 from kubesim.serve.control.dashboard_actions import encode_yaml
 from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.serve.dashboard.feed_buffer import FeedPosition
@@ -85,6 +86,7 @@ class Tab:
             "follow": self._follow,
             "scenario.zip": self._scenario,
             "journal": lambda: msgspec.json.encode(self.journal()).decode(),
+            "do/actions": lambda **body: list_actions(self.running.cluster, body),
             "do/lesson": self.running.control.player.sheet,
             "do/yaml": lambda **body: encode_yaml(self.running.cluster, body),
             "files": self.running.workspace.shell.paths,

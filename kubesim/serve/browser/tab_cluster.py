@@ -151,7 +151,10 @@ class TabCluster:
 
     async def _answer(self, given: Input, reply: Post) -> None:
         try:
-            if given.path.startswith("do/"):
+            if given.path == "do/act" and self._values is not None:
+                body = {field: self._values.in_argument(text, self.cluster) for field, text in given.body.items()}
+                reply({"answer": await self.ask("POST", "act", body)})
+            elif given.path.startswith("do/"):
                 reply({"answer": await self.ask("POST", given.path.removeprefix("do/"), given.body)})
             else:
                 reply({"answer": self.workspace.take(given.path, given.body)})

@@ -21,7 +21,7 @@ from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.etcd.balancer import Balancer
 from kubesim.serve.control.nodes import machine_named
-from kubesim.sim import State
+from kubesim.sim import Process, State, UnknownTargetError
 
 ELECTED = ("scheduler", "controller-manager")
 CENTRAL = ("apiserver", "controller-manager", "etcd", "scheduler")
@@ -37,6 +37,24 @@ def states(cluster: SimCluster) -> list[Object]:
     lone = State.STOPPED if cluster.sim.network.is_down(etcd.name) else State.RUNNING
     found = [] if members else [{"name": etcd.name, "state": lone.value}]
     return found + [{"name": each.name, "state": each.state.value} for each in processes]
+
+
+def is_running(cluster: SimCluster, name: str, node: str = "") -> bool | None:
+    """Whether any process of a component runs; None if the cluster does not have the component."""
+    processes = _processes(cluster, name, node)
+    if not processes:
+        return not cluster.sim.network.is_down(cluster.etcd.name)
+    try:
+        found = [cluster.faults.find(process) for process in processes]
+    except UnknownTargetError:
+        return None
+    return any(isinstance(process, Process) and process.is_running for process in found)
+
+
+def etcd_members(cluster: SimCluster) -> dict[str, str]:
+    """The process of each member of etcd, by the member's name. A single member has none."""
+    processes = cluster.etcd.cluster.processes() if isinstance(cluster.etcd, Balancer) else []
+    return {process.name.removeprefix("etcd/"): process.name for process in processes}
 
 
 async def switch(
@@ -86,8 +104,7 @@ def _processes(cluster: SimCluster, name: str, node: str) -> Sequence[str]:
         return [f"{ON_NODES[name]}/{node}"]
     if name not in CENTRAL:
         raise NotFoundError(f'unknown component "{name}"; available: {", ".join((*CENTRAL, *ON_NODES))}')
-    if name == "etcd" and isinstance(cluster.etcd, Balancer):
-        members = {each.name.removeprefix("etcd/"): each.name for each in cluster.etcd.cluster.processes()}
+    if name == "etcd" and (members := etcd_members(cluster)):
         if node and node not in members:
             raise BadRequestError(f'etcd has no member "{node}"; specify one of {", ".join(members)}')
         return [members[node]] if node else list(members.values())

@@ -1,4 +1,4 @@
-"""Control API: adds, powers off, powers on and deletes nodes."""
+"""Control API: adds, powers off, powers on, disconnects and deletes nodes."""
 
 from __future__ import annotations
 
@@ -14,11 +14,12 @@ from kubesim.api.conditions import condition
 from kubesim.api.errors import BadRequestError, ConflictError, NotFoundError
 from kubesim.api.resources import NODES
 from kubesim.api.stored import Object
-from kubesim.cluster import SimCluster
+from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.kubelet import NodeConfig
 from kubesim.serve.profiles.minikube_nodes import is_named, node_labels, node_name
 from kubesim.sim import Host, State
+from kubesim.sim.network import ANY
 
 NODE_NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 NODES_MAX = 5000
@@ -45,7 +46,7 @@ def add_node(cluster: SimCluster, body: Object, minikube_node: str = "") -> Obje
 
 
 async def switch_node(cluster: SimCluster, name: str, verb: str, pods: ControlPlanePods | None = None) -> Object:
-    """Powers a node off or on, or crashes or restarts only its container runtime."""
+    """Powers a node off or on, cuts or restores its link, or crashes or restarts only its container runtime."""
     node = node_named(cluster, name)
     name = node.name
     if verb == "stop":
@@ -53,6 +54,11 @@ async def switch_node(cluster: SimCluster, name: str, verb: str, pods: ControlPl
         return _row(cluster, node) | _control_plane_note(cluster, name, pods)
     if verb == "start":
         cluster.faults.restart(name)
+    elif verb == "disconnect":
+        cluster.faults.partition(name, CONTROL_PLANE)
+    elif verb == "reconnect":
+        while links := cut_links(cluster, name):
+            cluster.faults.repair(*links[0])
     elif verb == "crash-runtime":
         cluster.faults.crash(f"runtime/{name}")
     elif verb == "start-runtime":
@@ -60,6 +66,14 @@ async def switch_node(cluster: SimCluster, name: str, verb: str, pods: ControlPl
     else:
         raise NotFoundError(f"unknown action {verb}: a node or its container runtime can be stopped or started")
     return _row(cluster, node)
+
+
+def cut_links(cluster: SimCluster, node: str) -> list[tuple[str, str]]:
+    """The cut links between a node and the control plane. A scenario may have named their processes, or `*`."""
+    here = {node, f"kubelet/{node}"}
+    there = {ANY, CONTROL_PLANE, *(process.name for process in cluster.apiserver_processes)}
+    links = cluster.sim.network.links()
+    return [ends for ends, link in links.items() if link.is_cut() and here & {*ends} and there & {*ends}]
 
 
 def _control_plane_note(cluster: SimCluster, name: str, pods: ControlPlanePods | None) -> Object:

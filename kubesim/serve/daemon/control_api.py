@@ -27,6 +27,7 @@ from kubesim.serve.control.time import TimeControl
 
 if TYPE_CHECKING:
     from kubesim.cluster.control_plane_pods import ControlPlanePods
+    from kubesim.serve.control.action_runner import ActionRunner
     from kubesim.serve.control.scenario_player import Player
     from kubesim.serve.control.watch import NarrationStreams
     from kubesim.serve.courses.exercise import ServedExercise
@@ -124,6 +125,8 @@ class Control:
             "POST logs": late("kubesim.serve.control.dashboard_actions:logs"),
             "POST yaml": late("kubesim.serve.control.dashboard_actions:encode_yaml"),
             "POST scale": late("kubesim.serve.control.dashboard_actions:scale"),
+            "POST actions": late("kubesim.serve.control.actions:list_actions"),
+            "POST act": lambda body: self._actions.run(body),
             "POST dashboard": self._open_dashboard,
             "POST dashboard/news": lambda body: self._begun_dashboard().news(str(body.get("after") or "")),
         }
@@ -174,6 +177,12 @@ class Control:
         from kubesim.serve.control.watch import NarrationStreams
 
         return NarrationStreams(self._cluster)
+
+    @cached_property
+    def _actions(self) -> ActionRunner:
+        from kubesim.serve.control.action_runner import ActionRunner
+
+        return ActionRunner(self._cluster, self._on_button)
 
     async def _save_scenario(self, _: Object) -> Object:
         from kubesim.serve.control.saved_scenario import saved_scenario

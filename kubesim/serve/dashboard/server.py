@@ -39,7 +39,7 @@ from kubesim.web.rule_sources import all_rule_sources
 
 ASKED = (
     "course(/go)?|exercise(/hint|/position)?|terminal(/edited)?"
-    "|why|events|explain-schedule|trace-packet|lesson|logs|scale|yaml"
+    "|why|events|explain-schedule|trace-packet|lesson|logs|scale|actions|act|yaml"
 )
 ACTIONS = re.compile(rf"do/(pause|resume|step|skip|speed|fault|nodes/[^/]+/(stop|start)|{ASKED})")
 EDITOR_FILES = {"others/codemirror.js": "text/javascript", "others/codemirror.css": "text/css"}
