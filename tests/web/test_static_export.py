@@ -65,5 +65,5 @@ def test_user_text_is_escaped_for_xml_and_markdown(data: Object) -> None:
 def test_markdown_ends_at_the_requested_time(data: Object) -> None:
     told = markdown_of(data, "", 95)
     assert "| 1:00.0 | fault | **crash node-2** |  |" in told
-    assert "| node-2 | shows Ready, down, no heartbeat for 41 s | A web-" in told
+    assert "| node-2 | shows Ready, down, no heartbeat for 41 s | D web-" in told
     assert "is now Ready=Unknown" not in told

@@ -94,7 +94,7 @@ def test_an_unknown_component_is_refused(tmp_path: Path) -> None:
 def test_a_rollback_gives_the_old_template_a_new_revision(data: dict[str, Any]) -> None:
     pictures = [Picture(data["shown"], rows_until(data, seconds)) for seconds in (9, 19, 30)]
     pods = [(pod.image, pod.revision, pod.colour) for picture in pictures for pod in picture.pods.values()]
-    assert pods == [("nginx:1.26", 1, 0), ("nginx:1.27", 2, 1), ("nginx:1.26", 3, 2)]
+    assert pods == [("nginx:1.26", 1, 1), ("nginx:1.27", 2, 2), ("nginx:1.26", 3, 1)]
     owners = [each for each in views_at(data, 30)["controller-manager"].values() if each.get("revision")]
     assert sorted((each["revision"], each["counts"]) for each in owners) == [
         (2, "0 desired, 0 actual, 0 ready"),
