@@ -44,7 +44,7 @@ const NO_REQUEST = "All components communicate through it";
  * The step whose request is shown: the one stepped to, the one behind the current writes, or else the latest one.
  * @param {Scene} scene
  */
-function stepOf({ run, moment, picture, writes }) {
+export function requestStep({ run, moment, picture, writes }) {
   if (moment.step?.component === "apiserver") return moment.step;
   const steps = run.steps.get("apiserver") ?? [];
   const write = writes.findLast((each) => each.turn <= picture.turn);
@@ -223,11 +223,11 @@ function writesColumn({ run, picture }) {
 /** @type {import("./types.js").ComponentView} */
 export const apiServerView = {
   summary(scene) {
-    const request = stepOf(scene)?.data;
+    const request = requestStep(scene)?.data;
     return request ? strip(request) : [note(NO_REQUEST)];
   },
   inside(scene) {
-    const step = stepOf(scene);
+    const step = requestStep(scene);
     const first = step ? requestColumn(scene, step) : writesColumn(scene);
     return scene.entries.size ? [first, watchColumn(scene, step?.data)] : [first];
   },

@@ -70,12 +70,12 @@ function podCard(scene, key, text, isCurrent) {
 
 /**
  * The attempt that is happening now; or else the last one for the first unschedulable Pod; or else the last one.
- * @param {Scene} scene @returns {Attempt | undefined}
+ * @param {Scene} scene
  */
-function shownAttempt({ step, isActive, entries, run, picture }) {
+export function attemptStep({ step, isActive, entries, run, picture }) {
   const pending = !isActive && entries.get("unschedulable")?.pods[0].pod;
   const steps = pending ? run.steps.get("scheduler") : undefined;
-  return (steps?.findLast((each) => each.turn <= picture.turn && each.data.pod === pending) ?? step)?.data;
+  return steps?.findLast((each) => each.turn <= picture.turn && each.data.pod === pending) ?? step;
 }
 
 /** @param {Scene} scene @param {Attempt | undefined} current The attempt that is happening now. */
@@ -179,6 +179,9 @@ function resultColumn({ run, picture }, attempt) {
   return column("3 Score", ...scoreCards(attempt), result);
 }
 
+/** @param {Scene} scene @param {Attempt} attempt */
+export const attemptColumns = (scene, attempt) => [filterColumn(scene, attempt), resultColumn(scene, attempt)];
+
 /** @type {import("./types.js").ComponentView} */
 export const schedulerView = {
   summary(scene) {
@@ -190,9 +193,9 @@ export const schedulerView = {
     return [note([...now, ...counts].join(", ") || "Queue: empty")];
   },
   inside(scene) {
-    const attempt = shownAttempt(scene);
+    const attempt = attemptStep(scene)?.data;
     const queue = queueColumn(scene, scene.isActive ? attempt : undefined);
-    if (attempt) return [queue, filterColumn(scene, attempt), resultColumn(scene, attempt)];
+    if (attempt) return [queue, ...attemptColumns(scene, attempt)];
     return [
       queue,
       column("2 Filter", note("Filter plugins remove the nodes on which a Pod cannot run.")),

@@ -6,14 +6,14 @@ import { span } from "../shared/words.js";
 
 /** @typedef {Node | string | undefined} Child */
 
-/** A column with a caption. Columns stand side by side and scroll separately. @param {string} caption @param {Child[]} children */
+/** A section with a caption. @param {string} caption @param {Child[]} children */
 export const column = (caption, ...children) =>
-  make("div", { class: "column", tabindex: 0, role: "group", "aria-label": caption }, heading(caption), ...children);
+  make("div", { class: "column", role: "group", "aria-label": caption }, heading(caption), ...children);
 
 /** @param {string} text */
-export const heading = (text) => make("h4", { class: "caption" }, text);
+export const heading = (text) => make("h3", { class: "caption" }, text);
 
-/** A card. A current one is highlighted and scrolled into view. @param {boolean} isCurrent @param {Child[]} children */
+/** A card. A current one is highlighted. @param {boolean} isCurrent @param {Child[]} children */
 export const card = (isCurrent, ...children) =>
   make("div", { class: isCurrent ? "card is-current" : "card" }, ...children);
 
@@ -51,37 +51,41 @@ export function updateTimes(root, t) {
   }
 }
 
-/** @type {WeakMap<Element, string>} */
-const drawn = new WeakMap();
-
 /**
- * Replaces the children of an element if they differ, and keeps the focus and the scroll positions.
+ * Gives an element new children. Unchanged nodes stay, with their focus, selection and scroll position. An equal button
+ * keeps its handler, so its markup must identify what it does.
  * @param {HTMLElement} element @param {Child[]} children
  */
 export function redraw(element, children) {
-  const fresh = make("div", {}, ...children);
-  const markup = fresh.innerHTML;
-  if (drawn.get(element) === markup) return;
-  drawn.set(element, markup);
-  const controls = () => [...element.querySelectorAll("button, summary, [tabindex]")];
-  const focused = controls().indexOf(/** @type {Element} */ (document.activeElement));
-  const scrolled = controls().map((control) => control.scrollTop);
-  element.replaceChildren(...fresh.childNodes);
-  controls().forEach((control, number) => {
-    if (scrolled[number]) control.scrollTop = scrolled[number];
-    if (number === focused && control instanceof HTMLElement) control.focus({ preventScroll: true });
-  });
-  for (const each of element.querySelectorAll(".column")) revealCurrent(each);
+  const controls = () => [...element.querySelectorAll("button, summary")];
+  const focused = /** @type {HTMLElement} */ (document.activeElement);
+  const place = element.contains(focused) ? controls().indexOf(focused) : -1;
+  updateChildren(element, make("div", {}, ...children));
+  if (place < 0 || focused.isConnected) return;
+  const now = controls();
+  const same = now.find((control) => control.getAttribute("data-key") === focused.dataset.key);
+  const successor = same ?? now[place] ?? element.closest("[tabindex]");
+  if (successor instanceof HTMLElement) successor.focus({ preventScroll: true });
 }
 
-/** Scrolls a column, and nothing around it, to its current card. @param {Element} scroller */
-function revealCurrent(scroller) {
-  const current = scroller.querySelector(".card.is-current");
-  if (!current) return;
-  const first = current.previousElementSibling?.matches(".caption") ? current.previousElementSibling : current;
-  const box = scroller.getBoundingClientRect();
-  const overhang = Math.max(0, current.getBoundingClientRect().bottom - box.bottom);
-  scroller.scrollTop += Math.min(first.getBoundingClientRect().top - box.top, overhang);
+/** @param {Element} element @param {Element} fresh */
+function updateChildren(element, fresh) {
+  const old = [...element.childNodes];
+  const wanted = [...fresh.childNodes];
+  for (const node of old.slice(wanted.length)) node.remove();
+  wanted.forEach((node, index) => (old[index] ? updateNode(old[index], node) : element.append(node)));
+}
+
+/** @param {ChildNode} node @param {ChildNode} fresh */
+function updateNode(node, fresh) {
+  if (node.isEqualNode(fresh)) return;
+  const isReusable = node.nodeName === fresh.nodeName && node.nodeName !== "BUTTON";
+  if (!(isReusable && node instanceof Element && fresh instanceof Element)) return node.replaceWith(fresh);
+  for (const name of node.getAttributeNames()) {
+    if (name !== "open" && !fresh.hasAttribute(name)) node.removeAttribute(name);
+  }
+  for (const { name, value } of fresh.attributes) node.setAttribute(name, value);
+  updateChildren(node, fresh);
 }
 
 /** A button that powers something off or on. @param {(button: HTMLElement) => void} onPress */

@@ -1,0 +1,67 @@
+// @ts-check
+// The panel's header: what is selected, and its state.
+
+/** @import { Picture } from "../details/types.js" */
+/** @import { Context } from "./panel_types.js" */
+
+import { make, mark } from "../shared/dom.js";
+import { clock } from "../shared/words.js";
+import { COMPONENTS } from "./components.js";
+import { partsOf, podSymbol } from "./links.js";
+
+/** @typedef {{text: string, sign?: string}} State `sign` is the name of a mark. */
+
+/** @param {string} key @param {Picture} picture @returns {State} */
+function nodeState(key, { nodes, off }) {
+  const { ready, hasPower, isCut } = nodes.get(key);
+  const { name } = partsOf(key);
+  const problem = [
+    !hasPower && "powered off",
+    isCut && "disconnected",
+    off.has(`kubelet/${name}`) && "kubelet stopped",
+    off.has(`runtime/${name}`) && "container runtime stopped",
+  ].find(Boolean);
+  if (ready !== "True") return { sign: "failed", text: [problem, `Ready=${ready}`].filter(Boolean).join(", ") };
+  if (problem) return { sign: "failed", text: `${problem}, still shows as Ready` };
+  return { sign: "running", text: "Ready" };
+}
+
+/** @param {string} key @param {Picture} picture @returns {State} */
+export function stateOf(key, picture) {
+  const object = picture.objects.get(key)?.object;
+  if (!object) return { text: "does not exist at this time" };
+  if (picture.nodes.has(key)) return nodeState(key, picture);
+  const pod = picture.allPods.get(key);
+  if (pod) return { text: [pod.caption, pod.node && `on ${partsOf(pod.node).name}`].filter(Boolean).join(", ") };
+  const endpoints = picture.services.get(key)?.length;
+  if (endpoints) return { sign: "running", text: `${endpoints} ready ${endpoints === 1 ? "Pod" : "Pods"}` };
+  if (endpoints === 0 && object.spec?.selector) return { sign: "failed", text: "no ready Pods" };
+  if (!/^(Deployment|ReplicaSet|StatefulSet) /.test(key)) return { text: String(object.status?.phase ?? "") };
+  const ready = object.status?.readyReplicas ?? 0;
+  const desired = object.spec?.replicas ?? 1;
+  return { sign: ready < desired ? "waiting" : "running", text: `${ready} of ${desired} Pods ready` };
+}
+
+/** @param {Context} context @returns {{title: (Node | string)[], state: State}} */
+function describe({ key, picture }) {
+  const { kind, name, namespace } = partsOf(key);
+  if (kind === "cluster") {
+    const text = picture.wanted ? `${picture.ready} of ${picture.wanted} Pods ready` : "";
+    return { title: ["Cluster"], state: { text } };
+  }
+  if (kind === "component") {
+    const state = picture.off.has(name) ? { sign: "failed", text: "not running" } : { text: "" };
+    return { title: [COMPONENTS.get(name)?.title ?? name], state };
+  }
+  const path = ["", "default"].includes(namespace) ? name : `${namespace}/${name}`;
+  return { title: [make("small", {}, kind), " ", make("span", {}, path)], state: stateOf(key, picture) };
+}
+
+/** @param {Context} context */
+export function headerOf(context) {
+  const { key, picture, moment, host, isPresent } = context;
+  const { title, state } = describe(context);
+  const time = host.ask && !isPresent ? make("time", {}, ` at ${clock(moment.t)}`) : "";
+  const line = make("p", { id: "panel-state" }, state.sign && mark(state.sign), state.text, time);
+  return [podSymbol(picture, key), make("div", {}, make("h2", { id: "panel-name" }, ...title), line)];
+}

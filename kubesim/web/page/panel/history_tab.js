@@ -1,0 +1,64 @@
+// @ts-check
+// The tab "History": what has happened to an object and what caused it, and who wrote which field.
+
+/** @import { Change } from "../details/types.js" */
+/** @import { Context } from "./panel_types.js" */
+
+import { writtenFields } from "../details/objects.js";
+import { note, redraw } from "../details/widgets.js";
+import { make } from "../shared/dom.js";
+import { clock, span } from "../shared/words.js";
+import { hasHappened, lineButton } from "./narration_tab.js";
+
+const LINES_MAX = 60;
+const WRITES_MAX = 40;
+const FIELDS_MAX = 6;
+
+/** An object's latest narration lines with their causes; "" if it has none. @param {Context} context @param {number} count */
+export function threadOf(context, count) {
+  const { key, run, moment } = context;
+  const lines = run.lifeOf(key, moment.beat.number).filter((line) => hasHappened(line, context));
+  const own = new Set(lines.slice(-count));
+  const found = new Set([...own].flatMap((line) => [...run.causesOf(line), run.beats[line.beat]]));
+  const beats = [...found].sort((a, b) => a.number - b.number);
+  const items = beats.flatMap((beat, number) => {
+    const line = beat.lines.find((each) => own.has(each)) ?? beat.line;
+    const pause = number ? beat.t - beats[number - 1].t : 0;
+    return [
+      pause >= 1 ? make("li", { class: "gap" }, note(`${span(pause)} later`)) : "",
+      make("li", { class: own.has(line) ? "own" : "cause" }, lineButton(line, context)),
+    ];
+  });
+  return items.length ? make("ol", { class: "thread", "aria-label": "History and causes" }, ...items) : "";
+}
+
+/** @param {Change} change */
+function writeItem(change) {
+  const fields = writtenFields(/** @type {any} */ (change));
+  const listed = fields.slice(0, FIELDS_MAX).map((field) => make("p", {}, make("code", {}, field)));
+  const more = fields.length - listed.length;
+  const writer = note(`${clock(change.t)} ${change.by ?? ""}`);
+  return make("li", {}, writer, ...listed, more ? note(`and ${more} more fields`) : "");
+}
+
+/** @param {Context} context */
+function fieldChanges({ key, run, picture }) {
+  const changes = run.changes.filter((change) => change.key === key && !change.initial && change.turn <= picture.turn);
+  if (!changes.length) return "";
+  const list = make("ol", { class: "panel-list" }, ...changes.slice(-WRITES_MAX).map(writeItem));
+  return make("details", { id: "panel-fields" }, make("summary", {}, "Field changes"), list);
+}
+
+export class HistoryTab {
+  element = make("div", { class: "panel-answer" });
+  #drawn = "";
+
+  /** @param {Context} context */
+  show(context) {
+    const position = `${context.picture.turn} ${context.moment.beat.number}`;
+    if (position === this.#drawn) return;
+    this.#drawn = position;
+    const thread = threadOf(context, LINES_MAX) || note("The log does not mention it up to this time.");
+    redraw(this.element, [thread, fieldChanges(context)]);
+  }
+}

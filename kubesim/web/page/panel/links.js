@@ -1,0 +1,35 @@
+// @ts-check
+// How the panel names objects: a Pod with its letter and colour from the figure, and buttons that open an object.
+
+/** @import { Picture } from "../details/types.js" */
+
+import { make, whole } from "../shared/dom.js";
+
+/** Splits `Pod default/web-1`. @param {string} key */
+export function partsOf(key) {
+  const [kind] = key.split(" ");
+  const path = key.slice(kind.length + 1);
+  const [name, namespace = ""] = path.split("/").reverse();
+  return { kind, name, namespace };
+}
+
+/** A Pod's symbol, as in the figure; "" for any other object. @param {Picture} picture @param {string} key */
+export function podSymbol(picture, key) {
+  const pod = picture.allPods.get(key);
+  if (!pod) return "";
+  return make("span", { class: "pod-symbol", "data-state": pod.state, "data-colour": pod.colour ?? 0 }, pod.letter);
+}
+
+/** @param {{picture: Picture, choose: (key: string) => void}} context @param {string} key @param {string} label */
+export function objectLink({ picture, choose }, key, label = partsOf(key).name) {
+  const properties = { type: "button", class: "object-link", "data-key": key, onclick: () => choose(key) };
+  return make("button", properties, podSymbol(picture, key), make("span", {}, label));
+}
+
+/** A text in which backticks mark code. @param {string} text @returns {(Node | string)[]} */
+export const sentence = (text) =>
+  text.split(/`([^`]+)`/).flatMap((part, number) => (number % 2 ? make("code", {}, part) : whole(part)));
+
+/** @param {string} label @param {() => void} onclick */
+export const panelButton = (label, onclick) =>
+  make("button", { type: "button", class: "panel-button", onclick }, label);

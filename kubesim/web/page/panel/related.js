@@ -1,0 +1,55 @@
+// @ts-check
+// Links from an object to its owners, its node, the objects that it owns, and its Pods.
+
+/** @import { Picture } from "../details/types.js" */
+/** @import { Context } from "./panel_types.js" */
+
+import { heading, note } from "../details/widgets.js";
+import { make } from "../shared/dom.js";
+import { objectLink, partsOf } from "./links.js";
+
+const LINKS_MAX = 30;
+
+/** @param {string} key @param {Picture} picture */
+function ownerOf(key, { objects }) {
+  const { ownerReferences = [], namespace } = objects.get(key)?.object.metadata ?? {};
+  const keys = [...ownerReferences].flatMap(({ kind, name }) => [`${kind} ${namespace}/${name}`, `${kind} ${name}`]);
+  return keys.find((each) => objects.has(each));
+}
+
+/** The chain of owners, the topmost first. @param {string} key @param {Picture} picture */
+function ownersOf(key, picture) {
+  /** @type {string[]} */
+  const owners = [];
+  for (let next = ownerOf(key, picture); next && !owners.includes(next); next = ownerOf(next, picture)) {
+    owners.unshift(next);
+  }
+  return owners;
+}
+
+/** @param {Context} context @param {string} title @param {string[]} keys */
+function links(context, title, keys) {
+  if (!keys.length) return [];
+  const items = keys.slice(0, LINKS_MAX).map((key) => {
+    const { kind, name } = partsOf(key);
+    return make("li", {}, objectLink(context, key, kind === "Pod" ? name : `${kind} ${name}`));
+  });
+  const more = keys.length - items.length;
+  return [heading(title), make("ul", {}, ...items), more ? note(`and ${more} more`) : ""];
+}
+
+/** @param {Context} context */
+export function relatedObjects(context) {
+  const { key, picture } = context;
+  const { objects, allPods, services } = picture;
+  const node = allPods.get(key)?.node;
+  const owned = [...objects.keys()].filter((each) => !allPods.has(each) && ownerOf(each, picture) === key);
+  const owners = new Set([key, ...owned]);
+  const pods = [...allPods].filter(([, pod]) => pod.node === key || owners.has(pod.owner)).map(([each]) => each);
+  return [
+    ...links(context, "Owned by", ownersOf(key, picture)),
+    ...links(context, "Scheduled to", node ? [node] : []),
+    ...links(context, "Owns", owned),
+    ...links(context, "Pods", services.get(key) ?? pods),
+  ];
+}

@@ -1,0 +1,96 @@
+// @ts-check
+// The tab "Why": what `kubesim why` says about an object, the figures that show it, and its related objects.
+
+/** @import { Context } from "./panel_types.js" */
+
+import { heading, note, redraw, timeUntil } from "../details/widgets.js";
+import { make } from "../shared/dom.js";
+import { threadOf } from "./history_tab.js";
+import { panelButton, partsOf, sentence } from "./links.js";
+import { Loader, positionOf } from "./loader.js";
+import { relatedObjects } from "./related.js";
+import { Scheduling } from "./scheduling.js";
+
+/** @type {Record<string, Record<string, string>>} */
+const FIGURES_OF_KIND = {
+  Pod: { kubelet: "Show containers", dependencies: "Show dependencies" },
+  Node: { "node-failure": "Show heartbeats" },
+  Service: { "request-path": "Show request path", service: "Show forwarding rules" },
+  Deployment: { "rolling-update": "Show rollout" },
+  ReplicaSet: { "control-loop": "Show control loop" },
+};
+
+/** @param {string} text */
+const lead = (text) => make("p", { class: "panel-lead" }, ...sentence(text));
+
+/** The lines after the first one are a quotation, such as the end of a log. @param {string} text */
+function paragraph(text) {
+  const [first, ...quoted] = text.split("\n");
+  return [first && make("p", {}, ...sentence(first)), quoted.length ? make("pre", {}, quoted.join("\n")) : ""];
+}
+
+/** @param {string} title @param {(Node | string)[][]} items */
+function section(title, items) {
+  return items.length ? [heading(title), ...items.map((item) => make("p", {}, ...item))] : [];
+}
+
+/** @param {Context} context */
+async function askWhy(context) {
+  const { kind, name, namespace } = partsOf(context.key);
+  const body = { object: `${kind.toLowerCase()}/${name}`, namespace, ...positionOf(context) };
+  const { summary, notes, awaited } = await context.host.ask?.("do/why", body);
+  const due = [...awaited]
+    .filter(({ rule }) => !rule)
+    .map(({ seconds, text }) => ["In ", timeUntil(seconds), ` ${text}.`]);
+  return [
+    lead(summary.headline),
+    ...summary.reasons.flatMap(paragraph),
+    ...section("What would change it", [...summary.remedies.map(sentence), ...due]),
+    ...section("How it got here", summary.changes.map(sentence)),
+    ...section("Notes", notes.map(sentence)),
+  ];
+}
+
+/** A recording has explanations at its stops. Elsewhere, the narration gives the causes. @param {Context} context */
+function recordedWhy(context) {
+  const { key, run, moment, host, stop } = context;
+  const [headline, ...reasons] = host.details.explanations?.[stop ?? -1]?.[key]?.why ?? [];
+  if (headline) return [lead(headline), ...reasons.flatMap(paragraph)];
+  const thread = threadOf(context, 1);
+  if (thread) return [heading("Its latest event, and what led to it"), thread];
+  const verb = run.changeOf(key, moment.picture.turn)?.initial ? "has not changed" : "is not mentioned in the log";
+  return [note(`It ${verb} since the recording began.`)];
+}
+
+/** @param {Context} context */
+function absence({ key, run }) {
+  const isCreatedLater = run.changes.some((change) => change.key === key);
+  return [note(isCreatedLater ? "It has not been created yet." : "The history does not contain this object.")];
+}
+
+/** @param {Context} context */
+function figureButtons({ key, picture, host: { showFigure } }) {
+  if (!showFigure || !picture.objects.has(key)) return "";
+  const figures = Object.entries(FIGURES_OF_KIND[partsOf(key).kind] ?? {});
+  const buttons = figures.map(([name, label]) => panelButton(label, () => showFigure(name, key)));
+  return make("p", { class: "panel-buttons" }, ...buttons);
+}
+
+export class WhyTab {
+  #answer = new Loader();
+  #scheduling = new Scheduling();
+  #related = make("div", { class: "panel-answer" });
+  #turn = -1;
+  element = make("div", { class: "panel-why" }, this.#answer.element, this.#scheduling.element, this.#related);
+
+  /** @param {Context} context */
+  show(context) {
+    const { key, run, picture, host } = context;
+    const isKnown = Boolean(run.changeOf(key, picture.turn));
+    if (host.ask) this.#answer.follow(context, async () => (isKnown ? askWhy(context) : absence(context)));
+    else redraw(this.#answer.element, isKnown ? recordedWhy(context) : absence(context));
+    this.#scheduling.show(context);
+    if (picture.turn !== this.#turn) redraw(this.#related, [figureButtons(context), ...relatedObjects(context)]);
+    this.#turn = picture.turn;
+  }
+}
