@@ -1,4 +1,4 @@
-"""What the page shows when the reader selects an object in a figure: `kubesim why` and the manifest, at that stop."""
+"""What the panel of a recording shows about an object: `kubesim why` at each stop, and its Events."""
 
 from __future__ import annotations
 
@@ -7,46 +7,56 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.manifest import without
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
+from kubesim.history.event_summary import event_in_short, regarding
 from kubesim.history.narration.events import name_of
 from kubesim.history.recording.moments import Write, recorded
 from kubesim.presentation.stops.storyboard import Stop
 from kubesim.why import RecordingHistory, why
 
 REASONS_MAX = 3
-ROWS_READ_MAX = 2_000_000  # Each stop reads the recording again. Beyond this, the page shows only manifests.
+ROWS_READ_MAX = 2_000_000  # Each stop reads the recording again. Beyond this, the page shows only the log.
 SAME_INSTANT_SECONDS = 1e-6
 
 
-def explain_stops(rows: Sequence[Object], stops: Sequence[Stop], changes: Sequence[Object]) -> list[Object]:
-    """Returns, for each stop and each object in its figure, the reasons and the index of its latest change."""
+def explain_stops(rows: Sequence[Object], stops: Sequence[Stop]) -> list[Object]:
+    """Returns, for each stop and each object in its figure, the headline and the reasons."""
+    if len(rows) * len(stops) > ROWS_READ_MAX:
+        return []
     resources: dict[str, Resource] = {}
     for moment in recorded(rows):
         if isinstance(moment, Write):
-            resources[moment.change.kind] = moment.change.resource
-    indices: dict[str, list[int]] = {}
-    for index, change in enumerate(changes):
-        indices.setdefault(name_of(change["kind"], change["name"], change.get("namespace", "")), []).append(index)
-    explains = len(rows) * len(stops) <= ROWS_READ_MAX
+            resources[f"{moment.change.kind} {moment.change.new.key}"] = moment.change.resource
     explained = []
     for stop in stops:
-        past = RecordingHistory((row for row in rows if is_before(row, stop)), stop.seconds) if explains else None
+        past = RecordingHistory((row for row in rows if is_before(row, stop)), stop.seconds)
         objects: Object = {}
         for key in dict.fromkeys(texts_in(msgspec.to_builtins(stop.frames[-1].state))):
-            earlier = [index for index in indices.get(key, ()) if is_before(changes[index], stop)]
-            if not earlier:
-                continue
-            kind, _, name = key.partition(" ")
-            answer = why(past, resources[kind], name) if past else None
-            reasons = [answer.headline, *answer.summary.reasons[:REASONS_MAX]] if answer else []
-            objects[key] = {"change": earlier[-1], "why": reasons}
+            if key in resources and (answer := why(past, resources[key], key.partition(" ")[2])):
+                objects[key] = [answer.headline, *answer.summary.reasons[:REASONS_MAX]]
         explained.append(objects)
     return explained
 
 
+def events_by_object(rows: Sequence[Object]) -> dict[str, list[Object]]:
+    """Returns every write of an Event, by the key of its object. The writes of one Event have the same `id`."""
+    events: dict[str, list[Object]] = {}
+    ids: dict[str, int] = {}
+    for moment in recorded(rows):
+        if not isinstance(moment, Write) or moment.change.kind != "Event" or moment.change.verb == "DELETED":
+            continue
+        change = moment.change
+        kind, namespace, name = regarding(change.object)
+        event = without(event_in_short(change.object), ("date",))
+        event |= {"id": ids.setdefault(change.new.key, len(ids)), "t": change.time_ns / 1e9, "rev": change.revision}
+        events.setdefault(name_of(kind, name, namespace), []).append(event)
+    return events
+
+
 def is_before(row: Object, stop: Stop) -> bool:
-    """Whether a row of the recording, or a change of the page, has happened at a stop."""
+    """Whether a row of the recording has happened at a stop."""
     if row.get("initial") or abs(row["t"] - stop.seconds) > SAME_INSTANT_SECONDS:
         return bool(row.get("initial") or row["t"] < stop.seconds)
     return bool(row.get("rev", row.get("decision", row).get("after", 0)) <= stop.revision)

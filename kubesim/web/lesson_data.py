@@ -11,16 +11,20 @@ from kubesim.api.stored import Object
 from kubesim.history.moment_order import line_of
 from kubesim.presentation.stops.commentary import place_commentary
 from kubesim.presentation.stops.storyboard import Stop
-from kubesim.web.explanations import explain_stops
+from kubesim.web.explanations import events_by_object, explain_stops
 from kubesim.web.markdown import render_inline, render_line, render_question
 
 # A line must not break inside "5 min 46 s" or "Pod B".
 JOINING_SPACE = re.compile(r"(?<=\d) (?=(?:ms|s|min|h)\b)|(?<=\d min) (?=\d+ s\b)|(?<=\bPod) (?=[A-Z]\d*\b)")
 
 
-def lesson_data(rows: Sequence[Object], stops: Sequence[Stop], changes: Sequence[Object]) -> Object:
-    """Returns the stops of a recording, and the explanations of their objects. `changes` are those of the page."""
-    return {"stops": list(map(stop_row, stops)), "explanations": explain_stops(rows, stops, changes)}
+def lesson_data(rows: Sequence[Object], stops: Sequence[Stop]) -> Object:
+    """Returns the stops of a recording, and the explanations of their objects."""
+    return {
+        "stops": list(map(stop_row, stops)),
+        "explanations": explain_stops(rows, stops),
+        "events": events_by_object(rows),
+    }
 
 
 def with_commentary(rows: Sequence[Object], stops: Sequence[Stop], lines: Sequence[Object]) -> list[Object]:

@@ -305,14 +305,17 @@ def _stance(written: Write | None) -> tuple[Any, ...]:
 
 
 class ClusterHistory(History):
-    """The history of a simulated cluster up to `until_ns` (None: now).
+    """The history of a simulated cluster up to `until_ns` (None: now), without the writes after `revision`.
 
     It is created on the event loop, and can then be queried from a thread.
     """
 
-    def __init__(self, cluster: ObservedCluster, until_ns: int | None = None) -> None:
+    def __init__(self, cluster: ObservedCluster, until_ns: int | None = None, revision: int | None = None) -> None:
         super().__init__()
         self._stored = stored = StoredHistory(cluster, until_ns)
+        if revision is not None:
+            stored.end = max(stored.begin, min(stored.end, revision))
+        self._last_revision = revision
         self.now_ns = stored.now_ns
         self.began_unix_ns = stored.began_unix_ns
         self.begins_ns = stored.begins_ns
@@ -372,6 +375,8 @@ class ClusterHistory(History):
     def decisions(self, name: str) -> list[DecisionRecord]:
         records = self._decisions.get(name, [])
         end = bisect_right(records, self._decision_count, key=attrgetter("number"))
+        if self._last_revision is not None:
+            end = bisect_right(records, self._last_revision, hi=end, key=attrgetter("after"))
         return records[: bisect_right(records, self.now_ns, hi=end, key=time_of)]
 
     @override

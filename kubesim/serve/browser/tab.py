@@ -87,6 +87,8 @@ class Tab:
             "scenario.zip": self._scenario,
             "journal": lambda: msgspec.json.encode(self.journal()).decode(),
             "do/actions": lambda **body: list_actions(self.running.cluster, body),
+            "do/events": lambda **body: self.running.ask("POST", "events", body),
+            "do/why": lambda **body: self.running.ask("POST", "why", body),
             "do/lesson": self.running.control.player.sheet,
             "do/yaml": lambda **body: encode_yaml(self.running.cluster, body),
             "files": self.running.workspace.shell.paths,
@@ -155,7 +157,7 @@ class Tab:
 
     def _take(self, path: str, body: Object, reply: Post) -> None:
         loop = self.running.loop
-        if path in self._looks:
+        if path in self._looks and "from" not in body:  # `why --from` sends a packet.
             loop.create_task(self._look(path, body, reply), name="look")
             loop.run_to(loop.now_ns)
         elif path != "do/exercise":

@@ -4,7 +4,8 @@
     POST why {"object": "pod/web-1", "namespace": …, "at": …}
 
 `at` is a date, a time of day, or how long ago ("5m"). Without an `object`, the response lists what is wrong in the
-namespace. With `from`, the object is a URL or a DNS name (`symptom.py`).
+namespace. With `from`, the object is a URL or a DNS name (`symptom.py`). A dashboard sends a position instead of
+`at` (`position.py`).
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from kubesim.cluster import SimCluster
 from kubesim.history.imported import Source
 from kubesim.history.last_heartbeats import heartbeats
 from kubesim.history.narration.formats import date
+from kubesim.serve.control.position import history_at
 from kubesim.serve.control.symptom import explain_symptom
 from kubesim.sim import Clock
 from kubesim.sim.blocking_work import off_loop
@@ -46,16 +48,20 @@ REFUSAL = "refusal"  # Requested like a kind: `refusal`, or `refusal/USER`.
 
 async def explain_object(cluster: SimCluster, body: Body) -> Fields:
     """Handles the request {"object", "namespace", "at"}, or one with "from"."""
+    is_earlier = "seconds" in body or bool(body.get("at"))
     if "from" in body:
-        if body.get("at"):
+        if is_earlier:
             raise BadRequestError("a request can only be tried now, and not at an earlier time")
         return await explain_symptom(cluster, body)
-    clock = cluster.sim.clock
-    until_ns = moment(clock, str(body.get("at") or "")) if body.get("at") else None
     namespace = str(body.get("namespace") or "default")
-    past = await inspected_history(cluster, namespace) if until_ns is None else ClusterHistory(cluster, until_ns)
+    if "seconds" in body:
+        past = history_at(cluster, body)
+    elif body.get("at"):
+        past = ClusterHistory(cluster, moment(cluster.sim.clock, str(body["at"])))
+    else:
+        past = await inspected_history(cluster, namespace)
     answer = await off_loop(lambda: answer_as_data(past, str(body.get("object") or ""), namespace))
-    if cluster.gate.waiting and until_ns is None and "notes" in answer:
+    if cluster.gate.waiting and not is_earlier and "notes" in answer:
         answer["notes"].append(PAUSED)
         answer["said"].append(PAUSED)
     return answer

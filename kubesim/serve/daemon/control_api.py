@@ -22,7 +22,6 @@ from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
 from kubesim.serve.control import components, images, nodes, scheduling
 from kubesim.serve.control.etcd import stored_keys
-from kubesim.serve.control.events import events_about
 from kubesim.serve.control.time import TimeControl
 
 if TYPE_CHECKING:
@@ -111,7 +110,7 @@ class Control:
             "POST explain-schedule": lambda body: scheduling.explain_asked(cluster, body),
             "POST proxy/rules": late("kubesim.serve.control.network:proxy_rules"),
             "POST trace-packet": late("kubesim.serve.control.network:trace_packet_path"),
-            "POST events": lambda body: events_about(cluster, body),
+            "POST events": late("kubesim.serve.control.events:events_about"),
             "POST why": late("kubesim.serve.control.why:explain_object"),
             "GET deadlines": late("kubesim.serve.control.why:what_is_due"),
             "POST watch": lambda body: self._watching.lines(body),

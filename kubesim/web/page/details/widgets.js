@@ -73,7 +73,10 @@ function updateChildren(element, fresh) {
   const old = [...element.childNodes];
   const wanted = [...fresh.childNodes];
   for (const node of old.slice(wanted.length)) node.remove();
-  wanted.forEach((node, index) => (old[index] ? updateNode(old[index], node) : element.append(node)));
+  for (const [index, node] of wanted.entries()) {
+    if (old[index]) updateNode(old[index], node);
+    else element.append(node);
+  }
 }
 
 /** @param {ChildNode} node @param {ChildNode} fresh */

@@ -32,6 +32,7 @@ export function stateOf(key, picture) {
   if (!object) return { text: "does not exist at this time" };
   if (picture.nodes.has(key)) return nodeState(key, picture);
   const pod = picture.allPods.get(key);
+  if (pod?.sign === "believed") return { text: `still shows as Ready, but ${partsOf(pod.node).name} is powered off` };
   if (pod) return { text: [pod.caption, pod.node && `on ${partsOf(pod.node).name}`].filter(Boolean).join(", ") };
   const endpoints = picture.services.get(key)?.length;
   if (endpoints) return { sign: "running", text: `${endpoints} ready ${endpoints === 1 ? "Pod" : "Pods"}` };

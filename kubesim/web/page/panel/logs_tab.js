@@ -31,7 +31,8 @@ export class LogsTab extends Loader {
 
   /** @param {Context} context */
   async #read({ key, host, moment }) {
-    const { out, err } = await host.ask?.("do/logs", partsOf(key));
+    const answer = await host.ask?.("do/logs", partsOf(key));
+    const { out, err } = answer;
     const refresh = panelButton("Refresh", () => this.#refresh());
     return [
       make("p", { class: "panel-buttons" }, refresh, note(`Read at ${clock(moment.t)}`)),

@@ -38,7 +38,8 @@ function section(title, items) {
 async function askWhy(context) {
   const { kind, name, namespace } = partsOf(context.key);
   const body = { object: `${kind.toLowerCase()}/${name}`, namespace, ...positionOf(context) };
-  const { summary, notes, awaited } = await context.host.ask?.("do/why", body);
+  const answer = await context.host.ask?.("do/why", body);
+  const { summary, notes, awaited } = answer;
   const due = [...awaited]
     .filter(({ rule }) => !rule)
     .map(({ seconds, text }) => ["In ", timeUntil(seconds), ` ${text}.`]);
@@ -53,13 +54,12 @@ async function askWhy(context) {
 
 /** A recording has explanations at its stops. Elsewhere, the narration gives the causes. @param {Context} context */
 function recordedWhy(context) {
-  const { key, run, moment, host, stop } = context;
-  const [headline, ...reasons] = host.details.explanations?.[stop ?? -1]?.[key]?.why ?? [];
+  const { key, host, stop } = context;
+  const [headline, ...reasons] = host.details.explanations?.[stop ?? -1]?.[key] ?? [];
   if (headline) return [lead(headline), ...reasons.flatMap(paragraph)];
   const thread = threadOf(context, 1);
   if (thread) return [heading("Its latest event, and what led to it"), thread];
-  const verb = run.changeOf(key, moment.picture.turn)?.initial ? "has not changed" : "is not mentioned in the log";
-  return [note(`It ${verb} since the recording began.`)];
+  return [note("The log does not mention it up to this time.")];
 }
 
 /** @param {Context} context */
