@@ -64,6 +64,8 @@ MOVED = {
     "runtime.answering": "runtime.http_handler",
     "scenario": "lessons.scenario",
     "serve.browser.desk": "serve.browser.terminal",
+    "serve.browser.lesson_text": "serve.workspace.lesson_text",
+    "serve.browser.problems": "serve.workspace.problems",
     "serve.browser.replay": "grading.journal_replay",
     "serve.browser.site.compiling": "cli.site_compiling",
     "serve.control.control": "serve.daemon.control_api",

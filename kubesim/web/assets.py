@@ -12,6 +12,7 @@ from pathlib import Path
 PAGE = Path(__file__).with_name("page")
 SITE = PAGE / "site"  # Only a site and `kubesim course open` use these files.
 STYLE = "style.css"  # The URL of the bundled styles.
+WORKSPACE_STYLE = "workspace.css"  # The URL of those in workspace/, which only the page around a figure loads.
 IMPORT = re.compile(r'^import \{([^}]*)\} from "(\..+)";\n', re.MULTILINE)
 DYNAMIC_IMPORT = re.compile(r'\bimport\("(\.[^"]+)"\)(?!\.[A-Z])')  # Not the import of a type in a comment.
 EXPORT = re.compile(r"^export ((?:async )?\w+ ([\w$]+))", re.MULTILINE)
@@ -29,6 +30,8 @@ def part_of(path: str) -> tuple[str, str] | None:
     """Returns the content and media type of a script or the stylesheet, or None if it does not exist."""
     if path == STYLE:
         return bundle_styles(), "text/css"
+    if path == WORKSPACE_STYLE:
+        return workspace_styles(), "text/css"
     for script in page_paths(".js"):
         if path == script:
             return text_of(script), "text/javascript"
@@ -70,10 +73,15 @@ def bundle_modules(entry: str, *, is_served: bool = False) -> str:
 
 
 def bundle_styles() -> str:
-    """Concatenates the base styles and then the other stylesheets."""
+    """Concatenates the base styles and then the other stylesheets, except those of the workspace."""
     base = f"shared/{STYLE}"
-    others = [path for path in page_paths(".css") if path != base]
+    others = [path for path in page_paths(".css") if path != base and not path.startswith("workspace/")]
     return "".join(map(compact_text_of, (base, *others)))
+
+
+def workspace_styles() -> str:
+    """Concatenates the stylesheets of the workspace."""
+    return "".join(compact_text_of(path) for path in page_paths(".css") if path.startswith("workspace/"))
 
 
 def compact_text_of(path: str) -> str:

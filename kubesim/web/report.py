@@ -65,6 +65,11 @@ def live_page(title: str, page: str = "shared/index.html", module: str = "live/l
     )
 
 
+def workspace_page(title: str) -> str:
+    """Renders the page of `kubesim dashboard`, which shows `live_page` in a frame."""
+    return fill_template("workspace/index.html", title=escape(title))
+
+
 def pack_data(data: object) -> str:
     """Compresses and encodes data for embedding in a page."""
     return b64encode(gzip.compress(json_codec.dumps(data), mtime=0)).decode()

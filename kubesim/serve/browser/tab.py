@@ -18,13 +18,10 @@ from typing import Any
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.api.traffic import ANSWERED, CONNECTED, Connection, Reply
 from kubesim.history.recording import Change
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.journal import Journal, OpeningError, Segment, Snapshot, Start, StoredState
-from kubesim.serve.browser.lesson_text import lesson_text
-from kubesim.serve.browser.problems import problems_in
 from kubesim.serve.browser.tab_cluster import TabCluster, file_for
 from kubesim.serve.browser.terminal import CommandLine, Post, describe_error
 from kubesim.serve.checkpoint.state import encode
@@ -33,34 +30,16 @@ from kubesim.serve.control.dashboard_actions import encode_yaml
 from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.serve.dashboard.feed_buffer import FeedPosition
 from kubesim.serve.dashboard.live_figures import FigureReader
+from kubesim.serve.workspace.instructions import instructions
+from kubesim.serve.workspace.problems import problems_in
 from kubesim.sim.simulation import ALLOCATIONS_BETWEEN_COLLECTIONS
-from kubesim.web.markdown import render
 
 REPLAYED_REVISIONS_MAX = 10_000  # Two hours of a small cluster, which replay in a few seconds.
 WAIT_SECONDS_MAX = 1.0
 PASSED_SECONDS_MAX = 2.0  # Per turn: time slows in a hidden tab, and stops while a laptop sleeps.
 SHOWN_LETTERS_MAX = 200_000  # Per turn; the rest would scroll out of the terminal.
-REQUESTS_MAX = 8  # Network requests that are drawn per turn.
 SHEET_SECONDS = 5
 RESTARTED = "The cluster continues from its snapshot. Objects and files are unchanged; running commands have ended."
-WELCOME = """This cluster runs in your browser, and sends no data anywhere. Type in the terminal, or click a command.
-
-```sh
-kubectl create deployment web --image=nginx --replicas=4
-kubectl rollout status deployment/web
-```
-
-Stop a node, speed up the simulation, and let kubesim explain what happened:
-
-```sh
-kubesim node stop node-2; kubesim speed 60
-```
-
-```sh
-kubesim why web
-```
-
-Select a component in the figure to see how it works. **Details** shows its tables and the history of the cluster."""
 
 
 class Tab:
@@ -77,11 +56,9 @@ class Tab:
         self._figure: FigureReader | None = None
         self._pace: object = None
         self._sheet: tuple[float, Object] | None = None  # The exercise's last status, and when it expires.
-        self._requests: list[Object] = []
         self.running.cluster.observer.listen(self._changed, needs_heartbeats=False)
-        self.running.cluster.pod_network.on_reply.append(self._replied)
         self._looks: dict[str, Callable[..., Any]] = {
-            "about": self._about,
+            "about": partial(instructions, self.running.described),
             "cluster": self._news.everything,
             "follow": self._follow,
             "scenario.zip": self._scenario,
@@ -106,10 +83,9 @@ class Tab:
             wait = loop.turn(0)
         self._send_updates()
         out = "".join(each["out"] for each in self._messages if "out" in each)[-SHOWN_LETTERS_MAX:]
-        together = [{name: value} for name, value in (("out", out), ("requests", self._requests)) if value]
+        together = [{"out": out}] if out else []
         messages = together + [each for each in self._messages if "out" not in each]
         self._messages.clear()
-        self._requests = []
         return msgspec.json.encode({"messages": messages, "wait": min(wait, WAIT_SECONDS_MAX)}).decode()
 
     def journal(self) -> Journal:
@@ -183,17 +159,6 @@ class Tab:
         self._sheet = self.running.loop.time() + SHEET_SECONDS, message
         reply(message)
 
-    def _about(self) -> Object:
-        """Name and title, the rendered text, and the programs that an exercise needs."""
-        loaded = self.running.described.scenario
-        exercise = self.running.described.exercise
-        if loaded is None:
-            return {"text": render(WELCOME)}
-        about = {"name": loaded.scenario.metadata.name, "title": loaded.scenario.spec.title, "text": []}
-        if exercise is not None:
-            return {**about, "needs": exercise.needs()}
-        return {**about, "text": lesson_text(loaded.folder)}
-
     async def _scenario(self) -> str:
         from kubesim.serve.control.saved_scenario import zipped
 
@@ -225,24 +190,6 @@ class Tab:
     def _changed(self, change: Change) -> None:
         if change.kind != "Lease":
             self._sheet = None
-
-    def _replied(self, connection: Connection, reply: Reply) -> None:
-        """Records a network request for the diagram, with the dashboard's keys for its source and destination."""
-        if len(self._requests) < REQUESTS_MAX:
-            to = f"Pod {reply.namespace}/{reply.pod}" if reply.pod else self._key_at(reply.address)
-            is_good = reply.outcome in (ANSWERED, CONNECTED) and reply.code < 500
-            self._requests.append({"from": self._key_at(connection.source), "to": to, "isGood": is_good})
-
-    def _key_at(self, address: str) -> str:
-        cluster = self.running.cluster
-        for node in cluster.nodes:
-            if node.internal_ip() == address:
-                return f"Node {node.name}"
-        for kind, part, field in (("Pod", "status", "podIP"), ("Service", "spec", "clusterIP")):
-            for key, stored in cluster.observer.latest.get(kind, {}).items():
-                if stored.object[part].get(field) == address:
-                    return f"{kind} {key}"
-        return ""
 
 
 def open_tab(command_line: CommandLine, start: str, kept: Any) -> Tab | str:

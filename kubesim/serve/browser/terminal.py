@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import codecs
 from collections import deque
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -11,19 +10,14 @@ from functools import partial
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.session import STDIN, Frame, session_pair
 from kubesim.api.stored import Object
-from kubesim.api.traffic import Addresses
 from kubesim.cluster import SimCluster
-from kubesim.containers.program import Dial, Lookup
-from kubesim.containers.sockets import Sockets
-from kubesim.kubectl import Kubectl, KubectlError
-from kubesim.kubectl.shell import Console, StudentShell
+from kubesim.kubectl import Kubectl
+from kubesim.kubectl.shell import Console
 from kubesim.kubectl.shell.queued_commands import COMMANDS
 from kubesim.kubectl.shell.student import HOME
-from kubesim.proxy.outside import OUTSIDE
 from kubesim.serve.browser.generated_values import AdaptingKubectl, GeneratedValues
 from kubesim.serve.browser.journal import Attempt
-from kubesim.serve.control.nodes import machine_named
-from kubesim.sim import Tasks
+from kubesim.serve.workspace.shell import EditorSession, is_ssh, new_shell, ssh, text_of
 
 Post = Callable[[Object], None]
 Ask = Callable[[str, str, Object], Awaitable[Object]]
@@ -56,14 +50,10 @@ class Workspace:
         self._known = deque(attempts)
         self._keyboard, _ = session_pair()
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
-        self._edited: asyncio.Future[str | None] | None = None
-        self._opened_text = ""  # The text that the editor was opened with.
+        self._editor = EditorSession(lambda file: post({"edit": file}))
         self._values = values
         kubectl = Kubectl(cluster.client) if values is None else AdaptingKubectl(cluster, values)
-        self._new_shell = partial(
-            StudentShell, kubectl, editor=self._edit, programs={"kubesim": self._kubesim},
-            sockets=StudentNetwork(cluster.sim.network, OUTSIDE), clock=cluster.sim.clock.unix_ns,
-        )  # fmt: skip
+        self._new_shell = partial(new_shell, cluster, kubectl, self._editor, self._kubesim)
         self.shell = self._new_shell(files=files)
 
     async def run(self) -> None:
@@ -92,19 +82,16 @@ class Workspace:
             self._keyboard.send(COMMANDS, body["text"].encode())
         elif path == "write":
             self.shell.write(body["path"], self._adapted(body["text"], self.text_of(body["path"]) or ""))
-        elif path == "edited" and self._edited is not None and not self._edited.done():
+        elif path == "edited" and self._editor.file is not None:
             text = body.get("text")
-            self._edited.set_result(text and self._adapted(text, self._opened_text))
+            self._editor.close(text and self._adapted(text, self._editor.file["text"]))
         else:
             raise NotFoundError(f'no command is waiting for "{path}"')
         return {}
 
     def text_of(self, path: str) -> str | None:
         """The content of a student's file; None if it does not exist."""
-        try:
-            return self.shell.read(path)
-        except OSError:
-            return None
+        return text_of(self.shell, path)
 
     def _adapted(self, saved: str, before: str) -> str:
         return saved if self._values is None else self._values.in_manifest(saved, before)
@@ -113,24 +100,12 @@ class Workspace:
         if frame is not None:
             self._post({"out": self._decoder.decode(frame.data)})
 
-    async def _edit(self, path: str, text: str) -> str | None:
-        if self._edited is not None:
-            raise OSError("the editor has another file open")
-        self._edited = self._cluster.sim.loop.create_future()
-        self._opened_text = text
-        self._post({"edit": {"path": path, "text": text}})
-        try:
-            return await self._edited
-        finally:
-            self._edited = None
-            self._post({"edit": None})
-
     # -- the program kubesim --------------------------------------------------------------------------
 
     async def _kubesim(self, words: Sequence[str], console: Console) -> int:
         words = list(words)
-        if words[:1] == ["ssh"] and words[1:] and not words[1].startswith("-"):
-            return await self._ssh(words[1:], console)
+        if is_ssh(words):
+            return await ssh(self._cluster, words, console)
         applies = words[:2] == ["compose", "up"] and "--help" not in words
         ended = await self._to_its_end(["compose", "convert", *words[2:]] if applies else words, console)
         console.err(ended.err)
@@ -138,29 +113,6 @@ class Workspace:
             return await Kubectl(self._cluster.client).main(["apply", "-f", console.keep(".yaml", ended.out)], console)
         console.out(ended.out)
         return ended.code
-
-    async def _ssh(self, words: Sequence[str], console: Console) -> int:
-        from kubesim.cluster.node_shell import run_shell
-        from kubesim.kubectl.streams import relay_streams
-
-        (name, *command), (ours, theirs) = words, session_pair()
-        program = ["sh", "-c", " ".join(command)] if command else ["sh"]
-        tty = console.is_tty and not command
-        types = tty or not console.is_tty  # Otherwise, input that is typed ahead is for the next command.
-        if not types:
-            ours.end_channel(STDIN)
-        try:
-            node = machine_named(self._cluster, name)
-        except ApiError as error:
-            console.err(f"Error: {error}\n")
-            return 2
-        async with Tasks("ssh") as tasks:
-            tasks.spawn(run_shell(self._cluster, node, program, theirs, tty=tty), "shell")
-            try:
-                await relay_streams(ours, console, stdin=types, tty=tty)
-            except KubectlError as error:
-                return error.code
-        return 0
 
     async def _to_its_end(self, words: Sequence[str], console: Console) -> Attempt:
         """Runs a command to completion.
@@ -191,17 +143,6 @@ class Workspace:
         files = {f"{HOME}/{path}": text for path in [*paths, ".env"] if (text := self.text_of(path)) is not None}
         self._attempts.append(self.command_line(words, answers, files, console.absolute("."), self.columns))
         return self._attempts[-1]
-
-
-class StudentNetwork(Sockets):
-    """The network for the student's curl: node ports and load balancers are reachable by address, without DNS."""
-
-    async def perform(self, wanted: Dial | Lookup) -> None:
-        """Performs a connection or a DNS lookup for curl, wget or nc."""
-        if isinstance(wanted, Lookup):
-            wanted.found = Addresses(reason="NXDOMAIN")
-        else:
-            await super().perform(wanted)
 
 
 def describe_error(error: BaseException | None) -> str:

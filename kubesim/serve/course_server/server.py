@@ -25,12 +25,11 @@ from kubesim.serve.browser.site.pages import index_page
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles
 from kubesim.serve.courses.course import course_overview, load_progress, loaded_step, save_position
-from kubesim.serve.dashboard.guard import HEADERS, Guard
-from kubesim.serve.dashboard.server import TYPED_BYTES_MAX
+from kubesim.serve.dashboard.guard import Guard
+from kubesim.serve.dashboard.server import FRAMED_HEADERS, TYPED_BYTES_MAX
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import mark_step_done
 
-OWN_HEADERS = HEADERS | {"X-Frame-Options": "SAMEORIGIN"}  # The page shows a lesson or the dashboard in a frame.
 GUARDED_HEADERS = ("Host", "Origin", "Sec-Fetch-Site", "Cookie")
 FORWARDED_HEADERS = ("Content-Type", "Content-Disposition", "Content-Encoding")
 TYPES = {"html": "text/html", "js": "text/javascript", "css": "text/css", "json": "application/json"}
@@ -200,6 +199,6 @@ class Handler(BaseHTTPRequestHandler):
 
     def _send_headers(self, status: int, headers: dict[str, str]) -> None:
         self.send_response(status)
-        for name, value in (OWN_HEADERS | headers).items():
+        for name, value in (FRAMED_HEADERS | headers).items():
             self.send_header(name, value)
         self.end_headers()

@@ -303,9 +303,15 @@ class Service:
             ),
             "POST course/go": lambda body: resolve_name("kubesim.serve.courses.course:go_to_step")(self._profile, body),
             "POST terminal": lambda body: terminal().exchange(body),
-            "POST terminal/edited": lambda body: terminal().end_edit(body),
+            "POST terminal/*": lambda body, request: terminal().serve_editor(body, request),
+            "POST about": lambda _: off_loop(self._instructions),
         }
         return control
+
+    def _instructions(self) -> dict[str, Any]:
+        from kubesim.serve.workspace.instructions import instructions
+
+        return instructions(self._described, is_users_own=not self._is_of_course)
 
     def _page_terminal(self, cluster: SimCluster, files: dict[str, str]) -> PageTerminal:
         if self._terminal is None:

@@ -1,8 +1,10 @@
-"""CodeMirror for the editor of the dashboard and the browser version, as one script and one stylesheet (ADR 33)."""
+"""The libraries of the workspace: CodeMirror for the editor, and xterm.js for the terminal (ADR 33)."""
 
 from __future__ import annotations
 
-from kubesim.serve.pinned_packages import Files, npm_package
+from threading import Thread
+
+from kubesim.serve.pinned_packages import Files, SiteError, npm_package
 
 FETCH_SECONDS_MAX = 30.0
 # In dependency order.
@@ -17,6 +19,42 @@ SOURCES = {
     ),
     "others/codemirror.css": ("lib/codemirror.css", "addon/dialog/dialog.css"),
 }
+TERMINAL_SOURCES = {
+    "@xterm/xterm": {"others/xterm.js": "lib/xterm.mjs", "others/xterm.css": "css/xterm.css"},
+    "@xterm/addon-fit": {"others/fit.js": "lib/addon-fit.mjs"},
+}
+
+
+class LibraryFetch:
+    """Reads or fetches both libraries in a thread, which delays neither a page nor the exit of the process."""
+
+    def __init__(self) -> None:
+        self.files: Files = {}
+        self.failure = ""
+        self._thread = Thread(target=self._fetch, name="libraries", daemon=True)
+        self._thread.start()
+
+    def state(self) -> str:
+        """One of "fetching", "ready" and "unavailable"."""
+        if self._thread.is_alive():
+            return "fetching"
+        return "ready" if self.files else "unavailable"
+
+    def _fetch(self) -> None:
+        try:
+            self.files |= editor_files()  # It may be in the cache without xterm.js.
+            self.files |= terminal_files()
+        except (SiteError, OSError) as error:
+            self.failure = str(error)
+
+
+def terminal_files() -> Files:
+    """The files of xterm.js by path. Fetches the packages unless they are cached; raises SiteError."""
+    files: Files = {}
+    for name, sources in TERMINAL_SOURCES.items():
+        package = npm_package(name, seconds_max=FETCH_SECONDS_MAX)
+        files |= {path: package[source] for path, source in sources.items()}
+    return files
 
 
 def editor_files() -> Files:

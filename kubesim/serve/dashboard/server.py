@@ -1,8 +1,8 @@
 """The dashboard of a served cluster: a live web page on loopback that can also inject faults.
 
     GET  /?token=…     the URL that `kubesim dashboard` opens: sets a cookie and redirects to /
-    GET  /, /PATH.js   the page
-    GET  /others/…     CodeMirror, for the editor
+    GET  /, /PATH.js   the workspace, which shows the figure page /dashboard.html in a frame
+    GET  /others/…     xterm.js and CodeMirror; state.json says whether they are available
     GET  /cluster      the initial state
     GET  /events       later changes and the frames of `?figure=NAME`, as resumable server-sent events
     GET  /scenario.zip the user's actions, as a scenario
@@ -16,6 +16,7 @@ from __future__ import annotations
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import closing, suppress
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +28,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.serve.control.loopback_server import LoopbackServer
 from kubesim.serve.control.request_body import body_of, send_in_chunks
+from kubesim.serve.dashboard.editor_library import LibraryFetch
 from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.serve.dashboard.feed_buffer import FeedPosition
 from kubesim.serve.dashboard.guard import HEADERS, Guard
@@ -35,14 +37,16 @@ from kubesim.serve.profiles.profile import write_atomically
 from kubesim.sim import SimLoop
 from kubesim.sim.blocking_work import off_loop
 from kubesim.web import live_page, part_of
+from kubesim.web.report import workspace_page
 from kubesim.web.rule_sources import all_rule_sources
 
 ASKED = (
-    "course(/go)?|exercise(/hint|/position)?|terminal(/edited)?"
+    "course(/go)?|exercise(/hint|/position)?|about|terminal(/(edited|files|read|write|problems))?"
     "|why|events|explain-schedule|trace-packet|lesson|logs|scale|actions|act|yaml"
 )
 ACTIONS = re.compile(rf"do/(pause|resume|step|skip|speed|fault|nodes/[^/]+/(stop|start)|{ASKED})")
-EDITOR_FILES = {"others/codemirror.js": "text/javascript", "others/codemirror.css": "text/css"}
+FRAMED_HEADERS = HEADERS | {"X-Frame-Options": "SAMEORIGIN"}
+LIBRARY_POLL_SECONDS = 0.2
 BODY_BYTES_MAX = 4096
 TYPED_BYTES_MAX = 1 << 20  # A manifest that is pasted or edited.
 BATCH_SECONDS = 0.2  # Updates within this interval are sent together. Both are in real time.
@@ -118,7 +122,7 @@ class Dashboard:
             most = TYPED_BYTES_MAX if path.startswith(("do/terminal", "do/yaml")) else BODY_BYTES_MAX
             return as_json(await self._do(path, await body_of(request, most)))
         if path in ("", "dashboard.html"):
-            return page_file(live_page(self._name), "text/html")
+            return self._page(path)
         if path == "cluster":
             return await send_in_chunks(request, await self._news.everything(), HEADERS)
         if path == "rules.json":
@@ -127,10 +131,34 @@ class Dashboard:
             return await self._events(request)
         if path == "scenario.zip":
             return await self._scenario()
-        if path in EDITOR_FILES:
-            return await editor_file(path)
+        if path.startswith("others/"):
+            return await self._library_file(path)
         if (part := part_of(path)) is not None:
             return page_file(*part)
+        raise NotFoundError(f"there is no /{path}")
+
+    def _page(self, path: str) -> web.Response:
+        if not path:
+            return page_file(workspace_page(self._name), "text/html")
+        return web.Response(text=live_page(self._name), content_type="text/html", headers=FRAMED_HEADERS)
+
+    @cached_property
+    def _libraries(self) -> LibraryFetch:
+        return LibraryFetch()
+
+    async def _library_file(self, path: str) -> web.Response:
+        """The first request starts the fetch. A page polls the state, and then requests the files."""
+        libraries = self._libraries
+        if path == "others/state.json":
+            if libraries.state() == "fetching":
+                await self._server.real_seconds(LIBRARY_POLL_SECONDS)
+            return as_json({"state": libraries.state()})
+        while libraries.state() == "fetching":
+            await self._server.real_seconds(LIBRARY_POLL_SECONDS)
+        if path in libraries.files:
+            return page_file(libraries.files[path].decode(), "text/css" if path.endswith(".css") else "text/javascript")
+        if libraries.failure:
+            return plain(503, libraries.failure)
         raise NotFoundError(f"there is no /{path}")
 
     async def _do(self, path: str, body: object) -> Any:
@@ -177,18 +205,6 @@ class Dashboard:
             elif not await self._server.news(QUIET_SECONDS):
                 await response.write(b":\n\n")
             await self._server.real_seconds(BATCH_SECONDS)
-
-
-async def editor_file(path: str) -> web.Response:
-    """A file of CodeMirror, or the reason why it could not be fetched."""
-    from kubesim.serve.dashboard.editor_library import editor_files
-    from kubesim.serve.pinned_packages import SiteError
-
-    try:
-        files = await off_loop(editor_files)
-    except (SiteError, OSError) as error:
-        return plain(503, str(error))
-    return page_file(files[path].decode(), EDITOR_FILES[path])
 
 
 def token_response(cookie: str | None, *, is_known: bool) -> web.Response:

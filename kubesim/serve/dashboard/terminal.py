@@ -3,6 +3,10 @@
     POST terminal {"keys", "after", "shell"}    sends keys; returns the `text` since `after`, and a `file` to edit
     POST terminal {"run", …}                    also queues commands, which are entered one at a time
     POST terminal/edited {"text"}               closes the editor; null discards
+    POST terminal/files {}                      the `paths` in the home directory
+    POST terminal/read {"path"}                 the `text` of a file, or null
+    POST terminal/write {"path", "text"}        saves a file
+    POST terminal/problems {"text"}             the `problems` of a manifest
 
 The shell is simulated and its files are in memory, so a page gets no more than the cluster. Of `kubesim` it has only
 commands that ask this cluster, with no option that names a file, a program or another profile.
@@ -10,25 +14,26 @@ commands that ask this cluster, with no option that names a file, a program or a
 
 from __future__ import annotations
 
-import asyncio
 import codecs
 import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from kubesim.api.errors import BadRequestError, ConflictError
+from kubesim.api.errors import BadRequestError
 from kubesim.api.session import STDIN, Frame, session_pair
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.interop.compose import ComposeError, Conversion, convert, load_project
 from kubesim.kubectl import Kubectl, ManifestError, compose
-from kubesim.kubectl.shell import Console, StudentShell, queued_commands
-from kubesim.lessons.exercise.goal_shell import ssh
+from kubesim.kubectl.shell import Console, queued_commands
 from kubesim.serve.courses.exercise import ServedExercise
 from kubesim.serve.host_shell import COMMANDS, run_kubesim, without_profile
 from kubesim.serve.profiles.profile import Profile
+from kubesim.serve.workspace.problems import problems_in
+from kubesim.serve.workspace.shell import EditorSession, is_ssh, new_shell, ssh, text_of
 from kubesim.sim import Tasks, next_turn
+from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.chance import new_secret
 
 LETTERS_MAX = 100_000  # Older output is discarded, even if a page has not fetched it.
@@ -52,10 +57,8 @@ class PageTerminal:
         files: Mapping[str, str] | None = None,
         saved: Object | None = None,
     ) -> None:
-        self.shell = StudentShell(
-            Kubectl(cluster.client), editor=self._edit, programs={"kubesim": self._kubesim},
-            clock=cluster.sim.clock.unix_ns,
-        )  # fmt: skip
+        self._editor = EditorSession(self._show_file)
+        self.shell = new_shell(cluster, Kubectl(cluster.client), self._editor, self._kubesim)
         if saved is not None:
             self.shell.restore(saved)
         else:
@@ -71,7 +74,6 @@ class PageTerminal:
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
         self._file: Object | None = None
         self._edits = 0
-        self._edited: asyncio.Future[str | None] | None = None
         self._tasks = Tasks("terminal")
         self._log_in()
 
@@ -90,11 +92,24 @@ class PageTerminal:
         text = self._text[max(0, len(self._text) - self._printed + after) :]
         return {"shell": self._name, "text": text, "next": self._printed, "file": self._file}
 
-    def end_edit(self, body: Object) -> Object:
-        """Closes the editor, and passes its text to the waiting command."""
-        if self._edited is None or self._edited.done():
-            raise ConflictError("no command is waiting for this file any more")
-        self._edited.set_result(None if body.get("text") is None else str(body["text"]))
+    async def serve_editor(self, body: Object, request: str) -> Object:
+        """Handles a request of the editor panel."""
+        match request, body:
+            case "files", _:
+                return {"paths": self.shell.paths()}
+            case "read", {"path": str(path)}:
+                return {"text": text_of(self.shell, path)}
+            case "problems", {"text": str(text)}:
+                return {"problems": await off_loop(lambda: problems_in(text))}
+            case "edited", _:
+                self._editor.close(None if body.get("text") is None else str(body["text"]))
+            case "write", {"path": str(path), "text": str(text)}:
+                try:
+                    self.shell.write(path, text)
+                except OSError as error:
+                    raise BadRequestError(str(error)) from None
+            case _:
+                raise BadRequestError(f'terminal/{request} does not exist, or needs the strings "path" or "text"')
         return {}
 
     def _log_in(self) -> None:
@@ -106,20 +121,13 @@ class PageTerminal:
         text = "The shell has ended. Enter starts another.\r\n" if frame is None else self._decoder.decode(frame.data)
         self._text, self._printed = (self._text + text)[-LETTERS_MAX:], self._printed + len(text)
 
-    async def _edit(self, path: str, text: str) -> str | None:
-        if self._edited is not None:
-            raise OSError("the editor has another file open")
-        self._edits += 1
-        self._file = {"number": self._edits, "path": path, "text": text}
-        self._edited = self._cluster.sim.loop.create_future()
-        try:
-            return await self._edited
-        finally:
-            self._file = self._edited = None
+    def _show_file(self, file: Object | None) -> None:
+        self._edits += file is not None
+        self._file = file and {"number": self._edits, **file}
 
     async def _kubesim(self, given: Sequence[str], console: Console) -> int:
         words = without_profile(given, self._profile)
-        if words[:1] == ["ssh"]:
+        if is_ssh(words):
             return await ssh(self._cluster, words, console)
         if words[:-1] in (["compose", "convert"], ["compose", "up"]):
             return await self._compose(words[-1], console, applies=words[1] == "up")

@@ -13,8 +13,8 @@ import pytest
 
 from kubesim.lessons.exercise.course import file_of
 from kubesim.lessons.scenario.library import library
-from kubesim.serve.browser.lesson_text import lesson_text
 from kubesim.serve.browser.links import pack_directory
+from kubesim.serve.workspace.lesson_text import lesson_text
 from tests.serve.browser.page import Page
 
 Visit = Callable[..., Page]

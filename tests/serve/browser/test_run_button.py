@@ -13,10 +13,10 @@ import pytest
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.course import courses, file_of, read_course
 from kubesim.lessons.scenario.library import library
-from kubesim.serve.browser.lesson_text import lesson_text
 from kubesim.serve.courses.course import settings_for
 from kubesim.serve.dashboard.terminal import PageTerminal
 from kubesim.serve.profiles.profile import Settings
+from kubesim.serve.workspace.lesson_text import lesson_text
 from kubesim.sim.wall_timers import WallTimers
 from kubesim.web.markdown import Node
 from tests.serve.browser.page import Page

@@ -19,8 +19,8 @@ from kubesim.lessons.exercise.course import file_of
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.serve.browser.journal import OpeningError, StoredState
 from kubesim.serve.browser.links import pack_directory
-from kubesim.serve.browser.problems import problems_in
 from kubesim.serve.browser.tab import RESTARTED
+from kubesim.serve.workspace.problems import problems_in
 from kubesim.sim import run
 from tests.serve.browser.page import Page
 

@@ -4,7 +4,7 @@
     manual/                     the manual, which is a separate static site (manual.py)
     kubesim-HASH/               everything else; the name is a content hash, so browsers cache it forever
         shared/, site/, …       the scripts of kubesim/web/page; live/server.js re-exports site/server.js
-        dashboard.html          the dashboard, as `kubesim dashboard` serves it
+        dashboard.html          the figure page, as `kubesim dashboard` serves it
         film-NAME.html          the stops of a recorded lesson
         shared.html             the stops of a shared link
         lesson-NAME.json        its title, and the time and figure of each stop
@@ -49,7 +49,7 @@ from kubesim.serve.browser.site.pages import (
     page_files,
     record_lesson,
 )
-from kubesim.serve.dashboard.editor_library import editor_files
+from kubesim.serve.dashboard.editor_library import editor_files, terminal_files
 from kubesim.serve.pinned_packages import (
     NPM,
     PYODIDE,
@@ -70,9 +70,6 @@ BUILDS_KEPT = 3
 WORKERS_MAX = 8
 # Keyed by file name in others/. Some servers do not serve .mjs as JavaScript.
 OTHERS = {
-    "xterm.js": ("@xterm/xterm", "lib/xterm.mjs"),
-    "xterm.css": ("@xterm/xterm", "css/xterm.css"),
-    "fit.js": ("@xterm/addon-fit", "lib/addon-fit.mjs"),
     "xz.js": ("xz-decompress", "dist/package/xz-decompress.js"),
     "pyodide.js": ("pyodide", "pyodide.mjs"),
     "pyodide.asm.js": ("pyodide", "pyodide.asm.mjs"),
@@ -172,6 +169,7 @@ def site_files(slow: BuildArtifacts, experiment_data: Files, cdn: str) -> Files:
     """Every file by its path."""
     packages = {name: npm_package(name) for name in NPM}
     page = page_files() | {f"others/{name}": packages[package][path] for name, (package, path) in OTHERS.items()}
+    page |= terminal_files()
     offline = page.pop("site/offline.js")
     page |= experiment_data  # It is small enough to be stored for offline use.
     page |= {

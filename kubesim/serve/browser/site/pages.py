@@ -19,7 +19,7 @@ from kubesim.lessons.scenario.library import library
 from kubesim.serve.pinned_packages import Files
 from kubesim.sim import run
 from kubesim.web import data_of, live_page
-from kubesim.web.assets import SITE, bundle_modules, bundle_styles, compact_text_of, page_paths
+from kubesim.web.assets import SITE, bundle_modules, bundle_styles, compact_text_of, page_paths, workspace_styles
 from kubesim.web.manifests import manifests_of
 from kubesim.web.markdown import render_overview
 from kubesim.web.report import pack_data
@@ -43,6 +43,7 @@ def page_files() -> Files:
         "film.js": bundle_modules("lesson/main.js", is_served=True),
         "shared.html": live_page("Shared lesson", module="film.js"),
         "style.css": bundle_styles(),
+        "workspace.css": workspace_styles(),
         "rules.json": json.dumps(all_rule_sources()),
         "library.json": json.dumps(render_overview(everything)),
         "home.json": json.dumps(list(map(course_summary, everything["courses"]))),

@@ -2,7 +2,7 @@
 
 import { $ } from "../shared/dom.js";
 import { KEY, SITE, link, listed, note } from "./link.js";
-import { tell } from "./panels.js";
+import { tell } from "../workspace/panels.js";
 import { storage } from "./storage.js";
 
 const LOCK_SECONDS = 5; // The page before a reload lets go within a moment.

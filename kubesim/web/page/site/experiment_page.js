@@ -14,7 +14,7 @@ import { $, make, theme } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
 import { loadStyles, loadTrials, prepareNeighbours } from "./experiment_files.js";
 import { KEY, LOCAL, link, SITE } from "./link.js";
-import { tell } from "./panels.js";
+import { tell } from "../workspace/panels.js";
 import { markDone, savePosition } from "./progress.js";
 
 const isEmbedded = link.embed !== null; // An embed stores nothing, and does not take the focus.

@@ -3,7 +3,7 @@
 
 import { unpackedText } from "../shared/dom.js";
 import { LOCAL, SITE, fetched, fileOf, link } from "./link.js";
-import { tell } from "./panels.js";
+import { tell } from "../workspace/panels.js";
 
 /**
  * @typedef {object} Run

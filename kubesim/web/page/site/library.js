@@ -4,7 +4,7 @@ import { $ } from "../shared/dom.js";
 import { showChapters } from "./chapters.js";
 import { addressOf, fetched, link, stepAddress } from "./link.js";
 import { onwardInTopic } from "./onward.js";
-import { entitle, offer } from "./panels.js";
+import { entitle, offer } from "../workspace/panels.js";
 import { doneSteps, markDone } from "./progress.js";
 
 const all = await fetched("library.json");

@@ -13,6 +13,9 @@ export const link = {
   sharedResults: shared && (behind.get("results") ?? ""), watch: query.get("watch"), try: query.get("try"),
 };
 
+// The panel of a live cluster that a narrow window shows first.
+export const FIRST_PANEL = link.embed || (link.kind === "lesson" || link.watch !== null ? "cluster" : "text");
+
 // The student's progress if `kubesim course open` serves this page; null on a static site.
 export const LOCAL = JSON.parse(document.documentElement.dataset.local || "null");
 

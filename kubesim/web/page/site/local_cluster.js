@@ -1,9 +1,11 @@
 // @ts-check
-// With `kubesim course open`, a cluster runs in a background process, and this page shows its dashboard in a frame.
+// With `kubesim course open`, a cluster runs in a background process, and this page connects to its dashboard.
 
 import { $, make } from "../shared/dom.js";
-import { link } from "./link.js";
-import { frame, offer, tell } from "./panels.js";
+import { httpConnection } from "../workspace/http_connection.js";
+import { offer, tell } from "../workspace/panels.js";
+import { Workspace } from "../workspace/workspace.js";
+import { FIRST_PANEL, link } from "./link.js";
 
 const CONFLICT = 409;
 
@@ -23,14 +25,14 @@ export async function showLocalCluster(start, isNew, replace = false) {
     return askToReplace(await response.text(), () => showLocalCluster(start, true, true));
   if (!response.ok) throw new Error(await response.text());
   const { address } = await response.json();
-  offer(["cluster"], "cluster");
+  if (!$("again").hidden) return location.reload(); // After Reset, the page still has the previous workspace.
   const { figure, subject = "" } = start;
-  frame(`${address}${figure ? `#${new URLSearchParams({ figure, subject })}` : ""}`, "Dashboard of the cluster");
+  const fragment = new URLSearchParams(figure ? { figure, subject } : {});
+  await new Workspace(httpConnection(address)).show(`${fragment}`, FIRST_PANEL);
   tell("");
   const reset = () =>
     confirm("Delete this cluster and start over?") && showLocalCluster(start, true, true).catch(report);
   Object.assign($("again"), { hidden: false, onclick: reset });
-  document.documentElement.classList.add("is-ready");
 }
 
 /** @param {Error} error */

@@ -5,7 +5,7 @@ import { make } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
 import { addressOf, fetched, LOCAL, link } from "./link.js";
 import { showPage } from "./page.js";
-import { tell } from "./panels.js";
+import { tell } from "../workspace/panels.js";
 
 const CONTENTS = "README";
 const PAGE_NAME = /^[\w/-]+$/;

@@ -3,7 +3,7 @@
 
 import { $, make, unpackedText } from "../shared/dom.js";
 import { KEY, LOCAL, SITE, addressOf, chooseCluster, fetched, fileOf, link, listed } from "./link.js";
-import { entitle, frame, offer, read, tell } from "./panels.js";
+import { entitle, frame, offer, read, showOnePanel, tell } from "../workspace/panels.js";
 import { markDone, savePosition } from "./progress.js";
 
 const isEmbedded = link.embed !== null;
@@ -57,7 +57,7 @@ async function goLive(start, isNew = false) {
   try {
     if (LOCAL) return await (await import("./local_cluster.js")).showLocalCluster(start, isNew);
     const [{ open }, { furnish }] = await Promise.all([import("./cluster.js").then(connect), import("./workspace.js")]);
-    await furnish(open({ step: link.step, shared: link.shared, endsLesson: isNew || Boolean(link.stop && link.cluster), ...start }));
+    await furnish(open({ step: link.step, shared: link.shared, endsLesson: isNew || link.cluster !== null, ...start }));
   } catch (error) {
     tell(`The cluster could not be started: ${error.message}`);
   }
@@ -262,9 +262,11 @@ async function begin() {
   return (await import("./home.js")).showHome();
 }
 
+if (["light", "dark"].includes(link.theme)) document.documentElement.dataset.theme = link.theme;
 $("home").href = addressOf("");
 $("library").href = addressOf("course");
 if (isEmbedded) {
+  showOnePanel();
   const whole = new URL(location);
   whole.searchParams.delete("embed");
   if (!link.step && !link.shared && link.course === null) whole.searchParams.set("sandbox", "");

@@ -1,60 +1,30 @@
-// The page of a live cluster: dashboard, text, editor and terminal, all on one worker.
+// The workspace of the browser version, whose cluster runs in a worker.
 
 import { $, make } from "../shared/dom.js";
-import { showExercise } from "../workspace/exercise.js";
+import { tell } from "../workspace/panels.js";
+import { Workspace } from "../workspace/workspace.js";
 import { ask as askCluster, hearers } from "./cluster.js";
-import { Editor } from "./editor.js";
 import { go, look } from "./library.js";
-import { SITE, fetched, fileOf, link, note } from "./link.js";
-import { entitle, frame, offer, read, reveal, tell } from "./panels.js";
-import { showTerminal } from "./terminal.js";
+import { FIRST_PANEL, SITE, fetched, fileOf, link, note } from "./link.js";
 
-// As a served dashboard's `ask`.
+// The page answers the requests about courses, and the worker all others.
 async function ask(path, body) {
   if (path === "do/course") return look();
   if (path === "do/course/go") return askCluster("keep").then(() => go(body));
   const answer = await askCluster(path, body);
   if (link.step && path === "do/exercise" && answer.solved) note("done", link.step);
-  if (path === "do/exercise" && answer.solved && !answer.guided) announce("solved"); // A practice's text may go on.
-  if (path === "do/lesson" && answer.question) announce(answer.question.question);
   return answer;
-}
-
-// Shows the task pane once, when the cluster waits for an answer or the exercise is solved.
-function announce(what) {
-  if (announce.last === what) return;
-  announce.last = what;
-  if (!$("editor-panel").contains(document.activeElement)) reveal("text");
 }
 
 // `opening` ends when the cluster runs; until then the recording stays in sight.
 export async function furnish(opening) {
-  const terminal = showTerminal($("terminal-panel")), editor = new Editor($("editor-panel"), terminal);
+  const workspace = new Workspace({ ask, hearers, addressOf: fileOf, hasPackages: async () => true });
   hearers.remembered = () => keepOffline().catch(() => {}); // The next visit tries again.
-  const figure = await opening;
-  window.kubesim = { ask, hearers }; // For server.js in the frame.
-  offer(["cluster", "text", "editor", "terminal"], link.embed || (link.kind === "lesson" || link.watch !== null ? "cluster" : "text"));
-  const dashboard = frame(fileOf(`dashboard.html#${new URLSearchParams(figure)}`), "Dashboard of the cluster");
-  const shareQuestion = () => dashboard.contentDocument.documentElement?.classList.toggle("is-asking", Boolean($("sheet").querySelector(".is-blocking")));
-  new MutationObserver(shareQuestion).observe($("sheet"), { childList: true, subtree: true });
-  dashboard.addEventListener("load", shareQuestion);
+  const [figure] = await Promise.all([opening, workspace.terminal.load()]);
   $("onward").hidden = true;
-  const about = await ask("about");
-  if (about.title) entitle(about.title);
+  const { about } = await workspace.show(`${new URLSearchParams(figure)}`, FIRST_PANEL);
   Object.assign($("download"), { hidden: false, onclick: () => download(about.name ?? "cluster") });
-  $("text-panel").addEventListener("click", ({ target }) => {
-    const command = target.closest("[data-command]")?.dataset.command;
-    if (command && getSelection().isCollapsed) terminal.run(command); // A selection is for copying.
-  });
-  await Promise.all([terminal.begin(), editor.begin(), read(about.text, !about.title), showExercise($("sheet"), ask)]);
-  if (about.title && about.text.length) foldNotes();
   if (about.needs?.length) tell(`This needs ${about.needs.join(" and ")}, which the browser version does not have. With kubesim installed, run: kubesim exercise start ${about.name}`);
-  document.documentElement.classList.add("is-ready");
-}
-
-// A lesson's notes describe its outcome, so they stay closed while it asks the student to predict that.
-function foldNotes() {
-  $("sheet").querySelector(".room > .prose")?.after(make("details", { class: "notes" }, make("summary", {}, "Lesson notes"), $("reading")));
 }
 
 async function download(name) {

@@ -2,6 +2,8 @@
 // A text editor: CodeMirror with YAML highlighting and optional vi keys. It is a plain textarea until `load` has
 // finished, and stays one if CodeMirror is not available.
 
+/** @import { Connection } from "./workspace.js" */
+
 import { make } from "../shared/dom.js";
 import { loadPreference, savePreference } from "../shared/preferences.js";
 
@@ -13,13 +15,14 @@ const LABEL = "File contents. Press Escape, then Tab, to leave.";
 /** @type {Promise<any> | undefined} */
 let library;
 
-async function loadLibrary() {
-  const address = (/** @type {string} */ name) => new URL(`../others/${name}`, import.meta.url).href;
+/** @param {Connection} connection */
+async function loadLibrary({ addressOf, hasPackages }) {
+  if (!(await hasPackages())) return undefined;
   /** @type {(tag: string, attributes: object) => Promise<unknown>} */
   const add = (tag, attributes) =>
     new Promise((onload, onerror) => document.head.prepend(make(tag, { ...attributes, onload, onerror })));
-  await add("script", { src: address("codemirror.js") });
-  await add("link", { rel: "stylesheet", href: address("codemirror.css") });
+  await add("script", { src: addressOf("others/codemirror.js") });
+  await add("link", { rel: "stylesheet", href: addressOf("others/codemirror.css") });
   const { CodeMirror } = /** @type {any} */ (window);
   /** @type {(view: any) => Handlers} */
   const handlersOf = (view) => view.getOption("handlers");
@@ -44,9 +47,11 @@ export class CodeEditor {
 
   /**
    * `save` is called for `:w`, and `close` for `:wq`, `:q` and Ctrl-S.
+   * @param {Connection} connection
    * @param {Handlers} handlers
    */
-  constructor(handlers) {
+  constructor(connection, handlers) {
+    this.connection = connection;
     this.handlers = handlers;
     this.area = /** @type {HTMLTextAreaElement} */ (
       make("textarea", {
@@ -86,11 +91,11 @@ export class CodeEditor {
 
   // CodeMirror can measure its text only while it is visible, so call this whenever the editor is shown.
   async load() {
-    library ??= loadLibrary();
+    library ??= loadLibrary(this.connection);
     const CodeMirror = await library.catch(() => undefined);
     if (!CodeMirror)
       this.status.textContent =
-        "No highlighting or vi keys: CodeMirror could not be loaded. The dashboard fetches it once with npm.";
+        "No highlighting or vi keys: CodeMirror could not be loaded. kubesim fetches it once with npm.";
     else if (this.#view) this.#view.refresh();
     else this.#replaceTextarea(CodeMirror);
   }
@@ -101,6 +106,8 @@ export class CodeEditor {
 
   /** @param {number} line Counted from 1. */
   goTo(line) {
+    const offset = this.area.value.split("\n", line - 1).reduce((sum, text) => sum + text.length + 1, 0);
+    this.area.setSelectionRange(offset, offset);
     this.#view?.setCursor(line - 1);
     this.focus();
   }
@@ -137,6 +144,7 @@ export class CodeEditor {
         mode === "normal" ? "i inserts, :wq saves and closes, :q! discards" : `-- ${mode.toUpperCase()} --`;
     });
     this.footer.append(make("label", {}, this.viKeys, " vi keys"));
+    this.#view.setCursor(this.#view.posFromIndex(this.area.selectionStart));
     this.#applyKeys();
     this.markProblems(this.#problemLines);
     if (hadFocus) this.focus();

@@ -9,23 +9,15 @@ const LEVELS = ["", "easy", "medium", "hard"];
 // Opens a step. `kubesim course open` answers with the URL of its page, and a dashboard replaces its cluster.
 async function goTo(ask, target) {
   const { address } = await ask("do/course/go", target);
-  if (address) top.location.assign(address);
+  if (address) location.assign(address);
 }
 
-// Fills `place`, and opens the view with this title. Choosing a step replaces the cluster, unless that is the user's own.
+// Fills `place`, and opens the view with this title.
 export async function showPath(place, ask, firstTitle = "") {
-  const { courses, topics, glossary, prose, course, loaded, canGo, hasPages } = await ask("do/course", {});
+  const { courses, topics, glossary, prose, course } = await ask("do/course", {});
   const note = make("p", { role: "status", class: "note" }), list = make("div", { class: "chapters" });
   const rendered = (text = "") => proseElements(prose[text] ?? text);
-  const say = (...parts) => note.replaceChildren(...parts);
-  const go = (name, step) => {
-    if (canGo && !hasPages && !loaded && !confirm("Replace this cluster? Your changes to it are lost.")) return undefined;
-    if (canGo) return goTo(ask, { course: name, step: step.id }).then(() => say(`Preparing “${step.title}” …`), (error) => say(error.message));
-    const command = { lesson: `run ${step.name}`, experiment: `run ${step.name}`, exercise: `exercise start ${step.name}` }[step.kind] ?? `course start ${name || courses[0].name}`;
-    note.scrollIntoView({ block: "center" });
-    return say("This is your own cluster, so it is not replaced. Run this in a terminal: ", make("code", {}, `kubesim ${command}`));
-  };
-  const item = (name, step) => make("li", {}, make("button", { type: "button", "aria-current": step.id === loaded && "step", onclick: () => go(name, step) },
+  const item = (name, step) => make("li", {}, make("button", { type: "button", onclick: () => goTo(ask, { course: name, step: step.id }) },
     mark(step.done ? "met" : "open"), make("span", {}, step.done ? make("span", { class: "heard" }, "Done: ") : "", step.title), make("small", {}, [step.kind, LEVELS[step.level], ...step.matchedTags ?? []].filter(Boolean).join(", "))));
   const byTopic = (isShown) => topics.map(({ title, items }) => ({ title, steps: items.filter(isShown) })).filter(({ steps }) => steps.length);
   const views = [
@@ -35,9 +27,8 @@ export async function showPath(place, ask, firstTitle = "") {
   ];
   const open = (view) => {
     tabs.forEach((tab, number) => tab.setAttribute("aria-pressed", views[number] === view));
-    const canReplace = canGo && !hasPages && view.chapters.some((chapter) => chapter.steps?.length);
-    say(...rendered(view.about), canReplace ? " Each step replaces this cluster with a new one." : "");
-    if (hasPages && view.name) note.append(" ", make("button", { type: "button", class: "act-on", onclick: () => goTo(ask, { course: view.name, page: "start" }) }, "Introduction"));
+    note.replaceChildren(...rendered(view.about));
+    if (view.name) note.append(" ", make("button", { type: "button", class: "act-on", onclick: () => goTo(ask, { course: view.name, page: "start" }) }, "Introduction"));
     list.replaceChildren(...view.chapters.map(({ title, minutes, about, steps = [], terms = [] }) => make("section", {},
       make("h3", {}, title, minutes ? make("small", {}, ` ${minutes} min`) : ""), about ? make("small", {}, ...rendered(about)) : "", make("ul", {}, ...steps.map((step) => item(view.name, step))),
       definitions(terms, rendered))));

@@ -1,9 +1,8 @@
 // The editor panel. It shows a file in the student's home directory, which is saved as it is typed, or the file that
 // `kubectl edit` or `vi` is waiting for.
 
-import { CodeEditor } from "../workspace/code_editor.js";
+import { CodeEditor } from "./code_editor.js";
 import { make } from "../shared/dom.js";
-import { ask, hearers } from "./cluster.js";
 import { reveal, shownPanel, tell } from "./panels.js";
 
 const FIRST_FILE = "manifest.yaml";
@@ -24,9 +23,11 @@ export class Editor {
 
   /**
    * @param {HTMLElement} place
+   * @param {import("./workspace.js").Connection} connection
    * @param {{run: (command: string) => void, focus: () => void}} terminal
    */
-  constructor(place, terminal) {
+  constructor(place, connection, terminal) {
+    this.ask = connection.ask;
     this.place = place;
     this.terminal = terminal;
     this.files = make("select", { class: "act-on", "aria-label": "File", onchange: () => this.open(this.files.value) });
@@ -42,7 +43,7 @@ export class Editor {
       button("Save and close", () => this.close(true), "is-main"),
     ];
     this.waiting = make("p", { class: "file-bar", hidden: true }, make("code"), ...closers);
-    this.code = new CodeEditor({
+    this.code = new CodeEditor(connection, {
       change: () => this.changed(),
       save: () => this.write(),
       close: (isSaved) => this.close(isSaved),
@@ -50,20 +51,20 @@ export class Editor {
     this.code.element.addEventListener("focusout", () => this.save());
     this.list = make("ul", { id: "problems", "aria-label": "Problems", "aria-live": "polite" });
     place.append(this.tools, this.waiting, this.code.element, this.list);
-    new ResizeObserver(() => place.hidden || this.code.load()).observe(place);
-    Object.assign(hearers, { edit: this.serve.bind(this) });
+    new ResizeObserver(() => place.hidden || Promise.all([this.code.load(), this.refresh()])).observe(place);
+    connection.hearers.edit = this.serve.bind(this);
   }
 
   // Commands write files too, so the editor polls while it is visible.
-  async begin() {
+  begin() {
     if (this.awaited) reveal("editor"); // The command started before a reload.
-    await this.refresh();
     setInterval(() => this.place.hidden || document.hidden || this.refresh(), QUIET_SECONDS * 1000);
   }
 
   async refresh() {
     const { path, saved } = this;
-    const [paths, text] = await Promise.all([ask("files"), ask("read", { path })]);
+    const [paths, text] = await Promise.all([this.ask("files"), this.ask("read", { path })]).catch(() => []);
+    if (!paths) return; // The cluster is not running, which the figure reports.
     if (this.awaited || path !== this.path || saved !== this.saved || this.code.text !== saved) return;
     if (!this.isChosen && text === null && paths.length) return this.open(paths[0]);
     const names = [...new Set([...paths, path])].sort();
@@ -101,7 +102,7 @@ export class Editor {
     const { text } = this.code;
     if (this.awaited || text === this.saved) return;
     try {
-      await ask("write", { path, text });
+      await this.ask("write", { path, text });
       this.saved = text;
     } catch (error) {
       tell(`${path} could not be saved: ${/** @type {Error} */ (error).message}`);
@@ -116,7 +117,8 @@ export class Editor {
   /** @param {boolean} isSaved */
   close(isSaved) {
     if (!this.awaited) return this.save();
-    return ask("edited", { text: isSaved ? this.code.text : (this.written ?? null) });
+    const text = isSaved ? this.code.text : (this.written ?? null);
+    return this.ask("edited", { text }).catch((error) => tell(`The editor could not be closed: ${error.message}`));
   }
 
   async apply() {
@@ -127,7 +129,7 @@ export class Editor {
   /** @param {{path: string, text: string} | null} file The file that a command now waits for; null when it has ended. */
   serve(file) {
     this.save();
-    if (file) this.panelBefore = shownPanel();
+    if (file && !this.awaited) this.panelBefore = shownPanel();
     this.awaited = file?.path;
     this.written = undefined;
     this.tools.hidden = Boolean(file);
@@ -147,7 +149,7 @@ export class Editor {
   async check() {
     const isManifest = /\.(ya?ml|json)$/.test(this.awaited ?? this.path);
     /** @type {{line: number, text: string}[]} */
-    const problems = isManifest ? await ask("problems", { text: this.code.text }) : [];
+    const problems = isManifest ? await this.ask("problems", { text: this.code.text }).catch(() => []) : [];
     const links = problems.map(({ line, text }) =>
       make("button", { type: "button", onclick: () => this.code.goTo(line) }, `Line ${line}: ${text}`),
     );

@@ -3,7 +3,6 @@
 
 import { $, make } from "../shared/dom.js";
 import { addSplitter } from "../shared/splitter.js";
-import { link } from "./link.js";
 
 const NAMES = { cluster: "Figure", text: "Instructions", editor: "Editor", terminal: "Terminal" };
 const ALWAYS = { wide: ["text", "terminal"], stacked: ["terminal"], single: [] };
@@ -12,6 +11,11 @@ const root = document.documentElement;
 let offered = [];
 let chosen;
 let isTerminalHidden = false;
+let isOnePanel = false;
+
+// Both take effect with the next `offer`.
+export const hideTerminal = () => { isTerminalHidden = true; };
+export const showOnePanel = () => { isOnePanel = true; };
 
 export const shownPanel = () => offered.find((name) => $(`choose-${name}`).ariaPressed === "true");
 
@@ -28,8 +32,8 @@ export function reveal(name) {
 }
 
 function layout() {
-  if (link.embed !== null || NARROW.matches || !offered.includes("terminal")) return "single";
-  return WIDE.matches ? "wide" : "stacked";
+  if (isOnePanel || NARROW.matches || !offered.includes("terminal")) return "single";
+  return WIDE.matches && offered.includes("text") ? "wide" : "stacked";
 }
 
 function arrange() {
@@ -62,14 +66,19 @@ export function tell(text, share) {
   else $("progress").removeAttribute("value");
 }
 
-// Shows the recording or the dashboard, whose button for light and dark then counts for the whole page.
+// Shows the recording or the dashboard, whose theme and text size then count for the whole page.
 export function frame(address, title) {
   const element = make("iframe", { src: address, title });
   element.onload = () => {
     const inner = element.contentDocument?.documentElement;
     if (!inner) return;
     if (root.dataset.theme) inner.dataset.theme = root.dataset.theme;
-    new MutationObserver(() => { root.dataset.theme = inner.dataset.theme; }).observe(inner, { attributeFilter: ["data-theme"] });
+    const copy = () => {
+      if (inner.dataset.theme) root.dataset.theme = inner.dataset.theme;
+      root.classList.toggle("wall", offered.includes("terminal") && inner.classList.contains("wall"));
+    };
+    new MutationObserver(copy).observe(inner, { attributeFilter: ["data-theme", "class"] });
+    copy();
   };
   $("cluster-panel").replaceChildren(element);
   return element;
@@ -87,13 +96,23 @@ export async function read(prose, runs = false) {
   if (!runs) for (const button of $("reading").querySelectorAll("[data-command]")) button.replaceWith(...button.childNodes);
 }
 
+function toggleTerminal() {
+  isTerminalHidden = !isTerminalHidden;
+  arrange();
+  if (!isTerminalHidden) $("terminal-panel").dispatchEvent(new Event("opened"));
+}
+
+// The terminal is last, because Tab does not leave it.
+const sections = ["text", "cluster", "editor", "terminal"].map((name) => make("section", { id: `${name}-panel`, "aria-label": NAMES[name], hidden: true }));
+$("panels").append(make("nav", { id: "choice", "aria-label": "Panels" }), ...sections);
+$("text-panel").append(make("div", { id: "text", tabindex: 0 }, make("div", { id: "sheet" }), make("div", { id: "reading", class: "prose" })));
+$("notice").append(make("progress", { id: "progress", "aria-label": "Loading", hidden: true }));
+$("notice").append(make("button", { id: "dismiss", type: "button", "aria-label": "Close this notice", hidden: true, onclick: () => tell("") }, "×"));
 $("choice").append(...Object.entries(NAMES).map(([name, text]) => make("button", { type: "button", id: `choose-${name}`, onclick: () => reveal(name) }, text)));
-$("choice").append(make("button", { type: "button", id: "toggle-terminal", onclick() { isTerminalHidden = !isTerminalHidden; arrange(); } }));
+$("choice").append(make("button", { type: "button", id: "toggle-terminal", onclick: toggleTerminal }));
 addSplitter($("text-panel"), { edge: "right", name: "task-width", label: "Resize the instructions" });
 addSplitter($("terminal-panel"), { edge: "top", name: "terminal-height", label: "Resize the terminal" });
-$("dismiss").onclick = () => tell("");
 WIDE.onchange = NARROW.onchange = arrange;
 arrange();
-if (["light", "dark"].includes(link.theme)) root.dataset.theme = link.theme;
 // Safari lays a keyboard on screen over the page instead of making the page smaller.
 visualViewport.onresize = () => { document.body.style.blockSize = `${visualViewport.height * visualViewport.scale}px`; };

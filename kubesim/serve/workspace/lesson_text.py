@@ -1,4 +1,4 @@
-"""A lesson's text for the browser version, whose reader has neither the lesson's directory nor `kubesim run`."""
+"""A lesson's text for the workspace, whose reader has neither the lesson's directory nor `kubesim run`."""
 
 from __future__ import annotations
 

@@ -1,0 +1,1 @@
+"""What the workspace of the browser version and that of a served cluster have in common."""

@@ -1,0 +1,112 @@
+"""The student's shell in the workspace, with its network, its editor and `kubesim ssh`. All of them are simulated."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping, Sequence
+
+from kubesim.api.errors import ApiError, ConflictError
+from kubesim.api.session import STDIN, session_pair
+from kubesim.api.stored import Object
+from kubesim.api.traffic import Addresses
+from kubesim.cluster import SimCluster
+from kubesim.containers.program import Dial, Lookup
+from kubesim.containers.sockets import Sockets
+from kubesim.kubectl import Kubectl, KubectlError
+from kubesim.kubectl.shell import Console, StudentShell
+from kubesim.kubectl.shell.console import Main
+from kubesim.proxy.outside import OUTSIDE
+from kubesim.serve.control.nodes import machine_named
+from kubesim.sim import Tasks
+
+
+class EditorSession:
+    """Lets one command at a time, such as `kubectl edit`, wait for the page's editor."""
+
+    def __init__(self, on_change: Callable[[Object | None], None]) -> None:
+        self.file: Object | None = None  # The path and the original text of the open file.
+        self._on_change = on_change
+        self._result: asyncio.Future[str | None] | None = None
+
+    async def edit(self, path: str, text: str) -> str | None:
+        """Returns the new text, or None if it was not saved."""
+        if self._result is not None:
+            raise OSError("the editor has another file open")
+        self._result = asyncio.get_running_loop().create_future()
+        self.file = {"path": path, "text": text}
+        self._on_change(self.file)
+        try:
+            return await self._result
+        finally:
+            self.file = self._result = None
+            self._on_change(None)
+
+    def close(self, text: str | None) -> None:
+        """Passes the text to the waiting command. Raises ConflictError if there is none."""
+        if self._result is None or self._result.done():
+            raise ConflictError("no command is waiting for this file any more")
+        self._result.set_result(text)
+
+
+class StudentNetwork(Sockets):
+    """The network for the student's curl: node ports and load balancers are reachable by address, without DNS."""
+
+    async def perform(self, wanted: Dial | Lookup) -> None:
+        """Performs a connection or a DNS lookup for curl, wget or nc."""
+        if isinstance(wanted, Lookup):
+            wanted.found = Addresses(reason="NXDOMAIN")
+        else:
+            await super().perform(wanted)
+
+
+def new_shell(
+    cluster: SimCluster, kubectl: Kubectl, editor: EditorSession, kubesim: Main, files: Mapping[str, str] | None = None
+) -> StudentShell:
+    """A shell outside the cluster. `kubesim` implements that program."""
+    return StudentShell(
+        kubectl,
+        files=files,
+        editor=editor.edit,
+        programs={"kubesim": kubesim},
+        sockets=StudentNetwork(cluster.sim.network, OUTSIDE),
+        clock=cluster.sim.clock.unix_ns,
+    )
+
+
+def text_of(shell: StudentShell, path: str) -> str | None:
+    """The content of a student's file; None if it does not exist."""
+    try:
+        return shell.read(path)
+    except OSError:
+        return None
+
+
+def is_ssh(words: Sequence[str]) -> bool:
+    """Whether the arguments of `kubesim` begin with `ssh NODE`."""
+    return len(words) > 1 and words[0] == "ssh" and not words[1].startswith("-")
+
+
+async def ssh(cluster: SimCluster, words: Sequence[str], console: Console) -> int:
+    """`kubesim ssh NODE [COMMAND…]`."""
+    from kubesim.cluster.node_shell import run_shell
+    from kubesim.kubectl.streams import relay_streams
+
+    _, name, *command = words
+    ours, theirs = session_pair()
+    program = ["sh", "-c", " ".join(command)] if command else ["sh"]
+    tty = console.is_tty and not command
+    types = tty or not console.is_tty  # Otherwise, input that is typed ahead is for the next command.
+    if not types:
+        ours.end_channel(STDIN)
+    try:
+        node = machine_named(cluster, name)
+    except ApiError as error:
+        console.err(f"Error: {error}\n")
+        return 2
+    async with Tasks("ssh") as tasks:
+        tasks.spawn(run_shell(cluster, node, program, theirs, tty=tty), "shell")
+        try:
+            await relay_streams(ours, console, stdin=types, tty=tty)
+        except KubectlError as error:
+            return error.code
+    return 0
