@@ -8,9 +8,11 @@ import subprocess
 import time
 from base64 import b64decode
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any, Self
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -74,6 +76,14 @@ class Browser:
     def open(self, address: str) -> None:
         self._call("Page.navigate", url=address)
         self.wait_for_page()
+
+    def log_in(self, address: str) -> None:
+        """Exchanges the token in a dashboard's URL for its cookie, without opening the page."""
+        parts = urlsplit(address)
+        with closing(HTTPConnection(parts.netloc)) as connection:
+            connection.request("GET", f"/?{parts.query}")
+            name, value = connection.getresponse().headers["Set-Cookie"].partition(";")[0].split("=", 1)
+        self._call("Network.setCookie", name=name, value=value, url=address)
 
     def before_every_page(self, script: str) -> None:
         """Runs a script in each later page before the page's own scripts."""

@@ -1,9 +1,11 @@
-"""Helpers for the pages of a live cluster: its tables, and the parts of a practice."""
+"""Helpers for the pages of a live cluster: its workspace, its figure, and the parts of a practice."""
 
 from __future__ import annotations
 
+from tests.conftest import CACHE
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
+from tests.e2e.visitor import Student
 
 RUN_PART = """(() => {
   document.querySelector('.parts .choice')?.click();
@@ -14,9 +16,29 @@ RUN_PART = """(() => {
 })()"""
 
 
+def share_packages(served: Served) -> None:
+    """Lets the clusters that start from now on find xterm.js and CodeMirror in the cache of the test run."""
+    served.environment["XDG_CACHE_HOME"] = str(CACHE.parent)
+
+
+def open_workspace(browser: Browser, served: Served, *arguments: str, fragment: str = "") -> Student:
+    """Opens `kubesim dashboard` on a laptop screen."""
+    student = Student(browser)
+    browser.resize(1366, 768)
+    student.open(served.kubesim("dashboard", "--url", *arguments).strip() + fragment)
+    return student
+
+
+def open_figure(browser: Browser, served: Served, *arguments: str, fragment: str = "") -> None:
+    """Opens the dashboard's figure page without the workspace around it."""
+    address = served.kubesim("dashboard", "--url", *arguments).strip()
+    browser.log_in(address)
+    browser.open(f"{address.partition('?')[0]}dashboard.html{fragment}")
+
+
 def open_details(browser: Browser, served: Served, *arguments: str) -> None:
-    """Opens the dashboard with its tables instead of its figure."""
-    browser.open(served.kubesim("dashboard", "--url", *arguments).strip() + "#details")
+    """Opens the figure page with the panel of the button Details."""
+    open_figure(browser, served, *arguments, fragment="#details")
 
 
 def run_part(browser: Browser) -> bool:

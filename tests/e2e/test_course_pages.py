@@ -15,13 +15,15 @@ from kubesim.serve.control.client import ask
 from kubesim.serve.profiles.profile import Profile
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
-from tests.e2e.visitor import FRAME, READY, Student, patiently
+from tests.e2e.live_pages import share_packages
+from tests.e2e.visitor import EDITOR, FRAME, READY, Student, patiently
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 
 @pytest.fixture
 def address(unstarted: Served) -> Iterator[str]:
+    share_packages(unstarted)
     command = (sys.executable, "-c", "from kubesim.cli.main import main; main()", "course", "open", "--url")
     with subprocess.Popen(command, stdout=subprocess.PIPE, env=unstarted.environment, cwd=unstarted.home) as server:
         try:
@@ -43,15 +45,15 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     student.sees("Desired state 1 of", FRAME)
     student.click("Next step")
     student.until(READY)
-    student.until(f"{FRAME}.querySelector('.next') && ({FRAME}.defaultView.confirm = () => true, true)")
-    browser.run(f"{FRAME}.querySelector('.next').click()")
+    student.until("document.querySelector('.next') && (window.confirm = () => true, true)")
+    browser.run("document.querySelector('.next').click()")
     student.sees("Chapter 2 of 10")
     assert "2/24" in unstarted.kubesim("course")
 
     browser.open(f"{root}?lesson=node-failure&course=control-plane&stop=7")
     student.click("Try it yourself")
     student.sees("What the API says", FRAME)
-    student.sees("Next: ", FRAME)
+    student.sees("Next: ")
     assert "NotReady" in unstarted.kubesim("kubectl", "-p", "exercise", "--", "get", "nodes")
     assert browser.complaints == []
 
@@ -68,17 +70,13 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     student.click("Try it yourself")
     student.click("Replace it")
     student.sees("in namespace team", FRAME)
-    student.sees("~ $", FRAME)
-    browser.run(f"{FRAME}.querySelector('.screen textarea').focus()")
-    browser.type("ls manifests")
-    browser.press("Enter")
-    student.sees("bare.yaml team.yaml web.yaml", FRAME)
+    student.type("ls manifests | xargs", "bare.yaml team.yaml web.yaml")
 
     browser.open(f"{root}?practice=quorum&course=control-plane")
     student.sees("your changes to it are lost")
     student.click("Replace it")
-    student.until(f"{FRAME}.querySelector('.next') && ({FRAME}.defaultView.confirm = () => true, true)")
-    browser.run(f"{FRAME}.querySelector('.next').click()")
+    student.until("document.querySelector('.next') && (window.confirm = () => true, true)")
+    browser.run("document.querySelector('.next').click()")
     student.until("location.search.startsWith('?experiment=election-timeout&course=control-plane')")
     browser.open(f"{root}?experiment=liveness-probe&course=control-plane")
     student.click("Continue")
@@ -95,7 +93,7 @@ def test_a_stopped_step_shows_its_last_state_and_a_reload_restores_it(
     student.until(READY)
     unstarted.kubesim("kubectl", "-p", "exercise", "--", "create", "deployment", "my-work", "--image=nginx")
     student.sees("my-work", FRAME)
-    student.click("Continue", FRAME)
+    student.click("Continue")
     profile = Profile(next(unstarted.home.rglob("exercise.json")).parents[1], "exercise")
     patiently(lambda: ask(profile, "POST", "exercise")["position"]["current"])
     unstarted.kubesim("stop", "-p", "exercise")
@@ -103,7 +101,25 @@ def test_a_stopped_step_shows_its_last_state_and_a_reload_restores_it(
     student.sees("my-work", FRAME)
     browser.open(step)
     student.sees("my-work", FRAME)
-    student.until(f"{FRAME}.querySelector('.parts .count')?.textContent.startsWith('2 of')")
+    student.until("document.querySelector('.parts .count')?.textContent.startsWith('2 of')")
+
+
+@pytest.mark.full("browser")
+def test_the_sandbox_has_instructions_and_an_editor_and_can_be_reset(address: str, browser: Browser) -> None:
+    student = Student(browser)
+    browser.open(address)
+    student.open(f"{address.partition('?')[0]}?sandbox")
+    student.sees("press Power off")
+    student.click("Editor")
+    student.until(f"({EDITOR}.focus(), true)")
+    browser.type("{apiVersion: v1, kind: ConfigMap, metadata: {name: mine}}")
+    student.click("Apply")
+    student.sees("configmap/mine created")
+    assert browser.complaints == []
+    browser.run("void (window.confirm = window.isOldPage = () => true)")
+    student.click("Reset")
+    student.until(f"!window.isOldPage && {READY}")
+    student.type("kubectl get configmap mine", "NotFound")
 
 
 @pytest.mark.full("browser")

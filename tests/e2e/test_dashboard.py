@@ -9,8 +9,7 @@ from zipfile import ZipFile
 
 import pytest
 
-from kubesim.lessons.scenario import find_scenario, load_scenario
-from tests.e2e.live_pages import open_details, run_all_parts
+from tests.e2e.live_pages import open_details
 
 pytestmark = pytest.mark.e2e
 
@@ -122,91 +121,6 @@ def test_all_controls_have_names_and_all_texts_enough_contrast(served: Any, brow
             assert browser.pale_texts() == []
             assert browser.run("document.querySelector('.page').scrollWidth") <= width
     assert browser.complaints == []
-
-
-@pytest.mark.full("browser")
-def test_exercise_goals_are_checked_off_while_a_student_works(unstarted: Any, browser: Any, tmp_path: Path) -> None:
-    folder = tmp_path / "half"
-    unstarted.kubesim("new", "exercise", str(folder))
-    file = folder / "exercise.yaml"
-    file.write_text(file.read_text().replace("has too few", "has <b>too</b> few"))
-    unstarted.kubesim("exercise", "start", str(folder))
-    open_details(browser, unstarted, "-p", "exercise")
-    browser.until("document.querySelectorAll('.exercise [data-holds=true]').length === 1")
-    assert "A Deployment has <b>too</b> few replicas 1 of 2" in browser.text()
-    browser.tab_to("Hint")
-    browser.press("Enter")
-    browser.until("document.querySelector('.exercise .hints')?.textContent === 'Which field sets the number of Pods?'")
-    assert "Which field sets the number" in unstarted.kubesim("exercise", "hint")
-    unstarted.kubectl("scale", "deployment/web", "--replicas=4")
-    browser.until("document.querySelector('.exercise h3').textContent.endsWith('solved')")
-    unstarted.kubesim("exercise", "reset")
-    browser.wait_for_page()
-    browser.until("document.querySelectorAll('.exercise [data-holds=true]').length === 1")
-    assert browser.pale_texts() == []
-
-
-@pytest.mark.full("browser")
-def test_logs_scaling_a_shell_and_an_editor_are_on_the_page(unstarted: Any, browser: Any) -> None:
-    unstarted.kubesim("start")
-    open_details(browser, unstarted)
-    browser.push("Terminal")
-    browser.type("kubectl create deployment web --image=nginx\n")
-    browser.reads(".node .pod[data-state=running]", "web ")
-    browser.push("web ")
-    browser.push("Logs")
-    browser.reads(".answer pre", "worker process")
-    browser.push("Scale up")
-    browser.reads("#score", "2of 2")
-    browser.push("Shell")
-    browser.reads(".screen", "# ")
-    browser.type("echo in $HOSTNAME; exit\n")
-    browser.reads(".screen", "in web-")
-    browser.reads(".screen > :last-child", "~ $ ")
-    browser.type("kubectl edit deployment web\n")
-    browser.reads(".editor .CodeMirror", "apiVersion")
-    editor = "document.querySelector('.CodeMirror').CodeMirror"
-    browser.run(f"{editor}.setValue({editor}.getValue().replace('cas: 2', 'cas: 3'))")
-    browser.push("Save")
-    browser.reads("#score", "3of 3")
-    browser.type("kubesim why deploy/web\n")
-    browser.reads(".screen", "Deployment web")
-    browser.run("names = document.querySelector('#namespaces'); names.value = 'kube-system'; names.onchange()")
-    browser.reads(".nodes", "kube-scheduler")
-    assert "web" not in browser.run("document.querySelector('.nodes').textContent")
-    assert browser.complaints == []
-
-
-@pytest.mark.full("browser")
-def test_a_course_leads_from_a_text_with_commands_to_a_lesson_that_waits(unstarted: Any, browser: Any) -> None:
-    unstarted.kubesim("exercise", "start", "image-that-is-not-there")
-    open_details(browser, unstarted, "-p", "exercise")
-    browser.push("Course")
-    browser.push("From Docker Compose")
-    browser.wait_for_page()
-    browser.reads(".screen", "$ ")
-    run_all_parts(browser)
-    browser.reads(".solved", "Solved.")
-    browser.reads(".next", "Next: ")
-    browser.push("Course")
-    browser.reads("#path [aria-current]", "Done: ")
-    browser.push("Glossary")
-    browser.reads("#path dl", "Desired state")
-    browser.run("document.querySelector('#path input').focus()")
-    browser.type("quorum")
-    browser.reads("#path dl", "More than half")
-    browser.reads("#path .chapters", "etcd loses quorum")
-    browser.push("By topic")
-    browser.push(load_scenario(find_scenario("missing-volume")).scenario.spec.title)
-    browser.wait_for_page()
-    browser.push("It waits for the ConfigMap")
-    browser.reads(".reply", "Correct.")
-    assert "paused" in unstarted.kubesim("clock", "-p", "exercise")
-    assert "0/1" in unstarted.kubectl("get", "pods")
-    assert "creates no container" not in browser.text()  # The next stop.
-    browser.push("Continue")
-    browser.reads("body", "creates no container")
-    browser.reads(".node .pod", "ContainerCreating")
 
 
 @pytest.mark.full("browser")

@@ -10,7 +10,6 @@ import { nameOf } from "../details/objects.js";
 import { Run } from "../details/run.js";
 import { ask, follow } from "./server.js";
 import { addSplitter } from "../shared/splitter.js";
-import { Terminal } from "../workspace/terminal.js";
 import { View, listen, playButton, showClock } from "../details/view.js";
 import { beginDay } from "../shared/words.js";
 import { liveEncoder } from "../shared/yaml.js";
@@ -29,7 +28,7 @@ const FAST = 5; // At such a speed the seconds of a countdown are no longer read
 const FIGURE_OF_KIND = { Node: ["node-failure", "Show heartbeats"], Service: ["service", "Show forwarding rules"], Deployment: ["rolling-update", "Show rollout"] };
 
 // In the browser version, the page around this one has the task and the terminal.
-const terminal = "kubesim" in parent ? undefined : new Terminal($("terminal"), ask);
+const terminal = parent.kubesim;
 
 let data, clock, run, view;
 let wantsDetails = false, isOutdated = false; // The tables are not updated while the figure hides them.
@@ -438,15 +437,3 @@ $("scrub").oninput = () => seek(Number($("scrub").value));
 buttons();
 show();
 requestAnimationFrame(frame);
-if (terminal) {
-  $("terminal-button").hidden = $("path-button").hidden = false;
-  $("terminal-button").onclick = () => (terminal.root.hidden ? terminal.run() : terminal.show(false));
-  $("path-button").onclick = () => showPath($("path").lastChild, ask).then(() => $("path").showModal(), (error) => say(error.message));
-  $("task").onclick = ({ target }) => {
-    const command = target.closest("[data-command]")?.dataset.command;
-    if (command && getSelection().isCollapsed) terminal.run(command); // Who marks a command wants to copy it.
-  };
-  addSplitter($("task"), { edge: "right", name: "task-width", label: "Resize the task" });
-  const isCoursePage = window !== parent;
-  if ((await showExercise($("task"), ask))?.guided || isCoursePage) terminal.show(true);
-}
