@@ -211,6 +211,8 @@ class Cluster:
             writer.decision(record, max(record.time_ns, began_ns), began_ns)
         for change in self._changes:
             writer.change(msgspec.structs.replace(change, time_ns=max(change.time_ns - began_ns, 0)))
+        for outage in sim.outages.since(began_ns):
+            writer.outages(outage, began_ns)
         for line in [Line(0, "", "The cluster is ready.", style="step"), *lines]:
             writer.narrated(round(line.seconds * 1e9), line.as_row())
         writer.line(round(self.now * 1e9), {"end": True})

@@ -180,9 +180,11 @@ class SimCluster(ClusterReader):
             prepare: Runs as part of the boot, once the nodes are Ready.
         """
         RegistryTracer(self.sim.trace, self.registries)
+        self.sim.outages.endpoints.append(self.etcd.name)
         for host in self.faults.hosts.values():
             if host.name in off:
                 self.sim.network.take_down(host.name)
+                host.report_power()
             else:
                 host.start()
                 for name in off:
@@ -247,6 +249,7 @@ class SimCluster(ClusterReader):
             self.sim.network.bring_up(endpoint)  # Clears the down state of the removed endpoint.
         self.pod_network.remove_machine(name)
         del self.faults.hosts[name]
+        self.sim.outages.report(dict.fromkeys((name, *host.processes), "removed"))
         self.nodes = tuple(node for node in self.nodes if node.name != name)
         self._notify_machines_changed()
 
@@ -367,6 +370,7 @@ class SimCluster(ClusterReader):
         assert isinstance(process, Process), "use remove_node to remove a node"
         await process.stop()
         del process.host.processes[name]
+        self.sim.outages.report({name: "removed"})
         self._added.pop(name, None)
         self._components.pop(name, None)
         self.sim.network.detach(name)
@@ -496,6 +500,7 @@ class SimCluster(ClusterReader):
         host.on_power_off += [runtime.power_off, self._notify_machines_changed]
         host.on_power_on.append(self._notify_machines_changed)
         host.on_shutdown.append(lambda: self._shut_down_node(host, endpoint))
+        host.delays_shutdown = node.configuration.shuts_down_gracefully
         PodPorts(sim, runtime, node.name, node.internal_ip())
         if self._has_kubelet(node.name):
             connect = partial(self.client_for, endpoint, credential, is_built_in=True)

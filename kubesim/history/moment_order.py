@@ -1,7 +1,8 @@
 """Puts everything in a recording into one total order, in which an effect never precedes its cause.
 
 Moments are sorted by time, then by revision. A write has its own revision. Any other row follows the revision in its
-`after`, in the order of the file.
+`after`, in the order of the file. The exception is an outage, which comes just before the line of its fault, so that a
+stop at that line shows the result.
 """
 
 from __future__ import annotations
@@ -17,13 +18,15 @@ from kubesim.history.narration.events import Line
 from kubesim.history.recording import ATTEMPT
 from kubesim.history.recording.decisions import decision_of, rule_of
 from kubesim.history.recording.moments import Write, write_of
+from kubesim.history.recording.outages import OUTAGES, OutageReader
 from kubesim.sim import DecisionRecord, Origin, Record, Rule
+from kubesim.sim.outages import OutageChange
 
 LINE_DELAY_SECONDS = 1.0  # The narrator holds lines back to merge them, so their rows come up to this much later.
 DECISIONS_KEPT = 20_000  # A write follows its decision closely, and a long run must not keep them all.
 END_OF_INSTANT = 2**63  # Sorts after every revision.
 
-Position = tuple[int, int, int, int]  # Microseconds, revision, 0 for a write or else 1, and the number of the row.
+Position = tuple[int, int, int, float]  # Microseconds, revision, 0 for a write or else 1, and the number of the row.
 
 
 class StepStart(msgspec.Struct, frozen=True):
@@ -34,11 +37,11 @@ class StepStart(msgspec.Struct, frozen=True):
     stops: list[Object] | None = None
 
 
-Source = Write | DecisionRecord | Record | Line | StepStart
+Source = Write | DecisionRecord | Record | Line | StepStart | OutageChange
 
 
 class Moment(msgspec.Struct, frozen=True):
-    """A write, a decision, a trace record, a narration line or the start of a step."""
+    """A write, a decision, a trace record, a narration line, the start of a step or a change of the outages."""
 
     seconds: float
     source: Source
@@ -55,11 +58,22 @@ class MomentOrder:
         self._objects: dict[tuple[str, str, str], Stored] = {}
         self._revision = 0
         self._rows = 0
+        self._outages = OutageReader()
+        self._fault: Position = (-1, 0, 0, 0)  # Of the latest line about a fault.
         self._seconds = 0.0
 
     def add(self, row: Mapping[str, Any]) -> None:
         """Processes the next row."""
         self._rows += 1
+        if row.get("record") != OUTAGES:
+            self._add(row)
+        if change := self._outages.read(row):
+            position: Position = (round(row["t"] * 1e6), change.after, 1, self._rows)
+            if "line" in row or position[:2] == self._fault[:2]:
+                position = (*self._fault[:3], self._fault[3] - 0.5)
+            self._pending.append((position, change))
+
+    def _add(self, row: Mapping[str, Any]) -> None:
         microseconds = round(row["t"] * 1e6)
         after = row.get("after", self._revision)  # Older recordings have only the order of the file.
         source: Source
@@ -86,6 +100,8 @@ class MomentOrder:
         elif "line" in row:
             source = line_of(row["line"])
             microseconds, after = position_of_line(source, microseconds, after)
+            if source.verb:
+                self._fault = (microseconds, after, 1, self._rows)
         else:
             return
         self._pending.append(((microseconds, after, 1, self._rows), source))

@@ -6,15 +6,17 @@ cancels its tasks, so nothing that its cleanup code sends is delivered.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from enum import Enum
 from typing import Any, Protocol
 
 from kubesim.sim.clock import Clock
 from kubesim.sim.network import LIFE, Life, Network
+from kubesim.sim.outages import RunState
 from kubesim.sim.tasks import Tasks
 
 Main = Callable[[], Coroutine[Any, Any, None]]
+Report = Callable[[Mapping[str, RunState]], None]
 
 
 class State(Enum):
@@ -69,6 +71,11 @@ class Process:
         """Whether it was started and neither crashed nor stopped since."""
         return self.state is State.RUNNING
 
+    @property
+    def run_state(self) -> RunState:
+        """Its state in the log of outages."""
+        return "running" if self.is_running else "stopped"
+
     def start(self) -> None:
         """Starts the process. Does nothing if it is already running or its host is powered off."""
         if self.state is State.RUNNING or self.host.network.is_down(self.host.name):
@@ -76,6 +83,7 @@ class Process:
         self.host.network.attach(self.name, self.host.name)
         self.host.network.bring_up(self.name)
         self.state = State.RUNNING
+        self.host.report_process(self.name, "running")
         self.life = Life()
         token = LIFE.set(self.life)  # The task, and all that it starts, keep a copy of this context.
         try:
@@ -89,20 +97,27 @@ class Process:
         self.host.network.take_down(self.name)
         self._tasks.cancel()
         self.state = State.CRASHED
+        self.host.report_process(self.name, "stopped")
 
     async def stop(self) -> None:
         """SIGTERM: runs its `shutdown`, then ends its tasks; its endpoint refuses connections from then on."""
-        if self.state is State.RUNNING and self._shutdown is not None:
-            await self._shutdown()
-        await self._tasks.stop()
-        self.host.network.take_down(self.name)
-        self.state = State.STOPPED
+        self.host.report_process(self.name, "stopped")
+        try:
+            if self.state is State.RUNNING and self._shutdown is not None:
+                await self._shutdown()
+            await self._tasks.stop()
+            self.host.network.take_down(self.name)
+            self.state = State.STOPPED
+        finally:
+            self.host.report_process(self.name, self.run_state)
 
 
 class Host:
     """A machine with a name, an address, its own clock, and its processes in start order."""
 
-    def __init__(self, name: str, address: str, network: Network, clock: Clock) -> None:
+    def __init__(
+        self, name: str, address: str, network: Network, clock: Clock, report: Report = lambda _: None
+    ) -> None:
         self.name = name
         self.address = address
         self.clock = clock
@@ -110,8 +125,11 @@ class Host:
         self.processes: dict[str, Process] = {}
         self.disk: Disk | None = None  # None if this host does not support disk faults.
         self.on_shutdown: list[Callable[[], Awaitable[None]]] = []  # Hooks that delay a graceful shutdown.
+        self.delays_shutdown = False  # Whether those hooks are configured to take time.
         self.on_power_on: list[Callable[[], None]] = []
         self.on_power_off: list[Callable[[], None]] = []  # Stops things that are not processes, at power-off.
+        self._report = report
+        self._run_state: RunState = "running"
         network.attach(name, name)
 
     def add(
@@ -136,24 +154,46 @@ class Host:
         self.network.bring_up(self.name)
         for process in self.processes.values():
             process.start()
+        self.report_power()
         for begin in self.on_power_on:
             begin()
 
     def crash(self) -> None:
         """Cuts the power: the host becomes unreachable, then all its processes crash."""
         self.network.take_down(self.name)
+        self.report_power()
         for process in self.processes.values():
             process.crash()
         self._power_off()
 
     async def stop(self) -> None:
         """Shuts down gracefully: waits for the `on_shutdown` hooks, then stops the processes in reverse order."""
-        for delay in self.on_shutdown:
-            await delay()
-        for process in reversed(self.processes.values()):
-            await process.stop()
-        self.network.take_down(self.name)
+        self._set_run_state("stopping" if self.delays_shutdown and self.is_on else "stopped")
+        try:
+            for delay in self.on_shutdown:
+                await delay()
+            for process in reversed(self.processes.values()):
+                await process.stop()
+            self.network.take_down(self.name)
+        finally:
+            self.report_power()
         self._power_off()
+
+    def report_power(self) -> None:
+        """Reports whether the host is on to the log of outages."""
+        self._set_run_state("running" if self.is_on else "stopped")
+
+    def report_process(self, name: str, state: RunState) -> None:
+        """Reports the state of a process, unless that of the host implies it."""
+        if self._run_state == "running":
+            self._report({name: state})
+
+    def _set_run_state(self, state: RunState) -> None:
+        self._run_state = state
+        states = {self.name: state}
+        if state == "running":
+            states |= {name: process.run_state for name, process in self.processes.items()}
+        self._report(states)
 
     def _power_off(self) -> None:
         for end in self.on_power_off:

@@ -175,6 +175,10 @@ class Network(msgspec.Struct):
         endpoint = self._endpoints.get(name)
         return name in self._down or (endpoint is not None and endpoint.host in self._down)
 
+    def is_taken_down(self, name: str) -> bool:
+        """Whether an endpoint itself is down, whatever the state of its host."""
+        return name in self._down
+
     def refuses(self, source: str, target: str) -> bool:
         """Whether `source` gets "connection refused": `target` is down, but its host is up and reachable."""
         endpoint = self._endpoints.get(target)

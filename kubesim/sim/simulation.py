@@ -20,6 +20,7 @@ from kubesim.sim.host import Host
 from kubesim.sim.loop import SimLoop
 from kubesim.sim.network import Network
 from kubesim.sim.orders import Order, RandomOrder
+from kubesim.sim.outages import OutageLog
 from kubesim.sim.trace import Trace
 
 ALLOCATIONS_BETWEEN_COLLECTIONS = 100_000
@@ -42,11 +43,14 @@ class Simulation:
         self.trace = Trace(self.clock.now_ns, loop.idle)
         self.decisions = self.trace.decisions
         self.network = Network(self.chance.stream("network"))
+        self.outages = OutageLog(self.network, self.trace)
         self.faults = Faults(self.network, self.trace)
 
     def add_host(self, name: str, address: str) -> Host:
         """Adds a host, which has its own clock and can be the target of faults."""
-        host = self.faults.hosts[name] = Host(name, address, self.network, self.clock.of_a_machine())
+        host = self.faults.hosts[name] = Host(
+            name, address, self.network, self.clock.of_a_machine(), self.outages.report
+        )
         return host
 
     def on(self, host: Host) -> Simulation:

@@ -36,6 +36,7 @@ class ClusterRecorder:
             cluster.observer.listen(self._write_change, needs_heartbeats=False),
             sim.trace.subscribe(self._write_record),
             self.writer.follow_decisions(self.origin_ns, self.origin_ns),
+            self.writer.follow_outages(sim.outages, self.origin_ns),
         ]
         if SCHEDULER in cluster.without:
             announce_layout(sim.trace, {"hide": [SCHEDULER]})

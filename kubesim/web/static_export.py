@@ -80,7 +80,8 @@ class Frame(msgspec.Struct, frozen=True):
 def frame_at(data: Object, seconds: float) -> Frame:
     """Builds the frame at a time in a run (`run_data.data_of`). Its headline is a recent line, or else the state."""
     lines = [line for line in data["lines"] if time_of(line) <= seconds]
-    picture = Picture(data["shown"], [*lines, *(change for change in data["changes"] if change["t"] <= seconds)])
+    rows = (row for row in (*data["changes"], *data["details"]) if row["t"] <= seconds)
+    picture = Picture(data["shown"], [*lines, *rows])
     last = next(filter(is_news, reversed(lines)), None)
     if last is not None and seconds - time_of(last) < NEWS_SECONDS:
         return Frame(seconds, picture, headline_of(last))
@@ -94,11 +95,12 @@ def frame_of(data: Object, place: int) -> Frame:
     newest = max(max(each.get("revisions", [0])) for each in lines[: place + 1])
     end = next((each for each in range(place + 1, len(lines)) if is_news(lines[each])), len(lines))
     changes = (change for change in data["changes"] if change["t"] < time_of(line) or change.get("rev", 0) <= newest)
+    details = (row for row in data["details"] if row["t"] <= time_of(line) + 1e-6)
     headline = headline_of(line)
     said = [each for each in lines[:place] if each["style"] == "say" and time_of(each) == time_of(line)]
     if said and not said[-1].get("isStop") and line["style"] in ("step", "fault"):
         headline = Headline(said[-1]["text"], line["text"])  # Prefer the scenario author's description.
-    return Frame(time_of(line), Picture(data["shown"], [*lines[:end], *changes]), headline)
+    return Frame(time_of(line), Picture(data["shown"], [*lines[:end], *changes, *details]), headline)
 
 
 def animation_frames(data: Object) -> list[Frame]:

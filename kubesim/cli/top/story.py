@@ -30,14 +30,15 @@ class Story:
         if "unixSeconds" in answer:
             self._begin(answer)
             return False
-        self._add(answer["lines"], answer["changes"])
+        self._add(answer["lines"], answer["changes"], answer.get("details", []))
         if len(self._changes) > CHANGES_MAX:
             self.place = ""
         return bool(answer["lines"])
 
     def at(self, number: int) -> Picture:
         """The cluster as it was after a line."""
-        return Picture(self._shown, self._until(number) + self.lines[: number + 1])
+        outages = [row for row in self._outages if row["t"] <= self.lines[number]["seconds"] + 1e-6]
+        return Picture(self._shown, self._until(number) + outages + self.lines[: number + 1])
 
     def object(self, key: str, number: int | None, back: int = 0) -> Object | None:
         """An object after a line or now, or `back` changes earlier. None if it did not exist then."""
@@ -93,17 +94,22 @@ class Story:
         self._shown: dict[str, Object] = answer.get("shown", {})
         self.now = Picture(self._shown)
         self._changes: list[Object] = []
+        self._outages: list[Object] = []
         heading = whole({"seconds": answer["began"], "style": "say"})
         earlier = [whole(line) | {"seconds": answer["began"], "style": "before"} for line in answer["earlier"]]
         self.lines: list[Line] = [heading | {"text": "Before the last restart"}, *earlier] if earlier else []
         self.lines.append(heading | {"text": "Start of the recorded history."})
-        self._add(answer["lines"], [each for each in answer["changes"] if not each.get("initial")])
+        self._add(
+            answer["lines"], [each for each in answer["changes"] if not each.get("initial")], answer.get("details", [])
+        )
 
-    def _add(self, lines: list[Object], changes: list[Object]) -> None:
+    def _add(self, lines: list[Object], changes: list[Object], details: list[Object]) -> None:
+        outages = [row for row in details if "shows" in row]
+        self._outages += outages
         self.lines += map(whole, lines)
         self._changes += changes
-        if lines or changes:
-            self.now = Picture(self.now.shown, lines + changes)
+        if lines or changes or outages:
+            self.now = Picture(self.now.shown, lines + changes + outages)
 
 
 def whole(line: Object) -> Line:

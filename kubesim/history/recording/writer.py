@@ -22,7 +22,9 @@ from kubesim.api.stored import Object
 from kubesim.client.observer import RECORDED, Change
 from kubesim.flags.history import META_KEY, flags_at
 from kubesim.history.recording.decisions import decision_as_row, rule_as_row
+from kubesim.history.recording.outages import outages_as_row
 from kubesim.sim import DecisionRecord, Record, Trace
+from kubesim.sim.outages import OutageChange, OutageLog
 
 ATTEMPT = "scheduling_attempt"
 # Fields that are not recorded: they only serve in-memory explanations, or repeat the table of nodes.
@@ -104,6 +106,15 @@ class RecordingWriter:
             self._rules.add(record.rule.id)
             self.line(time_ns - origin_ns, {"rule": rule_as_row(record.rule)})
         self.line(time_ns - origin_ns, {"decision": decision_as_row(record, time_ns)})
+
+    def follow_outages(self, log: OutageLog, origin_ns: int) -> Callable[[], None]:
+        """Records the present outages and all later changes. Returns a function that stops recording them."""
+        self.outages(log.present(), origin_ns)
+        return log.subscribe(lambda change: self.outages(change, origin_ns))
+
+    def outages(self, change: OutageChange, origin_ns: int) -> None:
+        """Records that hosts or processes have stopped or started, or that links were cut or restored."""
+        self.line(change.time_ns - origin_ns, outages_as_row(change))
 
     def attempt(self, time_ns: int, fields: Object, after: int = 0) -> None:
         """Records a scheduling attempt with its table of nodes."""

@@ -484,6 +484,8 @@ class StagedRun:
             self._writer.change(msgspec.structs.replace(known, time_ns=0) if self._is_real else known)
         sim = self.stage.sim
         self._recording.callback(self._writer.follow_decisions(sim.clock.now_ns(), self.origin_ns))
+        if not self._is_real:
+            self._recording.callback(self._writer.follow_outages(sim.outages, self.origin_ns))
         if self._events:
             self._recording.callback(sim.trace.subscribe(self._noted))
             self._recording.callback(sim.trace.enable_details(self._events))

@@ -11,12 +11,13 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED, MODIFIED
 from kubesim.apiserver.kubectl_tracer import KUBECTL
 from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVENT
-from kubesim.history.moment_order import Moment
-from kubesim.history.narration.events import Line, name_of
+from kubesim.history.moment_order import Moment, Source
+from kubesim.history.narration.events import name_of
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of
 from kubesim.presentation.picture.entries import is_of_system
 from kubesim.sim import DecisionRecord, Record
+from kubesim.sim.outages import OutageChange
 
 CONTROLLER_MANAGER = "controller-manager"
 LOST_LEADERSHIP = "leader-election.renewal.failed"  # The process exits, and starts again.
@@ -61,12 +62,13 @@ class ClientCache:
                 self.watch = "open"
             elif source.event == WATCH_ENDED:
                 self.watch = "expired" if source.fields["code"] == HTTPStatus.GONE else "broken"
-        elif isinstance(source, Line) and source.verb:
-            is_restarted = source.verb == "restart" and source.target in (self._client, "control-plane")
-            if is_restarted or not self.is_running:
-                self._clear()
-        elif isinstance(source, DecisionRecord) and source.rule.id == LOST_LEADERSHIP and source.by == self._client:
+        elif self._is_lost_at(source):
             self._clear()
+
+    def _is_lost_at(self, source: Source) -> bool:
+        if isinstance(source, DecisionRecord):
+            return source.rule.id == LOST_LEADERSHIP and source.by == self._client
+        return isinstance(source, OutageChange) and not self.is_running
 
     def _clear(self) -> None:
         self.objects = {}

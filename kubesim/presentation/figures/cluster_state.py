@@ -1,10 +1,9 @@
-"""The cluster at one moment of a recording, as all figures see it: its objects, faults and the letters of its Pods."""
+"""The cluster at one moment of a recording, as all figures see it: its objects, outages and Pod letters."""
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator, Mapping
-from itertools import product
+from collections.abc import Iterable, Iterator, KeysView, Mapping
 
 import msgspec
 
@@ -13,14 +12,14 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.flags.extra_config import DEFAULTS
 from kubesim.history.moment_order import Moment
-from kubesim.history.narration.events import Line, name_of
+from kubesim.history.narration.events import name_of
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.picture.actors import LINK, POWER
+from kubesim.history.recording.outages import is_cut
 from kubesim.presentation.picture.entries import PodState, by_number, is_of_system, owner_of
 from kubesim.presentation.picture.pods import DELETED_MAX, PodIdentities, state_of
 from kubesim.presentation.picture.revisions import REVISION_KINDS
 from kubesim.sim import DecisionRecord, Record
-from kubesim.sim.network import ANY
+from kubesim.sim.outages import OutageChange, Outages
 
 WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
 OWNERS_MAX = 4
@@ -48,8 +47,7 @@ class ClusterState:
         self.now = 0.0
         self.flags = DEFAULTS
         self.revision = 0  # Of the latest write.
-        self.stopped: set[str] = set()  # Hosts and processes that a fault has stopped: `node-2`, `kubelet/node-1`.
-        self.partitions: set[frozenset[str]] = set()
+        self.outages = Outages()
         self.latest_workload = ""  # The workload that was created or had its spec changed last.
         self._objects: dict[str, dict[str, Object]] = {}  # By kind, in the order of their creation.
         self._user_objects: dict[str, dict[str, Object]] = {}  # Those outside the system namespaces.
@@ -70,11 +68,13 @@ class ClusterState:
             self._store_unwatched(source.fields)
         elif isinstance(source, DecisionRecord):
             self._decisions.setdefault(source.subject, {})[source.rule.topic] = source
-        elif isinstance(source, Line) and source.verb in POWER:
-            (self.stopped.discard if POWER[source.verb] else self.stopped.add)(source.target)
-        elif isinstance(source, Line) and source.verb in LINK:
-            link = frozenset((source.target, source.peer))
-            (self.partitions.discard if LINK[source.verb] else self.partitions.add)(link)
+        elif isinstance(source, OutageChange):
+            self.outages.apply(source)
+
+    @property
+    def stopped(self) -> KeysView[str]:
+        """The hosts and processes that do not run: `node-2`, `kubelet/node-1`. A host stands for its processes."""
+        return self.outages.states.keys()
 
     def get(self, key: str) -> Object | None:
         """Returns an object, or None if it does not exist now."""
@@ -106,8 +106,8 @@ class ClusterState:
         return self._decisions.get(key, {}).values()
 
     def is_partitioned(self, one: str, other: str) -> bool:
-        """Whether a fault drops the messages between two hosts or components."""
-        return any(frozenset(ends) in self.partitions for ends in product((one, ANY), (other, ANY)))
+        """Whether the link between two processes is cut."""
+        return is_cut(self.outages, one, other)
 
     def workload_of(self, key: str) -> str:
         """Returns the topmost owner of an object, or the object itself if it has no owner."""

@@ -12,9 +12,10 @@ from kubesim.presentation.figures.cluster_state import ClusterState, View
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.node_views import POWERED_OFF
 from kubesim.presentation.figures.timers import Timer
-from kubesim.presentation.picture.actors import APISERVER, CLIENTS, CONTROLLER_MANAGER, ETCD, POWER, SCHEDULER
+from kubesim.presentation.picture.actors import APISERVER, CLIENTS, CONTROLLER_MANAGER, ETCD, SCHEDULER
 from kubesim.presentation.picture.etcd import MEMBERS as ETCD_MEMBERS
 from kubesim.sim import DecisionRecord, Record
+from kubesim.sim.outages import OutageChange
 
 COMPONENTS = (CLIENTS, SCHEDULER, CONTROLLER_MANAGER, APISERVER, ETCD)
 CONNECTION_EVENTS = (CONNECTED, MOVED)
@@ -80,21 +81,26 @@ class ControlPlane:
             self._lease_seconds[source.by] = source.values.get("lease_seconds", 0)
             self._lease_timers.pop(source.by, None)
         elif isinstance(source, Line):
-            self._observe_line(source, moment.seconds)
+            self._observe_line(source)
+        elif isinstance(source, OutageChange):
+            self._observe_outages(source, moment.seconds)
 
-    def _observe_line(self, line: Line, now: float) -> None:
+    def _observe_line(self, line: Line) -> None:
         if line.type in (What.ETCD_FULL, What.ETCD_DISARMED):
             self._is_etcd_full = line.type == What.ETCD_FULL
         elif line.type == What.HEARTBEAT_MISSED:
             self._without_heartbeats.update(line.nodes)
         elif line.type == What.HEARTBEAT_RESUMED:
             self._without_heartbeats.difference_update(line.nodes)
-        elif POWER.get(line.verb):
-            self.restarted.add(line.target)
-            if seconds := self._lease_seconds.get(line.target):
-                self._lease_timers[line.target] = Timer("Lease expiry", now, now + seconds)
-        elif line.verb in POWER:
-            self.restarted.discard(line.target)
+
+    def _observe_outages(self, change: OutageChange, now: float) -> None:
+        for name, state in change.states.items():
+            if state != "running":
+                self.restarted.discard(name)
+                continue
+            self.restarted.add(name)
+            if seconds := self._lease_seconds.get(name):
+                self._lease_timers[name] = Timer("Lease expiry", now, now + seconds)
 
     def components(self, focus: Focus) -> dict[str, Component]:
         """Returns all components by name."""

@@ -10,7 +10,6 @@ from typing_extensions import override
 
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
-from kubesim.history.narration.events import Line
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
@@ -28,6 +27,7 @@ from kubesim.presentation.figures.write_labels import label_of
 from kubesim.presentation.picture.entries import owner_of, short, slice_of
 from kubesim.presentation.picture.heartbeats import HEARTBEAT
 from kubesim.sim import DecisionRecord, Record
+from kubesim.sim.outages import OutageChange
 
 NODES_MAX = 3
 PODS_MAX = 3  # On each node.
@@ -122,9 +122,9 @@ class NodeFailureFigure(Figure):
         source = moment.source
         if isinstance(source, Record) and source.event == HEARTBEAT:
             self._renewed[f"Node {source.fields['node']}"] = moment.seconds
-        elif isinstance(source, Line) and source.verb:
-            for end in (source.target, source.peer):
-                self._follow_machine(f"Node {end.rpartition('/')[2]}")
+        elif isinstance(source, OutageChange):
+            for node in self._nodes_affected_by(source):
+                self._follow_machine(node)
         elif self._outage is not None:
             self._outage = self._advance(self._outage, moment)
 
@@ -132,14 +132,17 @@ class NodeFailureFigure(Figure):
     def _grace_seconds(self) -> float:
         return float(self.cluster.flags.controller_manager.node_lifecycle.monitor_grace_period)
 
+    def _nodes_affected_by(self, change: OutageChange) -> list[str]:
+        if change.cut or change.restored:  # One end can be `*`.
+            return self.cluster.node_keys()
+        return [f"Node {name.rpartition('/')[2]}" for name in change.states]
+
     def _follow_machine(self, node: str) -> None:
-        if self.cluster.get(node) is None:
-            return
         if machine_state(self.cluster, node) == RUNNING:
             self._last_reported.pop(node, None)
             if self._outage is not None and self._outage.node == node and self._outage.noticed is None:
                 self._outage = None  # The control plane has not noticed it.
-        elif node not in self._last_reported:
+        elif node not in self._last_reported and self.cluster.get(node) is not None:
             pods = {key: pod for key, pod in self.cluster.all("Pod").items() if node_of(pod) == node}
             self._last_reported[node] = {key: self.cluster.pod_view(key) for key in pods}
             tolerations = (each for pod in pods.values() for each in pod["spec"].get("tolerations") or ())

@@ -25,21 +25,10 @@ def machine_state(cluster: ClusterState, key: str) -> str:
     """Returns what is true of a node's machine, whatever the API says."""
     name = short(key)
     if name in cluster.stopped:
-        return "shutting down" if _is_shutting_down(cluster, key) else POWERED_OFF
+        return "shutting down" if cluster.outages.states[name] == "stopping" else POWERED_OFF
     if f"kubelet/{name}" in cluster.stopped:
         return "kubelet stopped"
-    links = ((end, other) for end in (name, f"kubelet/{name}") for other in ("control-plane", "apiserver"))
-    return "partitioned" if any(cluster.is_partitioned(*link) for link in links) else RUNNING
-
-
-def _is_shutting_down(cluster: ClusterState, key: str) -> bool:
-    """Whether the kubelet has announced a graceful shutdown, and still has Pods to terminate."""
-    if "shutting down" not in condition(cluster.get(key) or {}, "Ready").get("message", ""):
-        return False
-    return any(
-        (pod.get("status") or {}).get("phase") == "Running" and node_of(pod) == key
-        for pod in cluster.all("Pod").values()
-    )
+    return "partitioned" if cluster.is_partitioned(f"kubelet/{name}", "apiserver") else RUNNING
 
 
 def taint_of(cluster: ClusterState, key: str, effect: str) -> str:

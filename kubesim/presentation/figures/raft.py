@@ -9,13 +9,12 @@ from typing_extensions import override
 
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
-from kubesim.history.narration.events import Line
 from kubesim.presentation.figures.cluster_state import ClusterState, View, kind_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, MessageKind
-from kubesim.presentation.picture.actors import POWER
 from kubesim.presentation.picture.etcd import MEMBERS
 from kubesim.presentation.picture.raft_steps import quorum_of, term_at
 from kubesim.sim import Record
+from kubesim.sim.outages import OutageChange
 
 MESSAGE = "raft_message"
 ENTRIES_MAX = 6
@@ -86,8 +85,9 @@ class RaftFigure(Figure):
     def observe(self, moment: Moment) -> None:
         source = moment.source
         self._is_routine = True
-        if isinstance(source, Line) and source.verb in POWER:
-            self._observe_fault(source.target, moment.seconds)
+        if isinstance(source, OutageChange):
+            for name in source.states:
+                self._observe_fault(name, moment.seconds)
         if not isinstance(source, Record):
             return
         fields = source.fields

@@ -362,8 +362,7 @@ class ServiceFigure(Figure):
         cluster = self.cluster
         if cluster.stopped & {node, f"kube-proxy/{node}"}:
             return "stopped"
-        links = ((end, other) for end in (node, f"kube-proxy/{node}") for other in ("control-plane", "apiserver"))
-        is_cut = node in self._own or any(cluster.is_partitioned(*link) for link in links)
+        is_cut = node in self._own or cluster.is_partitioned(f"kube-proxy/{node}", "apiserver")
         return "disconnected" if is_cut else "connected"
 
     @override

@@ -4,7 +4,6 @@
 adds the inside of each component for the web page, with one builder per component.
 """
 
-from kubesim.presentation.picture.actors import POWER
 from kubesim.presentation.picture.beats import headline_of, is_news, news_of
 from kubesim.presentation.picture.entries import (
     ClusterSummary,
@@ -23,7 +22,6 @@ from kubesim.presentation.picture.entries import (
 from kubesim.presentation.picture.overview import Picture, PictureBuilder, show
 
 __all__ = [
-    "POWER",
     "ClusterSummary",
     "Countdown",
     "Headline",

@@ -19,8 +19,6 @@ CLIENTS = "clients"  # kubectl, addons and users' programs. Each is drawn under 
 
 NODE_AGENTS = ("kubelet", "kube-proxy", "runtime")
 NOT_DRAWN = ("", "fault", "registry")
-POWER = {"crash": False, "stop": False, "restart": True, "start": True}  # Whether the target runs after the fault.
-LINK = {"partition": False, "repair": True}
 METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
 
 

@@ -10,6 +10,7 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.history.recording.moments import Write
 from kubesim.sim import DecisionRecord, Record
+from kubesim.sim.outages import OutageChange
 
 
 class Arrow(msgspec.Struct, frozen=True):
@@ -57,6 +58,9 @@ class ComponentBuilder:
 
     def on_record(self, record: Record) -> None:
         """Handles a trace record whose event is in `events`."""
+
+    def on_outages(self, change: OutageChange) -> None:
+        """Processes a change of the hosts and processes that run, or of the links that are cut."""
 
     def on_line(self, line: Object) -> None:
         """Handles a narration line. Lines about writes can arrive half a second after those writes."""

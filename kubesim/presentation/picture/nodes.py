@@ -26,6 +26,7 @@ from kubesim.presentation.picture.component import ComponentBuilder, Step
 from kubesim.presentation.picture.heartbeats import HEARTBEAT
 from kubesim.presentation.picture.services import ProxyEntries, traffic_entry
 from kubesim.sim import DecisionRecord, Effect, Record
+from kubesim.sim.outages import OutageChange
 
 COUNTDOWN = "\0"  # Marks the place of the remaining time in a text.
 # The rules that report a failing probe, and the kind of that probe unless the decision names it.
@@ -113,8 +114,11 @@ class NodesBuilder(ComponentBuilder):
             self.put("traffic", traffic_entry(record.fields["paths"], seconds))
 
     @override
+    def on_outages(self, change: OutageChange) -> None:
+        self._proxies.on_outages(change)
+
+    @override
     def on_line(self, line: Object) -> None:
-        self._proxies.on_line(line)
         if self._has_heartbeats or line.get("type") not in (What.HEARTBEAT_MISSED, What.HEARTBEAT_RESUMED):
             return
         is_missed = line["type"] == What.HEARTBEAT_MISSED

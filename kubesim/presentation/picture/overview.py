@@ -2,7 +2,7 @@
 
 `PictureBuilder` processes changes and narration lines and makes every decision that needs knowledge of Kubernetes: the
 state of each Pod and node, the running countdowns, the number of ready Pods, and the headline of an idle cluster. A
-picture is a table of entries keyed by object name. Each change and line lists the entries that it replaces in `shows`
+picture is a table of entries keyed by object name. Each row lists the entries that it replaces in `shows`
 (null: removed) and has a sequence number in `turn`. A viewer only collects entries; the highest `turn` wins.
 """
 
@@ -23,8 +23,8 @@ from kubesim.flags.extra_config import DEFAULTS, ExtraConfig
 from kubesim.history.narration.events import What, name_of
 from kubesim.history.narration.formats import span
 from kubesim.history.recording import Change
+from kubesim.history.recording.outages import is_cut
 from kubesim.plurals import pluralize
-from kubesim.presentation.picture.actors import LINK, POWER
 from kubesim.presentation.picture.beats import are_alike, is_news
 from kubesim.presentation.picture.entries import (
     WHOLE,
@@ -49,6 +49,7 @@ from kubesim.presentation.picture.entries import (
 )
 from kubesim.presentation.picture.pods import PodIdentities, pod_entry
 from kubesim.presentation.picture.revisions import REVISION_KINDS, Revisions
+from kubesim.sim.outages import OutageChange, Outages
 
 SCALED = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")  # They say how many Pods they should have.
 WORKLOADS = (*SCALED, "Job", "CronJob")
@@ -58,9 +59,9 @@ Sort = TypeVar("Sort", bound=Part)
 
 
 class PictureBuilder:
-    """Maintains the current picture. `off` lists the hosts and processes that are not running at the start."""
+    """Maintains the current picture."""
 
-    def __init__(self, off: Iterable[str] = (), flags: ExtraConfig = DEFAULTS) -> None:
+    def __init__(self, flags: ExtraConfig = DEFAULTS) -> None:
         self._overdue_seconds = flags.kubelet.overdue_seconds
         self._entries: dict[str, Entry] = {}
         self._new: dict[str, Entry | None] = {}
@@ -68,8 +69,7 @@ class PictureBuilder:
         self._objects: dict[str, Object] = {}  # Nodes and Pods, whose entries also depend on other state.
         self._revisions = Revisions()
         self._identities = PodIdentities()
-        self._off = set(off)
-        self._cut = set[str]()
+        self._outages = Outages()
         self._waits: dict[str, Countdown] = {}
         self._beat: Object | None = None  # The last line that started a beat; see `is_news`.
         # Indexes that are updated with the entries, so that the cost of a change does not depend on the cluster's size.
@@ -118,19 +118,14 @@ class PictureBuilder:
     def line(self, line: Object) -> Object:
         """Processes the next line, and returns it with its `nodes`, `isLike` (similar to the last one) and `shows`."""
         what = line.get("type")
-        verb = line.get("verb")
         target = line.get("target", "")
         ends = (target, line.get("peer", ""))
         seconds = line.get("seconds", 0.0)
         named = [*line.get("nodes", ()), line.get("actor", "").partition("kubelet/")[2], *ends]
         keys = dict.fromkeys([*line.get("objects", ()), *(f"Node {name}" for name in named)])
         nodes = [key for key in keys if key.startswith("Node ") and key in self._objects]
-        if verb in POWER:
-            (self._off.discard if POWER[verb] else self._off.add)(target)
         for key in () if line.get("revisions") else nodes:
-            if verb in LINK and "control-plane" in ends:
-                (self._cut.discard if LINK[verb] else self._cut.add)(key)
-            elif what == What.LOSS_DUE:
+            if what == What.LOSS_DUE:
                 self._waits[key] = Countdown("silence", seconds - self._overdue_seconds, line["due"])
             elif what == What.EVICTION_DUE and (key not in self._waits or line["due"] < self._waits[key].due):
                 self._waits[key] = Countdown("toleration", seconds, line["due"])
@@ -142,6 +137,16 @@ class PictureBuilder:
             self._beat = line
         return line | {"nodes": [] if line.get("due") else nodes, "isLike": is_like} | self._shown()
 
+    def outages(self, change: OutageChange) -> Object:
+        """Processes the next change of the outages, and returns the fields to add to its row."""
+        self._outages.apply(change)
+        keys = [f"Node {name}" for name in change.states]
+        if change.cut or change.restored:
+            keys = [key for key in self._objects if key.startswith("Node ")]
+        for key in keys:
+            self._node(key)
+        return self._shown()
+
     def _node(self, key: str) -> None:
         obj = self._objects.get(key)
         old = self._entries.get(key)
@@ -150,7 +155,8 @@ class PictureBuilder:
         if obj is None:
             self._put(key, None)
             return
-        node = node_of(obj, has_power=short(key) not in self._off, is_cut=key in self._cut)
+        is_partitioned = is_cut(self._outages, f"kubelet/{short(key)}", "apiserver")
+        node = node_of(obj, has_power=short(key) not in self._outages.states, is_cut=is_partitioned)
         if wait is not None:
             is_untainted = isinstance(old, Node) and old.evicts and not node.evicts
             staying = any(pod.state not in ("terminating", "completed") for pod in self._users_pods(key))
@@ -169,7 +175,7 @@ class PictureBuilder:
         revision = self._revisions.track_pod(key, obj)
         pod = None
         if obj is not None:
-            has_power = (obj.get("spec") or {}).get("nodeName") not in self._off
+            has_power = (obj.get("spec") or {}).get("nodeName") not in self._outages.states
             pod = pod_entry(key, obj, self._identities, revision=revision, has_power=has_power)
         if isinstance(old := self._put(key, pod), Pod):
             self._on[old.node].pop(key)
@@ -209,7 +215,12 @@ class PictureBuilder:
         return old
 
     def _shown(self) -> Object:
-        off = [f"Node {name}" if f"Node {name}" in self._objects else name for name in sorted(self._off)]
+        off = []
+        for name, state in sorted(self._outages.states.items()):
+            if f"Node {name}" in self._objects:
+                off.append(f"Node {name}")
+            elif state != "removed":
+                off.append(name)
         self._put(WHOLE, ClusterSummary(self._ready, self._wanted, off, self._waiting() or self._resting(off)))
         new = self._new
         self._new = {}

@@ -13,11 +13,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
+from itertools import chain
 from typing import Any
 
 from kubesim.api.stored import Object
 from kubesim.api.traffic import REPORTED_SERVICES_MAX, TRAFFIC_WINDOW_SECONDS
-from kubesim.presentation.picture.actors import LINK
+from kubesim.history.recording.outages import is_cut
+from kubesim.sim.outages import OutageChange, Outages
 
 
 class ProxyEntries:
@@ -25,6 +27,7 @@ class ProxyEntries:
 
     def __init__(self, put: Callable[[str, Any], None]) -> None:
         self._put = put
+        self._outages = Outages()
         self._shared: dict[str, Object] = {}
         self._frozen: dict[str, tuple[float, Object]] = {}  # By node: since when, and its Services.
 
@@ -47,12 +50,13 @@ class ProxyEntries:
         for node in self._frozen:
             self._compare(node)
 
-    def on_line(self, line: Object) -> None:
+    def on_outages(self, change: OutageChange) -> None:
         """Notes a partition between a kube-proxy and the API server, which has no effect until a Service changes."""
-        ends = sorted((line.get("target", ""), line.get("peer", "")))
-        program, _, node = ends[1].partition("/")
-        if line.get("verb") in LINK and ends[0] in ("apiserver", "control-plane") and program == "kube-proxy":
-            self._put(f"cut/{node}", None if LINK[line["verb"]] else True)
+        self._outages.apply(change)
+        for end in chain(*change.cut, *change.restored):
+            program, _, node = end.partition("/")
+            if program == "kube-proxy":
+                self._put(f"cut/{node}", is_cut(self._outages, end, "apiserver") or None)
 
     def _freeze(self, node: str, services: Object | None, seconds: float) -> None:
         if services is None:

@@ -1,8 +1,8 @@
 """The view model of the web page: the overview, and the inside of every component.
 
-History becomes rows of three types: changes, narration lines, and details (decisions and trace records). `turn` numbers
-all rows in the order in which they happened. A row lists the entries that it replaces: `shows` for the overview, and
-`views` for each component. To show a moment, the page applies the rows up to its turn.
+History becomes rows of three types: changes, narration lines, and details (decisions, trace records and outages).
+`turn` numbers all rows in the order in which they happened. A row lists the entries that it replaces: `shows` for the
+overview, and `views` for each component. To show a moment, the page applies the rows up to its turn.
 """
 
 from __future__ import annotations
@@ -26,6 +26,7 @@ from kubesim.presentation.picture.nodes import NodesBuilder
 from kubesim.presentation.picture.overview import PictureBuilder, show
 from kubesim.presentation.picture.scheduler import SchedulerBuilder
 from kubesim.sim import DecisionRecord, Record
+from kubesim.sim.outages import OutageChange
 
 BUILDERS: tuple[type[ComponentBuilder], ...] = (
     LayoutBuilder,
@@ -37,14 +38,14 @@ BUILDERS: tuple[type[ComponentBuilder], ...] = (
 )
 EVENTS = frozenset(event for builder in BUILDERS for event in builder.events)
 
-Detail = DecisionRecord | Record
+Detail = DecisionRecord | Record | OutageChange
 
 
 class ViewModel:
-    """Builds the rows. `off` lists the hosts and processes that are not running at the start."""
+    """Builds the rows."""
 
-    def __init__(self, off: Iterable[str] = (), flags: ExtraConfig = DEFAULTS) -> None:
-        self._overview = PictureBuilder(off, flags)
+    def __init__(self, flags: ExtraConfig = DEFAULTS) -> None:
+        self._overview = PictureBuilder(flags)
         self._builders = [NodesBuilder(flags) if builder is NodesBuilder else builder() for builder in BUILDERS]
         self._turn = 0
         self._revisions: dict[tuple[str, str], int] = {}  # The latest revision of each object.
@@ -75,13 +76,17 @@ class ViewModel:
         return self._numbered(row | self._updates())
 
     def detail(self, detail: Detail) -> Object | None:
-        """Processes the next decision or trace record, and returns its row; None if it changes no view."""
+        """Processes the next detail, and returns its row; None if it changes no view."""
         for builder in self._builders:
             if isinstance(detail, DecisionRecord):
                 builder.on_decision(detail)
+            elif isinstance(detail, OutageChange):
+                builder.on_outages(detail)
             elif detail.event in builder.events:
                 builder.on_record(detail)
         updates = self._updates()
+        if isinstance(detail, OutageChange):
+            updates |= self._overview.outages(detail)
         return self._numbered(updates | {"t": detail.time_ns / 1e9}) if updates else None
 
     def _is_new_revision(self, change: Change) -> bool:
@@ -120,9 +125,9 @@ def position_of(moment: Write | Detail) -> tuple[int, int, int]:
     return _microseconds(moment.time_ns), moment.after, 1
 
 
-def in_order(records: Iterable[Record], decisions: Iterable[DecisionRecord]) -> list[Detail]:
+def in_order(records: Iterable[Record], decisions: Iterable[DecisionRecord]) -> list[DecisionRecord | Record]:
     """Merges trace records and decisions, including those between the same two revisions."""
-    numbered: list[tuple[int, Detail]] = [(each.number, each) for each in decisions]
+    numbered: list[tuple[int, DecisionRecord | Record]] = [(each.number, each) for each in decisions]
     numbered += [(each.after_decision, each) for each in records]
     return [each for _, each in sorted(numbered, key=lambda pair: (position_of(pair[1]), pair[0]))]
 

@@ -19,11 +19,12 @@ from kubesim.presentation.picture.view_model import EVENTS
 from kubesim.scheduler import attempt_recorder
 from kubesim.serve.control.watch import FORGOTTEN_SECONDS
 from kubesim.serve.dashboard.feed_buffer import FeedPosition
-from kubesim.serve.dashboard.feed_rows import RowBuilder, currently_off, is_detail
+from kubesim.serve.dashboard.feed_rows import RowBuilder, is_detail
 from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
 from kubesim.sim import DecisionRecord, Mode, Record
 from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.clock import wall_seconds
+from kubesim.sim.outages import OutageChange
 
 HISTORY_CHANGES_MAX = 800  # The number of earlier changes that are loaded for the first page, at any cluster age.
 LIVE_DETAILS = (EVENTS - {attempt_recorder.DETAIL}) | {attempt_recorder.SAMPLED_DETAIL}
@@ -44,11 +45,12 @@ class Feed:
         self._history_end_revision = history.end
         self._rows = RowBuilder(cluster, history, self._on_row)
         # While the history is loading, another thread owns `_rows`, and new events are queued here. Then it is None.
-        self._backlog: list[Moment | DecisionRecord] | None = []
+        self._backlog: list[Moment | DecisionRecord | OutageChange] | None = []
         trace = cluster.sim.trace
         self._unsubscribe = [
             follow(cluster.observer, self._on_event),
             trace.decisions.subscribe(self._on_event),
+            cluster.sim.outages.subscribe(self._on_event),
             trace.enable_details(LIVE_DETAILS),
         ]
         decisions = [each for records in trace.decisions.by_subject.values() for each in records]
@@ -76,7 +78,7 @@ class Feed:
     def read_figure(self, choice: str, subject: str) -> FigureReader:
         """Returns a reader for the figure that a page has chosen. The caller closes it."""
         if self._figures is None:
-            self._figures = LiveFigures(self._cluster, currently_off(self._cluster), self._wake)
+            self._figures = LiveFigures(self._cluster, self._wake)
         return FigureReader(self._figures, choice, subject)
 
     def stop(self) -> None:
@@ -106,7 +108,7 @@ class Feed:
         self._rows.narrator.advance(self._cluster.sim.clock.now_ns())
         self._rows.narrator.go_live(self._cluster.sim)
 
-    def _on_event(self, event: Moment | DecisionRecord) -> None:
+    def _on_event(self, event: Moment | DecisionRecord | OutageChange) -> None:
         if isinstance(event, Write):
             if event.change.revision <= self._history_end_revision:
                 return  # This write was already read from the store.
@@ -120,11 +122,11 @@ class Feed:
         else:
             self._add(event)
 
-    def _add(self, event: Moment | DecisionRecord) -> None:
-        if isinstance(event, DecisionRecord) or (isinstance(event, Record) and is_detail(event)):
+    def _add(self, event: Moment | DecisionRecord | OutageChange) -> None:
+        if isinstance(event, DecisionRecord | OutageChange) or (isinstance(event, Record) and is_detail(event)):
             self._rows.queue_detail(event)
             self._wake()
-        if not isinstance(event, DecisionRecord):
+        if not isinstance(event, DecisionRecord | OutageChange):
             self._rows.add_moment(event)
 
     def _on_row(self) -> None:

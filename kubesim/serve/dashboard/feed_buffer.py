@@ -79,6 +79,10 @@ class FeedBuffer:
     def add_initial_object(self, row: Object, key: Key, obj: Object) -> None:
         """Adds an object that existed before the first change."""
         self._initial_objects[key] = obj
+        self.add_initial_row(row)
+
+    def add_initial_row(self, row: Object) -> None:
+        """Applies a row to the state before the first change."""
         self._picture.apply(row.get("shows", {}), row.get("views", {}))
 
     def add_change(self, row: Object, key: Key, obj: Object | None) -> None:

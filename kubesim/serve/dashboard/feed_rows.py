@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from operator import attrgetter
 
 from kubesim.addons.catalogue import ADDONS
 from kubesim.api.resources import LEASES
 from kubesim.api.stored import Object
-from kubesim.cluster import CONTROL_PLANE, SimCluster
+from kubesim.cluster import SimCluster
 from kubesim.history.narration.events import Line, name_of
 from kubesim.history.narration.formats import date, time_of_day
 from kubesim.history.narration.narrator import ELECTION_EVENTS, Narrator, last_monitor_run_ns
 from kubesim.history.recording import RECORDED
-from kubesim.history.recording.moments import FAULT, Moment, Write
+from kubesim.history.recording.moments import Moment, Write
 from kubesim.history.stored_past import StoredHistory
-from kubesim.presentation.picture.actors import POWER
 from kubesim.presentation.picture.view_model import EVENTS, Detail, ViewModel, in_order, position_of
 from kubesim.serve.control.watch import CAUSES_REMEMBERED
 from kubesim.serve.dashboard.feed_buffer import DETAILS_MAX, FeedBuffer
@@ -38,7 +37,7 @@ class FeedStart:
     def __init__(self, cluster: SimCluster, history: StoredHistory) -> None:
         self.epoch_unix_ns = history.began_unix_ns  # The Unix time at virtual time 0.
         self.seconds = history.begins_ns / 1e9
-        self.off = off_before(history.known_records, currently_off(cluster))
+        self.outages, *self.later_outages = cluster.sim.outages.since(history.begins_ns)
 
 
 class RowBuilder:
@@ -49,7 +48,8 @@ class RowBuilder:
         self._cluster = cluster
         self._on_row = on_row
         self._start = FeedStart(cluster, history)
-        self._model = ViewModel(self._start.off, cluster.extra_config)
+        self._model = ViewModel(cluster.extra_config)
+        self.buffer.add_initial_row(self._model.detail(self._start.outages) or {})
         self._objects: dict[Key, Object] = {}  # The current state, which `change_of` updates.
         # Details arrive at once, but changes at the end of their instant. So details wait here for earlier changes.
         self._pending_details: deque[Detail] = deque()
@@ -67,14 +67,16 @@ class RowBuilder:
             "unixSeconds": self._start.epoch_unix_ns / 1e9,
             "silentAfter": self._cluster.extra_config.kubelet.overdue_seconds,
             "began": changes.rows[0]["t"] if changes.start else self._start.seconds,
-            "off": self._start.off,
+            "off": sorted(name for name, state in self._start.outages.states.items() if state != "removed"),
         }
 
     def add_history(self, history: StoredHistory, decisions: list[DecisionRecord]) -> None:
         """Adds what happened before the feed was created."""
         decisions.sort(key=attrgetter("number"))
         records = [record for record in history.known_records if is_detail(record)]
-        self._pending_details += in_order(records[-DETAILS_MAX:], decisions[-DETAILS_MAX:])
+        details: list[Detail] = [*self._start.later_outages]
+        details += in_order(records[-DETAILS_MAX:], decisions[-DETAILS_MAX:])
+        self._pending_details += sorted(details, key=position_of)
         for moment in history:
             self.add_moment(moment)
 
@@ -130,28 +132,3 @@ class RowBuilder:
 def is_detail(record: Record) -> bool:
     """Whether the component views show this trace record."""
     return record.event in EVENTS
-
-
-def currently_off(cluster: SimCluster) -> list[str]:
-    """The powered-off nodes, and the control plane components and container runtimes that are not running."""
-    nodes_off = [node.name for node in cluster.nodes if cluster.sim.network.is_down(node.name)]
-    hosts_on = [CONTROL_PLANE, *(node.name for node in cluster.nodes if node.name not in nodes_off)]
-    processes_off = [
-        name
-        for host in hosts_on
-        for name, process in cluster.faults.hosts[host].processes.items()
-        if not process.is_running
-    ]
-    return nodes_off + processes_off
-
-
-def off_before(records: Iterable[Record], off_now: Iterable[str]) -> list[str]:
-    """The targets that were off before some records, derived from the current state and the recorded faults."""
-    # The first fault of a target determines its earlier state. A target without a fault has not changed.
-    was_off: dict[str, bool] = {}
-    for record in records:
-        if record.event == FAULT and record.fields["verb"] in POWER:
-            was_off.setdefault(record.fields["name"], POWER[record.fields["verb"]])
-    for name in off_now:
-        was_off.setdefault(name, True)
-    return sorted(name for name, is_off in was_off.items() if is_off)

@@ -24,6 +24,7 @@ from kubesim.presentation.stops.figure_choice import figure_that_draws
 from kubesim.scheduler import attempt_recorder
 from kubesim.serve.dashboard.live_figure import LiveFigure, focus_of, is_needed_by
 from kubesim.sim import Clock, DecisionRecord, Record
+from kubesim.sim.outages import OutageChange
 
 PENDING_MAX = 2000  # With more unread moments, the older ones are processed without frames.
 DRAWN_OBJECTS_MAX = 2000  # Moments times Pods and nodes, for each update.
@@ -32,17 +33,16 @@ ALWAYS_OBSERVING = ("request", "scheduler", "chart", "kubelet", "request-path", 
 
 
 class LiveFigures:
-    """Follows a cluster from its present state on. `off` lists the hosts and processes that are not running.
+    """Follows a cluster from its present state on.
 
     All figures share one `ClusterState`, so a Pod has the same letter in each.
     """
 
-    def __init__(self, cluster: SimCluster, off: Iterable[str], wake: Callable[[], None]) -> None:
+    def __init__(self, cluster: SimCluster, wake: Callable[[], None]) -> None:
         self.default = DEFAULT_FIGURE  # A lesson or an exercise can choose another.
         self._cluster = cluster
         self._wake = wake
         self._state = ClusterState()
-        self._state.stopped.update(off)
         self._state.flags = cluster.extra_config
         self._figures: dict[tuple[str, str], LiveFigure] = {}  # Those with readers, by name and subject.
         self._builders: dict[str, Figure] = {}
@@ -52,7 +52,11 @@ class LiveFigures:
         for moment in present:
             self._state.observe(moment)
         trace = cluster.sim.trace
-        self._unsubscribe = [follow(cluster.observer, self._on_event), trace.decisions.subscribe(self._on_event)]
+        self._unsubscribe = [
+            follow(cluster.observer, self._on_event),
+            trace.decisions.subscribe(self._on_event),
+            cluster.sim.outages.subscribe(self._on_event),
+        ]
         for name in ALWAYS_OBSERVING:
             self._start(name, present)
 
@@ -113,9 +117,9 @@ class LiveFigures:
         events |= {KUBECTL_READS} if name == "list-and-watch" else set()
         self._withdraw_details[name] = self._cluster.sim.trace.enable_details(events)
 
-    def _on_event(self, event: moments.Moment | DecisionRecord) -> None:
+    def _on_event(self, event: moments.Moment | DecisionRecord | OutageChange) -> None:
         source: Source
-        if isinstance(event, Write | DecisionRecord):
+        if isinstance(event, Write | DecisionRecord | OutageChange):
             source = heartbeat_or(event)
         elif not isinstance(event, Record):
             return
@@ -182,13 +186,14 @@ class FigureReader:
 
 
 def present_of(cluster: SimCluster) -> list[Moment]:
-    """Returns moments that lead to the present objects and decisions."""
+    """Returns moments that lead to the present objects, decisions and outages."""
     trace = cluster.sim.trace
     clock = cluster.sim.clock
     # Pods get their letters in the order of their creation, as in a lesson.
     order = {key: place for place, key in enumerate(cluster.observer.latest.get("Pod", ()))}
     changes = sorted(cluster.observer.initial(), key=lambda each: (creation_time(each), order.get(each.new.key, 0)))
     sources: list[Source] = [*(with_origin(change, trace) for change in changes), *trace.decisions.current()]
+    sources.append(cluster.sim.outages.present())
     return [Moment(clock.now() - age_of(source, clock), heartbeat_or(source)) for source in sources]
 
 

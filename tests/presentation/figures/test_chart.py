@@ -141,7 +141,7 @@ def test_the_request_rate_includes_the_requests_that_a_recording_leaves_out(reco
 async def test_a_live_chart_has_the_containers_that_started_before_it(cluster):
     await cluster.kubectl.run(WEB + "1")
     await cluster.run_for(10)
-    figures = LiveFigures(cluster, (), lambda: None)
+    figures = LiveFigures(cluster, lambda: None)
     assert "Deployment web (Pod A: 10Mi)" in FigureReader(figures, "chart").read()["description"]
     figures.stop()
 

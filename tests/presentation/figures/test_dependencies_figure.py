@@ -39,7 +39,7 @@ def run_with(source):
 
 @pytest.fixture
 async def figures(cluster):
-    live = LiveFigures(cluster, (), lambda: None)
+    live = LiveFigures(cluster, lambda: None)
     yield live
     live.stop()
 
@@ -126,7 +126,7 @@ async def test_a_misspelt_config_map_is_a_broken_line_beside_the_one_that_exists
     await cluster.kubectl.run("create configmap site-config --from-literal=a=b")
     await cluster.kubectl.run(run_with({"configMapRef": {"name": "siteconfig"}}))
     await cluster.run_for(5)
-    figures = LiveFigures(cluster, (), lambda: None)
+    figures = LiveFigures(cluster, lambda: None)
     assert "ConfigMap site-config: a: b. ConfigMap siteconfig: missing." in describe(figures)
     assert "to ConfigMap siteconfig: broken (not found)." in describe(figures)
     figures.stop()
@@ -135,7 +135,7 @@ async def test_a_misspelt_config_map_is_a_broken_line_beside_the_one_that_exists
 async def test_a_changed_secret_is_stale_and_its_values_are_in_no_record(cluster):
     records = []
     cluster.sim.trace.subscribe(records.append)
-    figures = LiveFigures(cluster, (), lambda: None)
+    figures = LiveFigures(cluster, lambda: None)
     await cluster.kubectl.run("create secret generic login --from-literal=word=wombat")
     await cluster.kubectl.run(run_with({"secretRef": {"name": "login"}}))
     await cluster.run_for(5)
@@ -152,7 +152,7 @@ async def test_a_changed_secret_is_stale_and_its_values_are_in_no_record(cluster
 
 
 async def test_a_pod_that_cannot_pull_is_drawn_and_healthy_ones_are_counted(cluster):
-    figures = LiveFigures(cluster, (), lambda: None)
+    figures = LiveFigures(cluster, lambda: None)
     assert "Registry Docker Hub." in describe(figures)
     cluster.registries.delete("shop:2")
     await cluster.kubectl.run("run shop --image=shop:2")

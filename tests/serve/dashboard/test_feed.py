@@ -14,8 +14,6 @@ from kubesim.serve.dashboard import feed as dashboard_feed
 from kubesim.serve.dashboard import feed_buffer
 from kubesim.serve.dashboard.feed import Feed
 from kubesim.serve.dashboard.feed_buffer import FeedPosition
-from kubesim.serve.dashboard.feed_rows import off_before
-from kubesim.sim import Record
 
 
 def objects_of(rows: list[dict[str, Any]]) -> dict[str, dict[str, Any]]:
@@ -108,12 +106,6 @@ async def test_the_feed_stops_when_no_page_reads_it(cluster: SimCluster, monkeyp
 @pytest.mark.parametrize("text", ["", "1", "1-", "1-2-3-4", "-1-2", "x-y", "१-२", "1-" + "9" * 20])
 def test_an_invalid_feed_position_is_rejected(text: str) -> None:
     assert FeedPosition.of(text) is None
-
-
-def test_the_nodes_that_were_powered_off_earlier_are_derived_from_the_faults() -> None:
-    faults = (("stop", "node-1"), ("restart", "node-2"), ("restart", "node-1"), ("slow", "node-3"))
-    records = [Record(0, "fault", {"verb": verb, "name": name}) for verb, name in faults]
-    assert off_before(records, ["node-3"]) == ["node-2", "node-3"]
 
 
 async def test_a_page_that_reads_before_the_loop_is_idle_still_gets_the_triggers(cluster: SimCluster) -> None:

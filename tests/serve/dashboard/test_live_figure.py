@@ -17,7 +17,7 @@ class Viewer:
     """Reads a live figure as a page does."""
 
     def __init__(self, cluster: SimCluster, name: str, figures: LiveFigures | None = None, subject: str = "") -> None:
-        self.figures = figures or LiveFigures(cluster, (), lambda: None)
+        self.figures = figures or LiveFigures(cluster, lambda: None)
         self.reader = FigureReader(self.figures, name, subject)
         self.update: dict[str, Any] = self.reader.read() or {}
         self.state: dict[str, Any] = self.update["frames"][-1]["state"]

@@ -20,7 +20,7 @@ async def test_nothing_runs_on_a_node_that_was_powered_off_earlier(cluster):
     await run_pod(cluster, "good", "sleep 999")
     await run_pod(cluster, "bad", "exit 1")
     cluster.faults.crash("node-1")
-    viewer = Viewer(cluster, "kubelet", LiveFigures(cluster, ["node-1"], lambda: None), "node/node-1")
+    viewer = Viewer(cluster, "kubelet", LiveFigures(cluster, lambda: None), "node/node-1")
     assert viewer.update["description"].endswith(
         "(powered off). A, good, good: nothing runs. B, bad, bad: nothing runs."
     )

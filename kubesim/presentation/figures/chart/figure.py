@@ -10,7 +10,6 @@ from typing_extensions import override
 
 from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.history.moment_order import Moment
-from kubesim.history.narration.events import Line
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.chart.budget import PDB, Budgets, before_verdict
 from kubesim.presentation.figures.chart.capacity import Capacity
@@ -24,10 +23,10 @@ from kubesim.presentation.figures.chart.views import Chart
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, View, key_of, kind_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message
 from kubesim.presentation.figures.targets import find_target, is_target
-from kubesim.presentation.picture.actors import POWER
 from kubesim.presentation.picture.entries import counts, short
 from kubesim.runtime.cri import CONTAINER_MEMORY, NODE_MEMORY
 from kubesim.sim import DecisionRecord, Record
+from kubesim.sim.outages import OutageChange
 
 TOPIC_OF_KIND = {HPA: "replicas", QUOTA: "quota", PDB: "budget"}
 MEMORY_KINDS = ("Node", "Pod", *WORKLOAD_KINDS)
@@ -78,8 +77,10 @@ class ChartFigure(Figure):
                 name = source.fields["traffic"]
                 sample = (moment.seconds, source.fields["results"], source.fields["failures"])
                 self._rates.setdefault(name, RequestRate(name, *sample)).add(*sample)
-        elif isinstance(source, Line) and source.verb in POWER and not POWER[source.verb]:
-            self._memory.runs.on_power_off(source.target)
+        elif isinstance(source, OutageChange):
+            for name, state in source.states.items():
+                if state == "stopped":
+                    self._memory.runs.on_power_off(name)
 
     def _on_write(self, write: Write) -> None:
         if write.change.kind == "Event":

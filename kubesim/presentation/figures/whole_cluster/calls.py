@@ -20,11 +20,11 @@ from kubesim.presentation.picture.actors import (
     CLIENTS,
     CONTROLLER_MANAGER,
     ETCD,
-    POWER,
     SCHEDULER,
     component_of,
 )
 from kubesim.sim import Record
+from kubesim.sim.outages import OutageChange
 
 REQUEST = "api_request"
 NODE = "node"  # The route from a kubelet or a Pod.
@@ -68,7 +68,7 @@ def storage_calls_at(moment: Moment, cluster: ClusterState) -> tuple[Call, ...]:
         verb = "delete" if source.change.verb == DELETED else "store"
         label = f"{verb} {source.change.kind} {cluster.letter_of(key_of(source))}".strip()
         return (Call(ETCD, "request", label, sent=cluster.now),)
-    if isinstance(source, Line) and source.target == APISERVER and POWER.get(source.verb):
+    if isinstance(source, OutageChange) and source.states.get(APISERVER) == "running":
         return (Call(ETCD, "response", "all objects", sent=cluster.now),)
     return ()
 
