@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -11,6 +12,7 @@ import click
 from kubesim.cli import exercise
 from kubesim.cli.completion_items import course_names
 from kubesim.cli.library_list import step_line
+from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.service_options import classroom_options, data_dir_option, output_option, print_json, print_table
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import home_of_environment, mark_step_done
@@ -137,8 +139,9 @@ def start(
 @course.command("open")
 @click.argument("name", metavar="[NAME]", default="", shell_complete=course_names)
 @click.option("--url", "only_url", is_flag=True, help="Print the URL instead of opening a browser.")
+@click.option("--port", type=click.IntRange(1024, 65535), help="The port on 127.0.0.1 [default: a free one].")
 @exercise.exercise_options
-def open_(name: str, profile_name: str, home: Path, *, only_url: bool) -> None:
+def open_(name: str, port: int | None, profile_name: str, home: Path, *, only_url: bool) -> int:
     """Open the home page, or the course NAME, in a browser. The pages are served on this machine until Ctrl-C.
 
     Practices, exercises and the sandbox run in the profile's cluster. As with `kubesim course start`, kubectl is then
@@ -147,7 +150,7 @@ def open_(name: str, profile_name: str, home: Path, *, only_url: bool) -> None:
     \b
     Example:
       kubesim course open
-      kubesim course open first-class
+      kubesim course open first-class --port 8080
     """
     from kubesim.cli.course_pages import open_in_foreground
     from kubesim.serve.courses.course import load_progress
@@ -156,7 +159,9 @@ def open_(name: str, profile_name: str, home: Path, *, only_url: bool) -> None:
         move_to_step(load_progress(home), name)  # Rejects an unknown course.
     profile = Profile(home, profile_name)
     exercise.refuse_other_clusters(profile)
-    open_in_foreground(profile, f"course={name}&start" if name else "", only_url=only_url)
+    with suppress(KeyboardInterrupt):  # It is the regular way to stop the server, and needs no message.
+        open_in_foreground(profile, f"course={name}&start" if name else "", only_url=only_url, port=port or 0)
+    return INTERRUPTED
 
 
 @course.command("next")

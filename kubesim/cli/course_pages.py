@@ -33,13 +33,13 @@ STOPPED_POLLS_MAX = 3  # A cluster is also briefly absent while it is replaced.
 
 
 @contextmanager
-def course_server(profile: Profile) -> Iterator[CourseServer]:
+def course_server(profile: Profile, port: int = 0) -> Iterator[CourseServer]:
     """A server for this profile that is listening, but not yet serving."""
     pool = process_pool(1)
     try:
         pool.submit(signal.signal, signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the pool's process, too.
         cluster = CourseCluster(profile, partial(start_cluster, profile), resume_cluster, Path.cwd())
-        with closing(PageFiles(pool)) as files, CourseServer(files, cluster) as server:
+        with closing(PageFiles(pool)) as files, CourseServer(files, cluster, port) as server:
             yield server
     finally:
         pool.shutdown(cancel_futures=True)
@@ -52,9 +52,9 @@ def start_cluster(profile: Profile, settings: Settings) -> None:
     replace_cluster(profile, None, msgspec.structs.replace(settings, kubeconfig=str(path)))
 
 
-def open_in_foreground(profile: Profile, query: str, *, only_url: bool) -> None:
+def open_in_foreground(profile: Profile, query: str, *, only_url: bool, port: int = 0) -> None:
     """Serves the pages until Ctrl-C."""
-    with course_server(profile) as server:
+    with course_server(profile, port) as server:
         address = server.address(query)
         if only_url:
             click.echo(address)

@@ -3,29 +3,15 @@
 from __future__ import annotations
 
 import difflib
-import math
 import posixpath
 import sys
-from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 import click
 
-from kubesim.serve.search_words import stems_of
-
 if TYPE_CHECKING:
     from kubesim.serve.manual import Page
-
-RESULTS_MAX = 12
-
-
-class Match(NamedTuple):
-    """A section that contains some of the words. A greater match is a better one."""
-
-    words: int
-    words_in_title: int
-    density: float
-    reference: str
 
 
 @click.command(short_help="Read or search the manual.")
@@ -79,45 +65,16 @@ def section_text(page: Page, anchor: str) -> str:
 
 
 def search_results(pages: Mapping[str, Page], wanted: str) -> list[str]:
-    """One line for each section that contains all words, or else as many of them as any section does."""
-    stems = stems_of(wanted)
-    found = sorted(matching_sections(pages, stems), reverse=True)
-    matches = [match for match in found if match.words == found[0].words]
-    if not matches:
+    """The glossary's definition, and one line for each of the best sections."""
+    from kubesim.serve.manual_search import definitions, search
+
+    results = search(pages, wanted)
+    if results is None:
         near = difflib.get_close_matches(wanted.partition("#")[0], pages, n=1)
         hint = f'did you mean "{near[0]}"?' if near else "`kubesim manual` lists the pages"
         raise click.UsageError(f'the manual has no page or text "{wanted}"; {hint}')
-    part = "" if matches[0].words == len(stems) else "some words of "
-    lines = [*definitions(wanted), f'Sections that contain {part}"{wanted}":']
-    lines += [f"  kubesim manual {match.reference}" for match in matches[:RESULTS_MAX]]
-    if len(matches) > RESULTS_MAX:
-        lines.append(f"  and {len(matches) - RESULTS_MAX} more; add a word to narrow the search")
+    lines = [f"{click.wrap_text(definition)}\n" for definition in definitions(wanted)]
+    lines += [results.heading, *(f"  kubesim manual {match.reference}" for match in results.matches)]
+    if results.remark:
+        lines.append(f"  {results.remark}")
     return lines
-
-
-def definitions(wanted: str) -> Iterator[str]:
-    """The glossary's entry for a term."""
-    from kubesim.lessons.glossary import read_glossary
-
-    for terms in read_glossary().values():
-        for term, meaning in terms.items():
-            if stems_of(term.partition(" (")[0]) == stems_of(wanted):
-                yield click.wrap_text(f"{term}: {meaning}") + "\n"
-
-
-def matching_sections(pages: Mapping[str, Page], stems: list[str]) -> Iterator[Match]:
-    """The sections that contain any of the words. It searches the same pages as the site."""
-    from kubesim.serve.manual import UNSEARCHED_PAGES
-
-    for page in pages.values():
-        if page.name.startswith(UNSEARCHED_PAGES) or not any(stem in page.text.lower() for stem in stems):
-            continue
-        for section in page.sections:
-            text = page.text_of(section, subsections=False).lower()
-            if found := [stem for stem in stems if stem in text]:
-                yield Match(
-                    words=len(found),
-                    words_in_title=len([stem for stem in found if stem in section.title.lower()]),
-                    density=sum(map(text.count, found)) / math.sqrt(len(text)),
-                    reference=page.name if section.level == 1 else f"{page.name}#{section.anchor}",
-                )

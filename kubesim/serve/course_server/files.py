@@ -14,7 +14,7 @@ from kubesim.lessons.scenario.library import experiments, library
 from kubesim.serve.browser.site.experiments import combinations_of, page_data
 from kubesim.serve.browser.site.pages import HOME_LESSON, home_figure, lesson_files, page_files, record_lesson
 from kubesim.serve.course_server.experiment_recordings import ExperimentRecordings
-from kubesim.serve.course_server.manual import manual_files
+from kubesim.serve.course_server.manual import LocalManual
 from kubesim.serve.course_server.outcomes import OutcomeWorkers, neighbours_of
 from kubesim.serve.pinned_packages import Files
 
@@ -46,7 +46,7 @@ class PageFiles:
         if name.startswith("runs/"):
             return self._runs.get(name)
         if name.startswith("manual/"):
-            return self._manual.get(name)
+            return self._manual.get(name.removeprefix("manual/"))
         if (found := LESSON_FILE.fullmatch(name)) and found[1] in library():
             return self._lesson(found[1]).result().get(name)
         if (found := EXPERIMENT_FILE.fullmatch(name)) and found[1] in experiments():
@@ -70,8 +70,8 @@ class PageFiles:
         return msgspec.json.encode(pending.result() if pending else known[key])
 
     @cached_property
-    def _manual(self) -> Files:
-        return manual_files()
+    def _manual(self) -> LocalManual:
+        return LocalManual()
 
     def _lesson(self, name: str) -> Future[Files]:
         with self._lock:

@@ -3,19 +3,50 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
+from urllib.parse import unquote
 
 from markdown_it.tree import SyntaxTreeNode
 
 from kubesim.serve.manual import DECISIONS, Page, read_pages
-from kubesim.serve.pinned_packages import Files
-from kubesim.web.markdown import PARSER, Node
+from kubesim.serve.manual_search import Match, definitions, search
+from kubesim.web.markdown import PARSER, Node, render_inline
+
+SEARCH = "search/"
 
 
-def manual_files() -> Files:
-    """Every page but the decision records, by the path that web/page/site/manual.js requests."""
-    pages = {name: page for name, page in read_pages().items() if not name.startswith(DECISIONS)}
-    return {f"manual/{name}.json": PageRenderer(page, pages).render() for name, page in pages.items()}
+class LocalManual:
+    """Every page but the decision records, and the results of a search as another page."""
+
+    def __init__(self) -> None:
+        self._pages = {name: page for name, page in read_pages().items() if not name.startswith(DECISIONS)}
+
+    def get(self, path: str) -> bytes | None:
+        """The JSON for `PAGE.json` or `search/WORDS.json`, which web/page/site/manual.js requests."""
+        name = path.removesuffix(".json")
+        if name.startswith(SEARCH):
+            wanted = unquote(name.removeprefix(SEARCH))
+            return json.dumps({"title": f"Search: {wanted}", "blocks": list(self._results(wanted))}).encode()
+        page = self._pages.get(name)
+        return PageRenderer(page, self._pages).render() if page else None
+
+    def _results(self, wanted: str) -> Iterator[Node]:
+        yield ["h1", {}, "Search results"]
+        for definition in definitions(wanted):
+            yield ["p", {}, *render_inline(definition)]
+        results = search(self._pages, wanted)
+        if results is None:
+            yield ["p", {}, f'The manual has no text "{wanted}".']
+            return
+        yield ["p", {}, results.heading]
+        yield ["ul", {}, *map(_list_item, results.matches)]
+        if results.remark:
+            yield ["p", {}, f"… {results.remark}."]
+
+
+def _list_item(match: Match) -> Node:
+    place = "" if match.title == match.page_title else f" · {match.page_title}"
+    return ["li", {}, ["a", {"href": f"?manual={match.reference}"}, match.title], place]
 
 
 class PageRenderer:

@@ -11,6 +11,7 @@ GET  /cluster          redirects to the page of the running cluster
 from __future__ import annotations
 
 import re
+import sys
 from contextlib import suppress
 from http import HTTPStatus
 from http.client import HTTPException
@@ -47,12 +48,16 @@ class Target(msgspec.Struct, frozen=True):
 
 
 class CourseServer(ThreadingHTTPServer):
-    """Listens on a free port. Each request has a thread, so a recording or a starting cluster delays no other."""
+    """Listens on `port`, or on a free one. Each request has a thread, so that a slow one delays no other."""
 
     request_queue_size = 128  # A page requests all its modules at once.
+    allow_reuse_address = sys.platform != "win32"  # There, the option would also bind a port that is in use.
 
-    def __init__(self, files: PageFiles, cluster: CourseCluster) -> None:
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, files: PageFiles, cluster: CourseCluster, port: int = 0) -> None:
+        try:
+            super().__init__(("127.0.0.1", port), Handler)
+        except OSError as error:
+            raise ServiceError(f"port {port} cannot be used ({error.strerror}); choose another with --port") from None
         self.files = files
         self.cluster = cluster
         self.guard = Guard(self.server_port)

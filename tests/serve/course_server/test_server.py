@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -14,6 +15,7 @@ from typing import NamedTuple
 import pytest
 
 from kubesim.cli.exercise import confirm_replacement
+from kubesim.cli.manual import search_results
 from kubesim.lessons.exercise.course import CourseProgress, courses, read_course
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles
@@ -21,7 +23,7 @@ from kubesim.serve.course_server.manual import PageRenderer
 from kubesim.serve.course_server.server import CourseServer
 from kubesim.serve.courses.course import load_progress
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.manual import Page
+from kubesim.serve.manual import Page, read_pages
 from kubesim.serve.profiles.profile import Profile, Settings
 from tests.serve.tiny_experiment import SCENARIO
 from tests.serve.tiny_experiment import tiny as tiny
@@ -190,3 +192,11 @@ def test_an_outcome_is_computed_on_request_and_an_error_is_text(
     assert (failed.status, failed.text.partition(":")[0]) == (400, "the experiment cannot run with --set replicas=3")
     for name in ("experiment-missing", "outcome-missing.0", "outcome-tiny.3", "outcome-tiny.0-0"):
         assert client.send(f"/files/{name}.json").status == 404
+
+
+def test_the_search_of_the_manual_lists_the_same_sections_as_the_command(client: Client) -> None:
+    page = client.send("/files/manual/search/Gradescope%20labs%3F.json").text
+    listed = re.findall(r"kubesim manual (\S+)", "\n".join(search_results(read_pages(), "Gradescope labs?")))
+    assert re.findall(r'"\?manual=([^"]+)', page) == listed != []
+    nothing = json.loads(client.send("/files/manual/search/%3Cb%3E%2F*x*.json").text)
+    assert nothing["blocks"][-1] == ["p", {}, 'The manual has no text "<b>/*x*".']
