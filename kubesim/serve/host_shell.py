@@ -14,6 +14,7 @@ from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.shell import Console, StudentShell
+from kubesim.kubectl.shell.help import ALL_SUGGESTIONS, KUBECTL_SUGGESTIONS
 from kubesim.kubectl.shell.student import Editor
 from kubesim.serve.control.client import ask
 from kubesim.serve.errors import ServiceError
@@ -56,6 +57,7 @@ class ProfileShell:
             clock=lambda: int(wall_now().timestamp() * 1e9),
             editor=editor,
             programs={"kubesim": self._kubesim},
+            suggestions=ALL_SUGGESTIONS if "why" in commands else KUBECTL_SUGGESTIONS,
         )
 
     def hand_in(self) -> None:
@@ -88,12 +90,12 @@ async def run_kubesim(
 ) -> int:
     """Runs one of `commands` for a shell, with no argument that could name another profile or a file."""
     is_known = any(words[: len(command.split())] == command.split() for command in commands)
-    # After the node name, the arguments of `ssh` are not parsed as options: they go to the node's simulated shell.
-    checked = words[:2] if words[:1] == ["ssh"] and not "".join(words[1:2]).startswith("-") else words
-    if not is_known or not all(map(ARGUMENT.fullmatch, checked)):
-        if words not in ([], ["--help"], ["-h"], ["help"]):
-            console.err("Run this in a terminal on your machine, and create the files that it needs there.\n")
-        console.err(f"kubesim commands in this shell: {also}{', '.join(commands)}.\n")
+    listed = f"kubesim commands in this shell: {also}{', '.join(commands)}.\n"
+    if words in ([], ["--help"], ["-h"], ["help"]):
+        console.out(listed)
+        return 0
+    if not is_known or not all(map(ARGUMENT.fullmatch, _parsed_on_host(words))):
+        console.err(f"Run this in a terminal on your machine, and create the files that it needs there.\n{listed}")
         return 2
     # These options come first, because a student's trailing option would take one of them as its value.
     place = 1 if words[0] in commands else 2
@@ -109,3 +111,13 @@ async def run_kubesim(
     console.out(out.decode(errors="replace"))
     console.err(err.decode(errors="replace"))
     return await process.wait()
+
+
+def _parsed_on_host(words: list[str]) -> list[str]:
+    """After the node's name or `--`, the arguments of `ssh` are not options: they go to the node's simulated shell."""
+    match words:
+        case ["ssh", "--", *_]:
+            return words[:1]
+        case ["ssh", node, *_] if not node.startswith("-"):
+            return words[:2]
+    return words

@@ -28,6 +28,7 @@ from kubesim.containers.terminal import INTERRUPT, Runner
 from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.kubectl.completion import completions
 from kubesim.kubectl.shell.console import Console, Keys, Main, read_file, write_file
+from kubesim.kubectl.shell.help import KUBECTL_SUGGESTIONS, print_help
 from kubesim.kubectl.shell.localhost import Localhost
 from kubesim.kubectl.shell.queued_commands import COMMANDS, QueueingTerminal
 from kubesim.sim import Tasks
@@ -46,18 +47,21 @@ class StudentShell:
 
     `files` are keyed by their path relative to the home directory. `programs` are custom commands, by name. `sockets`
     lets curl reach hosts other than localhost; `clock` returns the Unix time in nanoseconds for `date`.
+    `suggestions` are the commands that `help` lists, each with its purpose.
     """
 
     def __init__(
         self, kubectl: Kubectl, *, files: Mapping[str, str | bytes] | None = None, editor: Editor | None = None,
         programs: Mapping[str, Main] | None = None, variables: Mapping[str, str] | None = None,
         sockets: ProgramNetwork | None = None, clock: Callable[[], int] | None = None,
+        suggestions: Mapping[str, str] = KUBECTL_SUGGESTIONS,
     ) -> None:  # fmt: skip
         self.history: list[str] = []
         self._kubectl = copy(kubectl)
         if kubectl.make_connection is not None:
             self._kubectl.make_connection = partial(_enclosed, kubectl.make_connection)
         self._editor = editor
+        self._help = partial(print_help, suggestions)
         self._programs: dict[str, Main] = {"kubectl": self._kubectl.main, **dict.fromkeys(EDITORS, self._edit)}
         self._programs |= programs or {}
         self._variables = VARIABLES | dict(variables or {})
@@ -119,6 +123,7 @@ class StudentShell:
         )
         shell = Bash(environment, self._files, self._clock, is_terminal=is_terminal)
         shell.name = "bash"
+        shell.programs = shell.programs._replace(builtins={**shell.programs.builtins, "help": self._help})
         shell.aliases["k"] = "kubectl"
         if is_terminal:
             shell.history = self.history

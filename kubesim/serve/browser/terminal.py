@@ -17,7 +17,8 @@ from kubesim.kubectl.shell.queued_commands import COMMANDS
 from kubesim.kubectl.shell.student import HOME
 from kubesim.serve.browser.generated_values import AdaptingKubectl, GeneratedValues
 from kubesim.serve.browser.journal import Attempt
-from kubesim.serve.workspace.shell import EditorSession, is_ssh, new_shell, ssh, text_of
+from kubesim.serve.workspace.shell import EditorSession, new_shell, text_of
+from kubesim.serve.workspace.ssh import parse_ssh, run_ssh
 
 Post = Callable[[Object], None]
 Ask = Callable[[str, str, Object], Awaitable[Object]]
@@ -104,8 +105,8 @@ class Workspace:
 
     async def _kubesim(self, words: Sequence[str], console: Console) -> int:
         words = list(words)
-        if is_ssh(words):
-            return await ssh(self._cluster, words, console)
+        if words[:1] == ["ssh"] and parse_ssh(words[1:]) and not self._replays_failed_ssh(words[1:]):
+            return await run_ssh(self._cluster, words[1:], console)
         applies = words[:2] == ["compose", "up"] and "--help" not in words
         ended = await self._to_its_end(["compose", "convert", *words[2:]] if applies else words, console)
         console.err(ended.err)
@@ -113,6 +114,13 @@ class Workspace:
             return await Kubectl(self._cluster.client).main(["apply", "-f", console.keep(".yaml", ended.out)], console)
         console.out(ended.out)
         return ended.code
+
+    def _replays_failed_ssh(self, words: Sequence[str]) -> bool:
+        """In earlier releases, `ssh` failed unless its first argument was a node. Their journals have that attempt."""
+        if words and not words[0].startswith("-"):
+            return False
+        request = self._known[0].request if self._known else None
+        return request is not None and request[1].endswith("/ssh")
 
     async def _to_its_end(self, words: Sequence[str], console: Console) -> Attempt:
         """Runs a command to completion.

@@ -31,7 +31,8 @@ from kubesim.serve.courses.exercise import ServedExercise
 from kubesim.serve.host_shell import COMMANDS, run_kubesim, without_profile
 from kubesim.serve.profiles.profile import Profile
 from kubesim.serve.workspace.problems import problems_in
-from kubesim.serve.workspace.shell import EditorSession, is_ssh, new_shell, ssh, text_of
+from kubesim.serve.workspace.shell import EditorSession, new_shell, text_of
+from kubesim.serve.workspace.ssh import run_ssh
 from kubesim.sim import Tasks, next_turn
 from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.chance import new_secret
@@ -127,8 +128,8 @@ class PageTerminal:
 
     async def _kubesim(self, given: Sequence[str], console: Console) -> int:
         words = without_profile(given, self._profile)
-        if is_ssh(words):
-            return await ssh(self._cluster, words, console)
+        if words[:1] == ["ssh"]:
+            return await run_ssh(self._cluster, words[1:], console)
         if words[:-1] in (["compose", "convert"], ["compose", "up"]):
             return await self._compose(words[-1], console, applies=words[1] == "up")
         return await run_kubesim(self._profile, COMMANDS, words, console, also="ssh, compose convert|up FILE, ")

@@ -3,21 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 
-from kubesim.api.errors import ApiError, ConflictError
-from kubesim.api.session import STDIN, session_pair
+from kubesim.api.errors import ConflictError
 from kubesim.api.stored import Object
 from kubesim.api.traffic import Addresses
 from kubesim.cluster import SimCluster
 from kubesim.containers.program import Dial, Lookup
 from kubesim.containers.sockets import Sockets
-from kubesim.kubectl import Kubectl, KubectlError
-from kubesim.kubectl.shell import Console, StudentShell
+from kubesim.kubectl import Kubectl
+from kubesim.kubectl.shell import StudentShell
 from kubesim.kubectl.shell.console import Main
+from kubesim.kubectl.shell.help import ALL_SUGGESTIONS
 from kubesim.proxy.outside import OUTSIDE
-from kubesim.serve.control.nodes import machine_named
-from kubesim.sim import Tasks
 
 
 class EditorSession:
@@ -70,6 +68,7 @@ def new_shell(
         programs={"kubesim": kubesim},
         sockets=StudentNetwork(cluster.sim.network, OUTSIDE),
         clock=cluster.sim.clock.unix_ns,
+        suggestions=ALL_SUGGESTIONS,
     )
 
 
@@ -79,34 +78,3 @@ def text_of(shell: StudentShell, path: str) -> str | None:
         return shell.read(path)
     except OSError:
         return None
-
-
-def is_ssh(words: Sequence[str]) -> bool:
-    """Whether the arguments of `kubesim` begin with `ssh NODE`."""
-    return len(words) > 1 and words[0] == "ssh" and not words[1].startswith("-")
-
-
-async def ssh(cluster: SimCluster, words: Sequence[str], console: Console) -> int:
-    """`kubesim ssh NODE [COMMAND…]`."""
-    from kubesim.cluster.node_shell import run_shell
-    from kubesim.kubectl.streams import relay_streams
-
-    _, name, *command = words
-    ours, theirs = session_pair()
-    program = ["sh", "-c", " ".join(command)] if command else ["sh"]
-    tty = console.is_tty and not command
-    types = tty or not console.is_tty  # Otherwise, input that is typed ahead is for the next command.
-    if not types:
-        ours.end_channel(STDIN)
-    try:
-        node = machine_named(cluster, name)
-    except ApiError as error:
-        console.err(f"Error: {error}\n")
-        return 2
-    async with Tasks("ssh") as tasks:
-        tasks.spawn(run_shell(cluster, node, program, theirs, tty=tty), "shell")
-        try:
-            await relay_streams(ours, console, stdin=types, tty=tty)
-        except KubectlError as error:
-            return error.code
-    return 0

@@ -1,0 +1,68 @@
+"""`kubesim ssh` in a page's terminal, which runs in the same process as the cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from kubesim.api.errors import ApiError
+from kubesim.api.session import STDIN, session_pair
+from kubesim.cluster import SimCluster
+from kubesim.kubectl import KubectlError
+from kubesim.kubectl.shell import Console
+from kubesim.serve.control.nodes import machine_named
+from kubesim.sim import Tasks
+
+USAGE = "Usage: kubesim ssh [[-n] NODE] [-- COMMAND…]\nThe default is a shell on the first node.\n"
+
+
+class SshArguments(NamedTuple):
+    """The node, or "" for the first one, and the words of the command."""
+
+    node: str
+    command: Sequence[str]
+
+
+def parse_ssh(words: Sequence[str]) -> SshArguments | None:
+    """Parses the words after `ssh`. Returns None if they have another option, such as `--help`."""
+    match words:
+        case [] | ["--", *_]:
+            return SshArguments("", words)
+        case ["-n" | "--node", node, *command]:
+            return SshArguments(node, command)
+        case [node, *command] if node.startswith("--node=") or not node.startswith("-"):
+            return SshArguments(node.removeprefix("--node="), command)
+    return None
+
+
+async def run_ssh(cluster: SimCluster, words: Sequence[str], console: Console) -> int:
+    """Runs a command on a node, or opens a shell there. Returns its exit code."""
+    from kubesim.cluster.node_shell import run_shell
+    from kubesim.kubectl.streams import relay_streams
+
+    arguments = parse_ssh(words)
+    if arguments is None:
+        console.err(USAGE)
+        return 2
+    try:
+        node = machine_named(cluster, arguments.node or next((each.name for each in cluster.nodes), "node-1"))
+    except ApiError as error:
+        console.err(f"Error: {error}\n")
+        return 2
+    command = list(arguments.command)
+    for prefix in ("--", "sudo"):  # The user is already root.
+        if command[:1] == [prefix]:
+            del command[0]
+    program = ["sh", "-c", " ".join(command)] if command else ["sh"]
+    tty = console.is_tty and not command
+    reads_input = tty or not console.is_tty  # Otherwise, input that is typed ahead is for the next command.
+    ours, theirs = session_pair()
+    if not reads_input:
+        ours.end_channel(STDIN)
+    async with Tasks("ssh") as tasks:
+        tasks.spawn(run_shell(cluster, node, program, theirs, tty=tty), "shell")
+        try:
+            await relay_streams(ours, console, stdin=reads_input, tty=tty)
+        except KubectlError as error:
+            return error.code
+    return 0

@@ -1,0 +1,41 @@
+"""`help` and `kubesim ssh` in the terminal of the browser version."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import pytest
+
+from kubesim.grading.journal_replay import replay
+from kubesim.serve.browser import terminal
+from tests.serve.browser.page import Page
+
+Visit = Callable[..., Page]
+
+
+def test_every_line_of_help_is_a_command_that_succeeds(visit: Visit) -> None:
+    page = visit()
+    _, *lines = page.type("help").splitlines()
+    assert any("kubesim why" in line for line in lines)
+    for line in lines:
+        page.type(line)
+        assert page.type("echo $?") == "0", page.screen
+    assert "not simulated" in page.type("kubesim ssh -- help")
+
+
+def test_ssh_accepts_the_node_as_an_argument_as_an_option_or_not_at_all(visit: Visit) -> None:
+    page = visit()
+    assert page.type("kubesim ssh -- hostname") == "node-1"
+    for node in ("node-2", "node-2 --", "-n node-2 -- sudo", "--node=node-2"):
+        assert page.type(f"kubesim ssh {node} hostname") == "node-2"
+    page.type("kubesim ssh")
+    assert page.type("hostname") == "node-1"
+
+
+def test_ssh_without_a_node_fails_again_in_the_journal_of_an_earlier_release(visit: Visit) -> None:
+    page = visit()
+    with pytest.MonkeyPatch.context() as earlier:
+        earlier.setattr(terminal, "parse_ssh", lambda _: None)
+        assert "Error" in page.type("kubesim ssh")
+    page.type("kubesim node stop node-2; kubesim ssh -- hostname")
+    assert replay(page.tab.journal()).terminal.replace("\r\n", "\n") == page.screen
