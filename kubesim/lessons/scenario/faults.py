@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from kubesim.cluster import SimCluster
+from kubesim.cluster.single_etcd import switch_single_etcd
 from kubesim.etcd.balancer import Balancer
 from kubesim.lessons.scenario.schema import ETCD_LEADER, Fault
 from kubesim.sim import because
@@ -26,7 +27,9 @@ async def inject(cluster: SimCluster, written: Fault) -> None:
     faults = cluster.faults
     verb = fault.verbs[0]
     value: Any = getattr(fault, verb)
-    if verb in ("crash", "restart", "pause", "resume", "corrupt", "wipe", "fill", "free"):
+    if _switches_single_etcd(cluster, fault):
+        switch_single_etcd(cluster, is_on=verb == "restart")
+    elif verb in ("crash", "restart", "pause", "resume", "corrupt", "wipe", "fill", "free"):
         getattr(faults, verb)(value)
     elif verb in ("skew", "late_events"):
         getattr(faults, verb)(value, fault.seconds)
@@ -47,9 +50,13 @@ async def inject_in_step(cluster: SimCluster, fault: Fault) -> None:
 
     A restart over MQTT does not, because a message may be delivered twice.
     """
-    if fault.restart is not None:
+    if fault.restart is not None and not _switches_single_etcd(cluster, fault):
         target = cluster.faults.find(fault.restart)
         if not cluster.sim.network.is_down(target.name):
             with because(f"fault restart {fault.restart}"):
                 await target.stop()
     await inject(cluster, fault)
+
+
+def _switches_single_etcd(cluster: SimCluster, fault: Fault) -> bool:
+    return not isinstance(cluster.etcd, Balancer) and cluster.etcd.name in (fault.stop, fault.restart)

@@ -470,6 +470,8 @@ def _check_target(loaded: Loaded, index: int, verb: str, name: str) -> None:
     known = targets(loaded.scenario)
     if verb == "crash" and loaded.scenario.spec.cluster.etcd_members > 1:
         known = [*known, ETCD_LEADER]
+    if verb in ("stop", "restart") and loaded.scenario.spec.cluster.etcd_members == 1:
+        known = [*known, "etcd-0"]
     if name not in known:
         where = loaded.locate("spec", "steps", index, "fault", verb)
         raise ScenarioError(

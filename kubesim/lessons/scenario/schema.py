@@ -173,6 +173,7 @@ class Fault(Model):
 
     A component on a node is named like `kubelet/node-1` or `kube-proxy/node-1`.
     `repair` and `release` must name the same ends as the fault that they undo.
+    An etcd with a single member is named `etcd-0`, and accepts only `stop` and `restart`.
     """
 
     crash: str | None = Field(

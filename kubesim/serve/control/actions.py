@@ -154,7 +154,7 @@ def requests_of(cluster: SimCluster, key: str) -> Iterator[Action]:
 
 
 def _peers(cluster: SimCluster, selected: Stored, *kinds: str) -> list[Stored]:
-    """The other objects that have an address. Those of the user come first."""
+    """The other objects that have a separate address. Those of the user come first."""
 
     def rank(peer: Stored) -> tuple[bool, bool]:
         is_system = peer.namespace == "kube-system" or peer.key == "default/kubernetes"
@@ -163,7 +163,8 @@ def _peers(cluster: SimCluster, selected: Stored, *kinds: str) -> list[Stored]:
     peers: list[Stored] = []
     for kind in kinds:
         ranked = sorted(cluster.observer.latest.get(kind, {}).values(), key=rank)
-        peers += islice((each for each in ranked if each is not selected and _has_address(cluster, each)), PEERS_MAX)
+        others = (each for each in ranked if each is not selected and not each.object["spec"].get("hostNetwork"))
+        peers += islice((each for each in others if _has_address(cluster, each)), PEERS_MAX)
     return sorted(peers, key=rank)
 
 

@@ -19,6 +19,7 @@ from kubesim.api.stored import Object
 from kubesim.client.leader_election import spec_of
 from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
+from kubesim.cluster.single_etcd import switch_single_etcd
 from kubesim.etcd.balancer import Balancer
 from kubesim.serve.control.nodes import machine_named
 from kubesim.sim import Process, State, UnknownTargetError
@@ -68,11 +69,8 @@ async def switch(
         raise NotFoundError(f'this cluster has no "{missing[0]}"')
     if verb == "start" and name in CENTRAL and pods is not None and pods.runs_on(pods.node.name):
         machine_named(cluster, pods.node.name)  # Raises an error if that node is off.
-    if not processes:  # A single-member etcd has no process that could be stopped.
-        network = cluster.sim.network
-        etcd = cluster.etcd.name
-        cluster.sim.trace.emit("fault", verb=verb, name=etcd)
-        (network.take_down if verb == "stop" else network.bring_up)(etcd)
+    if not processes:
+        switch_single_etcd(cluster, is_on=verb == "start")
     for process in processes:
         if verb == "stop":
             await cluster.faults.stop(process)

@@ -47,7 +47,7 @@ export class Actions {
     this.#send.textContent = "Send";
     this.element = make(
       "div",
-      { class: "actions", role: "group", "aria-label": "Actions", hidden: true },
+      { class: "actions-group", role: "group", "aria-label": "Actions", hidden: true },
       this.#row,
       this.#command.element,
     );
