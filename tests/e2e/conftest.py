@@ -25,6 +25,7 @@ TOOLS = Path(__file__).parents[2] / "tools"
 SECONDS_MAX = 60
 GO_RUNTIME = {"GOGC": "400", "GOMAXPROCS": "1"}  # Saves a quarter of the CPU time of a kubectl command.
 PROGRAMS = {
+    "test_actions": ("chromium", "npm"),
     "test_addons": ("kubectl",),
     "test_as_minikube": ("kubectl",),
     "test_autograder": ("bash", "kubectl"),
@@ -55,6 +56,7 @@ PROGRAMS = {
     "test_library_commands": ("bash",),
     "test_mqtt": ("kubectl", "mosquitto", "mosquitto_pub", "openssl"),
     "test_mqtt_memory": ("kubectl", "mosquitto"),
+    "test_onward": ("node",),
     "test_notebooks": (),
     "test_packaging_files": ("kubectl", "bash", "git"),
     "test_shell_and_agents": (),

@@ -1,4 +1,4 @@
-"""The student's shell in the workspace, with its network, its editor and `kubesim ssh`. All of them are simulated."""
+"""The student's shell in the workspace, with its network and its editor. All of them are simulated."""
 
 from __future__ import annotations
 

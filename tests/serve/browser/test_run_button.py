@@ -10,15 +10,16 @@ from collections.abc import Callable, Iterator
 import msgspec
 import pytest
 
+from kubesim.kubectl.shell import Console
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.course import courses, file_of, read_course
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.courses.course import settings_for
-from kubesim.serve.dashboard.terminal import PageTerminal
 from kubesim.serve.profiles.profile import Settings
+from kubesim.serve.workspace.instructions import SANDBOX
 from kubesim.serve.workspace.lesson_text import lesson_text
 from kubesim.sim.wall_timers import WallTimers
-from kubesim.web.markdown import Node
+from kubesim.web.markdown import Node, render
 from tests.serve.browser.page import Page
 from tests.serve.daemon.service import serve
 from tests.tiers import full_cases
@@ -52,6 +53,24 @@ PROMISED = {
     "practice/quorum": ["etcd-0 is stopped", "one-down created", "etcd-1 is stopped", "error: .*timed out"],
 }  # fmt: skip
 EDITS = {"practice/manifests": ("image: nginx:1.27", "image: nginx:1.28")}
+# The commands that a text runs in order to show their failure.
+FAILING = {"practice/request-stages": ["run hello", "run hello"], "practice/quorum": ["create configmap"]}
+
+
+@pytest.fixture
+def failed(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """The first two arguments of each `kubectl`, `kubesim` or editor that has exited with a status other than 0."""
+    found = []
+    as_program = Console.as_program
+
+    def recorded(console, main, words):
+        code = yield from as_program(console, main, words)
+        if code:
+            found.append(" ".join(words[:2]))
+        return code
+
+    monkeypatch.setattr(Console, "as_program", recorded)
+    return found
 
 
 def blocks_in(nodes: list[Node]) -> Iterator[str]:
@@ -75,7 +94,7 @@ def click(page: Page, block: str, edit: tuple[str, str] = ("", "")) -> None:
 
 
 @pytest.mark.parametrize("step", STEPS_WITH_COMMANDS)
-def test_every_block_of_a_course_prints_what_its_text_promises(visit: Visit, step: str) -> None:
+def test_every_block_of_a_course_prints_what_its_text_promises(visit: Visit, step: str, failed: list[str]) -> None:
     page = visit(step)
     sheet = page.ask("do/exercise") or page.ask("do/lesson")
     blocks = list(blocks_in(sheet["prose"].get("question") or sheet["prose"]["about"]))
@@ -88,7 +107,7 @@ def test_every_block_of_a_course_prints_what_its_text_promises(visit: Visit, ste
     promised = PROMISED.get(step, [])
     assert re.search("(?s:.*?)".join(promised), output), output
     assert [error for error in ERROR.findall(output) if not is_expected(error, promised, step)] == []
-    assert [each.err for each in page.tab.running.segment.attempts if each.code] == []
+    assert failed == FAILING.get(step, []), output
     if sheet.get("guided"):
         for script in load_exercise(file_of(step)).spec.script:  # The task that the text leaves to the student.
             assert not page.ask("do/exercise")["solved"]
@@ -102,7 +121,7 @@ WITH_BLOCKS = [f"lesson/{name}" for name, path in library().items() if any(block
 
 
 @pytest.mark.parametrize("step", ["", TRIED, *WITH_BLOCKS])
-def test_the_blocks_of_the_sandbox_and_of_try_it_yourself_succeed(visit: Visit, step: str) -> None:
+def test_the_blocks_of_the_sandbox_and_of_try_it_yourself_succeed(visit: Visit, step: str, failed: list[str]) -> None:
     page = visit(step, seconds=5, ends_lesson=True)
     if step == "lesson/apiserver-down":
         page.type("kubesim component stop apiserver")
@@ -112,21 +131,21 @@ def test_the_blocks_of_the_sandbox_and_of_try_it_yourself_succeed(visit: Visit, 
         assert page.type("echo $?") == "0", page.screen
     assert "kubesim why" in page.screen
     assert ERROR.findall(page.screen) == []
+    assert failed == []
 
 
-@pytest.mark.parametrize("step", full_cases("programs", [*STEPS_WITH_COMMANDS, TRIED], in_ci=[TRIED]))
-def test_every_block_succeeds_in_the_terminal_of_the_local_version(profile, tmp_path, monkeypatch, step) -> None:
-    codes = []
-    run_kubesim = PageTerminal._kubesim
-
-    async def recorded(*arguments):
-        codes.append(await run_kubesim(*arguments))
-        return codes[-1]
+@pytest.mark.parametrize("step", full_cases("programs", [*STEPS_WITH_COMMANDS, "", TRIED, *WITH_BLOCKS], in_ci=[TRIED]))
+def test_every_block_succeeds_in_the_terminal_of_the_local_version(profile, tmp_path, failed, step) -> None:
+    async def text_beside(running):
+        if sheet := await running.ask("POST exercise"):
+            return sheet["prose"]["question"]
+        return (await running.ask("POST lesson"))["prose"]["invitation"] + (await running.ask("POST about"))["text"]
 
     async def click_all(running):
         running.cluster.sim.loop.pace(10)  # `kubesim` is a real process.
-        prose = (await running.ask("POST exercise") or await running.ask("POST lesson"))["prose"]
-        blocks = blocks_in(prose.get("question") or prose["invitation"])
+        if step == "lesson/apiserver-down":
+            await running.ask("POST components/apiserver/stop")
+        blocks = blocks_in(await text_beside(running) if step else render(SANDBOX))
         await running.ask("POST terminal", run="\n".join([*blocks, "echo the $((1 + 1)) end"]))
         timers = WallTimers(asyncio.get_running_loop())
         while "the 2 end" not in (shown := await running.ask("POST terminal"))["text"]:
@@ -136,14 +155,14 @@ def test_every_block_succeeds_in_the_terminal_of_the_local_version(profile, tmp_
         timers.stop()
         return shown["text"]
 
-    monkeypatch.setattr(PageTerminal, "_kubesim", recorded)
-    settings = settings_for(step, Settings(exercise_files=str(tmp_path)))
-    profile.save_exercise(msgspec.structs.replace(settings, scenario_seconds=5 if step == TRIED else None))
-    profile.begin_exercise()
+    if step:
+        settings = settings_for(step, Settings(exercise_files=str(tmp_path)))
+        profile.save_exercise(msgspec.structs.replace(settings, scenario_seconds=5 if "lesson/" in step else None))
+        profile.begin_exercise()
     with os.fdopen(profile.lock()):
         profile.write_pid(os.getpid())
         screen = serve(profile, click_all)
-    assert not any(codes), screen
+    assert failed == FAILING.get(step, []), screen
     assert [error for error in ERROR.findall(screen) if not is_expected(error, PROMISED.get(step, []), step)] == []
 
 
