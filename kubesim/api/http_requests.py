@@ -39,6 +39,8 @@ def http_request(request: Request) -> HttpRequest:
     headers = {"Accept": JSON_TYPE, "User-Agent": request.user_agent or "kubesim"}
     if request.causes:
         headers["Kubesim-Cause"] = ",".join(map(str, request.causes))  # A real API server ignores this header.
+    if request.command:
+        headers |= {"Kubectl-Command": request.command.name, "Kubectl-Session": request.command.session}
     body, content_type = body_of(request)
     if body is not None:
         headers["Content-Type"] = content_type

@@ -15,6 +15,7 @@ from kubesim.api.resources import Resource
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
 from kubesim.sim import Cause
+from kubesim.sim.causes import UserCommand
 
 ADDED = "ADDED"
 MODIFIED = "MODIFIED"
@@ -102,6 +103,7 @@ class Request(msgspec.Struct, frozen=True):
     user_agent: str = ""
     causes: tuple[Cause, ...] = ()
     is_from_built_in: bool = False  # See `Client.is_built_in`.
+    command: UserCommand | None = None
 
 
 class Response(msgspec.Struct, frozen=True):

@@ -200,7 +200,7 @@ class Storage:
             self._written[stored.revision] = stored
         request = context.request
         label = f"{request.verb} {request.resource.plural}/{request.subresource}".removesuffix("/")
-        self._trace.wrote(stored.revision, context.by, request.causes, sys.intern(label))
+        self._trace.wrote(stored.revision, context.by, request.causes, sys.intern(label), request.command)
 
 
 def etcd_prefix(resource: Resource) -> str:

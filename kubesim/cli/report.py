@@ -82,7 +82,7 @@ def figure_of(rows: list[dict[str, Any]], form: str, seconds: float | None, them
     from kubesim.web import data_of
     from kubesim.web.static_export import ANIMATION_SECONDS, animation_frames, frame_at, markdown_of, minutes, svg_of
 
-    data = data_of(rows)
+    data = data_of(rows, has_slider=False)
     title = data["title"] or data["name"] or "A recorded run"
     if seconds is not None and seconds > data["end"]:
         raise click.UsageError(f"--at: the run ends after {data['end']:g} s")

@@ -30,6 +30,7 @@ from kubesim.api.wire import (
     WatchStream,
 )
 from kubesim.sim import CAUSES
+from kubesim.sim.causes import USER_COMMAND
 
 
 class ListResult(msgspec.Struct, frozen=True):
@@ -200,7 +201,7 @@ class Client:
             options = self._default_options
         return Request(
             verb, resource, namespace, name, subresource, body, patch_type, options,
-            self.credential, self.name, CAUSES.get(), self.is_built_in,
+            self.credential, self.name, CAUSES.get(), self.is_built_in, USER_COMMAND.get(),
         )  # fmt: skip
 
 

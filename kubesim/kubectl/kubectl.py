@@ -9,6 +9,8 @@ A verb's module is imported on first use, which keeps startup fast.
 
 from __future__ import annotations
 
+import itertools
+import os
 import warnings
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -27,9 +29,12 @@ from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import StepTerminal, Terminal
 from kubesim.kubectl.verbs import function_of
 from kubesim.plurals import pluralize
+from kubesim.sim.causes import USER_COMMAND, UserCommand
 
 DEPRECATED = "Deprecated: "
 NO_STEPS = ("config", "cp", "edit", "port-forward", "--kubeconfig", "--server")
+
+_SESSIONS = itertools.count()
 
 
 class Text(str):
@@ -210,9 +215,12 @@ async def _carry_out(session: Session) -> int:
         function = "help:show"
     elif command.flag("raw") and command.verb.flags["raw"].type == "text":
         function = "get:raw"
+    outer = USER_COMMAND.get()
+    USER_COMMAND.set(UserCommand(" ".join(("kubectl", *command.verb.path)), f"{os.getpid()}-{next(_SESSIONS)}"))
     try:
         code: int | None = await function_of(function)(session)
     finally:
+        USER_COMMAND.set(outer)
         await session.way.close()
     if command.switch("warnings-as-errors") and (count := len(session.warnings)):
         raise KubectlError(f"{pluralize(count, 'warning')} received")

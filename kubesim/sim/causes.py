@@ -10,11 +10,22 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from typing import NamedTuple
 
 Cause = int | str
 
 CAUSES: ContextVar[tuple[Cause, ...]] = ContextVar("kubesim_causes", default=())
 CAUSES_MAX = 16
+
+
+class UserCommand(NamedTuple):
+    """The run of kubectl that sends a request, as in its headers Kubectl-Command and Kubectl-Session."""
+
+    name: str  # Without arguments: `kubectl set image`.
+    session: str
+
+
+USER_COMMAND: ContextVar[UserCommand | None] = ContextVar("kubesim_user_command", default=None)
 
 
 @contextmanager

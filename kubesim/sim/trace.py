@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
-from kubesim.sim.causes import Cause
+from kubesim.sim.causes import Cause, UserCommand
 from kubesim.sim.decision_log import DecisionLog, DecisionRecord, current_decision
 from kubesim.sim.idle import IS_HEARTBEAT, IdleTime
 
@@ -34,6 +34,7 @@ class Origin(NamedTuple):
     causes: tuple[Cause, ...]
     decision: DecisionRecord | None = None
     request: str = ""  # The verb and the resource: `patch pods/status`.
+    command: UserCommand | None = None  # Recordings do not have it.
 
 
 class FlagChange(NamedTuple):
@@ -84,9 +85,11 @@ class Trace:
             observer(record)
         return record
 
-    def wrote(self, revision: int, by: str, causes: tuple[Cause, ...], request: str = "") -> None:
+    def wrote(
+        self, revision: int, by: str, causes: tuple[Cause, ...], request: str = "", command: UserCommand | None = None
+    ) -> None:
         """Records the writer of `revision`; called by the apiserver."""
-        self.origins[revision] = Origin(self.now_ns(), by, causes, current_decision(), request)
+        self.origins[revision] = Origin(self.now_ns(), by, causes, current_decision(), request, command)
         self.decisions.revision = revision
         if not IS_HEARTBEAT.get():
             self.last_change = self.origins[revision]

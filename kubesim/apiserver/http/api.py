@@ -51,6 +51,7 @@ from kubesim.apiserver.kinds.columns import Printer
 from kubesim.apiserver.reviews import handle_review, is_review
 from kubesim.apiserver.server import ApiServer
 from kubesim.sim import Cause
+from kubesim.sim.causes import UserCommand
 
 if TYPE_CHECKING:
     from aiohttp import web
@@ -230,6 +231,7 @@ def call_for(
         credential,
         user_agent_of(headers),
         causes_of(headers),
+        command=command_of(headers),
     )
     return ResourceCall(request, form, (query.get("includeObject") or ["Metadata"])[0] or "Metadata")
 
@@ -296,6 +298,12 @@ def parse_query(http: web.BaseRequest) -> dict[str, list[str]]:
 def user_agent_of(headers: Mapping[str, str]) -> str:
     """Returns the product in User-Agent: `kubectl` for `kubectl/v1.36.2 (linux/amd64)`."""
     return headers.get("User-Agent", "").partition("/")[0][:128]
+
+
+def command_of(headers: Mapping[str, str]) -> UserCommand | None:
+    """Returns the kubectl command that sent a request, for the trace."""
+    name = headers.get("Kubectl-Command", "")[:128]
+    return UserCommand(name, headers.get("Kubectl-Session", "")[:128]) if name and name.isprintable() else None
 
 
 def causes_of(headers: Mapping[str, str]) -> tuple[Cause, ...]:

@@ -39,6 +39,7 @@ from kubesim.apiserver.http.paths import parse_path
 from kubesim.apiserver.http.versions import from_stored
 from kubesim.apiserver.server import UNKNOWN_RESOURCE, ApiServer
 from kubesim.sim import CAUSES, Simulation
+from kubesim.sim.causes import USER_COMMAND
 from kubesim.sim.clock import date_of
 
 
@@ -92,7 +93,7 @@ class LocalConnection:
         content_type = http.headers.get("Content-Type", "")
         call = call_for(http.method, target, query, http.headers, content_type, credential)
         call = with_body(call, http.body or b"", content_type, query)
-        call = call._replace(request=replace(call.request, causes=CAUSES.get()))
+        call = call._replace(request=replace(call.request, causes=CAUSES.get(), command=USER_COMMAND.get()))
         if call.request.verb == "watch":
             stream = await self.watch(call.request)
             return Reply(partial(_events, stream, api, call), stream.close, api.deprecations(call.request))

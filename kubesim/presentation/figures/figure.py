@@ -44,6 +44,7 @@ class Frame(View, frozen=True):
     messages: Sequence[Message] = ()
     is_routine: bool = False  # The page does not pause for it.
     is_jump: bool = False  # Changes before it were left out, so the clock jumps.
+    revision: int = 0  # In a live figure: the latest write that it includes.
 
 
 class Figure(ABC):

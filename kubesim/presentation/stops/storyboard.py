@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import chain, zip_longest
 from typing import Any
 
 import msgspec
@@ -22,6 +23,8 @@ from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame
 from kubesim.presentation.figures.targets import find_target, is_target
+from kubesim.presentation.past.marks import Mark
+from kubesim.presentation.past.recorded import Interval, PastFrame, RecordedPast
 from kubesim.presentation.picture.actors import component_of
 from kubesim.presentation.picture.entries import short
 from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
@@ -77,6 +80,8 @@ class Storyboard:
         self.omissions: list[Omission] = []
         self.lines: list[Line] = []  # The narration since the last stop.
         self._draws = draws
+        self._moments: list[Moment] = []  # With `draws`: all so far.
+        self._intervals: list[Interval] = []  # With `draws`: the moments that lead to each stop.
         self._drawn_moments_max = DRAWN_MOMENTS_MAX
         self._order = MomentOrder(delay_seconds)
         self._cluster = ClusterState()
@@ -147,6 +152,8 @@ class Storyboard:
                 self._recorded.add(moment.source.event)
             self._chooser.add(self._count, moment)
             self._unobserved.append(moment)
+            if self._draws:
+                self._moments.append(moment)
             self._count += 1
         if not is_complete:
             stops += self._stops_of(self._chooser.take(self._seconds - self._order.delay_seconds))
@@ -179,6 +186,25 @@ class Storyboard:
             frames = [msgspec.structs.replace(frame, state=next(states[stop.figure])) for frame in stop.frames]
             result.append(msgspec.structs.replace(stop, frames=frames))
         return result
+
+    def draw_past(self, stops: Sequence[Stop]) -> tuple[list[PastFrame], list[Mark]]:
+        """Returns the frames and marks for the slider. `stops` are all that `take` has returned."""
+        last = self._intervals[-1] if stops else Interval(0, 0, 0)
+        rest = msgspec.structs.replace(last, start=last.end, end=len(self._moments), seconds=self._seconds)
+        past = RecordedPast(self._moments, self._cluster.flags)
+        drawn = past.draw([*self._intervals, rest])
+        # The frames of the stops take part in the layout, so that it does not change when the slider leaves a stop.
+        laid_out: list[PastFrame] = []
+        for frames, stop in zip_longest(drawn, stops):
+            laid_out += frames
+            for frame in stop.frames[-1:] if stop else ():
+                laid_out.append(PastFrame(stop.figure, frames[-1].position, frame.state, ""))
+        for name in dict.fromkeys(frame.figure for frame in laid_out):
+            own = [frame for frame in laid_out if frame.figure == name]
+            states = self._figures[name].with_common_layout([frame.state for frame in own])
+            for each, state in zip(own, states, strict=True):
+                each.state = state
+        return list(chain.from_iterable(drawn)), past.marks
 
     def _begin_step(self, start: StepStart, seconds: float) -> None:
         self._step, self._began, self._count, self._printed = start.number, seconds, 0, []
@@ -252,6 +278,11 @@ class Storyboard:
         lines, self.lines = self.lines, []
         command, output = self._command_of(cue, lines)
         self._earlier_command = self._command
+        if self._draws:
+            start = self._intervals[-1].end if self._intervals else 0
+            self._intervals.append(
+                Interval(start, len(self._moments) - len(self._unobserved), cue.seconds, name, focus)
+            )
         return Stop(
             cue.seconds,
             self._step,
@@ -430,10 +461,16 @@ def values_of(cue: Cue, figure: Figure | None, focus: Focus) -> dict[str, Any]:
     return values
 
 
-def stops_of(rows: Iterable[Mapping[str, Any]], *, draws: bool = True) -> tuple[list[Stop], list[str]]:
-    """Returns the stops of a whole recording, and a warning for each written stop that is omitted."""
+def storyboard_of(rows: Iterable[Mapping[str, Any]], *, draws: bool = True) -> Storyboard:
+    """Returns a storyboard that has all rows of a recording."""
     storyboard = Storyboard(draws=draws)
     for row in with_typed_lines(list(rows)):
         storyboard.add(row)
+    return storyboard
+
+
+def stops_of(rows: Iterable[Mapping[str, Any]], *, draws: bool = True) -> tuple[list[Stop], list[str]]:
+    """Returns the stops of a whole recording, and a warning for each written stop that is omitted."""
+    storyboard = storyboard_of(rows, draws=draws)
     stops = storyboard.take(is_complete=True)
     return storyboard.with_common_layouts(stops) if draws else stops, storyboard.warnings

@@ -51,7 +51,7 @@ class Tab:
         self._journal = Journal(1, start, [Segment()])
         self.running = self._resume(kept) if kept else self._boot(None)
         self.running.workspace.command_line = command_line
-        self._news = FeedUpdates(self.running.cluster, "tab")
+        self._news = FeedUpdates(self.running.cluster, "tab", draws=True)
         self._place: FeedPosition | None = None  # How far the dashboard has read.
         self._figure: FigureReader | None = None
         self._pace: object = None
@@ -61,6 +61,7 @@ class Tab:
             "about": partial(instructions, self.running.described),
             "cluster": self._news.everything,
             "follow": self._follow,
+            "do/past": lambda **body: self._news.past(body),
             "scenario.zip": self._scenario,
             "journal": lambda: msgspec.json.encode(self.journal()).decode(),
             "do/actions": lambda **body: list_actions(self.running.cluster, body),
@@ -167,10 +168,11 @@ class Tab:
 
     # -- updates --------------------------------------------------------------------------------------
 
-    def _follow(self, place: str, figure: str = "", subject: str = "") -> None:
+    async def _follow(self, place: str, figure: str = "", subject: str = "") -> None:
+        reader = await self._news.read_figure(figure, subject)
         if self._figure is not None:
             self._figure.close()
-        self._figure = self._news.feed().read_figure(figure, subject)
+        self._figure = reader
         self._place = FeedPosition.of(place)
 
     def _send_updates(self) -> None:

@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
+from kubesim.history.narration.narrator import RESTORED
 from kubesim.history.recording.moments import Moment, Write, follow
 from kubesim.history.stored_past import StoredHistory
 from kubesim.presentation.picture.heartbeats import HEARTBEAT_NODES_MAX, is_heartbeat
@@ -21,6 +22,7 @@ from kubesim.serve.control.watch import FORGOTTEN_SECONDS
 from kubesim.serve.dashboard.feed_buffer import FeedPosition
 from kubesim.serve.dashboard.feed_rows import RowBuilder, is_detail
 from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
+from kubesim.serve.dashboard.live_moments import creation_time
 from kubesim.sim import DecisionRecord, Mode, Record
 from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.clock import wall_seconds
@@ -31,13 +33,16 @@ LIVE_DETAILS = (EVENTS - {attempt_recorder.DETAIL}) | {attempt_recorder.SAMPLED_
 
 
 class Feed:
-    """Watches a cluster for all pages. Await `remember` first. `wake` is called when there are updates."""
+    """Watches a cluster for all pages. Await `remember` first. `wake` is called when there are updates.
 
-    def __init__(self, cluster: SimCluster, wake: Callable[[], None]) -> None:
+    With `draws`, it has figures. They start from the same history as the rows, so a Pod has one letter in both.
+    """
+
+    def __init__(self, cluster: SimCluster, wake: Callable[[], None], *, draws: bool = False) -> None:
         self.is_stopped = False
         # By node, in a small cluster: the second of its last heartbeat. They are too frequent to be kept as history.
         self.heartbeats: dict[str, float] = {}
-        self._figures: LiveFigures | None = None  # `kubesim top` reads the feed without figures.
+        self._figures: LiveFigures | None = None
         self._cluster = cluster
         self._wake = wake
         self._last_poll_seconds = wall_seconds()
@@ -53,6 +58,8 @@ class Feed:
             cluster.sim.outages.subscribe(self._on_event),
             trace.enable_details(LIVE_DETAILS),
         ]
+        if draws:
+            self._figures = LiveFigures(cluster, self._on_row, replays=True)
         decisions = [each for records in trace.decisions.by_subject.values() for each in records]
         self._loading = asyncio.get_running_loop().create_task(
             self._load_history(history, decisions), name="dashboard's past"
@@ -75,11 +82,11 @@ class Feed:
         rows = self._rows.buffer.after(position)
         return None if rows is None else (end, rows)
 
-    def read_figure(self, choice: str, subject: str) -> FigureReader:
-        """Returns a reader for the figure that a page has chosen. The caller closes it."""
-        if self._figures is None:
-            self._figures = LiveFigures(self._cluster, self._wake)
-        return FigureReader(self._figures, choice, subject)
+    async def figures(self) -> LiveFigures:
+        """Returns the figures, once they have drawn the existing history."""
+        assert self._figures is not None, "this feed draws"
+        await self.remember()
+        return self._figures
 
     def stop(self) -> None:
         """Stops watching the cluster."""
@@ -101,14 +108,28 @@ class Feed:
         return self._rows.buffer.end()
 
     async def _load_history(self, history: StoredHistory, decisions: list[DecisionRecord]) -> None:
-        await off_loop(lambda: self._rows.add_history(history, decisions))
+        await off_loop(lambda: self._read_history(history, decisions))
+        if self._figures is not None:
+            self._figures.go_live()
         for event in self._backlog or ():
             self._add(event)
         self._backlog = None
         self._rows.narrator.advance(self._cluster.sim.clock.now_ns())
         self._rows.narrator.go_live(self._cluster.sim)
 
+    def _read_history(self, history: StoredHistory, decisions: list[DecisionRecord]) -> None:
+        stored = in_order_of_creation(list(history))
+        self._rows.add_history(stored, history.known_records, decisions)
+        if self._figures is not None:
+            # A restore removes revisions from the store, so the time before it cannot be drawn truthfully.
+            restores_ns = [each.time_ns for each in history.known_records if each.event == RESTORED]
+            began_ns = max(history.begins_ns, self._cluster.booted_ns, *restores_ns)
+            writes = [each for each in stored if isinstance(each, Write)]
+            self._figures.replay([*writes, *history.records, *decisions], began_ns / 1e9)
+
     def _on_event(self, event: Moment | DecisionRecord | OutageChange) -> None:
+        if isinstance(event, Record) and event.event == RESTORED:
+            self._history_end_revision = 0  # Revisions repeat from here on.
         if isinstance(event, Write):
             if event.change.revision <= self._history_end_revision:
                 return  # This write was already read from the store.
@@ -134,16 +155,30 @@ class Feed:
             self._wake()
 
 
+def in_order_of_creation(stored: list[Moment]) -> list[Moment]:
+    """Sorts the initial objects among the moments, because Pods get their letters in the order of their creation."""
+    initial = {index: each for index, each in enumerate(stored) if isinstance(each, Write) and each.change.initial}
+    ordered = sorted(initial.values(), key=lambda each: creation_time(each.change))
+    return [*ordered, *(each for index, each in enumerate(stored) if index not in initial)]
+
+
 class FeedUpdates:
     """The updates for a page, sent over HTTP or by a web worker. `earlier` is the narration of earlier runs."""
 
     def __init__(
-        self, cluster: SimCluster, title: str, wake: Callable[[], None] = lambda: None, earlier: Sequence[Object] = ()
+        self,
+        cluster: SimCluster,
+        title: str,
+        wake: Callable[[], None] = lambda: None,
+        earlier: Sequence[Object] = (),
+        *,
+        draws: bool = False,
     ) -> None:
         self._cluster = cluster
         self._title = title
         self._wake = wake
         self._earlier = earlier
+        self._draws = draws
         self._feed: Feed | None = None
 
     async def everything(self) -> Object:
@@ -160,11 +195,19 @@ class FeedUpdates:
         end, rows = found
         return {**rows, "place": str(end), "clock": self.clock()}
 
+    async def read_figure(self, choice: str, subject: str) -> FigureReader:
+        """Returns a reader for the figure that a page has chosen. The caller closes it."""
+        return FigureReader(await self.feed().figures(), choice, subject)
+
+    async def past(self, body: object) -> Object:
+        """Answers `do/past` with a figure at an earlier position."""
+        return (await self.feed().figures()).past_of(body)
+
     def feed(self) -> Feed:
         """The feed. It is recreated if no page has polled for some time."""
         if self._feed is None or self._feed.is_stopped:
             self.stop()
-            self._feed = Feed(self._cluster, self._wake)
+            self._feed = Feed(self._cluster, self._wake, draws=self._draws)
         return self._feed
 
     def clock(self) -> Object:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from operator import attrgetter
 
 from kubesim.addons.catalogue import ADDONS
@@ -70,10 +70,10 @@ class RowBuilder:
             "off": sorted(name for name, state in self._start.outages.states.items() if state != "removed"),
         }
 
-    def add_history(self, history: StoredHistory, decisions: list[DecisionRecord]) -> None:
+    def add_history(self, history: Iterable[Moment], known: Iterable[Record], decisions: list[DecisionRecord]) -> None:
         """Adds what happened before the feed was created."""
         decisions.sort(key=attrgetter("number"))
-        records = [record for record in history.known_records if is_detail(record)]
+        records = [record for record in known if is_detail(record)]
         details: list[Detail] = [*self._start.later_outages]
         details += in_order(records[-DETAILS_MAX:], decisions[-DETAILS_MAX:])
         self._pending_details += sorted(details, key=position_of)

@@ -6,6 +6,7 @@
     GET  /cluster      the initial state
     GET  /events       later changes and the frames of `?figure=NAME`, as resumable server-sent events
     GET  /scenario.zip the user's actions, as a scenario
+    POST /do/past      a figure at an earlier time
     POST /do/…         the control commands that the page has buttons for
 
 Browsers do not trust the API server's certificate, so the dashboard has a separate port, opened on first use.
@@ -72,7 +73,8 @@ class Dashboard:
         self._browsers = browsers
         self._server = LoopbackServer(loop, self._answer)
         self.guard: Guard | None = None
-        self._news = FeedUpdates(cluster, name, self.wake, earlier)
+        self._news = FeedUpdates(cluster, name, self.wake, earlier, draws=True)
+        self._news_of_top = FeedUpdates(cluster, name, earlier=earlier)  # `kubesim top` needs no figures.
 
     async def address(self) -> str:
         """A single-use URL for the page. The first call opens the port."""
@@ -90,6 +92,7 @@ class Dashboard:
     async def stop(self) -> None:
         """Closes the connections of all browsers."""
         self._news.stop()
+        self._news_of_top.stop()
         await self._server.stop()
 
     def wake(self) -> None:
@@ -162,6 +165,8 @@ class Dashboard:
         raise NotFoundError(f"there is no /{path}")
 
     async def _do(self, path: str, body: object) -> Any:
+        if path == "do/past":
+            return await self._news.past(body)
         if not ACTIONS.fullmatch(path):
             raise NotFoundError(f"the page has no button for /{path}")
         return await self._act(path.removeprefix("do/"), body)
@@ -177,7 +182,7 @@ class Dashboard:
 
     async def news(self, after: str) -> Object:
         """The updates since the `place` of an earlier response, or the full state if that is unknown."""
-        return await self._news.since(after)
+        return await self._news_of_top.since(after)
 
     async def _events(self, request: web.BaseRequest) -> web.StreamResponse:
         place = FeedPosition.of(request.headers.get("Last-Event-ID") or request.query.get("after", ""))
@@ -185,7 +190,7 @@ class Dashboard:
         await response.prepare(request)
         if place is not None:
             choice = request.query.get("figure", ""), request.query.get("subject", "")
-            with closing(self._news.feed().read_figure(*choice)) as figure:
+            with closing(await self._news.read_figure(*choice)) as figure:
                 await self._stream(response, place, figure)
         await response.write(b"event: reset\ndata: {}\n\n")  # The page reloads the full state.
         return response

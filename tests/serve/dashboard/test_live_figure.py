@@ -29,7 +29,7 @@ class Viewer:
         await self._cluster.run_for(seconds)
         update = self.reader.read()
         self.added = update["frames"] if update else []
-        self.update = update or self.update
+        self.update = update if update and self.added else self.update
         self.state = self.update["frames"][-1]["state"]
         return [message["label"] for frame in self.added for message in frame.get("messages", ())]
 

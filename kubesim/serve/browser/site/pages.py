@@ -102,7 +102,7 @@ def pack_for_link(data: Object) -> str:
 
 def first_page_data(name: str, data: Object) -> Object:
     """The part of a lesson's data that its stops need."""
-    return {field: data[field] for field in STOP_FIELDS} | {"detailsAddress": f"details-{name}.json"}
+    return {field: data[field] for field in (*STOP_FIELDS, "marks", "end")} | {"detailsAddress": f"details-{name}.json"}
 
 
 def home_figure(player_data: bytes) -> bytes:

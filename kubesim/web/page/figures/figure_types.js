@@ -7,7 +7,15 @@
 /** @typedef {{key: string, letter: string, suffix: string, state: PodState, caption: string, colour: number}} Pod */
 /** @typedef {{route: string, kind: MessageKind, label: string, target?: string}} Message */
 /** @typedef {Message & {progress: number}} SentMessage `progress` runs from 0 to 1. */
-/** @typedef {{now: number, state: any, messages?: Message[], isRoutine?: boolean, isJump?: boolean}} Frame */
+/**
+ * @typedef {object} Frame
+ * @property {number} now
+ * @property {any} state
+ * @property {Message[]} [messages]
+ * @property {boolean} [isRoutine]
+ * @property {boolean} [isJump]
+ * @property {number} [revision] In a live or rewound figure: the latest write that it includes.
+ */
 
 /**
  * An SVG element. Elements with the same key under the same parent are the same thing in the next frame.

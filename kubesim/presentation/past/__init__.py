@@ -1,0 +1,1 @@
+"""What the time slider needs to rewind a figure: earlier frames, and marks for faults and commands."""
