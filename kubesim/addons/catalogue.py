@@ -292,3 +292,8 @@ def accepts_addon_pods(cluster: SimCluster, node_name: str) -> bool:
         return False
     spec = node.object.get("spec") or {}
     return not spec.get("unschedulable") and all(taint["effect"] != "NoExecute" for taint in spec.get("taints") or ())
+
+
+SYSTEM_NAMESPACES = {"kube-system"} | {
+    obj["metadata"]["name"] for addon in ADDONS.values() for obj in addon.objects if obj["kind"] == "Namespace"
+}

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubesim.addons.catalogue import SYSTEM_NAMESPACES
 from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import CRON_JOBS, JOBS
 from kubesim.api.stored import Stored
 from kubesim.availability.helm_hooks import DELETE_POLICY, HOOK_SUCCEEDED
-from kubesim.availability.workloads import SYSTEM_NAMESPACES, Workload, pods_by_workload
+from kubesim.availability.workloads import Workload, pods_by_workload
 from kubesim.cluster import SimCluster
 
 JOB_CONTROLLER = "kubernetes.io/job-controller"

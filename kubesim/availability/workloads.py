@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kubesim.addons import ADDONS
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import (
@@ -26,9 +25,6 @@ RESOURCES = {
     row.kind: row for row in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, REPLICA_SETS, REPLICATION_CONTROLLERS, PODS)
 }
 BATCH_RESOURCES = {row.kind: row for row in (JOBS, CRON_JOBS)}
-SYSTEM_NAMESPACES = {"kube-system"} | {
-    obj["metadata"]["name"] for addon in ADDONS.values() for obj in addon.objects if obj["kind"] == "Namespace"
-}
 
 
 class Workload(NamedTuple):

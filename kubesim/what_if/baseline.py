@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
+from kubesim.addons.catalogue import SYSTEM_NAMESPACES
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.resources import DAEMON_SETS, EVENTS, JOBS, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS
 from kubesim.api.stored import Object
-from kubesim.availability.workloads import SYSTEM_NAMESPACES
 from kubesim.cluster import SimCluster
 from kubesim.what_if.answer import NotRunning
 from kubesim.what_if.tracker import PodSnapshot, owner_of, pods_of, state_of

@@ -13,14 +13,13 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from kubesim.api.errors import ConflictError
-from kubesim.api.resources import DEPLOYMENTS
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.history.decision_text import format_seconds
 from kubesim.lessons.boot_addons import ADDONS_SECONDS
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.presentation.picture.layout import announce_figure
+from kubesim.serve.workspace.suggestions import experiment_invitation, experiment_settings, invitation, repairs
 from kubesim.sim import SimulationError, Tasks
 from kubesim.web.markdown import render, render_line, render_question
 
@@ -30,36 +29,6 @@ ENDINGS = {
     "experiment": "The experiment's steps and its traffic have ended. The cluster keeps running.",
 }
 ROUNDING_SECONDS = 0.001  # A stop's time is rounded, so its own step may begin a moment later.
-INVITATION = """The {kind}'s steps and its traffic have ended, so only you change this cluster. {first}:
-
-```sh
-{repair}kubectl get pods -o wide
-```
-
-Change something, and watch the figure:
-
-```sh
-{change}
-```
-
-Then let kubesim explain what happened:
-
-```sh
-kubesim why {subject}
-```"""
-EXPERIMENT = """{settings}
-
-The experiment runs in this cluster for {duration} in all. You can look at it and change it at any time:
-
-```sh
-kubectl get pods -o wide
-```
-
-Speed up the simulation, or pause it with `kubesim pause`:
-
-```sh
-kubesim speed 10
-```"""
 OF_THE_AUTHOR = ("say", "step", "output", "met", "failed")  # The dashboard's narration shows the other styles.
 
 
@@ -83,7 +52,10 @@ class Player:
         self._was_shown = bool(self._sheet)
         if self._invitation and "invitation" not in self._invitation["prose"]:  # The last step has had its effect.
             self._invitation["prose"]["invitation"] = render(invitation(self._cluster, self._kind))
-        return self._invitation or self._sheet
+        sheet = self._invitation or self._sheet
+        if self._invitation or sheet.get("end"):  # No later step will end the faults.
+            return sheet | {"repairs": list(repairs(self._cluster))}
+        return sheet
 
     async def play(self, loaded: Loaded, *, shows_stops: bool = True) -> dict[str, Any]:
         """Runs a scenario and returns each expectation's result. Raises ConflictError while another is running."""
@@ -146,11 +118,14 @@ class Player:
 
     def _new_sheet(self, loaded: Loaded) -> dict[str, Any]:
         spec = loaded.scenario.spec
+        prose = {"about": render(spec.about)}
+        if loaded.experiment is not None:
+            prose["settings"] = render(experiment_settings(loaded))
         return {
             "began": self._cluster.sim.clock.timestamp(),
             "title": spec.title,
             "about": spec.about,
-            "prose": {"about": render(spec.about)},
+            "prose": prose,
             "lines": [],
             "question": None,
             "end": "",
@@ -166,7 +141,7 @@ class Player:
     def _log_line(self, line: Line) -> None:
         is_unannounced_fault = line.style == "fault" and self._kind == "experiment"  # A lesson's text describes it.
         if (line.style in OF_THE_AUTHOR and not line.due) or is_unannounced_fault or line.actor.startswith("traffic/"):
-            shown = render_line({"style": line.style, "text": line.text})
+            shown = render_line({"style": line.style, "text": line.text, "seconds": line.seconds})
             self._sheet["lines"] = [*self._sheet["lines"][-LINES_MAX:], shown]
         self._log("scenario", seconds=round(line.seconds, 3), who=line.actor or "-", text=line.text)
 
@@ -180,30 +155,3 @@ def seconds_to_reach(loaded: Loaded, seconds: float) -> float:
 def kind_of(loaded: Loaded) -> str:
     """What the texts call a scenario."""
     return "lesson" if loaded.experiment is None else "experiment"
-
-
-def experiment_invitation(loaded: Loaded) -> str:
-    """Markdown with the settings of a running experiment, and commands to try."""
-    from kubesim.lessons.scenario.experiment.settings import settings_in  # Most scenarios have none.
-
-    items = []
-    for name, setting in settings_in(loaded.parameters).items():
-        items.append(f"- {setting.title}: **{setting.label(loaded.choices[name])}**")
-    if loaded.experiment is not None and loaded.case:
-        items.append(f"- Case: **{loaded.experiment.cases[loaded.case]}**")
-    return EXPERIMENT.format(settings="\n".join(items), duration=format_seconds(loaded.scenario.spec.until))
-
-
-def invitation(cluster: SimCluster, kind: str) -> str:
-    """Markdown with commands to try in a lesson's cluster."""
-    change = "kubectl create deployment hello --image=nginx --replicas=2"
-    subject = "deployment/hello"
-    if deployment := next((each for each in cluster.all(DEPLOYMENTS) if each.namespace == "default"), None):
-        subject = f"deployment/{deployment.name}"
-        change = f"kubectl scale {subject} --replicas={deployment.object['spec']['replicas'] + 2}"
-    first = "Look at its Pods"
-    repair = ""
-    if all(process.host.is_on and not process.is_running for process in cluster.apiserver_processes):
-        first = "Start its API server, and look at its Pods"
-        repair = "kubesim component start apiserver\nsleep 1\n"
-    return INVITATION.format(kind=kind, first=first, repair=repair, change=change, subject=subject)

@@ -54,7 +54,7 @@ def test_a_live_experiment_has_its_settings_continues_and_is_replayed(visit: Cal
     page = visit(shared=pack_directory(EXPERIMENT), settings=SETTINGS, seconds=5, ends_lesson=True)
     assert page.type(REPLICAS) == "2"
     assert page.type("grep replicas web.yaml") == "  replicas: 2"
-    assert '"Replicas: ", ["strong", {}, "2"]' in json.dumps(page.ask("do/lesson")["prose"]["invitation"])
+    assert '"Replicas: ", ["strong", {}, "2"]' in json.dumps(page.ask("do/lesson")["prose"]["settings"])
     page.wait(4)
     assert page.type(REPLICAS) == "0"
     assert replay(decode_journal(page.ask("journal").encode(), "journal")).is_same

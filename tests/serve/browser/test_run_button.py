@@ -129,7 +129,7 @@ def test_the_blocks_of_the_sandbox_and_of_try_it_yourself_succeed(visit: Visit, 
     for block in blocks_in([*invitation, *page.ask("about")["text"]]):
         click(page, block)
         assert page.type("echo $?") == "0", page.screen
-    assert "kubesim why" in page.screen
+    assert ("kubesim why" if step else "web created") in page.screen
     assert ERROR.findall(page.screen) == []
     assert failed == []
 

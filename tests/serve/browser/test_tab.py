@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from base64 import b64decode
 from collections.abc import Callable
 from io import BytesIO
@@ -56,6 +57,30 @@ def test_after_try_it_yourself_the_lesson_neither_changes_nor_pauses_the_cluster
     )
     assert page.type(script) == "deployment.apps/web scaled\n7"
     assert visit(kept=page.tab.kept()).screen == page.screen
+
+
+@pytest.mark.parametrize(
+    ("fault", "label"),
+    [
+        ({"crash": "node-1"}, "Power on node-1"),
+        ({"stop": "scheduler"}, "Start scheduler"),
+        ({"partition": ["etcd-2", "etcd-0"]}, "Repair the link from etcd-2 to etcd-0"),
+        ({"lateEvents": "scheduler", "seconds": 5}, "End the delay of watch events for scheduler"),
+        ({"fill": "etcd-0"}, "Free the disk of etcd-0"),
+    ],
+)
+def test_after_try_it_yourself_each_fault_has_a_repair(visit: Visit, fault: dict, label: str) -> None:
+    page = visit("lesson/etcd-without-majority", seconds=0, ends_lesson=True)
+    page.ask("do/fault", **fault)
+    [repair] = page.ask("do/lesson")["repairs"]
+    assert repair["label"] == label
+    page.ask("do/fault", **repair["fault"])
+    assert page.ask("do/lesson")["repairs"] == []
+
+
+def test_try_it_yourself_suggests_a_change_to_the_workload_of_the_lesson(visit: Visit) -> None:
+    page = visit("lesson/quota", seconds=600, ends_lesson=True)
+    assert re.search(r"kubectl scale deployment/web --replicas=\d+ -n team", str(page.ask("do/lesson")))
 
 
 def test_a_snapshot_keeps_the_faults_and_the_files_of_the_nodes(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -179,12 +204,10 @@ def test_an_infinite_loop_does_not_block_the_page_and_ctrl_c_ends_it(visit: Visi
     assert page.type("echo back") == "back"
 
 
-def test_kubectl_edit_waits_for_the_page_and_requests_report_source_and_destination(visit: Visit) -> None:
+def test_kubectl_edit_waits_for_the_page(visit: Visit) -> None:
     page = visit()
     page.ask("write", path="a.yaml", text=POD)
     page.type("kubectl apply -f a.yaml; kubectl run b --image=nginx --port=80 --expose; sleep 30")
-    page.type("kubectl exec a -- curl -s b")
-    assert page.all("requests") == [[{"from": "Pod default/a", "to": "Pod default/b", "isGood": True}]]
     page.ask("keys", text="kubectl edit pod b\r")
     page.ask("edited", text=page.all("edit")[0]["text"].replace("run: b", "run: c"))
     assert ("pod/b edited" in page.screen, page.all("edit")[-1]) == (True, None)

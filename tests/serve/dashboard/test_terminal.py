@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 import pytest
 
+from kubesim.api.errors import BadRequestError
 from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
 from kubesim.lessons.exercise import exercises, load_exercise
@@ -47,6 +48,29 @@ async def test_commands_that_need_the_host_refer_to_a_local_terminal(
     cluster: SimCluster, tmp_path: Path, line: str
 ) -> None:
     assert "a terminal on your machine" in await typed(PageTerminal(cluster, Profile(tmp_path)), line)
+
+
+async def test_curl_reaches_a_node_port_and_ssh_opens_a_shell(cluster: SimCluster, tmp_path: Path) -> None:
+    terminal = PageTerminal(cluster, Profile(tmp_path))
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    await cluster.kubectl.run("create service nodeport web --tcp=80 --node-port=30080")
+    await asyncio.sleep(30)
+    assert "Welcome to nginx!" in await typed(terminal, f"curl -s {cluster.nodes[0].internal_ip()}:30080")
+    await typed(terminal, "kubesim ssh node-2")
+    assert "on node-2" in await typed(terminal, "echo on $(hostname)")
+
+
+async def test_the_editor_has_only_the_files_of_the_simulated_shell(cluster: SimCluster, tmp_path: Path) -> None:
+    terminal = PageTerminal(cluster, Profile(tmp_path))
+    await terminal.serve_editor({"path": "a.txt", "text": "from the editor"}, "write")
+    assert "from the editor" in await typed(terminal, "cat a.txt")
+    assert await terminal.serve_editor({}, "files") == {"paths": ["a.txt"]}
+    real = tmp_path / "real.txt"
+    real.write_text("on the machine")
+    assert await terminal.serve_editor({"path": str(real)}, "read") == {"text": None}
+    for body in ({"path": "a.txt"}, {"path": 1, "text": ""}, {"path": "/tmp", "text": ""}):
+        with pytest.raises(BadRequestError):
+            await terminal.serve_editor(body, "write")
 
 
 async def test_an_answer_file_written_in_the_dashboard_terminal_is_graded(cluster: SimCluster, tmp_path: Path) -> None:

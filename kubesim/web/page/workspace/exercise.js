@@ -1,6 +1,6 @@
 // @ts-check
-// The task pane. For an exercise: its instructions, hints and goals. For a live lesson: what its author says, and the
-// question at which it waits. Only the text scrolls; the title, the goals and the buttons stay in view.
+// The task pane. For an exercise: its instructions, hints and goals. For a live lesson: its current sentences and
+// question, or what to try. Only the text scrolls; the title, the settings, the goals and the buttons stay in view.
 
 import { experimentNote, nextButton } from "./course.js";
 import { make, mark } from "../shared/dom.js";
@@ -9,9 +9,10 @@ import { proseElements } from "../shared/prose.js";
 import { questionCard } from "../shared/question.js";
 
 const POLL_SECONDS = 1;
+const TOGETHER_SECONDS = 3; // Sentences that follow each other so closely are shown together.
 
 /** @typedef {(path: string, body: object) => Promise<any>} Ask */
-/** @typedef {(action?: string) => Promise<void>} Refresh Sends an action to the cluster, if given, and redraws the pane. */
+/** @typedef {(action?: string, body?: object) => Promise<void>} Refresh Sends an action to the cluster, if given, and redraws the pane. */
 
 /**
  * Shows the pane at the beginning of `place`, and returns its first state; undefined for a plain cluster.
@@ -19,7 +20,7 @@ const POLL_SECONDS = 1;
  * @param {Ask} ask
  */
 export async function showExercise(place, ask) {
-  const request = (/** @type {string} */ path) => ask(path, {}).catch(() => undefined); // The cluster may be restarting.
+  const request = (/** @type {string} */ path, body = {}) => ask(path, body).catch(() => undefined); // The cluster may be restarting.
   for (const [path, draw] of Object.entries({ "do/exercise": drawExercise, "do/lesson": drawLesson })) {
     const first = await request(path);
     if (!first?.title) continue;
@@ -27,8 +28,8 @@ export async function showExercise(place, ask) {
     const pane = new TaskPane(place, await nextButton(ask, () => pane.mayLeave()));
     pane.room.prepend(...note);
     /** @type {Refresh} */
-    const refresh = async (action) => {
-      if (action) await request(action);
+    const refresh = async (action, body) => {
+      if (action) await request(action, body);
       const now = await request(path);
       if (!now) return;
       const isOtherCluster = now.began !== first.began || now.title !== first.title;
@@ -70,11 +71,25 @@ class TaskPane {
     };
     this.next = next;
     this.room = make("div", { class: "room", tabindex: 0, role: "group", "aria-label": "Instructions" });
-    this.room.append(part("div", "prose"), part("ul", "told"), part("ol", "hints"), part("div", "ending"));
+    this.room.append(
+      part("div", "repairs"),
+      part("div", "prose"),
+      part("div", "sentences", { role: "status" }),
+      part("ol", "hints"),
+      part("div", "ending"),
+    );
     const goals = part("ul", "goals", { tabindex: 0, "aria-label": "Goals" });
     const actions = make("p", { class: "acts" }, part("span", "help"), next);
     place.prepend(
-      make("section", { class: "exercise", "aria-label": "Task" }, part("h3", "title"), this.room, goals, actions),
+      make(
+        "section",
+        { class: "exercise", "aria-label": "Task" },
+        part("h3", "title"),
+        part("div", "chosen-settings"),
+        this.room,
+        goals,
+        actions,
+      ),
     );
   }
 
@@ -107,7 +122,7 @@ class TaskPane {
     const part = this.parts[name];
     const hadFocus = part.contains(document.activeElement);
     part.replaceChildren(...draw());
-    if (hadFocus) part.querySelector("button")?.focus();
+    if (hadFocus) (part.querySelector("button") ?? this.room).focus();
     return true;
   }
 
@@ -194,18 +209,38 @@ function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: ques
   if (pane.put("ending", hasEnding, () => (hasEnding ? drawEnding() : [])) && !guided) showEnding();
 }
 
-/** @param {{style: string, text: string, prose?: import("../shared/prose.js").Prose}} line */
+/** @typedef {{style: string, text: string, seconds: number, prose?: import("../shared/prose.js").Prose}} Line */
+/** @typedef {{label: string, fault: object}} Repair */
+
+/** The latest sentences of a running lesson, with their commands. @param {Line[]} lines */
+function currentLines(lines) {
+  const since = (lines.findLast(({ style }) => ["say", "fault"].includes(style))?.seconds ?? 0) - TOGETHER_SECONDS;
+  return lines.filter(({ style, seconds }) => ["say", "fault", "step", "output"].includes(style) && seconds >= since);
+}
+
+/** @param {Line} line */
 function lessonLine({ style, text, prose }) {
-  if (["met", "failed"].includes(style)) return make("li", {}, mark(style), make("small", {}, text.slice(2)));
-  return make("li", {}, make({ say: "b", step: "code" }[style] ?? "small", {}, ...proseElements(prose ?? text)));
+  return make(["step", "output"].includes(style) ? "code" : "p", {}, ...proseElements(prose ?? text));
+}
+
+/** @param {Repair[]} repairs @param {Refresh} refresh */
+function repairButtons(repairs, refresh) {
+  if (!repairs.length) return [];
+  const buttons = repairs.map(({ label, fault }) =>
+    make("button", { type: "button", class: "act-on", onclick: () => refresh("do/fault", fault) }, label),
+  );
+  return [
+    make("p", {}, "Part of this cluster is still broken. To repair it:"),
+    make("p", { class: "acts" }, ...buttons),
+  ];
 }
 
 /**
  * @param {TaskPane} pane
- * @param {{title: string, lines: any[], question: any, end: string, prose: Record<string, any[]>}} sheet
+ * @param {{title: string, lines: Line[], repairs?: Repair[], question: any, end: string, prose: Record<string, any[]>}} sheet
  * @param {Refresh} refresh
  */
-function drawLesson(pane, { title, lines, question, end, prose }, refresh) {
+function drawLesson(pane, { title, lines, repairs = [], question, end, prose }, refresh) {
   const drawEnding = () => {
     if (question) return [questionCard(question, () => refresh("do/resume"))];
     return end ? [make("p", { class: "solved" }, end)] : [];
@@ -218,7 +253,9 @@ function drawLesson(pane, { title, lines, question, end, prose }, refresh) {
     ...proseElements(prose.invitation ?? []),
     ...(prose.about.length ? [drawSummary()] : []),
   ]);
-  if (pane.put("told", lines, () => lines.map(lessonLine)) && !question)
-    pane.scrollTo(pane.parts.told.lastElementChild);
+  pane.put("chosen-settings", prose.settings, () => proseElements(prose.settings ?? []));
+  pane.put("repairs", repairs, () => repairButtons(repairs, refresh));
+  const current = currentLines(lines);
+  pane.put("sentences", current, () => current.map(lessonLine));
   if (pane.put("ending", [question, end], drawEnding)) pane.scrollTo(pane.parts.ending.firstElementChild);
 }
