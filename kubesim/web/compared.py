@@ -106,7 +106,7 @@ def timelines(report: Report) -> Iterator[str]:
     yield '<section class="both" aria-label="Both runs over time">'
     for place, name, runs in zip("ab", report.names, (report.a, report.b), strict=True):
         yield f'<h3><b class="letter">{escape(name)}</b> <small>{escape(side_description(runs))}</small></h3>'
-        yield f'<div class="track is-still" id="{place}"></div>'
+        yield f'<div class="track" id="{place}"></div>'
     entries = "".join(f'<li><i class="is-{state}"></i>{name}</li>' for state, name in POD_STATES.items())
     yield f'<ul class="timeline-legend" aria-label="Legend"><li>Each bar is a Pod:</li>{entries}'
     yield '<li><i class="is-fault"></i>fault</li><li>● a component acts, which only kubesim records</li>'

@@ -34,4 +34,4 @@ function align(runs) {
 
 const runs = (await unpacked($("data"))).map((data) => new Run(data));
 align(runs);
-for (const [number, run] of runs.entries()) new Timeline($("ab"[number]), run, () => {}).draw();
+for (const [number, run] of runs.entries()) new Timeline($("ab"[number]), run).draw();

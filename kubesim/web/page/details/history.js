@@ -92,6 +92,11 @@ export class History {
     return this.rows[countBefore(this.times, (time) => time <= t) - 1]?.turn ?? 0;
   }
 
+  /** The time of a turn. @param {number} turn */
+  timeOf(turn) {
+    return this.times[countBefore(this.rows, (row) => row.turn <= turn) - 1] ?? 0;
+  }
+
   /** The picture after a turn. @param {number} turn */
   at(turn) {
     const kept = this.kept[countBefore(this.kept, (picture) => picture.turn <= turn) - 1];

@@ -1,124 +1,163 @@
 // @ts-check
-// The inspector of a recorded run, behind "Details": the tables of each component, the full log and the timeline.
+// Inspects a recorded run: opens the panel, and moves the figure to any time. Closing the panel returns to the stop.
 
+/** @import { Lesson } from "../lesson/lesson.js" */
+/** @import { Position } from "../time/time_types.js" */
+/** @import { PanelChoice } from "./panel_address.js" */
 /** @import { Moment } from "./types.js" */
 
+import { Panel } from "../panel/panel.js";
 import { $ } from "../shared/dom.js";
+import { clock } from "../shared/words.js";
+import { recordedPast } from "../time/recorded_past.js";
+import { addressOfPanel, LOG, panelOfAddress, panelOfComponent, panelOfShape } from "./panel_address.js";
 import { Run } from "./run.js";
-import { listen, View } from "./view.js";
-import { recordedEncoder } from "../shared/yaml.js";
 
-const SAME_TIME_SECONDS = 0.0005;
 const ADDRESS_DELAY_MILLISECONDS = 300; // Browsers limit how often a page may change its URL.
 
 export class Inspector {
-  #playhead = 0;
-  /** @type {Moment | undefined} Set while the user steps inside a component. */ #stop;
+  /** @type {Moment | undefined} Undefined while the figure shows the lesson's stop. */ #moment;
+  #openKey = ""; // What the panel shows.
   #addressTimer = 0;
+  #run;
+  #pastAt;
+  #panel;
+  #lesson;
+  #setAddress;
 
   /**
-   * Create it when its elements are visible.
-   * @param {any} data See kubesim/web/run_data.py.
+   * @param {any} details See kubesim/web/run_data.py.
+   * @param {Lesson} lesson
    * @param {(shown: Record<string, string>) => void} setAddress Called with the URL parameters that name what is shown.
    */
-  constructor(data, setAddress) {
-    this.setAddress = setAddress;
-    this.run = new Run(data);
-    this.view = new View(this.run, { seek: (playhead) => this.#seek(playhead), encode: recordedEncoder(data) });
-    this.view.onChoice = () => this.#remember();
-    listen({
-      " ": () => this.#step(1),
-      ArrowRight: () => this.#step(1),
-      ArrowLeft: () => this.#step(-1),
-      Home: () => this.#seek(0),
-      End: () => this.#seek(this.run.length),
-      Escape: () => this.view.choose(),
+  constructor(details, lesson, setAddress) {
+    this.#run = new Run(details);
+    this.#pastAt = recordedPast(details);
+    this.#lesson = lesson;
+    this.#setAddress = setAddress;
+    this.#panel = new Panel($("panel"), {
+      details,
+      seek: (moment) => this.#go(moment),
+      onChoice: () => (this.#panel.key ? this.#showPanel() : this.#returnToStop()),
     });
-    $("play").hidden = $("speed").hidden = true;
-    $("back").onclick = () => this.#step(-1);
-    $("next").onclick = () => this.#step(1);
-    $("scrub").oninput = () => this.#seek(Number(/** @type {HTMLInputElement} */ ($("scrub")).value));
-    $("title").textContent = this.run.title;
-    $("seed").textContent = this.run.seed < 0 ? "" : `seed ${this.run.seed}`;
-    this.view.timeline.draw();
   }
 
-  /** Shows what the parameters of a URL name (docs/dashboard.md); by default, the end. @param {URLSearchParams} wanted */
+  /** Shows what the parameters of a URL name (docs/dashboard.md). @param {URLSearchParams} wanted */
   recall(wanted) {
-    const { run, view } = this;
-    const at = wanted.has("t") ? run.playheadAt(Number(wanted.get("t"))) : Number(wanted.get("at") ?? run.length);
-    view.readLayout();
-    const stop = wanted.has("step") ? run.atStop(wanted.get("open") ?? "", Number(wanted.get("step"))) : undefined;
-    this.#show(stop?.playhead ?? (at || 0), stop);
-    const shown = run.changes.find((change) => change.key === wanted.get("show"));
-    if (shown) view.choose(shown.key, true);
+    if (!wanted.has("stop") || !this.#lesson.stop) this.#go(this.#momentOf(wanted));
+    this.#open(panelOfAddress(wanted) ?? LOG);
   }
 
-  /** Shows a time, without the changes of that instant that follow a revision. @param {number} seconds @param {number} revision */
-  showTime(seconds, revision) {
-    const { run } = this;
-    const later = run.changes.find(
-      ({ t, rev, initial }) => !initial && Math.abs(t - seconds) < SAME_TIME_SECONDS && (rev ?? 0) > revision,
-    );
-    if (!later) return this.#seek(run.playheadAt(seconds));
-    const turn = later.turn - 1;
-    const beat = run.beats.findLast(({ first }) => first <= turn) ?? run.beats[0];
-    const moment = { ...run.at(beat.to - 0.01), t: seconds, picture: run.history.at(turn), stop: turn };
-    this.#seek(moment.playhead, moment);
+  /** @param {string} key What the reader has selected in the figure. */
+  select(key) {
+    this.#open(panelOfShape(key));
+    this.#panel.focus();
   }
 
-  /** A printout shows the end of the run, with a timeline as wide as the paper. Returns a function that undoes this. */
-  prepareForPrint() {
-    const [playhead, stop] = [this.#playhead, this.#stop];
-    const layOut = (/** @type {boolean} */ isPaper) => {
-      document.documentElement.classList.toggle("paper", isPaper);
-      this.view.timeline.draw();
-      this.#show(isPaper ? this.run.length : playhead, isPaper ? undefined : stop);
-    };
-    layOut(true);
-    return () => layOut(false);
+  /** Opens the tables that the scenario has chosen, or else the log. Pressed again, it goes to the log and then closes. */
+  toggleDetails() {
+    if (this.#panel.key === LOG.key) return this.close();
+    const chosen = this.#shownMoment().picture.views.get("layout")?.get("open");
+    this.#open(this.#panel.key ? LOG : panelOfComponent(chosen));
+    this.#panel.focus();
   }
 
-  /** @param {number} playhead @param {Moment} [stop] */
-  #show(playhead, stop) {
-    this.#playhead = Math.min(this.run.length, Math.max(0, playhead));
-    this.#stop = stop;
-    const moment = stop ?? this.run.at(this.#playhead);
-    this.view.show(moment);
-    document.documentElement.dataset.seconds = String(moment.t); // The browser version starts its cluster at this time.
+  close() {
+    this.#panel.close();
   }
 
-  /** @param {number} playhead @param {Moment} [stop] */
-  #seek(playhead, stop) {
-    this.#show(playhead, stop);
-    this.#remember();
-  }
-
-  /** Goes to the next or the previous line. While a component is open, it also stops at that component's steps. @param {number} direction */
-  #step(direction) {
-    const { run } = this;
-    const { open } = this.view.layout;
-    const moment = this.#stop ?? run.at(this.#playhead);
-    const end = direction > 0 ? run.length : 0;
-    if (run.steps.has(open)) {
-      const stop = run.stepFrom(moment, open, direction);
-      return this.#seek(stop?.playhead ?? end, stop);
-    }
-    const isBetweenBeats = direction < 0 ? moment.isSilent : !moment.hasLanded;
-    const next = run.beats[moment.beat.number + (isBetweenBeats ? 0 : direction)];
-    this.#seek(next ? next.to - 0.01 : end);
-  }
-
-  #remember() {
+  /** Closes the panel, because the lesson is about to show a stop. */
+  leave() {
     clearTimeout(this.#addressTimer);
-    this.#addressTimer = setTimeout(() => {
-      const { view } = this;
-      this.setAddress({
-        at: this.#playhead.toFixed(2),
-        ...view.layoutParameters(),
-        ...(this.#stop && { open: view.layout.open, step: String(this.#stop.stop) }),
-        ...(view.chosen && { show: view.chosen }),
-      });
-    }, ADDRESS_DELAY_MILLISECONDS);
+    this.#moment = undefined;
+    this.#openKey = "";
+    this.#lesson.stage.outline("");
+    if (this.#panel.key) this.#panel.close();
+  }
+
+  /** @param {Position} position */
+  seek({ seconds, revision }) {
+    const past = this.#pastAt({ seconds: Math.min(seconds, this.#run.end), revision });
+    this.#go(this.#run.momentAt(past), past);
+  }
+
+  /** Goes to the next or the previous line of the log, or step of the open component. @param {number} direction */
+  step(direction) {
+    const next = this.#run.stepFrom(this.#shownMoment(), this.#panel.component, direction);
+    if (next) this.#go(next);
+    else if (direction > 0) this.seek({ seconds: Infinity });
+  }
+
+  /** Shows the end of the run and the full log, until the page has been printed. */
+  prepareForPrint() {
+    const moment = this.#moment;
+    const { key, tab } = this.#panel;
+    const restore = () => {
+      this.close();
+      if (moment) this.#go(moment);
+      if (key) this.#open({ key, tab });
+    };
+    this.seek({ seconds: Infinity });
+    this.#open(LOG);
+    addEventListener("afterprint", restore, { once: true });
+  }
+
+  /** By default, it is the end of the run. @param {URLSearchParams} wanted */
+  #momentOf(wanted) {
+    const run = this.#run;
+    const number = (/** @type {string} */ name) => Math.max(0, Number(wanted.get(name)) || 0);
+    const step = wanted.has("step") && run.atStop(wanted.get("open") ?? "", number("step"));
+    if (step) return step;
+    if (!wanted.has("t")) return run.at(wanted.has("at") ? number("at") : run.length);
+    const revision = wanted.has("revision") ? number("revision") : undefined;
+    return run.momentAt({ seconds: Math.min(run.end, number("t")), revision });
+  }
+
+  #shownMoment() {
+    return this.#moment ?? this.#run.momentAt(this.#lesson.stop);
+  }
+
+  /** @param {PanelChoice} choice */
+  #open({ key, tab }) {
+    this.#lesson.stage.finish();
+    this.#panel.open(key, tab);
+  }
+
+  /** The stop's sentence is not true at another time, so the panel replaces it. @param {Moment} moment */
+  #go(moment, past = this.#pastAt(this.#run.figurePosition(moment))) {
+    this.#moment = moment;
+    this.#lesson.stage.showPast(past, false);
+    document.documentElement.dataset.seconds = String(moment.t); // The browser version starts its cluster at this time.
+    $("heard").textContent = `${clock(moment.t)}: ${moment.step?.what ?? moment.beat.line.text}`;
+    if (this.#panel.key) this.#showPanel();
+    else this.#open(LOG);
+  }
+
+  #showPanel() {
+    const { stage, index } = this.#lesson;
+    this.#openKey = this.#panel.key;
+    stage.outline(this.#openKey);
+    this.#panel.show(this.#run, this.#shownMoment(), { isPresent: false, stop: this.#moment ? undefined : index });
+    clearTimeout(this.#addressTimer);
+    const writeAddress = () => this.#setAddress({ ...this.#addressOfTime(), ...addressOfPanel(this.#panel) });
+    this.#addressTimer = setTimeout(writeAddress, ADDRESS_DELAY_MILLISECONDS);
+  }
+
+  /** @returns {Record<string, string>} */
+  #addressOfTime() {
+    const moment = this.#moment;
+    if (!moment) return { stop: String(this.#lesson.index + 1) };
+    if (moment.step?.component === this.#panel.component) return { step: String(moment.stop) };
+    const { seconds, revision } = this.#run.figurePosition(moment);
+    return { t: String(Number(seconds.toFixed(4))), ...(revision && { revision: String(revision) }) };
+  }
+
+  #returnToStop() {
+    const lesson = this.#lesson;
+    const closed = this.#openKey;
+    if (!closed) return;
+    if (!lesson.stops.length) return this.#open(LOG);
+    lesson.go(lesson.stop ? lesson.index : lesson.indexAt(this.#shownMoment().t));
+    if (!lesson.stage.focus(closed)) $("stop-next").focus();
   }
 }

@@ -6,6 +6,7 @@
 // into the idle period that follows. Stepping also stops at each step of the open component, such as a reconcile.
 
 /** @import { Beat, Change, Moment, Picture, Row, Step } from "./types.js" */
+/** @import { Position } from "../time/time_types.js" */
 
 import { countBefore, History } from "./history.js";
 import { restore } from "./objects.js";
@@ -16,6 +17,7 @@ const SILENCE_PACE = 30; // Seconds of the run per second on the screen.
 const SILENCE_SECONDS_MAX = 12;
 const NOTABLE_SILENCE_SECONDS = 4;
 const SAME_TIME_SECONDS = 0.0005;
+const END_OF_TURN = 0.99; // After all stops of that turn.
 const BEAT_WIDTH = 0.006; // As a share of the timeline's width.
 const BEATS_SHARE_MAX = 0.15;
 const ASIDE = new Set(["say", "ask", "met", "failed", "before"]);
@@ -216,11 +218,6 @@ export class Run {
     return this.#interpolate("playhead", "x", playhead);
   }
 
-  /** @param {number} x */
-  playheadAtX(x) {
-    return this.#interpolate("x", "playhead", x);
-  }
-
   /** The moment of the playback at which everything up to `t` has happened. @param {number} t */
   playheadAt(t, beat = this.beats.findLast((each) => each.t <= t + SAME_TIME_SECONDS) ?? this.beats[0]) {
     if (t - beat.t < 0.5) return beat.to - 0.01;
@@ -239,6 +236,36 @@ export class Run {
     const turn = Math.min(beat.last, Math.max(reached, Math.floor(positionOf(beat))));
     const picture = hasLanded ? this.history.at(isOver ? beat.last : turn) : this.pictures[beat.number];
     return { playhead, t, beat, hasLanded, isSilent, isOver, picture };
+  }
+
+  /** The moment at a position of the figure. @param {Position} position @returns {Moment} */
+  momentAt({ seconds, revision = Infinity }) {
+    const later = this.#changesAt(seconds).find((change) => change.rev > revision);
+    const turn = later ? later.turn - 1 : this.history.turnAt(seconds + SAME_TIME_SECONDS);
+    const beat = this.#beatAt(turn);
+    return {
+      playhead: this.playheadAt(seconds, beat),
+      t: seconds,
+      beat,
+      picture: this.history.at(turn),
+      stop: turn + END_OF_TURN,
+      hasLanded: true,
+      isSilent: seconds - beat.t > NOTABLE_SILENCE_SECONDS,
+      isOver: false,
+    };
+  }
+
+  /** The position at which a figure shows a moment. @param {Moment} moment @returns {Position} */
+  figurePosition({ t, picture }) {
+    const seconds = Math.max(t, this.history.timeOf(picture.turn));
+    const later = this.#changesAt(seconds).find((change) => change.turn > picture.turn);
+    // A figure also counts the revisions of Events and Leases, which are no changes here.
+    return later ? { seconds, revision: later.rev - 1 } : { seconds };
+  }
+
+  /** @param {number} seconds */
+  #changesAt(seconds) {
+    return this.changes.filter(({ t, initial }) => !initial && Math.abs(t - seconds) < SAME_TIME_SECONDS);
   }
 
   /** The stops while a component is open: its steps, and the beats that are not just one of them. @param {string} open */
@@ -275,7 +302,7 @@ export class Run {
   stepFrom(moment, open, direction) {
     const { beat, picture, hasLanded, isSilent, isOver } = moment;
     const isAtBeat = hasLanded && !isSilent && !isOver;
-    return this.atStop(open, moment.stop ?? (isAtBeat ? positionOf(beat) : picture.turn + 0.99), direction);
+    return this.atStop(open, moment.stop ?? (isAtBeat ? positionOf(beat) : picture.turn + END_OF_TURN), direction);
   }
 
   /**

@@ -1,4 +1,4 @@
-// The whole run from left to right: a lane for each node with its Pods, faults, expectations, and where we are.
+// The whole run from left to right: a lane for each node with its Pods, faults and expectations.
 
 import { make, mark } from "../shared/dom.js";
 import { nameOf } from "./objects.js";
@@ -16,36 +16,13 @@ const BAR_MAX = 7, GAP = 2, PAD = 4, AXIS = 34, LANES_HEIGHT = 96, PART_HEIGHT =
 const sixteenth = () => parseFloat(getComputedStyle(document.documentElement).fontSize) / 16;
 
 export class Timeline {
-  constructor(root, run, seek) {
+  constructor(root, run) {
     this.root = root;
     this.run = run;
     this.drawing = make("svg", { class: "lanes", "aria-hidden": "true" });
     this.labels = make("div", { class: "labels" });
-    this.head = make("div", { class: "playhead" });
-    this.later = make("div", { class: "later" });
-    root.append(this.labels, this.drawing, this.later, this.head);
-    const at = (event) => {
-      const box = this.drawing.getBoundingClientRect();
-      seek(this.run.playheadAtX(Math.min(1, Math.max(0, (event.clientX - box.left) / box.width))));
-    };
-    root.addEventListener("pointerdown", (event) => {
-      if (event.target.closest("button")) return;
-      root.setPointerCapture(event.pointerId);
-      at(event);
-    });
-    root.addEventListener("pointermove", (event) => root.hasPointerCapture(event.pointerId) && at(event));
+    root.append(this.labels, this.drawing);
     new ResizeObserver(() => requestAnimationFrame(() => this.draw())).observe(root);
-  }
-
-  open(run) {
-    this.run = run;
-    this.width = undefined;
-    this.draw();
-  }
-
-  move(playhead) {
-    const share = this.run.x(playhead);
-    for (const element of [this.head, this.later, this.drawing]) element.style.setProperty("--at", share);
   }
 
   #end(beat) { return this.run.x(this.run.beats[beat].to - 1.2); }
@@ -54,8 +31,6 @@ export class Timeline {
     const width = this.drawing.clientWidth / sixteenth();
     if (!width || width === this.width) return;
     this.width = width;
-    this.places = new Map(); // Node or Pod -> the height at which it is drawn
-    this.acts = make("g"); // On top, where no thread hides them.
     this.drawing.replaceChildren(this.#patterns());
     this.labels.replaceChildren();
     const { nodes } = this.run;
@@ -69,33 +44,15 @@ export class Timeline {
       y += lane.height + 3;
     }
     this.#axis(y);
-    this.drawing.append(this.acts);
     this.drawing.setAttribute("viewBox", `0 0 ${width} ${y}`);
     this.drawing.style.blockSize = `${y / 16}rem`;
-    this.thread(this.chosen);
-  }
-
-  // What led to a line, as a thread from one thing to the next.
-  thread(beats) {
-    this.chosen = beats;
-    this.drawing.querySelectorAll(".thread-line").forEach((part) => part.remove());
-    if (!beats?.length || !this.width) return;
-    const points = beats.map((beat) => [this.#end(beat.number) * this.width, this.#height(beat)]).filter(([, y]) => y !== undefined);
-    const path = points.map(([x, y], number) => (number ? `H${x}V${y}` : `M${x} ${y}`)).join("");
-    this.acts.before(make("g", { class: "thread-line" }, make("path", { d: path, class: "halo" }), make("path", { d: path })));
-    this.acts.after(make("g", { class: "thread-line" }, ...points.map(([cx, cy]) => make("circle", { cx, cy, r: 4 }))));
-  }
-
-  // The lane of who acted, or of the node that was struck.
-  #height(beat) {
-    return [...componentsOf(beat).map((name) => name.replace("node/", "Node ")), ...beat.line.nodes].map((key) => this.places.get(key)).find((y) => y !== undefined);
   }
 
   // When which part of the control plane, or you, did something. Recordings of real clusters do not know it.
   #partLanes() {
     const lanes = Object.entries(PART_LABELS).map(([part, label]) => {
       const dots = this.run.beats.filter((beat) => componentsOf(beat).includes(part));
-      return { label, parts: [part], bars: [], dots, height: PART_HEIGHT };
+      return { label, bars: [], dots, height: PART_HEIGHT };
     });
     return lanes.some(({ dots }) => dots.length) ? lanes : [];
   }
@@ -169,17 +126,16 @@ export class Timeline {
     });
   }
 
-  #lane({ label, nodes = [], parts = [], bars, dots = [], height }, y) {
+  #lane({ label, nodes = [], bars, dots = [], height }, y) {
     const place = make("div", { class: "label" }, label);
     place.style.insetBlockStart = `${y / 16}rem`;
     place.style.blockSize = `${height / 16}rem`;
     this.labels.append(place);
-    for (const key of [...nodes, ...parts]) if (!this.places.has(key)) this.places.set(key, y + height / 2);
     const lane = make("g", { transform: `translate(0 ${y})` });
     if (nodes.length) this.#ground(lane, nodes, height);
     else lane.append(make("line", { x1: 0, x2: this.width, y1: height / 2, y2: height / 2, class: "tick" }));
     for (const beat of dots) {
-      this.acts.append(make("circle", { cx: this.#end(beat.number) * this.width, cy: y + height / 2, r: 3, class: "act" }, make("title", {}, `${clock(beat.t)} ${beat.line.text}`)));
+      lane.append(make("circle", { cx: this.#end(beat.number) * this.width, cy: height / 2, r: 3, class: "act" }, make("title", {}, `${clock(beat.t)} ${beat.line.text}`)));
     }
     for (const bar of bars) {
       const x = bar.from * this.width;

@@ -2,29 +2,31 @@
 // Leads through the stops of a lesson: the text beside the figure, and Back, Replay and Next. Nothing advances by itself.
 
 /** @import { Stop } from "../figures/figure_types.js" */
+/** @import { Stage } from "./lesson_stage.js" */
 
 import { $, make, whole } from "../shared/dom.js";
-import { Stage } from "./lesson_stage.js";
 import { proseElements } from "../shared/prose.js";
 import { questionCard } from "../shared/question.js";
 import { clock } from "../shared/words.js";
 
+const SAME_TIME_SECONDS = 0.0005;
+
 export class Lesson {
   index = -1;
   asks = true;
-  /** @type {{label: string, action: () => void} | undefined} Leads from the last stop to the next step of a course. */
-  onward;
+  /** Where the last stop leads. The browser version replaces it with the next step. */
+  onward = { label: "Start again", action: () => this.go(0) };
   /** @type {Map<number, HTMLElement>} The questions that have been shown, which keep their answers. */
   #questions = new Map();
 
-  /** @param {Stop[]} stops @param {{select: (key: string, letter: string) => void, onChange: () => void}} handlers */
-  constructor(stops, { select, onChange }) {
+  /** @param {Stop[]} stops @param {Stage} stage @param {() => void} onChange Called before it shows a stop. */
+  constructor(stops, stage, onChange) {
     this.stops = stops;
+    this.stage = stage;
     this.onChange = onChange;
-    this.stage = new Stage((key, letter) => !this.isWaitingForAnswer && select(key, letter));
     $("stop-back").onclick = () => this.back();
-    $("stop-replay").onclick = () => this.stage.show(this.stop, true);
-    $("stop-next").onclick = () => (this.isAtEnd && this.onward ? this.onward.action() : this.next());
+    $("stop-replay").onclick = () => this.go(this.index, true);
+    $("stop-next").onclick = () => (this.isAtEnd ? this.onward.action() : this.next());
     // After a click with the mouse, the space bar still means Next.
     $("stop-next").parentElement?.addEventListener("click", ({ detail }) => detail && $("stop-next").focus());
   }
@@ -39,7 +41,12 @@ export class Lesson {
 
   /** While a question is open, the details are not offered, because they would answer it. */
   get isWaitingForAnswer() {
-    return Boolean(this.#questions.get(this.index)?.querySelector(".choice:enabled, input:enabled"));
+    return $("panel").hidden && Boolean(this.#questions.get(this.index)?.querySelector(".choice:enabled, input:enabled"));
+  }
+
+  /** The index of the last stop up to a time. @param {number} seconds */
+  indexAt(seconds) {
+    return this.stops.findLastIndex((stop) => stop.seconds <= seconds + SAME_TIME_SECONDS);
   }
 
   next() {
@@ -60,6 +67,7 @@ export class Lesson {
     if (isAnimated && this.stage.isMoving) this.stage.finish();
     this.index = Math.max(0, Math.min(this.stops.length - 1, index));
     const { stop } = this;
+    this.onChange();
     const hadFocus = $("stops").contains(document.activeElement);
     const current = this.#currentItem();
     $("stops").replaceChildren(
@@ -73,12 +81,10 @@ export class Lesson {
     if (hadFocus) $("stop-next").focus({ preventScroll: true });
     this.stage.show(stop, isAnimated);
     this.#offerDetails();
-    this.onChange();
   }
 
   labelNext() {
-    $("stop-next").ariaDisabled = String(this.isAtEnd && !this.onward);
-    $("stop-next").textContent = this.isAtEnd && this.onward ? this.onward.label : "Next";
+    $("stop-next").textContent = this.isAtEnd ? this.onward.label : "Next";
   }
 
   #offerDetails() {

@@ -1,7 +1,8 @@
 // @ts-check
-// Shows the figure of a stop, and animates its frames.
+// Shows a figure, and animates its frames.
 
 /** @import { Sequence } from "../figures/figure_types.js" */
+/** @import { Past } from "../time/time_types.js" */
 
 import { $, isStill } from "../shared/dom.js";
 import { FIGURES } from "../figures/figure_catalog.js";
@@ -11,25 +12,41 @@ import { phasesOf, sceneAt } from "../figures/figure_timing.js";
 import { legendOf, podNamesOf } from "./lesson_legend.js";
 
 const NARROW = matchMedia("(max-width: 40rem), (max-width: 56rem) and (max-height: 32rem)");
+export const LABELS_SECONDS = 2; // For this long, a message keeps its label.
+const ROOM_STEP = 8; // Pixels. A smaller change of the room does not move anything.
+
+/**
+ * @typedef {object} Handlers
+ * @property {(key: string) => void} select Called with the object that the user selects.
+ * @property {(seconds: number) => void} onTime Called with the time of each drawing.
+ * @property {boolean} [fitsRoom] The figure may adapt its layout to the size of its element.
+ */
 
 export class Stage {
+  pace = 1; // How many times faster than normal a movement runs.
   #canvas = new FigureCanvas(/** @type {any} */ ($("figure")));
-  /** @type {Sequence | undefined} */ #stop;
+  /** @type {Sequence | undefined} */ #sequence;
+  /** @type {ReturnType<typeof sceneAt> | undefined} */ #scene;
+  /** @type {{width: number, height: number} | undefined} */ #room;
+  #selected = "";
   #layout = "";
   #animation = 0;
+  #onTime;
 
-  /** @param {(key: string, letter: string) => void} select Called with the object that the user selects. */
-  constructor(select) {
+  /** @param {Handlers} handlers */
+  constructor({ select, onTime, fitsRoom }) {
+    this.#onTime = onTime;
     const selectTarget = (/** @type {Event} */ event) => {
       const shape = /** @type {Element} */ (event.target).closest("[data-object]");
       if (!shape) return;
       event.stopPropagation();
       event.preventDefault();
-      select(shape.getAttribute("data-object") ?? "", shape.getAttribute("data-letter") ?? "");
+      select(shape.getAttribute("data-object") ?? "");
     };
     $("figure").addEventListener("click", selectTarget);
     $("figure").addEventListener("keydown", (event) => ["Enter", " "].includes(event.key) && selectTarget(event));
     NARROW.addEventListener("change", () => this.finish());
+    if (fitsRoom) new ResizeObserver(() => requestAnimationFrame(() => this.#fitRoom())).observe($("figure"));
   }
 
   /** Whether a movement is running. */
@@ -37,42 +54,95 @@ export class Stage {
     return this.#animation !== 0;
   }
 
-  /** Shows a stop: its movements if `isAnimated`, and otherwise only its end. @param {Sequence} stop @param {boolean} isAnimated */
-  show(stop, isAnimated) {
+  /**
+   * Shows the movements of a sequence if `isAnimated`, and otherwise only its end.
+   * @param {Sequence} sequence @param {boolean} isAnimated
+   * @param {number} waitShare Shortens the waits between its frames.
+   */
+  show(sequence, isAnimated, waitShare = 1) {
     cancelAnimationFrame(this.#animation);
-    this.#stop = stop;
-    const { draw, hasClock = false, slowdown } = FIGURES[stop.figure];
+    this.#sequence = sequence;
+    const { draw, hasClock = false, slowdown = () => 1 } = FIGURES[sequence.figure];
     const isNarrow = NARROW.matches;
-    if (this.#layout !== `${stop.figure} ${isNarrow}`) this.#canvas.clear();
-    this.#layout = `${stop.figure} ${isNarrow}`;
-    const phases = phasesOf(stop.frames, hasClock, slowdown);
+    if (this.#layout !== `${sequence.figure} ${isNarrow}`) this.#canvas.clear();
+    this.#layout = `${sequence.figure} ${isNarrow}`;
+    const phases = phasesOf(sequence.frames, hasClock, (state) => slowdown(state) * waitShare);
     const end = sceneAt(phases, Infinity);
-    const shapes = allShapes(draw(end.state, { ...end, isNarrow }).shapes);
-    $("figure").setAttribute("aria-label", stop.description);
-    $("figure-legend").replaceChildren(...(stop.namesPods ? podNamesOf(shapes) : legendOf(shapes)));
+    const shapes = allShapes(draw(end.state, { ...end, isNarrow, room: this.#room }).shapes);
+    $("figure").setAttribute("aria-label", sequence.description);
+    $("figure-legend").replaceChildren(...(sequence.namesPods ? podNamesOf(shapes) : legendOf(shapes)));
 
     const moves = isAnimated && !isStill();
-    const began = performance.now();
     const paint = (/** @type {number} */ milliseconds) => {
+      const painted = performance.now();
       const scene = sceneAt(phases, milliseconds);
-      this.#canvas.draw(draw(scene.state, { ...scene, isNarrow }), stop.highlighted, moves);
-      this.#animation = scene.isOver ? 0 : requestAnimationFrame(() => paint(performance.now() - began));
+      const paintNext = () => paint(milliseconds + (performance.now() - painted) * this.pace);
+      this.#draw(scene, moves);
+      this.#animation = scene.isOver ? 0 : requestAnimationFrame(paintNext);
       $("figure").classList.toggle("is-moving", this.isMoving);
     };
     paint(moves ? 0 : Infinity);
   }
 
-  /** Draws the end of the stop at a later time, for a cluster that keeps running. @param {number} now */
+  /** Shows a moment to which the user has rewound. @param {Past} past @param {boolean} namesPods */
+  showPast({ figure, description, frame, seconds }, namesPods) {
+    const messages = seconds - frame.now < LABELS_SECONDS ? frame.messages : [];
+    const frames = [{ ...frame, now: seconds, messages }];
+    this.show({ figure, description, frames, highlighted: [], namesPods }, false);
+  }
+
+  /** Draws the same state at a later time, for a cluster that keeps running. @param {number} now */
   showTime(now) {
-    const figure = FIGURES[this.#stop?.figure ?? ""];
-    if (!this.#stop || !figure.hasClock) return;
-    const end = sceneAt(phasesOf(this.#stop.frames, true), Infinity);
-    const scene = { ...end, now: Math.max(now, end.now), isNarrow: NARROW.matches };
-    this.#canvas.draw(figure.draw(end.state, scene), this.#stop.highlighted, !isStill());
+    if (!this.#sequence || !this.#scene) return;
+    const { figure, frames } = this.#sequence;
+    this.#scene = { ...this.#scene, now: Math.max(now, frames[frames.length - 1].now) };
+    if (FIGURES[figure].hasClock) this.#draw(this.#scene, !isStill());
+    else this.#reportTime(this.#scene.now);
+  }
+
+  /** Outlines the object whose panel is open; "" for none. @param {string} key */
+  outline(key) {
+    if (key === this.#selected) return;
+    this.#selected = key;
+    if (this.#scene) this.#draw(this.#scene, false);
+  }
+
+  /** Moves the focus to an object. Returns false if it is not drawn. @param {string} key */
+  focus(key) {
+    /** @type {SVGElement | null} */
+    const shape = $("figure").querySelector(`[data-object="${CSS.escape(key)}"]`);
+    shape?.focus({ preventScroll: true });
+    return Boolean(shape);
   }
 
   /** Skips to the end of the movement. */
   finish() {
-    if (this.#stop) this.show(this.#stop, false);
+    if (this.#sequence) this.show(this.#sequence, false);
+  }
+
+  /** @param {ReturnType<typeof sceneAt>} scene @param {boolean} moves */
+  #draw(scene, moves) {
+    if (!this.#sequence) return;
+    this.#scene = scene;
+    const { figure, highlighted } = this.#sequence;
+    const drawing = FIGURES[figure].draw(scene.state, { ...scene, isNarrow: NARROW.matches, room: this.#room });
+    const outlined = this.#selected ? [this.#selected.replace(/^component /, "")] : highlighted;
+    this.#canvas.draw(drawing, outlined, moves);
+    this.#reportTime(scene.now);
+  }
+
+  /** @param {number} seconds */
+  #reportTime(seconds) {
+    $("figure").dataset.seconds = String(seconds);
+    this.#onTime(seconds);
+  }
+
+  #fitRoom() {
+    const { width, height } = $("figure").getBoundingClientRect();
+    if (!width || !height) return; // Another tab of the workspace is shown.
+    const zoom = Number.parseFloat(getComputedStyle(document.documentElement).fontSize) / 16;
+    const rounded = (/** @type {number} */ pixels) => Math.floor(pixels / zoom / ROOM_STEP) * ROOM_STEP;
+    this.#room = { width: rounded(width), height: rounded(height) };
+    if (this.#scene) this.#draw(this.#scene, false);
   }
 }

@@ -64,3 +64,8 @@ export function enlarge(button, isLarge = !document.documentElement.classList.co
 }
 
 export const isStill = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
+
+// Replacing an equal text would end its selection, and a screen reader would announce it again.
+export function setText(element, text) {
+  if (element.textContent !== text) element.textContent = text;
+}
