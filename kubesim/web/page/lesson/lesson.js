@@ -41,7 +41,9 @@ export class Lesson {
 
   /** While a question is open, the details are not offered, because they would answer it. */
   get isWaitingForAnswer() {
-    return $("panel").hidden && Boolean(this.#questions.get(this.index)?.querySelector(".choice:enabled, input:enabled"));
+    return (
+      $("panel").hidden && Boolean(this.#questions.get(this.index)?.querySelector(".choice:enabled, input:enabled"))
+    );
   }
 
   /** The index of the last stop up to a time. @param {number} seconds */

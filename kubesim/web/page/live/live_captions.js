@@ -80,4 +80,3 @@ export const CAPTIONS = {
   },
   raft: { title: "The members of etcd" },
 };
-
