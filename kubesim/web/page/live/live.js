@@ -99,7 +99,6 @@ function select(key) {
 function openPanel({ key, tab }) {
   panel.open(key, tab);
   panel.focus();
-  $("panel").scrollIntoView({ block: "nearest" });
 }
 
 /** @param {string} name @param {string} [subject] */
