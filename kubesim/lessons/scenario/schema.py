@@ -262,12 +262,10 @@ class Step(Model):
     )
     open: OpenComponent | None = Field(
         None,
-        description="The component that Details shows from this step on: `controller-manager`, "
+        description="The component whose tables Details opens from this step on: `controller-manager`, "
         "`scheduler`, `apiserver`, `etcd`, `node/NAME` or `none`. Default: that of the previous step.",
     )
-    hide: list[HiddenComponent] | None = Field(
-        None, description="The components that Details hides from this step on; `[]` shows all of them again."
-    )
+    hide: list[HiddenComponent] | None = Field(None, description="Accepted for older scenarios. It has no effect.")
 
     @model_validator(mode="after")
     def _one_time(self) -> Self:

@@ -19,6 +19,7 @@ from kubesim import KUBERNETES_VERSION
 from kubesim.api.errors import ApiError, BadRequestError, ForbiddenError, InvalidError, TransportError
 from kubesim.api.resources import LEASES, Resource
 from kubesim.api.stored import Object
+from kubesim.api.traffic import SERVICE_TRAFFIC
 from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.client.client import Client
 from kubesim.cluster import NotReachedError
@@ -524,4 +525,4 @@ def recorded_events() -> frozenset[str]:
     from kubesim.presentation.figures.catalog import FIGURE_EVENTS  # A run without a recording needs neither.
     from kubesim.presentation.picture.view_model import EVENTS
 
-    return (EVENTS | FIGURE_EVENTS | {ATTEMPT}) - {FAULT}
+    return (EVENTS | FIGURE_EVENTS | {ATTEMPT, SERVICE_TRAFFIC}) - {FAULT}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
 from typing import Any
 
 import msgspec
@@ -11,8 +10,8 @@ from typing_extensions import override
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX
 from kubesim.apiserver.request_progress import REQUEST, WATCHES
 from kubesim.history.decision_text import format_list
-from kubesim.presentation.picture.actors import APISERVER, ETCD, METHODS, component_of
-from kubesim.presentation.picture.component import Arrow, ComponentBuilder, Step
+from kubesim.presentation.picture.actors import APISERVER, METHODS
+from kubesim.presentation.picture.component import ComponentBuilder, Step
 from kubesim.presentation.picture.request_stages import Fields, StageView, stages_of, status_of
 from kubesim.sim import Record
 
@@ -100,7 +99,7 @@ def step_of(fields: Fields) -> Step:
     )
     revisions = [revision for revision, _, _ in fields.get("writes", ())]
     what, why = _headline_of(fields, view)
-    return Step(APISERVER, what, why, view, revisions=revisions, arrows=list(_arrows_of(fields, view)))
+    return Step(APISERVER, what, why, view, revisions=revisions)
 
 
 def name_client(fields: Fields) -> str:
@@ -160,18 +159,3 @@ def _headline_of(fields: Fields, view: RequestView) -> tuple[str, str]:
     if view.receivers:
         outcomes.append(f"The watch event goes to {format_list(list(view.receivers))}.")
     return f"The API server accepts {request}", " ".join(outcomes) or f"{view.status}. Nothing is written to etcd."
-
-
-def _arrows_of(fields: Fields, view: RequestView) -> Iterator[Arrow]:
-    label = "/".join(filter(None, (f"{view.method} {fields['resource']}", fields.get("subresource"))))
-    if view.refused:
-        yield Arrow(component_of(view.client), "refused", f"{label}: {fields['code']}")
-    else:
-        yield Arrow(component_of(view.client), "request", label)
-    for _, operation, _ in fields.get("writes", ()):
-        yield Arrow(ETCD, "request", operation)
-    receivers: Mapping[str, list[str] | int] = fields.get("receivers", {})
-    for program, hosts in receivers.items():
-        clients = [f"{program}/{host}" for host in hosts] if isinstance(hosts, list) else []
-        for client in clients or [program]:
-            yield Arrow(component_of(client), "watch", f"watch: {view.event}")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, ClassVar, Literal
+from typing import Any, ClassVar
 
 import msgspec
 
@@ -13,14 +13,6 @@ from kubesim.sim import DecisionRecord, Record
 from kubesim.sim.outages import OutageChange
 
 
-class Arrow(msgspec.Struct, frozen=True):
-    """A message between a component and the API server."""
-
-    component: str
-    kind: Literal["request", "watch", "refused"]
-    label: str
-
-
 class Step(msgspec.Struct, frozen=True, omit_defaults=True):
     """A moment at which stepping stops while `component` is open, such as one reconcile."""
 
@@ -28,10 +20,8 @@ class Step(msgspec.Struct, frozen=True, omit_defaults=True):
     what: str  # The headline.
     why: str = ""
     data: Any = None  # For the component's view.
-    decision: int = 0  # The number of a decision. The step includes the writes that carry it out, and their arrows.
-    revisions: Sequence[int] = ()  # Writes that belong to the step, whose arrows are in `arrows`.
-    causes: Sequence[int] = ()  # Revisions. Their watch events are drawn as arrows.
-    arrows: Sequence[Arrow] = ()  # Messages that are not writes.
+    decision: int = 0  # The number of a decision. The step includes the writes that carry it out.
+    revisions: Sequence[int] = ()  # Writes that belong to the step.
     group: str = ""  # Steps of one group are one stop: the first with the highest `rank`, and the others as `related`.
     rank: int = 0
 

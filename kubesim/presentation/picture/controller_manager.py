@@ -113,7 +113,6 @@ class ControllerManagerBuilder(ComponentBuilder):
             description.text,
             data={name: value for name, value in data.items() if value},
             decision=record.number,
-            causes=[cause for cause in record.causes if isinstance(cause, int)][-1:],
             group=group,
             rank=rank_of(record, context.get("key", "")),
         )

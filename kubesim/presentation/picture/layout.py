@@ -1,4 +1,4 @@
-"""Which figure a scenario shows, which component it opens and which components it hides, at each of its steps."""
+"""Which figure a scenario shows and whose tables Details opens, at each of its steps."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ FIGURE = "figure"  # Only a dashboard reads this event.
 
 
 def announce_layout(trace: Trace, layout: dict[str, object]) -> None:
-    """Emits the fields `open` and `hide`, now and for each viewer that starts later."""
+    """Emits the field `open`, now and for each viewer that starts later."""
     trace.snapshots[LAYOUT] = lambda: trace.emit(LAYOUT, **layout)
     trace.snapshots[LAYOUT]()
 
@@ -24,7 +24,7 @@ def announce_figure(trace: Trace, name: str) -> None:
 
 
 class LayoutBuilder(ComponentBuilder):
-    """Builds the entries `open` and `hide` for `cluster.js`."""
+    """Builds the entry `open`."""
 
     name = LAYOUT
     events = (LAYOUT,)

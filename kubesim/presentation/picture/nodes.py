@@ -4,7 +4,7 @@
     probes/POD        the probes of a Pod that has any
     wait/POD/…        a decision of the kubelet that holds a Pod or its node back
 
-Each decision of a kubelet is a step of its node. `services.py` adds the entries for kube-proxy and the traffic.
+Each decision of a kubelet is a step of its node. `services.py` adds the entries for kube-proxy.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing_extensions import override
 
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
-from kubesim.api.traffic import PROXY_RULES, SERVICE_TRAFFIC
+from kubesim.api.traffic import PROXY_RULES
 from kubesim.flags.extra_config import DEFAULTS, ExtraConfig
 from kubesim.history.decision_text import describe_briefly, describe_decision
 from kubesim.history.narration.events import What, name_of
@@ -24,7 +24,7 @@ from kubesim.history.recording.moments import Write
 from kubesim.presentation.picture.actors import NODES, component_of
 from kubesim.presentation.picture.component import ComponentBuilder, Step
 from kubesim.presentation.picture.heartbeats import HEARTBEAT
-from kubesim.presentation.picture.services import ProxyEntries, traffic_entry
+from kubesim.presentation.picture.services import ProxyEntries
 from kubesim.sim import DecisionRecord, Effect, Record
 from kubesim.sim.outages import OutageChange
 
@@ -51,10 +51,10 @@ class Probe(msgspec.Struct, frozen=True):
 
 
 class NodesBuilder(ComponentBuilder):
-    """Builds the entries for `nodes.js`."""
+    """Builds the entries for `node_agents.js`."""
 
     name = NODES
-    events = (HEARTBEAT, PROXY_RULES, SERVICE_TRAFFIC)
+    events = (HEARTBEAT, PROXY_RULES)
 
     def __init__(self, flags: ExtraConfig = DEFAULTS) -> None:
         super().__init__()
@@ -99,8 +99,7 @@ class NodesBuilder(ComponentBuilder):
         if not rule.id.endswith(".wait-ended"):
             brief, text, _ = describe_decision(record)
             data = {"object": record.subject, "rule": rule.id, "brief": brief}
-            causes = [cause for cause in record.causes if isinstance(cause, int)]
-            self.add_step(Step(component_of(record.by), f"kubelet: {brief}", text, data, record.number, causes))
+            self.add_step(Step(component_of(record.by), f"kubelet: {brief}", text, data, record.number))
 
     @override
     def on_record(self, record: Record) -> None:
@@ -108,10 +107,8 @@ class NodesBuilder(ComponentBuilder):
         if record.event == HEARTBEAT:
             self._has_heartbeats = True
             self.put(f"heartbeat/{record.fields['node']}", seconds)
-        elif record.event == PROXY_RULES:
-            self._proxies.on_rules(record.fields, seconds)
         else:
-            self.put("traffic", traffic_entry(record.fields["paths"], seconds))
+            self._proxies.on_rules(record.fields, seconds)
 
     @override
     def on_outages(self, change: OutageChange) -> None:

@@ -21,8 +21,8 @@ CREDENTIALS = {
     "impersonation": "by impersonation",
 }
 AUTHORIZERS = {
-    "system:masters": ("system:masters", "The group system:masters may do everything, without RBAC"),
-    "Node": ("Node authorizer", "The Node authorizer allows a kubelet to access its own Node and Pods"),
+    "system:masters": "The group system:masters may do everything, without RBAC",
+    "Node": "The Node authorizer allows a kubelet to access its own Node and Pods",
 }
 READS = ("get", "list")
 
@@ -31,7 +31,7 @@ class StageView(msgspec.Struct, frozen=True, omit_defaults=True):
     """One stage of one request. A stage that did not run has none."""
 
     state: Literal["passed", "changed", "refused"] = "passed"
-    brief: str = ""  # For the strip of the closed API server.
+    brief: str = ""  # The plugin that refused the request.
     text: str = ""
     plugins: list[list[str]] = []  # Each plugin that did something: its name, and then what it did.
 
@@ -79,13 +79,12 @@ def _authorization(fields: Fields) -> StageView | None:
         return None
     allowed_by: str = fields["allowed_by"]
     if allowed_by in AUTHORIZERS:
-        brief, text = AUTHORIZERS[allowed_by]
-        return StageView(brief=brief, text=text)
+        return StageView(text=AUTHORIZERS[allowed_by])
     binding, _, role = allowed_by.replace('"', "").partition(" of ")
     if binding.startswith("RoleBinding"):
         binding = binding.rpartition("/")[0]  # Without its namespace, which is that of the request.
     has_same_name = binding.replace("Binding ", " ", 1) == role and "system:" in role
-    return StageView(brief="RBAC", text=f"RBAC: {binding}" if has_same_name else f"RBAC: {binding} grants {role}")
+    return StageView(text=f"RBAC: {binding}" if has_same_name else f"RBAC: {binding} grants {role}")
 
 
 def _admission(fields: Fields, stage: Stage) -> StageView | None:
@@ -94,10 +93,8 @@ def _admission(fields: Fields, stage: Stage) -> StageView | None:
         return StageView(text="No plugin applies") if fields.get("validated") else None
     active = [[plugin, *done] for plugin, done in results.items() if done]
     idle = [plugin for plugin, done in results.items() if not done]
-    changed_by = fields.get("changed_by", []) if stage is Stage.MUTATING else []
-    if changed_by:
-        brief = f"changed by {changed_by[0]}" if len(changed_by) == 1 else f"changed by {len(changed_by)} plugins"
-        return StageView("changed", brief, plugins=active)
+    if stage is Stage.MUTATING and fields.get("changed_by"):
+        return StageView("changed", plugins=active)
     verdict = "No changes" if stage is Stage.MUTATING else "Allowed"
     return StageView(text=f"{verdict}: {', '.join(idle)}" if idle else "", plugins=active)
 

@@ -110,9 +110,8 @@ class SchedulerBuilder(ComponentBuilder):
         if record is None:
             self.add_step(Step(SCHEDULER, what, why, data))
             return
-        causes = [cause for cause in record.causes if isinstance(cause, int)]
         why = why.removeprefix(f"The scheduler found no node for Pod {name} at its last attempt. ")
-        self.add_step(Step(SCHEDULER, what, why, data | {"rule": record.rule.id}, record.number, causes))
+        self.add_step(Step(SCHEDULER, what, why, data | {"rule": record.rule.id}, record.number))
 
     def _enqueue(self, subject: str, place: str, note: str) -> None:
         priority = (self._pods[subject].get("spec") or {}).get("priority") or 0

@@ -1,23 +1,21 @@
-"""The entries of the node view for kube-proxy's rules and for the traffic to Services.
+"""The entries of the node view for kube-proxy's rules.
 
     proxy          present if the history has kube-proxy's rules
     rules/KEY      a Service in the table that all connected nodes share
     proxy/NODE     the table of a node that receives no updates, compared with the shared one
     cut/NODE       present while a node's kube-proxy is partitioned from the API server
-    traffic        the recent requests, summed by Service, by node and by Pod
 
 `kubesim/proxy/reporter.py` emits the records.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable
 from itertools import chain
 from typing import Any
 
 from kubesim.api.stored import Object
-from kubesim.api.traffic import REPORTED_SERVICES_MAX, TRAFFIC_WINDOW_SECONDS
+from kubesim.api.traffic import REPORTED_SERVICES_MAX
 from kubesim.history.recording.outages import is_cut
 from kubesim.sim.outages import OutageChange, Outages
 
@@ -84,29 +82,3 @@ def service_entry(key: str, service: Object, current: Object | None) -> Object:
         for ip, pod in service["endpoints"]
     ]
     return service | {"key": f"Service {key}", "endpoints": endpoints}
-
-
-def traffic_entry(paths: Iterable[Sequence[Any]], seconds: float) -> Object | None:
-    """Sums the paths of a SERVICE_TRAFFIC record. Each sum is `{"": successes, FAILURE: count, …}`."""
-    sums: dict[str, dict[str, Counter[str]]] = {"nodes": {}, "pods": {}}
-    senders: dict[str, dict[str, Counter[str]]] = {}  # By Service.
-    for sender, service, pod, node, failure, count in paths:
-        key = f"Service {service}"
-        pod_key = pod and f"Pod {service.partition('/')[0]}/{pod}"
-        for group, name in (("nodes", node), ("pods", pod_key)):
-            if name:
-                sums[group].setdefault(name, Counter())[failure] += count
-        senders.setdefault(key, {}).setdefault(sender, Counter())[failure] += count
-    if not senders:
-        return None
-    return {
-        "until": seconds,
-        "window": TRAFFIC_WINDOW_SECONDS,
-        "nodes": _plain(sums["nodes"]),
-        "pods": _plain(sums["pods"]),
-        "services": {key: _plain(by_sender) for key, by_sender in senders.items()},
-    }
-
-
-def _plain(sums: dict[str, Counter[str]]) -> Object:
-    return {name: dict(counts) for name, counts in sums.items()}

@@ -60,7 +60,6 @@ class ViewModel:
             fields = {
                 "component": component_of(origin.by),
                 "request": request_of(write),
-                "causes": [cause for cause in origin.causes if isinstance(cause, int)],
                 "decided": origin.decision and origin.decision.number,
             }
             row |= {name: value for name, value in fields.items() if value}

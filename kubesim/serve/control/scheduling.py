@@ -49,6 +49,21 @@ async def explain_asked(cluster: SimCluster, body: Object) -> Object:
     return await explain_schedule(cluster, str(body.get("namespace") or "default"), str(body.get("pod") or ""), number)
 
 
+async def last_attempt(cluster: SimCluster, body: Object) -> Object:
+    """The last attempt for the Pod {"uid"}, as the panel draws it. The body can have a position (`position.py`)."""
+    from kubesim.presentation.picture.scheduling_attempt import attempt_view
+    from kubesim.serve.control.position import history_at
+
+    records = [record for record in _attempts(cluster) if record.fields["uid"] == body.get("uid")]
+    if "seconds" in body:
+        until_ns = history_at(cluster, body).now_ns
+        records = [record for record in records if record.time_ns <= until_ns]
+    if not records:
+        return {"attempt": None}
+    attempt = dict(records[-1].fields) | await _explain(cluster, records[-1])
+    return {"attempt": attempt_view(attempt) | {"t": attempt["t"]}}
+
+
 async def _explain(cluster: SimCluster, record: Record) -> Object:
     """One attempt, with its table if the history still has the cluster's state at that time."""
     from kubesim.scheduler.explain.past_attempt import PastAttempt, placed_before

@@ -107,6 +107,7 @@ class Control:
             "POST registry": lambda body: images.change_registry(cluster, body),
             "POST etcd/get": lambda body: stored_keys(cluster, body),
             "GET attempts": lambda _: {"pods": scheduling.list_attempts(cluster)},
+            "POST last-attempt": lambda body: scheduling.last_attempt(cluster, body),
             "POST explain-schedule": lambda body: scheduling.explain_asked(cluster, body),
             "POST proxy/rules": late("kubesim.serve.control.network:proxy_rules"),
             "POST trace-packet": late("kubesim.serve.control.network:trace_packet_path"),

@@ -1,14 +1,14 @@
 // @ts-check
-// The kubelet and the kube-proxy of a node: as chips while it is closed, and as columns while it is open.
+// The kubelet and the kube-proxy of a node.
 // kubesim/presentation/picture/nodes.py and services.py describe the entries.
 
-/** @import { Scene } from "./types.js" */
+/** @import { Picture, Scene } from "./types.js" */
 
+import { partsOf, podSymbol } from "../panel/links.js";
 import { make, mark } from "../shared/dom.js";
 import { countBefore } from "./history.js";
 import { nameOf } from "./objects.js";
 import { ruleLink } from "./rule.js";
-import { endpointCount } from "./traffic.js";
 import { card, chip, column, heading, note, timeSince, timeUntil } from "./widgets.js";
 import { clock, span } from "../shared/words.js";
 
@@ -27,8 +27,8 @@ function entriesOf(type, { entries }) {
 /** Leaves out the pod-template-hash: `web-…-krrfl`. @param {string} name */
 const shorten = (name) => name.replace(/-[a-z0-9]{8,10}(?=-[a-z0-9]{5}$)/, "-…");
 
-/** @param {string} key */
-const subjectName = (key) => make("b", { title: key }, shorten(nameOf(key)));
+/** @param {string} key @param {Picture} picture */
+const subjectName = (key, picture) => make("b", { title: key }, podSymbol(picture, key), " ", shorten(nameOf(key)));
 
 /** @param {string} program @param {string} node @param {Scene} scene */
 const isDown = (program, node, { picture }) => picture.off.has(`Node ${node}`) || picture.off.has(`${program}/${node}`);
@@ -66,30 +66,6 @@ function proxyOf(node, scene) {
   return { own, services, trouble, isStale: Boolean(own?.isStale) && !scene.picture.off.has(`Node ${node}`) };
 }
 
-/** @param {any[]} probes */
-function probeChip(probes) {
-  const count = (/** @type {string} */ state) => probes.filter((probe) => probe.state === state).length;
-  const all = `${probes.length} probe${probes.length === 1 ? "" : "s"}`;
-  if (count("failed")) return chip("failed", `${count("failed")} of ${all} failing`);
-  if (count("waiting")) return chip("waiting", `${count("waiting")} of ${all} pending`);
-  return probes.length ? chip("", `${all} OK`) : "";
-}
-
-/** The chips of a closed node. @param {string} node @param {Scene} scene */
-export function agentChips(node, scene) {
-  const isOff = isDown("kubelet", node, scene);
-  const probes = isOff ? [] : probesOn(node, scene);
-  const { services, trouble, isStale } = proxyOf(node, scene);
-  const endpoints = services.reduce((/** @type {number} */ sum, /** @type {any} */ each) => sum + each.count, 0);
-  const proxy = trouble || (services.length ? endpointCount(endpoints) : "");
-  return [
-    isOff ? chip("failed", "kubelet not running") : chip("", "kubelet ", heartbeat("♥")),
-    chip(trouble ? "failed" : "", "kube-proxy ", make("span", { class: "detail" }, isStale ? "stale rules" : proxy)),
-    isDown("runtime", node, scene) && !isOff ? chip("failed", "runtime not running") : "",
-    probeChip(probes),
-  ];
-}
-
 /** A captioned list, shortened to its first items. @template T @param {string} caption @param {T[]} items @param {(item: T) => Node} draw */
 function section(caption, items, draw) {
   if (!items.length) return [];
@@ -97,8 +73,8 @@ function section(caption, items, draw) {
   return [heading(caption), ...items.slice(0, LISTED_MAX).map(draw), more > 0 ? note(`and ${more} more`) : ""];
 }
 
-/** @param {any} wait */
-function drawWait({ object, text, due }) {
+/** @param {any} wait @param {Picture} picture */
+function drawWait({ object, text, due }, picture) {
   const parts = text.flatMap((/** @type {string} */ part, /** @type {number} */ n) =>
     n ? [timeUntil(due), part] : [part],
   );
@@ -106,15 +82,15 @@ function drawWait({ object, text, due }) {
     "p",
     { class: "agent-row countdown" },
     mark("waiting"),
-    make("span", {}, subjectName(object), " ", ...parts),
+    make("span", {}, subjectName(object, picture), " ", ...parts),
   );
 }
 
-/** @param {any} probe */
-function drawProbe({ pod, container, kind, state, detail }) {
+/** @param {any} probe @param {Picture} picture */
+function drawProbe({ pod, container, kind, state, detail }, picture) {
   const text = ` ${kind} probe: ${detail}`;
   const title = `container ${container}`;
-  return make("p", { class: "agent-row", title }, mark(state), make("span", {}, subjectName(pod), text));
+  return make("p", { class: "agent-row", title }, mark(state), make("span", {}, subjectName(pod, picture), text));
 }
 
 /** The kubelet's latest decisions, newest first. @param {string} node @param {Scene} scene */
@@ -127,7 +103,7 @@ function decisionCards(node, { run, picture, step, isActive, isShown }) {
   const latest = past.filter(({ data }) => isShown(data.object)).slice(-LISTED_MAX);
   return latest.reverse().map((each) => {
     const { object, brief, rule } = each.data;
-    const subject = make("p", {}, note(clock(each.t)), " ", subjectName(object), ` ${brief}`);
+    const subject = make("p", {}, note(clock(each.t)), " ", subjectName(object, picture), ` ${brief}`);
     return card(isActive && each === step, subject, ruleLink(run, rule));
   });
 }
@@ -143,20 +119,22 @@ export function kubeletColumn(node, scene) {
     isOff ? chip("failed", "not running") : "",
     isDown("runtime", node, scene) && !isOff ? chip("failed", "container runtime not running") : "",
     make("p", {}, heartbeat("♥ Lease renewed")),
-    ...section("Waiting", isOff ? [] : waits, drawWait),
-    ...section("Probes", isOff ? [] : probes, drawProbe),
+    ...section("Waiting", isOff ? [] : waits, (wait) => drawWait(wait, scene.picture)),
+    ...section("Probes", isOff ? [] : probes, (probe) => drawProbe(probe, scene.picture)),
     heading("Latest decisions"),
     ...(decisions.length ? decisions : [note("None recorded.")]),
   );
 }
 
-/** @param {any} service */
-function drawService({ key, clusterIP, count, endpoints, dependsOnNode }) {
+/** @param {any} service @param {Picture} picture */
+function drawService({ key, clusterIP, count, endpoints, dependsOnNode }, picture) {
   const rows = endpoints.map((/** @type {any} */ { ip, pod, isStale }) =>
     make(
       "li",
       { class: isStale && "is-stale", title: isStale && "No longer an endpoint" },
       make("code", {}, `${isStale ? "✕" : "→"} ${ip}`),
+      " ",
+      podSymbol(picture, `Pod ${partsOf(key).namespace}/${pod}`),
       ` ${shorten(pod)}`,
     ),
   );
@@ -181,6 +159,6 @@ export function proxyColumn(node, scene) {
     "kube-proxy",
     trouble && chip("failed", isStale ? `${trouble}, stale rules` : trouble),
     make("p", {}, ...state),
-    ...services.map(drawService),
+    ...services.map((/** @type {any} */ service) => drawService(service, scene.picture)),
   );
 }

@@ -23,18 +23,10 @@
  * @property {string} [by] The writer.
  * @property {string} [component] The component in which the writer runs.
  * @property {string} [request] `POST pods`
- * @property {number[]} [causes] The revisions that the writer was reacting to.
  * @property {number} [decided] The number of the decision that it carries out.
  * @property {any} [object] The object after the change.
  * @property {any} [old]
  * @typedef {Row & ChangeFields} Change
- */
-
-/**
- * @typedef {object} Arrow
- * @property {string} component
- * @property {"request" | "watch" | "refused"} kind
- * @property {string} label
  */
 
 /**
@@ -46,8 +38,6 @@
  * @property {any} [data]
  * @property {number} [decision]
  * @property {number[]} [revisions]
- * @property {number[]} [causes]
- * @property {Arrow[]} [arrows]
  * @property {string} [group]
  * @property {number} [rank]
  * @property {Step[]} [related] The other steps of its group.
@@ -110,17 +100,10 @@
  * @property {Moment} moment
  * @property {Step | undefined} step The component's current step, or else its latest one.
  * @property {boolean} isActive Whether `step` is happening now.
- * @property {Change[]} writes The writes that are drawn as arrows now.
- * @property {string} open The open component.
+ * @property {Change[]} writes The writes that are happening now.
  * @property {import("./run.js").Run} run
  * @property {(key: string) => void} choose Shows an object's details.
- * @property {(key: string) => boolean} isShown Whether an object is in the selected namespace.
- */
-
-/**
- * @typedef {object} ComponentView
- * @property {(scene: Scene) => (Node | string)[]} summary Draws the closed component.
- * @property {(scene: Scene) => (Node | string)[]} inside Draws the open component.
+ * @property {(key: string) => boolean} isShown Whether an object is outside the system namespaces.
  */
 
 export {};

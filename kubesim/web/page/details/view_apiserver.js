@@ -38,7 +38,6 @@ const SIGNS = { passed: "✓", changed: "✎", refused: "✕", skipped: "–" };
 const LINE_LENGTH_MAX = 70;
 const WATCH = "watch/";
 const SIMPLIFIED = "Simplified: a real kubelet also watches Services and RuntimeClasses, and kube-proxy its Node.";
-const NO_REQUEST = "All components communicate through it";
 
 /**
  * The step whose request is shown: the one stepped to, the one behind the current writes, or else the latest one.
@@ -59,34 +58,6 @@ const stateOf = (stage) => (stage ? (stage.state ?? "passed") : "skipped");
 
 /** @param {Request} request */
 const statusChip = ({ status, refused }) => chip(refused ? "failed" : "current", status);
-
-/** The chip of a stage in the strip. @param {string} title @param {Stage | undefined} stage */
-function stageChip(title, stage) {
-  const state = stateOf(stage);
-  if (state === "skipped") return "";
-  const detail = state !== "passed" && stage?.brief ? `: ${stage.brief}` : "";
-  const element = chip(state === "refused" ? "failed" : "running", `${SIGNS[state]} ${title}${detail}`);
-  element.classList.add(`api-${state}`);
-  return element;
-}
-
-/** The closed API server: the stages that ran, and the status code. @param {Request} request */
-function strip(request) {
-  const { authentication, authorization, decoding, mutating, validation, validating, storage } = request.stages;
-  const isRefused = (/** @type {Stage | undefined} */ stage) => stateOf(stage) === "refused";
-  const chips = [
-    stageChip("authentication", authentication),
-    stageChip(authorization?.brief || "authorization", authorization),
-    stageChip("decoding", decoding),
-    isRefused(validating) ? "" : stageChip("admission", mutating ?? validating),
-    stageChip("validation", validation),
-    isRefused(validating) ? stageChip("admission", validating) : "",
-    isRefused(storage) ? stageChip("storage", storage) : "",
-  ];
-  const path = request.path.replace(/^\/(api|apis\/[^/]+)\/[^/]+\/(namespaces\/[^/]+\/(?=.))?/, "");
-  const label = make("code", { class: "api-label", title: request.path }, `${request.method} ${path}`);
-  return [label, ...chips, statusChip(request)];
-}
 
 /** One line for what a plugin did. It can be unfolded if it may be too long. @param {string[]} plugin */
 function pluginLine([name, ...done]) {
@@ -115,10 +86,9 @@ function stageRow(scene, request, name, title) {
 }
 
 /** @param {Scene} scene @param {Step} step */
-function requestColumn(scene, { data, t }) {
+function requestColumn(scene, { data }) {
   /** @type {Request} */
   const request = data;
-  const age = scene.moment.isSilent || scene.moment.isOver ? note(timeSince(t), " ago") : "";
   const names = Object.entries(TITLES).filter(([name]) => name !== "decoding" || request.stages.decoding);
   return column(
     `Request from ${request.client}`,
@@ -126,7 +96,6 @@ function requestColumn(scene, { data, t }) {
       "p",
       { class: "api-line" },
       make("code", {}, make("b", {}, request.method), ` ${request.path}`),
-      age,
       statusChip(request),
     ),
     make("ol", { class: "api-stages" }, ...names.map(([name, title]) => stageRow(scene, request, name, title))),
@@ -220,15 +189,9 @@ function writesColumn({ run, picture }) {
   return column("Requests", note(missing), ...rows.reverse());
 }
 
-/** @type {import("./types.js").ComponentView} */
-export const apiServerView = {
-  summary(scene) {
-    const request = requestStep(scene)?.data;
-    return request ? strip(request) : [note(NO_REQUEST)];
-  },
-  inside(scene) {
-    const step = requestStep(scene);
-    const first = step ? requestColumn(scene, step) : writesColumn(scene);
-    return scene.entries.size ? [first, watchColumn(scene, step?.data)] : [first];
-  },
-};
+/** @param {Scene} scene */
+export function apiServerTables(scene) {
+  const step = requestStep(scene);
+  const first = step ? requestColumn(scene, step) : writesColumn(scene);
+  return scene.entries.size ? [first, watchColumn(scene, step?.data)] : [first];
+}

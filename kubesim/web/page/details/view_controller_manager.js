@@ -3,11 +3,12 @@
 
 /** @import { Scene, Step } from "./types.js" */
 
+import { objectLink, podSymbol } from "../panel/links.js";
 import { make } from "../shared/dom.js";
 import { nameOf } from "./objects.js";
 import { ruleLink } from "./rule.js";
 import { card, chip, column, facts, heading, note, timeUntil } from "./widgets.js";
-import { clock, stateName } from "../shared/words.js";
+import { clock } from "../shared/words.js";
 
 const ROOTS_MAX = 20;
 const CHILDREN_MAX = 4;
@@ -24,23 +25,19 @@ const more = (count) => (count > 0 ? note(`and ${count} more`) : "");
 const entriesOf = (scene, type) => [...scene.entries].filter(([, entry]) => entry.type === type);
 
 /** @param {Scene} scene @param {string} key */
-function objectButton(scene, key) {
-  const properties = { type: "button", class: "cm-object", onclick: () => scene.choose(key) };
-  return make("button", properties, `${kindOf(key)} `, make("b", {}, nameOf(key)));
-}
+const objectButton = (scene, key) => objectLink(scene, key, `${kindOf(key)} ${nameOf(key)}`);
 
 // -- the ownership tree ------------------------------------------------------------------------------------------
 
-/** One square for each Pod, and an empty one for each missing Pod. @param {[string, any][]} pods @param {number} missing */
-function dots(pods, missing) {
-  const isOver = (/** @type {any} */ pod) => Number(pod.state === "ending");
+/** A symbol for each Pod, and an empty one for each missing Pod. @param {Scene} scene @param {[string, any][]} pods @param {number} missing */
+function dots({ picture }, pods, missing) {
+  const isOver = (/** @type {any} */ pod) => Number(pod.state === "terminating");
   const sorted = pods.toSorted(([, a], [, b]) => isOver(a) - isOver(b) || a.revision - b.revision).slice(0, DOTS_MAX);
-  const squares = sorted.map(([key, { state, colour, revision }]) => {
-    const title = `${nameOf(key)}, ${stateName(state)}${revision ? `, revision ${revision}` : ""}`;
-    return make("i", { class: "cm-dot", "data-state": state, "data-colour": colour ?? undefined, title });
-  });
+  const squares = sorted.map(([key, { caption }]) =>
+    make("span", { title: `${nameOf(key)}, ${caption}` }, podSymbol(picture, key)),
+  );
   const gaps = Array.from({ length: Math.min(missing, DOTS_MAX - squares.length) }, () =>
-    make("i", { class: "cm-dot is-missing", title: "not created yet" }),
+    make("i", { class: "pod-symbol cm-missing", title: "not created yet" }),
   );
   const rest = pods.length + missing - squares.length - gaps.length;
   return squares.length + gaps.length ? make("p", { class: "cm-dots" }, ...squares, ...gaps, more(rest)) : "";
@@ -63,7 +60,7 @@ function ownerCard(scene, key, owner, pods) {
       ...revisions.map((each) => revisionTag(each, byRevision.get(each))),
     ),
     make("p", { class: "cm-counts" }, make("span", {}, owner.counts), make("small", {}, owner.note ?? "")),
-    dots(pods, owner.missing ?? 0),
+    dots(scene, pods, owner.missing ?? 0),
   );
   element.dataset.owner = key;
   if (owner.revision && pods.length) element.dataset.colour = pods[0][1].colour;
@@ -126,7 +123,7 @@ function reconcile(scene, { t, data, related = [] }) {
   const element = card(
     scene.isActive,
     facts([
-      ["object", scene.isActive && scene.entries.has(data.object) ? "" : objectButton(scene, data.object)],
+      ["object", objectButton(scene, data.object)],
       ["trigger", data.trigger],
       ["cache", ...cacheLines(data.caches ?? [])],
       ["values", values.length ? make("p", { class: "cm-values" }, ...values) : ""],
@@ -192,24 +189,8 @@ function activity(scene) {
   return [...timers(scene), heading("Reconcile"), note(text)];
 }
 
-/** @type {import("./types.js").ComponentView} */
-export const controllerManagerView = {
-  summary(scene) {
-    const writers = new Set(
-      scene.writes.filter((write) => write.component === "controller-manager").map((write) => write.by),
-    );
-    const data = scene.isActive && scene.step?.data;
-    if (data) writers.add(data.controller);
-    if (writers.size) return [make("p", { class: "cm-actor" }, [...writers].join(", ")), data ? note(data.brief) : ""];
-    const timer = runningTimers(scene)[0]?.[0];
-    return [timer ? note(`${nameOf(timer.object)}: `, ...timerText(timer)) : note("Watches for changes")];
-  },
-  inside: (scene) => [
-    column("Desired and actual state", ...tree(scene)),
-    make(
-      "div",
-      { class: "column cm-activity", tabindex: 0, role: "group", "aria-label": "Reconciles" },
-      ...activity(scene),
-    ),
-  ],
-};
+/** @param {Scene} scene */
+export const controllerManagerTables = (scene) => [
+  make("div", { class: "column", role: "group", "aria-label": "Reconciles" }, ...activity(scene)),
+  column("Desired and actual state", ...tree(scene)),
+];

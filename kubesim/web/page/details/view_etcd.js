@@ -26,7 +26,7 @@ import { card, chip, column, heading, note } from "./widgets.js";
 
 const KEYS = "Keys in /registry/";
 const REVISIONS = "Revisions, newest first";
-const COLUMNS = 8;
+const COLUMNS = 6;
 const ROW = 50; // The height of a member in the coordinates of the arrows.
 const GUTTER = 44;
 
@@ -146,7 +146,7 @@ function raftColumn(scene, members) {
   const head = [quorum, `revision ${entries.get("revision")}`, entries.get("backup")].filter(Boolean).join(" · ");
   return make(
     "div",
-    { class: "column raft", tabindex: 0, role: "group", "aria-label": "Members" },
+    { class: "column raft", role: "group", "aria-label": "Members" },
     make("p", { class: "raft-status" }, chip(state, text), note(head), now?.rule && ruleLink(run, now.rule)),
     make("div", { class: "raft-members" }, linksOf(members, messages), ...rows),
     make(
@@ -164,17 +164,11 @@ function raftColumn(scene, members) {
   );
 }
 
-/** @type {import("./types.js").ComponentView} */
-export const etcdView = {
-  summary({ entries, picture }) {
-    const revision = `revision ${entries.get("revision") ?? picture.revision}`;
-    return [note([revision, entries.get("status")?.text].filter(Boolean).join(", "))];
-  },
-  inside(scene) {
-    const members = scene.entries.get("members");
-    if (members) return [raftColumn(scene, members)];
-    const rows = revisionsOf(scene).map((row) => revisionCard(scene, row));
-    const hint = rows.length ? "" : note("Every write creates a new revision of the whole store.");
-    return [column(KEYS, ...keysOf(scene)), column(REVISIONS, ...rows, hint)];
-  },
-};
+/** @param {Scene} scene */
+export function etcdTables(scene) {
+  const members = scene.entries.get("members");
+  if (members) return [raftColumn(scene, members)];
+  const rows = revisionsOf(scene).map((row) => revisionCard(scene, row));
+  const hint = rows.length ? "" : note("Every write creates a new revision of the whole store.");
+  return [column(REVISIONS, ...rows, hint), column(KEYS, ...keysOf(scene))];
+}

@@ -3,6 +3,7 @@
 
 /** @import { Scene } from "./types.js" */
 
+import { objectLink } from "../panel/links.js";
 import { make, mark } from "../shared/dom.js";
 import { ruleLink } from "./rule.js";
 import { card, column, heading, note } from "./widgets.js";
@@ -46,7 +47,7 @@ const PLUGINS = {
   InterPodAffinity: [6, "preferred Pods"],
   ImageLocality: [7, "cached images"],
 };
-const LABELLED_PERCENT = 7; // A narrower part of a bar has no room for its number.
+const LABELLED_PERCENT = 9; // A narrower part of a bar has no room for its number.
 
 /** @param {string} key */
 const nameOf = (key) => key.slice(key.lastIndexOf("/") + 1);
@@ -55,17 +56,9 @@ const colorOf = (plugin) => `score-${plugin ? (Object.hasOwn(PLUGINS, plugin) ? 
 /** @param {number | undefined} count */
 const more = (count) => (count ? note(`and ${count} more`) : "");
 
-/** A Pod's name, with the middle of a generated name left out. @param {Scene} scene @param {string} key */
-function labelOf({ picture }, key) {
-  const pod = picture.allPods.get(key);
-  const label = pod?.suffix ? `${pod.app}-…-${pod.suffix}` : "";
-  return label && label.length < nameOf(key).length ? label : nameOf(key);
-}
-
 /** @param {Scene} scene @param {string} key @param {string} text @param {boolean} isCurrent */
 function podCard(scene, key, text, isCurrent) {
-  const properties = { type: "button", title: nameOf(key), onclick: () => scene.choose(key) };
-  return card(isCurrent, make("button", properties, labelOf(scene, key)), note(text));
+  return card(isCurrent, objectLink(scene, key), note(text));
 }
 
 /**
@@ -92,7 +85,7 @@ function queueColumn(scene, current) {
     return [heading(`${caption} (${part.count})`), ...cards, more(part.count - cards.length)];
   });
   const taken = current && !isListed ? podCard(scene, current.pod, current.needs, true) : "";
-  return column("1 Queue", taken, ...parts, taken || parts.length ? "" : note("Empty: every Pod has a node."));
+  return column("Queue", taken, ...parts, taken || parts.length ? "" : note("Empty: every Pod has a node."));
 }
 
 /** @param {Rejection} rejection */
@@ -102,8 +95,8 @@ const rejectionCard = ({ label, plugin, why }) =>
 /** @param {Scene} scene @param {Attempt} attempt */
 function filterColumn(scene, { pod, nodes, evaluated = nodes, passed, rejected }) {
   return column(
-    "2 Filter",
-    scene.isActive ? "" : make("p", { class: "last-attempt" }, note("Last attempt for "), labelOf(scene, pod)),
+    "Filter",
+    scene.isActive ? "" : make("p", { class: "last-attempt" }, note("Last attempt for "), objectLink(scene, pod)),
     ...passed.map((label) => card(false, make("b", {}, mark("met"), label))),
     ...rejected.map(rejectionCard),
     evaluated < nodes && passed.length ? note(`The search stopped after ${evaluated} of ${nodes} nodes.`) : "",
@@ -172,34 +165,24 @@ function preemptionCards({ preemption, nominated }) {
 /** @param {Scene} scene @param {Attempt} attempt */
 function resultColumn({ run, picture }, attempt) {
   const link = attempt.rule ? ruleLink(run, attempt.rule) : "";
-  if (!attempt.chosen) return column("3 Preempt", ...preemptionCards(attempt), make("p", {}, link));
+  if (!attempt.chosen) return column("Preempt", ...preemptionCards(attempt), make("p", {}, link));
   const isBound = picture.objects.get(attempt.pod)?.object.spec?.nodeName === attempt.chosen;
   const binding = make("code", {}, isBound ? `spec.nodeName: ${attempt.chosen}` : `to ${attempt.chosen}`);
-  const result = make("div", { class: "binding" }, heading("4 Bind"), binding, link);
-  return column("3 Score", ...scoreCards(attempt), result);
+  const result = make("div", { class: "binding" }, heading("Bind"), binding, link);
+  return column("Score", ...scoreCards(attempt), result);
 }
 
 /** @param {Scene} scene @param {Attempt} attempt */
 export const attemptColumns = (scene, attempt) => [filterColumn(scene, attempt), resultColumn(scene, attempt)];
 
-/** @type {import("./types.js").ComponentView} */
-export const schedulerView = {
-  summary(scene) {
-    const { entries, step, isActive } = scene;
-    const counts = Object.entries(PLACES)
-      .filter(([place]) => entries.has(place))
-      .map(([place, title]) => `${entries.get(place).count} ${place === "active" ? "queued" : title.toLowerCase()}`);
-    const now = isActive && step?.data.chosen ? [`${labelOf(scene, step.data.pod)} → ${step.data.chosen}`] : [];
-    return [note([...now, ...counts].join(", ") || "Queue: empty")];
-  },
-  inside(scene) {
-    const attempt = attemptStep(scene)?.data;
-    const queue = queueColumn(scene, scene.isActive ? attempt : undefined);
-    if (attempt) return [queue, ...attemptColumns(scene, attempt)];
-    return [
-      queue,
-      column("2 Filter", note("Filter plugins remove the nodes on which a Pod cannot run.")),
-      column("3 Score", note("Score plugins rank the other nodes, and the Pod is bound to the best one.")),
-    ];
-  },
-};
+/** @param {Scene} scene */
+export function schedulerTables(scene) {
+  const attempt = attemptStep(scene)?.data;
+  const queue = queueColumn(scene, scene.isActive ? attempt : undefined);
+  if (attempt) return [queue, ...attemptColumns(scene, attempt)];
+  return [
+    queue,
+    column("Filter", note("Filter plugins remove the nodes on which a Pod cannot run.")),
+    column("Score", note("Score plugins rank the other nodes, and the Pod is bound to the best one.")),
+  ];
+}

@@ -90,20 +90,3 @@ function updateNode(node, fresh) {
   for (const { name, value } of fresh.attributes) node.setAttribute(name, value);
   updateChildren(node, fresh);
 }
-
-/** A button that powers something off or on. @param {(button: HTMLElement) => void} onPress */
-export function powerButton(onPress) {
-  const stroke = { fill: "none", stroke: "currentColor", "stroke-width": 1.75, "stroke-linecap": "round" };
-  const icon = make(
-    "svg",
-    { viewBox: "0 0 16 16", "aria-hidden": "true" },
-    make("path", { d: "M8 2v6M4.7 4.2a5 5 0 1 0 6.6 0", ...stroke }),
-  );
-  const button = make("button", { type: "button", class: "power", onclick: () => onPress(button) }, icon);
-  return button;
-}
-
-/** Sets the tooltip and the accessible name of a button, if there is one. @param {Element | undefined} button @param {string} text */
-export function entitle(button, text) {
-  for (const name of ["title", "aria-label"]) button?.setAttribute(name, text);
-}

@@ -5,10 +5,10 @@
 /** @import { Context } from "./panel_types.js" */
 
 import { kubeletColumn, proxyColumn, updateHeartbeat } from "../details/node_agents.js";
-import { apiServerView, requestStep } from "../details/view_apiserver.js";
-import { controllerManagerView } from "../details/view_controller_manager.js";
-import { etcdView } from "../details/view_etcd.js";
-import { attemptStep, schedulerView } from "../details/view_scheduler.js";
+import { apiServerTables, requestStep } from "../details/view_apiserver.js";
+import { controllerManagerTables } from "../details/view_controller_manager.js";
+import { etcdTables } from "../details/view_etcd.js";
+import { attemptStep, schedulerTables } from "../details/view_scheduler.js";
 import { card, column, note, redraw } from "../details/widgets.js";
 import { make } from "../shared/dom.js";
 import { clock } from "../shared/words.js";
@@ -45,27 +45,27 @@ export const COMPONENTS = new Map(
       title: "API server",
       job: "Checks every request and stores the objects in etcd. All components talk only to it.",
       figure: "request",
-      tables: apiServerView.inside,
+      tables: apiServerTables,
       stepOf: requestStep,
     },
     etcd: {
       title: "etcd",
       job: "The database that stores all objects of the cluster.",
       figure: "raft",
-      tables: etcdView.inside,
+      tables: etcdTables,
     },
     scheduler: {
       title: "Scheduler",
       job: "Chooses a node for each new Pod.",
       figure: "scheduler",
-      tables: schedulerView.inside,
+      tables: schedulerTables,
       stepOf: attemptStep,
     },
     "controller-manager": {
       title: "Controller manager",
       job: "Runs the controllers, which make the actual state match the desired state.",
       figure: "controller-manager",
-      tables: controllerManagerView.inside,
+      tables: controllerManagerTables,
     },
   }),
 );
@@ -96,7 +96,7 @@ export function sceneOf(name, context) {
   const current = chosen ?? past.findLast((step) => step.writes.some((write) => written.has(write)));
   const entries = picture.views.get(name.startsWith("node/") ? "nodes" : name) ?? new Map();
   const step = current ?? past.at(-1);
-  return { entries, picture, moment, step, isActive: Boolean(current), writes, open: name, run, choose, isShown };
+  return { entries, picture, moment, step, isActive: Boolean(current), writes, run, choose, isShown };
 }
 
 /** @param {Scene["step"]} step */
