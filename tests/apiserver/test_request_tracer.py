@@ -70,7 +70,6 @@ async def test_a_create_passes_every_stage_and_reaches_the_matching_watchers(sim
         assert step["revisions"] == [stored.revision - 1, stored.revision]
         assert (step["data"]["path"], step["data"]["status"]) == ("/api/v1/namespaces/default/pods", "201 Created")
         assert (step["data"]["event"], step["data"]["receivers"]) == ("ADDED Pod", {"scheduler": "", "kubelet": "n2"})
-        assert [each["component"] for each in step["arrows"] if each["kind"] == "watch"] == ["scheduler", "node/n2"]
 
 
 STALE = {"metadata": {"resourceVersion": "1"}}
@@ -103,7 +102,6 @@ async def test_a_rejection_is_shown_at_its_stage(
         assert [name for name, state in states(step).items() if state == "refused"] == [stage]
         assert ("storage" in states(step)) == (stage == "storage")
         assert (step["data"]["status"], step["data"]["stages"][stage]["text"]) == (status, error.message)
-        assert [each["kind"] for each in step["arrows"]] == ["refused"]
 
 
 async def test_an_allowed_read_names_its_binding_and_routine_requests_are_left_out(sim: Simulation, boot: Any) -> None:

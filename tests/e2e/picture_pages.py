@@ -1,4 +1,4 @@
-"""Helpers for the browser tests of the picture."""
+"""Helpers for the browser tests of the panel."""
 
 from __future__ import annotations
 
@@ -12,11 +12,15 @@ AXE = JS_TOOLS / "node_modules" / "axe-core" / "axe.min.js"
 
 
 def open_picture(browser: Browser, page: Path, fragment: str = "") -> None:
-    """Opens the details of a report, and adds the functions of picture_checks.js as `checks`."""
+    """Opens the panel of a report, and adds the functions of picture_checks.js as `checks`."""
     browser.open("about:blank")
     browser.open(f"{page.as_uri()}#details&{fragment}")
-    browser.until("document.querySelector('#headline').dataset.text")
+    browser.until("document.querySelector('#panel-name')")
     browser.run((Path(__file__).parent / "picture_checks.js").read_text("utf-8"))
+
+
+def text_of(browser: Browser, selector: str) -> str:
+    return " ".join(browser.run(f"document.querySelector('{selector}')?.innerText ?? ''").split())
 
 
 def serious_violations(browser: Browser) -> list[str]:

@@ -1,4 +1,4 @@
-"""The picture of the course's lessons at every narration line, and the size of every lesson's page."""
+"""The controller manager's tables in the course's lessons, and the size of every lesson's page."""
 
 from __future__ import annotations
 
@@ -49,12 +49,12 @@ def test_the_page_of_a_lesson_is_small(script_and_style_bytes: int, name: str) -
 
 
 @pytest.mark.parametrize("name", COURSE)
-def test_actors_counters_and_arrows_are_right(window: Browser, name: str, tmp_path: Path) -> None:
+def test_the_tables_are_readable_and_count_correctly(window: Browser, name: str, tmp_path: Path) -> None:
     data = json.loads(artifacts().player_data[name])
     page = tmp_path / "lesson.html"
     page.write_text(file_of("shared/index.html", "lesson/main.js", data, title=name), encoding="utf-8")
     window.complaints.clear()
-    open_picture(window, page, "open=controller-manager")
-    problems = "checks.checkEveryLine(checks.wrongCounters, checks.misplacedActors, checks.badArrows)"
+    open_picture(window, page, "at=0&open=controller-manager")
+    problems = "checks.checkEveryStep(checks.wrongCounters, checks.unreadable)"
     assert window.run(problems) == []
     assert window.complaints == []

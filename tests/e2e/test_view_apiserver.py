@@ -32,15 +32,17 @@ def show(browser: Any, rows: list[dict[str, Any]], directory: Path, fragment: st
 def test_a_pod_passes_the_stages_until_the_quota_rejects_one(browser: Any, tmp_path: Path) -> None:
     rows = recording_of("quota", tmp_path)
     browser.resize(1366, 768)
-    show(browser, rows, tmp_path, "t=45")
+    show(browser, rows, tmp_path, "t=45&open=apiserver")
     browser.reads('[data-stage="validating"].is-refused', "must specify requests.cpu")
     browser.reads('[data-stage="mutating"].is-changed', "DefaultTolerationSeconds")
     browser.reads('[data-stage="storage"]', "did not run")
+    browser.reads(PART, "403 Forbidden")
+    browser.reads("#panel-step", "ResourceQuota rejects")
     browser.reads(PART, "This request caused no watch event.")
     browser.reads(PART, "Simplified: a real kubelet also watches Services and RuntimeClasses, and kube-proxy its Node.")
     assert browser.pale_texts() == []
 
-    show(browser, rows, tmp_path, "t=9")
+    show(browser, rows, tmp_path, "t=9&open=apiserver")
     browser.reads(PART, "/api/v1/namespaces")
     for _ in range(12):
         browser.press("ArrowRight")
@@ -50,11 +52,6 @@ def test_a_pod_passes_the_stages_until_the_quota_rejects_one(browser: Any, tmp_p
     received = browser.run("[...document.querySelectorAll('.has-received')].map((each) => each.textContent).join()")
     assert "scheduler" in received
     assert "kubelet" not in received
-    browser.reads('[data-wire="scheduler"]', "watch: ADDED Pod")
-
-    show(browser, rows, tmp_path, "t=45&open=none")
-    browser.reads(PART, "✕ admission: ResourceQuota")
-    browser.reads(PART, "403 Forbidden")
 
     show(browser, [row for row in rows if "record" not in row], tmp_path, "t=45&open=apiserver")
     browser.reads(PART, "The stages of these requests were not recorded.")
@@ -63,9 +60,9 @@ def test_a_pod_passes_the_stages_until_the_quota_rejects_one(browser: Any, tmp_p
 
 def test_authorization_refuses_until_a_role_binding_exists(browser: Any, tmp_path: Path) -> None:
     rows = recording_of("forbidden", tmp_path)
-    show(browser, rows, tmp_path, "t=55")
+    show(browser, rows, tmp_path, "t=55&open=apiserver")
     browser.reads('[data-stage="authentication"]', "ServiceAccount default/status-page, by bearer token")
     browser.reads('[data-stage="authorization"].is-refused', 'cannot list resource "pods"')
-    show(browser, rows, tmp_path, "t=100")
+    show(browser, rows, tmp_path, "t=100&open=apiserver")
     browser.reads('[data-stage="authorization"].is-passed', "grants Role look-at-pods")
     assert browser.complaints == []

@@ -1,4 +1,4 @@
-"""The frame of the picture and the inside of the controller manager, in a real browser."""
+"""The components' tables, mainly the controller manager's, in a real browser."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ import pytest
 from kubesim.history.recording import read_recording
 from kubesim.web import report_of
 from tests.e2e.browser import Browser
-from tests.e2e.picture_pages import open_picture, serious_violations
+from tests.e2e.picture_pages import open_picture, serious_violations, text_of
 from tests.presentation.stops.lessons import lesson_rows
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
 GOLDEN = Path(__file__).parents[1] / "golden"
 MANAGER = '[data-part="controller-manager"]'
-COMPONENTS = ("controller-manager", "scheduler", "apiserver", "etcd", "node/node-1", "none")
+COMPONENTS = ("controller-manager", "scheduler", "apiserver", "etcd", "node/node-1")
 STEPS_MAX = 60
 
 
@@ -25,10 +25,6 @@ def rollout(tmp_path_factory: pytest.TempPathFactory) -> Path:
     page = tmp_path_factory.mktemp("rollout") / "run.html"
     page.write_text(report_of(lesson_rows("rolling-update")), encoding="utf-8")
     return page
-
-
-def text_of(browser: Browser, selector: str) -> str:
-    return " ".join(browser.run(f"document.querySelector('{selector}')?.innerText ?? ''").split())
 
 
 def step_to(browser: Browser, rule: str) -> str:
@@ -40,18 +36,13 @@ def step_to(browser: Browser, rule: str) -> str:
     pytest.fail(f"stepping does not reach {rule}")
 
 
-def switch_to(browser: Browser, component: str) -> None:
-    browser.run(f"location.hash = 'ask=0&open={component}'")
-    browser.until(f"'{component}'.startsWith(document.querySelector('#cluster').dataset.open)")
-
-
-def expanded(browser: Browser) -> list[str]:
-    found: list[str] = browser.run("[...document.querySelectorAll('.is-expanded')].map((each) => each.dataset.slot)")
-    return found
+def switch_to(browser: Browser, component: str, seconds: float) -> None:
+    browser.run(f"location.hash = 't={seconds}&open={component}'")
+    browser.until(f"document.querySelector('.panel-tables')?.dataset.part === '{component}'")
 
 
 def test_a_reconcile_shows_its_trigger_cache_values_and_rule(browser: Browser, rollout: Path) -> None:
-    open_picture(browser, rollout, "t=61")
+    open_picture(browser, rollout, "t=61&open=controller-manager")
     brief = "only 6 of 7 available Pods must stay, so the old ReplicaSet shrinks to 5"
     assert brief in step_to(browser, "deployment.scale-down-old")
     card = step_to(browser, "replicaset.scale-up")
@@ -59,9 +50,13 @@ def test_a_reconcile_shows_its_trigger_cache_values_and_rule(browser: Browser, r
     assert "cache " in card
     assert "desired 5 actual 4 count 1" in card
     assert "replicaset: web-85d45b4cc8 processing" in text_of(browser, ".cm-queues")
-    assert "POST pods" in text_of(browser, '[data-wire="controller-manager"]')
     assert "rev 2 5 desired, 5 actual, 1 ready nginx:1.27" in text_of(browser, "[data-owner].is-current")
-    assert len(set(browser.run("[...document.querySelectorAll('.node .pod')].map((pod) => pod.dataset.colour)"))) == 2
+    assert (
+        len(
+            set(browser.run("[...document.querySelectorAll('.cm-dots [data-state]')].map((pod) => pod.dataset.colour)"))
+        )
+        == 2
+    )
 
     browser.push("replicaset.scale-up")
     browser.reads("#rule", "def plan_replicas(")
@@ -72,51 +67,34 @@ def test_a_reconcile_shows_its_trigger_cache_values_and_rule(browser: Browser, r
 
 
 def test_stepping_reaches_a_decision_that_writes_nothing_and_the_url_names_it(browser: Browser, rollout: Path) -> None:
-    open_picture(browser, rollout, "t=61")
+    open_picture(browser, rollout, "t=61&open=controller-manager")
     card = step_to(browser, "deployment.rolling-update-waits")
     assert "waiting for new Pods: at most 10 may exist, and 6 must stay available" in card
-    assert text_of(browser, '[data-wire="controller-manager"] .is-request') == ""
-    picture = text_of(browser, "#cluster")
+    picture = text_of(browser, "#panel")
     browser.press("ArrowRight")
-    assert text_of(browser, "#cluster") != picture
+    assert text_of(browser, "#panel") != picture
     browser.press("ArrowLeft")
-    assert text_of(browser, "#cluster") == picture
+    assert text_of(browser, "#panel") == picture
     browser.run("new Promise((end) => setTimeout(end, 400))")  # Fires after the page's timer that updates the URL.
     open_picture(browser, rollout, browser.run("location.hash.slice(1)"))
     assert text_of(browser, ".cm-reconcile.is-current") == card
 
 
-def test_one_component_is_open_at_a_time(browser: Browser, rollout: Path) -> None:
-    open_picture(browser, rollout, "t=61")
-    assert expanded(browser) == ["controller-manager"]
-    browser.tab_to("kube-scheduler")
-    browser.press("Enter")
-    assert expanded(browser) == ["scheduler"]
-    browser.until("location.hash.includes('open=scheduler')")
-    browser.press("Enter")
-    assert expanded(browser) == []
-    open_picture(browser, rollout, "t=61&open=apiserver&hide=etcd,scheduler")
-    assert expanded(browser) == ["apiserver"]
-    assert "kube-scheduler" not in text_of(browser, "#cluster")
-
-
-@pytest.mark.parametrize("size", [(1366, 768), (943, 768), (943, 490)], ids=["laptop", "task", "task-and-terminal"])
-def test_the_picture_fits_and_does_not_move(browser: Browser, rollout: Path, size: tuple[int, int]) -> None:
+@pytest.mark.parametrize("size", [(1366, 768), (390, 800)], ids=["laptop", "phone"])
+def test_the_tables_fit_into_the_panel(browser: Browser, rollout: Path, size: tuple[int, int]) -> None:
     browser.resize(*size)
     open_picture(browser, rollout)
     for component in COMPONENTS:
-        switch_to(browser, component)
-        assert browser.run("checks.countLayouts()") == 1, component
-        assert browser.run("checks.overflowing()") == [], component
+        switch_to(browser, component, 61)
+        assert browser.run("checks.checkEveryStep(checks.unreadable)") == [], component
     assert browser.complaints == []
 
 
 @pytest.mark.parametrize("theme", ["light", "dark"])
 def test_axe_finds_no_serious_violation(browser: Browser, rollout: Path, theme: str) -> None:
     browser.resize(1366, 768)
-    open_picture(browser, rollout, f"t=61&theme={theme}")
     for component in COMPONENTS:
-        switch_to(browser, component)
+        open_picture(browser, rollout, f"t=61&theme={theme}&open={component}")
         browser.until("document.getAnimations().every((each) => each.playState !== 'running')")
         assert serious_violations(browser) == [], component
 
@@ -138,9 +116,8 @@ def test_older_and_real_recordings_show_the_data_that_they_contain(browser: Brow
     page.write_text(report_of(read_recording(GOLDEN / file)), encoding="utf-8")
     open_picture(browser, page)
     for component in reversed(COMPONENTS):
-        switch_to(browser, component)
-    assert browser.run("checks.checkEveryLine(checks.wrongCounters, checks.badArrows)") == []
-    browser.run("document.querySelector('.line:nth-child(n+8) button').click()")
+        switch_to(browser, component, 30)
     assert "ReplicaSet " in text_of(browser, MANAGER)
     assert "The history contains no decisions of controllers." in text_of(browser, MANAGER)
+    assert browser.run("checks.checkEveryStep(checks.wrongCounters)") == []
     assert browser.complaints == []

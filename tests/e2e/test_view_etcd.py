@@ -15,12 +15,12 @@ def test_an_election_can_be_stepped_forwards_and_backwards(browser, tmp_path):
     page = tmp_path / "run.html"
     kubesim("run", "etcd-partition", "--report", str(page))
     browser.resize(1366, 768)
-    browser.open(f"{page.as_uri()}#details=1&ask=0&t=61.5")
+    browser.open(f"{page.as_uri()}#details=1&ask=0&t=61.5&open=etcd")
     browser.reads('[data-member="etcd-0"]', "timeout in 0.1 s")
     assert browser.run("document.querySelectorAll('[data-member=\"etcd-2\"] .is-uncommitted').length") == 2
     assert browser.pale_texts() == []
     browser.open("about:blank")
-    browser.open(f"{page.as_uri()}#details=1&ask=0&t=59")
+    browser.open(f"{page.as_uri()}#details=1&ask=0&t=59&open=etcd")
     browser.reads('[data-member="etcd-2"]', "leader")
     for _ in range(6):
         browser.press("ArrowRight")

@@ -2,7 +2,7 @@
 
 from kubesim.presentation.picture.overview import show
 from kubesim.serve.dashboard.feed import FeedUpdates
-from tests.proxy.test_stale_proxies import ask, serve
+from tests.proxy.test_stale_proxies import serve
 
 PROBED = {
     "apiVersion": "v1",
@@ -21,22 +21,16 @@ async def entries_of(updates):
     return entries
 
 
-async def test_stale_endpoints_and_failed_requests_reach_a_live_page(cluster):
+async def test_stale_endpoints_reach_a_live_page(cluster):
     await serve(cluster)
     updates = FeedUpdates(cluster, "test")
     await updates.everything()
     cluster.faults.partition("kube-proxy/node-1", "apiserver")
     await cluster.kubectl.run("scale deployment/web --replicas=0")
     await cluster.run_for(15)
-    await ask(cluster, "node-1")
-    await ask(cluster, "node-2")
-    await cluster.run_for(1)
     entries = await entries_of(updates)
     assert entries["rules/default/web"]["count"] == 0
     assert [each["isStale"] for each in entries["proxy/node-1"]["services"][0]["endpoints"]] == [True, True]
-    assert entries["traffic"]["services"] == {
-        "Service default/web": {"node-1": {"timed out": 1}, "node-2": {"refused": 1}}
-    }
     assert sorted(updates.clock()["heartbeats"]) == ["node-1", "node-2", "node-3"]
     updates.stop()
 

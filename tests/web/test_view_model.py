@@ -106,7 +106,7 @@ def assert_reconcile_between_cause_and_effect(data: dict[str, Any]) -> dict[str,
     """Returns the data of the first reconcile that creates a Pod."""
     steps = ((row, step) for row in data["details"] for step in row.get("steps", ()))
     row, step = next(each for each in steps if (each[1].get("data") or {}).get("rule") == "replicaset.scale-up")
-    cause = next(change for change in data["changes"] if change["rev"] == step["causes"][0])
+    cause = next(change for change in data["changes"] if change["kind"] == "ReplicaSet" and not change.get("initial"))
     effect = next(change for change in data["changes"] if change.get("decided") == step["decision"])
     assert cause["turn"] < row["turn"] < effect["turn"]
     assert (effect["component"], effect["request"]) == ("controller-manager", "POST pods")

@@ -17,6 +17,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.errors import ApiError
 from kubesim.api.stored import Object
 from kubesim.history.recording import Change
 from kubesim.lessons.scenario import ScenarioError
@@ -150,6 +151,8 @@ class Tab:
         try:
             found = self._looks[path](**body)
             reply({"answer": msgspec.to_builtins(await found if isawaitable(found) else found)})
+        except ApiError as error:
+            reply({"error": str(error)})
         except Exception as error:  # Only this request fails; the cluster keeps running.
             reply({"error": describe_error(error)})
 
