@@ -11,8 +11,6 @@ from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change, RecordingWriter
 from kubesim.history.recording.moments import FAULT, PROGRAM
 from kubesim.lessons.scenario.staged_run import recorded_events
-from kubesim.presentation.picture.actors import SCHEDULER
-from kubesim.presentation.picture.layout import announce_layout
 from kubesim.sim import Record
 
 
@@ -38,8 +36,6 @@ class ClusterRecorder:
             self.writer.follow_decisions(self.origin_ns, self.origin_ns),
             self.writer.follow_outages(sim.outages, self.origin_ns),
         ]
-        if SCHEDULER in cluster.without:
-            announce_layout(sim.trace, {"hide": [SCHEDULER]})
         sim.trace.enable_details(recorded_events())
         self.end_ns = 0
         self.last_revision = 0

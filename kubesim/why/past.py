@@ -376,7 +376,7 @@ class ClusterHistory(History):
         records = self._decisions.get(name, [])
         end = bisect_right(records, self._decision_count, key=attrgetter("number"))
         if self._last_revision is not None:
-            end = bisect_right(records, self._last_revision, hi=end, key=attrgetter("after"))
+            end = bisect_left(records, self._last_revision, hi=end, key=attrgetter("after"))
         return records[: bisect_right(records, self.now_ns, hi=end, key=time_of)]
 
     @override

@@ -51,12 +51,8 @@ def test_a_reconcile_shows_its_trigger_cache_values_and_rule(browser: Browser, r
     assert "desired 5 actual 4 count 1" in card
     assert "replicaset: web-85d45b4cc8 processing" in text_of(browser, ".cm-queues")
     assert "rev 2 5 desired, 5 actual, 1 ready nginx:1.27" in text_of(browser, "[data-owner].is-current")
-    assert (
-        len(
-            set(browser.run("[...document.querySelectorAll('.cm-dots [data-state]')].map((pod) => pod.dataset.colour)"))
-        )
-        == 2
-    )
+    pods = "[...document.querySelectorAll('.cm-dots [data-state]')]"
+    assert len(set(browser.run(f"{pods}.map((pod) => pod.dataset.colour)"))) == 2
 
     browser.push("replicaset.scale-up")
     browser.reads("#rule", "def plan_replicas(")

@@ -78,9 +78,9 @@ def test_each_actor_has_its_component(actor: str, component: str) -> None:
 
 def test_the_layout_lasts_until_a_step_changes_it(data: dict[str, Any]) -> None:
     assert [views_at(data, seconds)["layout"] for seconds in (5, 15, 25)] == [
-        {"open": "scheduler", "hide": ["etcd"]},
-        {"open": "controller-manager", "hide": ["etcd"]},
-        {"open": "controller-manager", "hide": []},
+        {"open": "scheduler"},
+        {"open": "controller-manager"},
+        {"open": "controller-manager"},
     ]
 
 

@@ -503,7 +503,7 @@ class Spec(Model):
         return self.has_stops and not any(step.say or step.questions for step in self.steps if step.stops)
 
     def layout_at(self, number: int) -> dict[str, object]:
-        """Returns `open` and `hide` as they apply to a step, leaving out those that nothing has set."""
+        """Returns `open` as it applies to a step, if anything has set it."""
         layout: dict[str, object] = {}
         if any(name.endswith("-controller") for name in self.unfold):
             layout["open"] = "controller-manager"
@@ -512,8 +512,6 @@ class Spec(Model):
         for step in self.steps[: number + 1]:
             if step.open is not None:
                 layout["open"] = step.open
-            if step.hide is not None:
-                layout["hide"] = step.hide
         return layout
 
 
