@@ -69,7 +69,7 @@ def test_a_live_pod_is_explained_now_and_at_an_earlier_moment(served: Served, br
     served.kubectl("wait", "--for=condition=Ready", "pod/web")
     browser.open(served.kubesim("dashboard", "--url").strip())
     browser.open(browser.run("location.origin") + "/dashboard.html#show=Pod default/web")
-    browser.reads(".panel-lead", "Ready")
+    browser.reads(".panel-lead", "Running and ready")
     browser.run("document.querySelector('#panel-scheduling summary').click()")
     browser.reads("#panel-scheduling", "NodeResourcesFit")
     served.kubectl("set", "image", "pod/web", "web=nginx:no-such-tag")

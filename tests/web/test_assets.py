@@ -34,7 +34,7 @@ def test_a_report_contains_the_inspector_and_a_site_loads_it_on_demand():
 
 
 def test_the_earlier_url_of_a_script_leads_to_it():
-    assert part_of("cluster.js") == ('export * from "./details/cluster.js";\n', "text/javascript")
+    assert part_of("timeline.js") == ('export * from "./details/timeline.js";\n', "text/javascript")
 
 
 @pytest.mark.parametrize("path", ["../assets.py", "live/../live/live.js", "shared/index.html", "site/tab.js", "live"])

@@ -99,18 +99,20 @@ export function sceneOf(name, context) {
   return { entries, picture, moment, step, isActive: Boolean(current), writes, run, choose, isShown };
 }
 
-/** @param {Scene["step"]} step */
-function stepSentence(step) {
+/** The reason for a decision repeats its headline. @param {Scene["step"]} step @param {Context} context */
+function stepSentence(step, context) {
   if (!step) return make("div");
-  const what = make("p", { class: "panel-lead" }, ...sentence(step.what));
-  const why = make("p", {}, ...sentence(step.why ?? ""));
-  return make("div", { id: "panel-step" }, note(`At ${clock(step.t)}`), what, why);
+  const { t, what, why = "", decision } = step;
+  const texts = decision && why ? [why] : [what, why];
+  const paragraphs = texts.map((text) => make("p", {}, ...sentence(text, context)));
+  return make("div", { id: "panel-step" }, note(`At ${clock(t)}`), ...paragraphs);
 }
 
 /** @param {Context} context @param {Scene} scene */
-function contentOf({ key, host: { showFigure } }, scene) {
-  const { kind, name } = partsOf(key);
-  if (kind === "Node") return [stepSentence(scene.step), kubeletColumn(name, scene), proxyColumn(name, scene)];
+function contentOf(context, scene) {
+  const { showFigure } = context.host;
+  const { kind, name } = partsOf(context.key);
+  if (kind === "Node") return [stepSentence(scene.step, context), kubeletColumn(name, scene), proxyColumn(name, scene)];
   const component = COMPONENTS.get(name);
   if (!component) return [note("There is no such component.")];
   const { job, figure, tables, stepOf } = component;
@@ -118,7 +120,7 @@ function contentOf({ key, host: { showFigure } }, scene) {
   return [
     make("p", { id: "panel-job" }, job),
     make("p", { class: "panel-buttons" }, button),
-    stepSentence(stepOf ? stepOf(scene) : scene.step),
+    stepSentence(stepOf ? stepOf(scene) : scene.step, context),
     ...tables(scene),
   ];
 }

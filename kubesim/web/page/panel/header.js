@@ -44,7 +44,7 @@ export function stateOf(key, picture) {
 }
 
 /** @param {Context} context @returns {{title: (Node | string)[], state: State}} */
-function describe({ key, picture }) {
+function describe({ key, run, picture }) {
   const { kind, name, namespace } = partsOf(key);
   if (kind === "cluster") {
     const text = picture.wanted ? `${picture.ready} of ${picture.wanted} Pods ready` : "";
@@ -54,8 +54,9 @@ function describe({ key, picture }) {
     const state = picture.off.has(name) ? { sign: "failed", text: "not running" } : { text: "" };
     return { title: [COMPONENTS.get(name)?.title ?? name], state };
   }
+  const state = run.changeOf(key, Infinity) ? stateOf(key, picture) : { text: "not in the recorded history" };
   const path = ["", "default"].includes(namespace) ? name : `${namespace}/${name}`;
-  return { title: [make("small", {}, kind), " ", make("span", {}, path)], state: stateOf(key, picture) };
+  return { title: [make("small", {}, kind), " ", make("span", {}, path)], state };
 }
 
 /** @param {Context} context */

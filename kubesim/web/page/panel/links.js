@@ -2,8 +2,11 @@
 // How the panel names objects: a Pod with its letter and colour from the figure, and buttons that open an object.
 
 /** @import { Picture } from "../details/types.js" */
+/** @import { Context } from "./panel_types.js" */
 
 import { make, whole } from "../shared/dom.js";
+
+const GENERATED_POD_NAME = /(?<=\bPod )([a-z0-9-]+-[a-z0-9]{5})(?![\w-])/;
 
 /** Splits `Pod default/web-1`. @param {string} key */
 export function partsOf(key) {
@@ -26,9 +29,22 @@ export function objectLink({ picture, choose }, key, label = partsOf(key).name) 
   return make("button", properties, podSymbol(picture, key), make("span", {}, label));
 }
 
-/** A text in which backticks mark code. @param {string} text @returns {(Node | string)[]} */
-export const sentence = (text) =>
-  text.split(/`([^`]+)`/).flatMap((part, number) => (number % 2 ? make("code", {}, part) : whole(part)));
+/** Replaces the generated name of a Pod with its symbol. @param {string} name @param {Context} context */
+function symbolForName(name, { key, picture }) {
+  const podKey = `Pod ${partsOf(key).namespace || "default"}/${name}`;
+  const pod = picture.allPods.get(podKey);
+  const symbol = podSymbol(picture, podKey);
+  return pod?.letter && pod.suffix ? [make("span", { title: name }, symbol)] : whole(name);
+}
+
+/** Formats a text in which backticks mark code. @param {string} text @param {Context} context @returns {(Node | string)[]} */
+export function sentence(text, context) {
+  const prose = (/** @type {string} */ words) =>
+    words
+      .split(GENERATED_POD_NAME)
+      .flatMap((part, number) => (number % 2 ? symbolForName(part, context) : whole(part)));
+  return text.split(/`([^`]+)`/).flatMap((part, number) => (number % 2 ? make("code", {}, part) : prose(part)));
+}
 
 /** @param {string} label @param {() => void} onclick */
 export const panelButton = (label, onclick) =>

@@ -9,9 +9,9 @@ import { note, redraw, updateTimes } from "../details/widgets.js";
 import { make } from "../shared/dom.js";
 
 const PAUSE_MILLISECONDS = 150;
-const REFRESH_PAUSE_MILLISECONDS = 1000;
+const REFRESH_PAUSE_MILLISECONDS = 500;
 const PAUSE_FACTOR = 4; // Refreshing takes at most a fifth of the cluster's time.
-const REFRESH_SECONDS = 10; // Ages and Events change without a change of the picture.
+const REFRESH_SECONDS = 5; // Ages and Events change without a change of the picture.
 const SAME_TIME_SECONDS = 1e-6;
 
 /** The moment as the fields of a request. The present has none. @param {Context} context */
@@ -22,6 +22,12 @@ export function positionOf({ run, moment, picture, isPresent }) {
   const written = times[countBefore(rows, (row) => row.turn <= picture.turn) - 1] ?? 0;
   const seconds = Math.max(moment.t, written);
   return next?.t <= seconds + SAME_TIME_SECONDS ? { seconds, revision: next.rev - 1 } : { seconds };
+}
+
+/** A TypeError is a failed connection. Any other error is the cluster's answer. @param {Error} error */
+function describeError(error) {
+  if (error instanceof TypeError) return `This cannot be loaded: ${error.message}`;
+  return error.message.charAt(0).toUpperCase() + error.message.slice(1);
 }
 
 /** @typedef {{subject: string, version: string, load: () => Promise<Child[]>}} Request */
@@ -69,7 +75,7 @@ export class Loader {
     const began = performance.now();
     this.#sent = request;
     this.#isLoading = true;
-    const children = await request.load().catch((error) => [note(`This cannot be loaded: ${error.message}`)]);
+    const children = await request.load().catch((error) => [note(describeError(error))]);
     this.#isLoading = false;
     this.#loadedAt = performance.now();
     this.#duration = this.#loadedAt - began;

@@ -37,7 +37,7 @@ export class LogsTab extends Loader {
     return [
       make("p", { class: "panel-buttons" }, refresh, note(`Read at ${clock(moment.t)}`)),
       err && make("p", {}, err),
-      out && make("pre", {}, out),
+      out && make("pre", { class: "panel-logs", tabindex: 0, role: "group", "aria-label": "Output" }, out),
       out || err ? "" : note("The log is empty."),
     ];
   }

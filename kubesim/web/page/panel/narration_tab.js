@@ -10,6 +10,7 @@ import { questionCard } from "../shared/question.js";
 import { clock, tenths } from "../shared/words.js";
 import { podSymbol } from "./links.js";
 
+const SYMBOLS_MAX = 4;
 const END_MARGIN_PIXELS = 24;
 const SAME_TIME_SECONDS = 0.0005;
 
@@ -28,12 +29,14 @@ const origin = ({ actor, because }, time) =>
 
 /** A line as a button that goes to its moment. @param {any} line @param {Context} context */
 export function lineButton(line, { run, seekLine }, addition = "") {
-  const [subject] = line.objects;
-  const symbol = podSymbol(run.pictures[line.beat + 1], subject) || podSymbol(run.pictures[line.beat], subject);
+  const symbolOf = (/** @type {string} */ key) =>
+    podSymbol(run.pictures[line.beat + 1], key) || podSymbol(run.pictures[line.beat], key);
+  const pods = [...line.objects].filter((key) => key.startsWith("Pod "));
+  const symbols = pods.length <= SYMBOLS_MAX && pods[0] === line.objects[0] ? pods.map(symbolOf) : [];
   const text = make(line.style === "step" ? "code" : "span", { class: "what" }, ...whole(line.text), addition);
   const properties = { type: "button", class: "panel-line", "data-line": line.number };
   const time = clock(line.seconds) + tenths(line.seconds);
-  return make("button", { ...properties, onclick: () => seekLine(line.number) }, symbol, text, origin(line, time));
+  return make("button", { ...properties, onclick: () => seekLine(line.number) }, ...symbols, text, origin(line, time));
 }
 
 /** @param {any} line @param {Context} context */

@@ -20,13 +20,17 @@ const FIGURES_OF_KIND = {
   ReplicaSet: { "control-loop": "Show control loop" },
 };
 
-/** @param {string} text */
-const lead = (text) => make("p", { class: "panel-lead" }, ...sentence(text));
+/** The first sentence of the headline is the state. @param {string[]} texts @param {Context} context */
+function explanation([headline, ...reasons], context) {
+  const [state, ...causes] = headline.split(/(?<=\.) /);
+  const lead = make("p", { class: "panel-lead" }, ...sentence(state, context));
+  return [lead, ...[causes.join(" "), ...reasons].flatMap((text) => paragraph(text, context))];
+}
 
-/** The lines after the first one are a quotation, such as the end of a log. @param {string} text */
-function paragraph(text) {
+/** The lines after the first one are a quotation, such as the end of a log. @param {string} text @param {Context} context */
+function paragraph(text, context) {
   const [first, ...quoted] = text.split("\n");
-  return [first && make("p", {}, ...sentence(first)), quoted.length ? make("pre", {}, quoted.join("\n")) : ""];
+  return [first && make("p", {}, ...sentence(first, context)), quoted.length ? make("pre", {}, quoted.join("\n")) : ""];
 }
 
 /** @param {string} title @param {(Node | string)[][]} items */
@@ -35,7 +39,11 @@ function section(title, items) {
 }
 
 /** @param {Context} context */
+const isCreatedLater = ({ key, run, picture }) => !run.changeOf(key, picture.turn) && run.changeOf(key, Infinity);
+
+/** @param {Context} context */
 async function askWhy(context) {
+  if (isCreatedLater(context)) return [note("It has not been created yet.")];
   const { kind, name, namespace } = partsOf(context.key);
   const body = { object: `${kind.toLowerCase()}/${name}`, namespace, ...positionOf(context) };
   const answer = await context.host.ask?.("do/why", body);
@@ -43,29 +51,23 @@ async function askWhy(context) {
   const due = [...awaited]
     .filter(({ rule }) => !rule)
     .map(({ seconds, text }) => ["In ", timeUntil(seconds), ` ${text}.`]);
+  const format = (/** @type {string} */ text) => sentence(text, context);
   return [
-    lead(summary.headline),
-    ...summary.reasons.flatMap(paragraph),
-    ...section("What would change it", [...summary.remedies.map(sentence), ...due]),
-    ...section("How it got here", summary.changes.map(sentence)),
-    ...section("Notes", notes.map(sentence)),
+    ...explanation([summary.headline, ...summary.reasons], context),
+    ...section("What would change it", [...summary.remedies.map(format), ...due]),
+    ...section("How it got here", summary.changes.map(format)),
+    ...section("Notes", notes.map(format)),
   ];
 }
 
 /** A recording has explanations at its stops. Elsewhere, the narration gives the causes. @param {Context} context */
 function recordedWhy(context) {
   const { key, host, stop } = context;
-  const [headline, ...reasons] = host.details.explanations?.[stop ?? -1]?.[key] ?? [];
-  if (headline) return [lead(headline), ...reasons.flatMap(paragraph)];
+  const texts = host.details.explanations?.[stop ?? -1]?.[key];
+  if (texts) return explanation(texts, context);
   const thread = threadOf(context, 1);
   if (thread) return [heading("Its latest event, and what led to it"), thread];
   return [note("The log does not mention it up to this time.")];
-}
-
-/** @param {Context} context */
-function absence({ key, run }) {
-  const isCreatedLater = run.changes.some((change) => change.key === key);
-  return [note(isCreatedLater ? "It has not been created yet." : "The history does not contain this object.")];
 }
 
 /** @param {Context} context */
@@ -85,10 +87,9 @@ export class WhyTab {
 
   /** @param {Context} context */
   show(context) {
-    const { key, run, picture, host } = context;
-    const isKnown = Boolean(run.changeOf(key, picture.turn));
-    if (host.ask) this.#answer.follow(context, async () => (isKnown ? askWhy(context) : absence(context)));
-    else redraw(this.#answer.element, isKnown ? recordedWhy(context) : absence(context));
+    const { picture, host } = context;
+    if (host.ask) this.#answer.follow(context, () => askWhy(context));
+    else redraw(this.#answer.element, recordedWhy(context));
     this.#scheduling.show(context);
     if (picture.turn !== this.#turn) redraw(this.#related, [figureButtons(context), ...relatedObjects(context)]);
     this.#turn = picture.turn;

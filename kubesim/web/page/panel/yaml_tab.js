@@ -23,14 +23,14 @@ function origin({ initial, object, rev, by, t }) {
 
 /** @param {Change | undefined} change @param {Host} host */
 async function listing(change, { ask, details }) {
-  if (!change) return [note("It does not exist at this time.")];
+  if (!change) return [note("The history has no revision of it up to this time.")];
   const encode = ask ? liveEncoder(ask) : recordedEncoder(details);
   const [text, previous] = await encode(change);
   const lines = difference(text, previous);
   const hasChanges = lines.some(([sign]) => sign);
   const rows = lines.map(([sign, line]) => make(TAG_OF_SIGN[sign], {}, `${line}\n`));
   return [
-    note(origin(change), hasChanges ? " Its changes are marked with + and −." : ""),
+    note(origin(change), hasChanges ? " The marked lines changed." : ""),
     make("pre", { class: "panel-yaml", tabindex: 0, role: "group", "aria-label": "Manifest" }, ...rows),
   ];
 }
