@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 import msgspec
 
+from kubesim.addons.catalogue import SYSTEM_NAMESPACES
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, INGRESSES, POD_DISRUPTION_BUDGETS, SERVICES, Resource
 from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Object, Stored
@@ -14,7 +15,6 @@ from kubesim.availability.monitor import Quorum, answering_pods, backends_of
 from kubesim.availability.risks import WorkloadRisks, autoscaler_risks, unused_budget
 from kubesim.availability.routing import ServiceRouting, ingress_mistakes
 from kubesim.availability.workloads import (
-    SYSTEM_NAMESPACES,
     Workload,
     current,
     desired_replicas,
