@@ -21,15 +21,16 @@ MODULES = {
     "search": ("search",),
     "growth": ("growth", "long_lists"),
     "browser": ("browser",),
+    "rewinding": ("rewinding",),
 }
 BENCHMARKS = {name.replace("_", "-"): module for module, names in MODULES.items() for name in names}
 # Each of these takes minutes, so it runs only if it is named, and is repeated only with `--runs`.
-ON_REQUEST = ("explaining-large", "huge", "search", "growth", "long-lists", "browser")
+ON_REQUEST = ("explaining-large", "huge", "search", "growth", "long-lists", "browser", "rewinding")
 DEFAULT = tuple(name for name in BENCHMARKS if name not in ON_REQUEST)
 # These measure only CPU time and memory, so two versions can run at once on one CPU.
 CPU_BOUND = (
     "lesson", "commands", "testing", "application", "idle-time", "explaining", "writes", "https", "scheduling", "large",
     "rollout", "traffic",
 )  # fmt: skip
-# These need no baseline: each checks the ratio of two measurements in one run against a limit.
-WITHOUT_BASELINE = ("huge", "idle-objects", "set-growth", "control-plane", "search", "growth")
+# These need no baseline: each checks a limit, most of them for the ratio of two measurements in one run.
+WITHOUT_BASELINE = ("huge", "idle-objects", "set-growth", "control-plane", "search", "growth", "rewinding")

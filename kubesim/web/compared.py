@@ -35,7 +35,9 @@ def compared_page(report: Report) -> str:
     first = report.a[0], report.b[0]
     # Otherwise both are narrated from their changes.
     are_told = all(any("line" in row for row in run.rows) for run in first)
-    datas = [data_of(without_verdicts(run.rows) if are_told else anonymous(run.rows)) for run in first]
+    datas = [
+        data_of(without_verdicts(run.rows) if are_told else anonymous(run.rows), has_slider=False) for run in first
+    ]
     story = side_by_side(datas[0]["lines"], datas[1]["lines"], [*first[0].nodes, *first[1].nodes])
     title = datas[0]["title"] or report.name or "Two recordings"
     parts = [*head(report, title), *expectations(report), *differences(report), *timelines(report)]

@@ -59,7 +59,7 @@ class Feed:
             trace.enable_details(LIVE_DETAILS),
         ]
         if draws:
-            self._figures = LiveFigures(cluster, self._on_row, replays=True)
+            self._figures = LiveFigures(cluster, self._on_row, history.end)
         decisions = [each for records in trace.decisions.by_subject.values() for each in records]
         self._loading = asyncio.get_running_loop().create_task(
             self._load_history(history, decisions), name="dashboard's past"

@@ -34,6 +34,7 @@ from kubesim.serve.dashboard.live_moments import (
     moment_of,
     present_of,
     stored_moments,
+    with_stored_objects,
 )
 from kubesim.serve.dashboard.live_past import LivePast, parse_request
 from kubesim.sim import Record
@@ -42,7 +43,7 @@ PENDING_MAX = 2000  # With more unread moments, the older ones are processed wit
 DRAWN_OBJECTS_MAX = 2000  # Moments times Pods and nodes, for each update.
 # Of the moments that pages skip, some are still drawn for the slider.
 STORED_INTERVAL_SECONDS = 2
-STORED_FRAMES_MAX = 24  # For each update.
+STORED_FRAMES_MAX = 24  # For each update of a large cluster.
 REPLAYED_FRAMES_MAX = 400  # For the time before the first page was opened.
 REPLAYED_OBJECTS_MAX = 100_000  # Frames times Pods and nodes.
 # They show what has happened earlier, so they observe the cluster before a page opens them.
@@ -52,11 +53,11 @@ ALWAYS_OBSERVING = ("request", "scheduler", "chart", "kubelet", "request-path", 
 class LiveFigures:
     """Follows a cluster.
 
-    All figures share one `ClusterState`, so a Pod has the same letter in each. With `replays`, call `replay` and then
-    `go_live` before anything else; otherwise it starts from the present.
+    All figures share one `ClusterState`, so a Pod has the same letter in each. With `replayed_revision`, the end of
+    the stored history, call `replay` and then `go_live` before anything else. Otherwise it starts from the present.
     """
 
-    def __init__(self, cluster: SimCluster, wake: Callable[[], None], *, replays: bool = False) -> None:
+    def __init__(self, cluster: SimCluster, wake: Callable[[], None], replayed_revision: int | None = None) -> None:
         self.past = LivePast(cluster.sim)
         self.default = DEFAULT_FIGURE  # A lesson or an exercise can choose another.
         self._cluster = cluster
@@ -68,6 +69,7 @@ class LiveFigures:
         self._withdraw_details: dict[str, Callable[[], None]] = {}
         self._pending: list[tuple[tuple[int, int, int], Moment]] = []
         self._is_live = False  # Until then, another thread may own the state and the figures.
+        self._replayed_revision = replayed_revision or 0
         self._present = present_of(cluster)
         self._earlier_outages = cluster.sim.outages.since(0)
         self._created_seconds = cluster.sim.clock.now()
@@ -83,7 +85,7 @@ class LiveFigures:
         for name in (DEFAULT_FIGURE, *ALWAYS_OBSERVING):
             self._start(name, ())
         self._whole = self._builders[DEFAULT_FIGURE]
-        if not replays:
+        if replayed_revision is None:
             self._begin(self._present, self._created_seconds)
             self.go_live()
 
@@ -92,6 +94,7 @@ class LiveFigures:
         kept = (*MARKED_EVENTS, *self._whole.events)
         needed = (each for each in events if not isinstance(each, Record) or each.event in kept)
         stored = stored_moments([*self._earlier_outages, *needed], self._watched_kinds)
+        self._present = with_stored_objects(self._present, stored, self._created_seconds)
         first = count_undrawn(stored, began_seconds)
         self._begin(stored[:first], began_seconds)
         count = min(REPLAYED_FRAMES_MAX, REPLAYED_OBJECTS_MAX // self._size())
@@ -188,7 +191,11 @@ class LiveFigures:
     def _on_event(self, event: moments.Heartbeat | Event) -> None:
         if isinstance(event, moments.Heartbeat):
             return
+        if isinstance(event, moments.Write) and event.change.revision <= self._replayed_revision:
+            return  # The observer was behind the store.
         name = event.event if isinstance(event, Record) else ""
+        if name == RESTORED:
+            self._replayed_revision = 0
         if isinstance(event, Record) and name == FIGURE:
             self.default = event.fields["name"]
         if name and name not in MARKED_EVENTS and all(name not in each.events for each in self._builders.values()):
@@ -204,7 +211,8 @@ class LiveFigures:
         self._pending = []
         if pending:
             intervals = int((pending[-1].seconds - pending[0].seconds) / STORED_INTERVAL_SECONDS)
-            self._advance(pending, list(self._builders.values()), drawn, min(STORED_FRAMES_MAX, intervals))
+            stored = max(DRAWN_OBJECTS_MAX // self._size(), min(STORED_FRAMES_MAX, intervals))
+            self._advance(pending, list(self._builders.values()), drawn, stored)
 
     def _advance(self, batch: Sequence[Moment], builders: Sequence[Figure], drawn: int, stored: int) -> None:
         """Observes moments. For each figure, the last `drawn` that can change it become frames for pages.

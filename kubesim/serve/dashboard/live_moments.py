@@ -5,14 +5,17 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from operator import itemgetter
 
+from msgspec.structs import replace
+
 from kubesim.api.dependency_records import REFERENCED_KINDS, REFERENCED_OBJECTS
-from kubesim.api.wire import DELETED
+from kubesim.api.wire import ADDED, DELETED
 from kubesim.cluster import SimCluster
 from kubesim.history.moment_order import Moment, Source
 from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.narrator import RESTORED, fault_line
 from kubesim.history.recording import Change
 from kubesim.history.recording.moments import FAULT, Write, with_origin
+from kubesim.presentation.figures.cluster_state import key_of
 from kubesim.presentation.past.marks import UNWATCHED_WRITE
 from kubesim.presentation.picture.heartbeats import HEARTBEAT, is_heartbeat
 from kubesim.presentation.picture.view_model import position_of
@@ -43,6 +46,18 @@ def stored_moments(events: Iterable[Event], watched_kinds: Collection[str]) -> l
         else:
             placed.append((position, moment_of(event)))
     return [moment for _, moment in sorted(placed, key=itemgetter(0))]
+
+
+def with_stored_objects(present: Iterable[Moment], stored: Iterable[Moment], seconds: float) -> list[Moment]:
+    """Replaces the objects of `present_of` with those at the end of the stored history, which can be newer."""
+    latest: dict[str, Write] = {}
+    for write in (each.source for each in stored if isinstance(each.source, Write)):
+        if write.change.verb == DELETED:
+            latest.pop(key_of(write), None)
+        else:
+            latest[key_of(write)] = replace(write, change=replace(write.change, verb=ADDED, old=None, initial=True))
+    others = [each for each in present if not isinstance(each.source, Write)]
+    return [*(Moment(seconds, write) for write in latest.values()), *others]
 
 
 def count_undrawn(stored: Sequence[Moment], began_seconds: float) -> int:

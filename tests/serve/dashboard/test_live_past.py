@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 import pytest
 
 from kubesim.api.errors import BadRequestError
 from kubesim.cluster import SimCluster
+from kubesim.etcd.balancer import Balancer
 from kubesim.serve.dashboard import frame_history, live_figures
 from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.serve.dashboard.live_figures import FigureReader
@@ -123,3 +125,55 @@ async def test_a_position_outside_the_history_is_moved_into_it_and_an_invalid_on
     for body in (None, {}, {"seconds": "1"}, {"seconds": 1, "revision": -1}, {"seconds": 1, "subject": 3}):
         with pytest.raises(BadRequestError):
             await updates.past(body)
+
+
+async def assert_same_letters(updates: FeedUpdates, count: int) -> None:
+    data = await updates.everything()
+    entries = dict(data["shown"])
+    for change in data["changes"]:
+        entries |= change.get("shows", {})
+    listed = {key: (each["letter"], each["colour"]) for key, each in entries.items() if each and each.get("letter")}
+    assert len(listed) == count
+    for frame in ((await first_update(updates))["frames"][-1], (await updates.past({"seconds": 1e9}))["frame"]):
+        pods = [pod for node in frame["state"]["nodes"] for pod in node["pods"] if pod]
+        assert {pod["key"]: (pod["letter"], pod["colour"]) for pod in pods} == listed
+
+
+@pytest.mark.parametrize("changes_max", [5, 800])
+async def test_a_pod_has_one_letter_and_colour_in_a_page_that_opens_in_the_middle_of_a_rollout(
+    cluster: SimCluster, monkeypatch: pytest.MonkeyPatch, changes_max: int
+) -> None:
+    monkeypatch.setattr("kubesim.serve.dashboard.feed.HISTORY_CHANGES_MAX", changes_max)
+    for command in ("run first --image=nginx", "delete pod first", "create deployment web --image=nginx --replicas=2"):
+        await cluster.kubectl.run(command)
+        await cluster.run_for(10)
+    await cluster.kubectl.run("set image deployment/web nginx=nginx:1.28")
+    await cluster.kubectl.run("run last --image=nginx")
+    await asyncio.sleep(0)
+    assert cluster.observer.has_pending
+    updates, _ = await open_page(cluster)
+    await cluster.run_for(60)
+    await assert_same_letters(updates, 3)
+
+
+@pytest.mark.cluster(etcd_members=3)
+async def test_revisions_that_repeat_after_an_etcd_restore_are_drawn_at_their_own_times(cluster: SimCluster) -> None:
+    assert isinstance(cluster.etcd, Balancer)
+    snapshot = cluster.etcd.cluster.take_snapshot()
+    await cluster.kubectl.run("create deployment lost --image=nginx --replicas=6")
+    await cluster.run_for(10)
+    updates, _ = await open_page(cluster)
+    cluster.faults.crash("apiserver")
+    await cluster.etcd.cluster.restore(snapshot)
+    for name in ("apiserver", "scheduler", "controller-manager", "node-1", "node-2", "node-3"):
+        cluster.faults.crash(name)
+        cluster.faults.restart(name)
+    await cluster.run_for(40)
+    await cluster.kubectl.run("create deployment new --image=nginx")
+    await cluster.run_for(10)
+    marks = (await first_update(updates))["marks"]
+    assert "etcd is restored from a snapshot" in [mark["text"] for mark in marks]
+    pasts = [await updates.past(mark) for mark in marks if mark["kind"] == "command"]
+    assert [[card["name"] for card in past["frame"]["state"]["objects"]] for past in pasts] == [["lost"], ["new"]]
+    await assert_same_letters(updates, 1)
+    await assert_same_letters(FeedUpdates(cluster, "reloaded", draws=True), 1)
