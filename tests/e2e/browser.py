@@ -130,6 +130,12 @@ class Browser:
         self._call("Input.dispatchKeyEvent", type="keyDown", text=text, **parameters)
         self._call("Input.dispatchKeyEvent", type="keyUp", **parameters)
 
+    def drag(self, start: tuple[float, float], end: tuple[float, float]) -> None:
+        """Presses the mouse button at one point of the window, and releases it at the same or another point."""
+        self._call("Input.dispatchMouseEvent", type="mouseMoved", x=start[0], y=start[1])
+        for kind, (x, y) in (("mousePressed", start), ("mouseMoved", end), ("mouseReleased", end)):
+            self._call("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
+
     def type(self, text: str) -> None:
         """Text for what has the focus, as if it were pasted."""
         self._call("Input.insertText", text=text)

@@ -80,6 +80,7 @@ PROGRAMS = {
     "test_view_etcd": ("chromium",),
     "test_view_scheduler": ("chromium",),
     "test_view_nodes": ("chromium",),
+    "test_break_and_rewind": ("node", "npm", "chromium"),
     "test_course_pages": ("chromium", "npm"),
     "test_experiment_page": ("chromium",),
     "test_course": ("kubectl", "bash"),

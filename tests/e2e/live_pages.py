@@ -2,6 +2,11 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 from tests.conftest import CACHE
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
@@ -19,6 +24,18 @@ RUN_PART = """(() => {
 def share_packages(served: Served) -> None:
     """Lets the clusters that start from now on find xterm.js and CodeMirror in the cache of the test run."""
     served.environment["XDG_CACHE_HOME"] = str(CACHE.parent)
+
+
+@contextmanager
+def local_course(served: Served) -> Iterator[str]:
+    """Runs `kubesim course open`, and yields the URL that it prints."""
+    share_packages(served)
+    command = (sys.executable, "-c", "from kubesim.cli.main import main; main()", "course", "open", "--url")
+    with subprocess.Popen(command, stdout=subprocess.PIPE, env=served.environment, cwd=served.home) as server:
+        try:
+            yield server.stdout.readline().decode().strip()
+        finally:
+            server.terminate()
 
 
 def open_workspace(browser: Browser, served: Served, *arguments: str, fragment: str = "") -> Student:

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import gzip
 import json
-import subprocess
-import sys
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Iterator
 
@@ -15,7 +13,7 @@ from kubesim.serve.control.client import ask
 from kubesim.serve.profiles.profile import Profile
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
-from tests.e2e.live_pages import share_packages
+from tests.e2e.live_pages import local_course
 from tests.e2e.visitor import EDITOR, FRAME, READY, Student, patiently
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
@@ -23,13 +21,8 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 @pytest.fixture
 def address(unstarted: Served) -> Iterator[str]:
-    share_packages(unstarted)
-    command = (sys.executable, "-c", "from kubesim.cli.main import main; main()", "course", "open", "--url")
-    with subprocess.Popen(command, stdout=subprocess.PIPE, env=unstarted.environment, cwd=unstarted.home) as server:
-        try:
-            yield server.stdout.readline().decode().strip()
-        finally:
-            server.terminate()
+    with local_course(unstarted) as found:
+        yield found
 
 
 def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
