@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 import pytest
 
 TABS_MAX = 60
+SHIFT = 8  # In the DevTools protocol.
 WAIT_SECONDS_MAX = 60  # Only a failure takes so long.
 # Parts of Chromium's own window that it renders as web pages, even when it is headless.
 UNUSED_FEATURES = ("InitialWebUI", "PreloadTopChromeWebUI", "WebUIOmniboxAimPopup", "WebUIOmniboxPopup")
@@ -120,14 +121,14 @@ class Browser:
     def prefer_reduced_motion(self) -> None:
         self._call("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": "reduce"}])
 
-    def press(self, key: str) -> None:
+    def press(self, key: str, *, shift: bool = False) -> None:
         """A key, as somebody without a mouse uses it."""
         code = {"Tab": 9, "Enter": 13, "Escape": 27, " ": 32, "End": 35, "Home": 36, "ArrowLeft": 37, "ArrowRight": 39}[
             key
         ]
         text = {"Enter": "\r", " ": " "}.get(key, "")
         parameters = {"key": key, "code": "Space" if key == " " else key, "windowsVirtualKeyCode": code}
-        self._call("Input.dispatchKeyEvent", type="keyDown", text=text, **parameters)
+        self._call("Input.dispatchKeyEvent", type="keyDown", text=text, modifiers=SHIFT if shift else 0, **parameters)
         self._call("Input.dispatchKeyEvent", type="keyUp", **parameters)
 
     def drag(self, start: tuple[float, float], end: tuple[float, float]) -> None:

@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.browser import TABS_MAX, Browser
-from tests.e2e.built_site import address, site  # noqa: F401
+from tests.e2e.built_site import address as address
+from tests.e2e.built_site import site as site
 from tests.e2e.conftest import Served
 from tests.e2e.live_pages import local_course
 from tests.e2e.visitor import FRAME, Student
@@ -22,6 +23,11 @@ pytestmark = [pytest.mark.e2e, pytest.mark.full("browser"), pytest.mark.timeout(
 FIGURE = f"{FRAME}.querySelector('#figure')"
 SECONDS = f"Number({FIGURE}.dataset.seconds)"
 LETTERS = f"[...new Set([...{FIGURE}.querySelectorAll('[data-letter]')].map((pod) => pod.dataset.letter))].sort()"
+PRECEDES_FOCUS = """(element) => {
+  const frame = element.ownerDocument.defaultView.frameElement;
+  const target = frame && document.activeElement !== frame ? frame : element;
+  return Boolean(target.ownerDocument.activeElement.compareDocumentPosition(target) & Node.DOCUMENT_POSITION_PRECEDING);
+}"""
 
 
 def control(name: str) -> str:
@@ -61,9 +67,7 @@ class KeyboardUser(Student):
         for _ in range(2 * TABS_MAX):
             if self.browser.run(f"{control(name)}.matches(':focus')"):
                 return
-            if self.browser.run("Boolean(document.activeElement.closest('.xterm'))"):
-                self.browser.press("Escape")  # In the terminal, Tab completes a word.
-            self.browser.press("Tab")
+            self.browser.press("Tab", shift=self.browser.run(f"({PRECEDES_FOCUS})({control(name)})"))
         pytest.fail(f"Tab does not lead to {name}")
 
 
@@ -89,7 +93,7 @@ def test_a_beginner_powers_off_a_node_asks_why_and_rewinds_to_the_failure(
     browser.resize(1366, 768)
     user.open(sandbox)
     user.use("kubectl create deployment")
-    user.sees("4 of 4", FRAME)
+    user.sees("4/4 ready", FRAME)
     photograph("1-created")
 
     user.use("Node node-2")
@@ -100,7 +104,7 @@ def test_a_beginner_powers_off_a_node_asks_why_and_rewinds_to_the_failure(
 
     user.use("Speed 1")
     user.use("Speed 10")
-    user.until(f"{LETTERS}.includes('E') && {FIGURE}.textContent.includes('4 of 4')")
+    user.until(f"{LETTERS}.includes('E') && {FIGURE}.textContent.includes('4/4 ready')")
     user.use("Pause the cluster")
     user.sees("Paused", FRAME)
     photograph("3-replaced")

@@ -9,88 +9,88 @@ from zipfile import ZipFile
 
 import pytest
 
-from tests.e2e.live_pages import open_details
+from tests.e2e.live_pages import open_figure
+from tests.e2e.picture_pages import serious_violations
+from tests.e2e.visitor import patiently
 
 pytestmark = pytest.mark.e2e
 
+IS_POWERED_OFF = "document.querySelector('#figure').textContent.includes('powered off')"
 
-def test_the_dashboard_can_fail_a_node_and_shows_the_effects(served: Any, browser: Any) -> None:
-    open_details(browser, served)
-    browser.until("document.querySelector('#headline').textContent.startsWith('The cluster has no workloads')")
-    served.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=3")
-    browser.until("document.querySelectorAll('.node .pod[data-state=running]').length === 3")
-    browser.until("document.querySelector('#lines').textContent.includes('Deployment web is created with 3 replicas')")
-    browser.run("document.querySelector('[data-node=node-2] .power').click()")
-    browser.until("document.querySelector('[data-node=node-2]').classList.contains('has-no-power')")
-    browser.run("document.querySelector('#speed').click()")
-    browser.until("document.querySelector('#speed').textContent.startsWith('10')")
-    browser.until("document.querySelector('[data-node=node-2] .state').dataset.word === 'Unknown'")
+
+def select(browser: Any, key: str) -> None:
+    shape = f"document.querySelector('#figure [data-object=\"{key}\"]')"
+    browser.until(f"({shape}?.focus(), {shape})")
+    browser.press("Enter")
+
+
+def test_the_dashboard_powers_off_a_node_explains_it_and_rewinds(served: Any, browser: Any) -> None:
+    browser.prefer_reduced_motion()
+    open_figure(browser, served)
+    select(browser, "Node node-2")
+    browser.push("Power off")
+    browser.until(IS_POWERED_OFF)
     browser.run("document.querySelector('#play').click()")
-    browser.until("document.querySelector('#pace').textContent.startsWith('The cluster is paused')")
-    assert "paused" in served.kubesim("clock")
-    browser.run("document.querySelector('[data-show=\"Node node-2\"]').click()")
-    browser.push("Explain")
-    browser.until("document.querySelector('.answer').textContent.includes('node-2 was stopped')")
+    browser.reads("#now", "Paused")
+    served.kubesim("step", "60")
+    browser.reads("#figure", "Unknown")
+    browser.reads("#panel-body", "node-2 was stopped")
+    browser.run("document.querySelector('#marks [data-kind=fault]').click()")
+    browser.until(f"{IS_POWERED_OFF} && !document.querySelector('#figure').textContent.includes('Unknown')")
+    browser.push("Back to live")
+    browser.reads("#figure", "Unknown")
     assert browser.complaints == []
 
 
 @pytest.mark.full("browser")
-def test_a_pod_shows_its_events_scheduling_connectivity_and_history(served: Any, browser: Any) -> None:
+def test_a_pod_shows_its_events_logs_and_history(served: Any, browser: Any) -> None:
     served.kubesim("resume")
     served.kubectl("run", "client", "--image=nginx")
-    served.kubectl("expose", "pod", "client", "--port=80")
     served.kubectl("wait", "--for=condition=Ready", "pod/client")
-    open_details(browser, served)
-    browser.until("document.querySelectorAll('.service').length === 1")
-    browser.run("document.querySelector('[title^=\"Pod client\"]').click()")
-    press = "[...document.querySelectorAll('.act-on')].find((one) => one.textContent === '{}').click()"
-    answers = "document.querySelector('.answer').textContent.includes('{}')"
-    browser.run(press.format("Events"))
-    browser.until(answers.format("Pulling image"))
-    browser.run(press.format("Explain scheduling"))
-    browser.until(answers.format("is chosen"))
-    browser.run(
-        "(() => { const all = document.querySelector('select.act-on'); all.selectedIndex = 1;"
-        " all.dispatchEvent(new Event('change')); })()"
-    )
-    browser.until(answers.format("HTTP 200"))
-    browser.run("document.querySelector('.history summary').click()")
-    browser.until("document.querySelector('.history').textContent.includes('status.phase: Running')")
-    assert "scheduler" in browser.run("document.querySelector('.history').textContent")
+    open_figure(browser, served)
+    select(browser, "Pod default/client")
+    expected = {"YAML": "phase: Running", "Events": "Pulling image", "Logs": "worker process", "History": "scheduler"}
+    for tab, text in expected.items():
+        browser.push(tab)
+        browser.reads("#panel-body", text)
     assert browser.complaints == []
 
 
 @pytest.mark.full("browser")
-def test_a_failure_can_be_watched_rewound_saved_and_repeated_with_the_keyboard(
-    unstarted: Any, browser: Any, tmp_path: Path
-) -> None:
+def test_the_clock_shows_the_time_of_what_is_drawn(unstarted: Any, browser: Any) -> None:
     unstarted.kubesim("start")
-    browser.save_to(tmp_path)
-    open_details(browser, unstarted)
+    unstarted.kubesim("pause")
+    open_figure(browser, unstarted)
+    browser.reads("#figure", "node-3")
+    browser.run("window.time = performance.now(); performance.now = () => time")  # Holds the movements.
     unstarted.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=3")
-    browser.until("document.querySelectorAll('.node .pod[data-state=running]').length === 3")
-    browser.tab_to("Stop node-2")
-    browser.press("Enter")
-    browser.until("document.querySelector('[data-node=node-2]').classList.contains('has-no-power')")
-    browser.tab_to("Speed 1")
-    browser.press("Enter")
-    browser.until("document.querySelector('[data-node=node-2] .state').dataset.word === 'Unknown'")
-    browser.tab_to("Pause the cluster")
-    browser.press("Enter")
-    browser.until("document.querySelector('#pace').textContent.startsWith('The cluster is paused')")
+    browser.until("document.querySelector('#figure.is-moving')")
+    created = browser.run("document.querySelector('#clock').textContent")
+    unstarted.kubesim("step", "90")
+    browser.reads("#now", "Skip to now")
+    assert browser.run("document.querySelector('#clock').textContent") == created
+    browser.push("Skip to now")
+    browser.until(f"document.querySelector('#clock').textContent !== '{created}'")
 
-    for _ in range(30):  # Back to before it.
-        browser.press("ArrowLeft")
-        if not browser.run("document.querySelector('[data-node=node-2]').classList.contains('has-no-power')"):
-            break
-    assert browser.run("document.querySelector('[data-node=node-2] .state').dataset.word") == "Ready"
-    assert "Viewing the history; the cluster keeps running." in browser.text()
+
+@pytest.mark.full("browser")
+def test_a_failure_can_be_stepped_through_saved_and_repeated(unstarted: Any, browser: Any, tmp_path: Path) -> None:
+    unstarted.kubesim("start")
+    unstarted.kubesim("pause")
+    unstarted.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=3")
+    for command in ("step 30", "node stop node-2", "step 70"):
+        unstarted.kubesim(*command.split())
+    browser.save_to(tmp_path)
+    open_figure(browser, unstarted)
+    browser.until(IS_POWERED_OFF)
+    assert patiently(lambda: browser.press("ArrowLeft") or not browser.run(IS_POWERED_OFF))
+    assert "Unknown" not in browser.run("document.querySelector('#figure').textContent")
     browser.press("End")
-    browser.until("document.querySelector('[data-node=node-2]').classList.contains('has-no-power')")
+    browser.until(IS_POWERED_OFF)
 
     browser.tab_to("Save as scenario")
     browser.press("Enter")
-    browser.until("document.querySelector('#pace').textContent.startsWith('Saved. Unzip it')")
+    browser.reads("#message", "Saved. Unzip it")
     saved = tmp_path / "kubesim.zip"
     while not saved.exists():
         time.sleep(0.05)
@@ -105,34 +105,31 @@ def test_a_failure_can_be_watched_rewound_saved_and_repeated_with_the_keyboard(
 @pytest.mark.full("browser")
 @pytest.mark.parametrize("theme", ["light", "dark"])
 def test_all_controls_have_names_and_all_texts_enough_contrast(served: Any, browser: Any, theme: str) -> None:
-    open_details(browser, served)
-    browser.until("document.querySelectorAll('.node').length === 3")
+    open_figure(browser, served)
+    browser.reads("#figure", "node-3")
     browser.run(f"document.documentElement.dataset.theme = '{theme}'")
     for width, height in ((1280, 800), (360, 740)):
         browser.resize(width, height)
-        for shown in ("", "Node node-1"):
-            browser.run(
-                f"(async () => {{ const all = document.querySelector('#objects'); all.value = '{shown}'; "
-                "all.dispatchEvent(new Event('change')); await new Promise((end) => setTimeout(end, 400)); })()"
-            )
+        for fragment in ("", "show=Node node-1", "details"):
+            browser.run(f"new Promise((end) => {{ location.hash = '{fragment}'; setTimeout(end, 400); }})")
             controls = browser.controls()
             assert len(controls) > 10
             assert [control for control in controls if not control[1] and control[0] != "RootWebArea"] == []
-            assert browser.pale_texts() == []
-            assert browser.run("document.querySelector('.page').scrollWidth") <= width
+            assert serious_violations(browser) == []
+            assert browser.run("document.querySelector('#live').scrollWidth") <= width
     assert browser.complaints == []
 
 
 @pytest.mark.full("browser")
 def test_a_running_cluster_shows_its_reconciles_and_their_source(unstarted: Any, browser: Any) -> None:
     unstarted.kubesim("start")
-    open_details(browser, unstarted)
-    browser.push("kube-controller-manager")
+    open_figure(browser, unstarted)
+    select(browser, "component controller-manager")
     unstarted.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=2")
     browser.reads("[data-owner^=ReplicaSet]", "2 desired, 2 actual, 2 ready")
     for _ in range(60):
         browser.press("ArrowLeft")
-        if "requests 2 more" in browser.run("document.querySelector('#headline').textContent"):
+        if "requests 2 more" in browser.run("document.querySelector('#panel').textContent"):
             break
     browser.reads(".cm-reconcile.is-current", "was created")
     browser.reads(".cm-queues", "processing")
@@ -144,26 +141,24 @@ def test_a_running_cluster_shows_its_reconciles_and_their_source(unstarted: Any,
 
 
 @pytest.mark.full("browser")
-def test_the_dashboard_opens_with_a_figure_whose_components_open_by_keyboard(unstarted: Any, browser: Any) -> None:
+def test_the_figures_of_components_and_nodes_open_by_keyboard(unstarted: Any, browser: Any) -> None:
     unstarted.kubesim("start")
-    browser.open(unstarted.kubesim("dashboard", "--url").strip())
-    browser.reads("#figure", "node-3")
-    browser.tab_to("Scheduler")
+    open_figure(browser, unstarted)
+    select(browser, "component scheduler")
+    browser.press("Escape")
+    assert browser.run("document.activeElement.dataset.object") == "component scheduler"
+    browser.press("Enter")
+    browser.tab_to("Show how it works")
     browser.press("Enter")
     browser.reads("#figure-advice:not([hidden])", "Create a Pod")
-    assert browser.run("[location.hash, document.activeElement.id]") == ["#figure=scheduler", "figure-back"]
+    assert browser.run("[location.hash, document.activeElement.id]") == ["#figure=scheduler", "figure-menu"]
     unstarted.kubectl("run", "hello", "--image=nginx")
     browser.reads("#figure", "Pod A")
     assert "Create a Pod" not in browser.text()
-    browser.push("Details")
-    browser.until("document.querySelector('#cluster[data-open=scheduler]').checkVisibility()")
-    browser.push("Back to the figure")
-    browser.run("document.querySelector('#figure-back').focus()")
     browser.press("Escape")
-    browser.until("document.activeElement.dataset.object === 'component scheduler'")
-    browser.tab_to("Node node-2")
-    browser.press("Enter")
-    browser.push("Show heartbeats")
+    browser.until("document.querySelector('[data-figure=cluster]')")
+    select(browser, "Node node-2")
+    browser.push("Heartbeats")
     browser.reads("#figure", "grace period")
     assert browser.complaints == []
 
@@ -176,8 +171,8 @@ def test_an_error_in_the_page_is_not_reported_as_a_stopped_cluster(served: Any, 
           window.fetch = () => { window.fetch = send; return Promise.resolve(Response.json({})); };
         }"""
     )
-    open_details(browser, served)
-    browser.until("document.querySelector('.node')")
+    open_figure(browser, served)
+    browser.reads("#figure", "node-1")
     assert "The dashboard had an internal error" in browser.text()
     [complaint] = browser.complaints
     assert "TypeError" in complaint

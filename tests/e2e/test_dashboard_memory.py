@@ -114,8 +114,9 @@ def test_the_memory_of_an_open_dashboard_does_not_grow(browser: Any) -> None:
             time.sleep(0.2)
 
     def look(url: str) -> list[float]:
-        browser.open(f"{url}#details")
-        browser.until("document.querySelectorAll('.node').length === 3")
+        browser.log_in(url)
+        browser.open(f"{url.partition('?')[0]}dashboard.html#details")
+        browser.reads("#figure", "node-3")
         browser.run(f"{HOLD_RESETS}; null")
         found = []
         for _ in range(RESETS):

@@ -86,7 +86,7 @@ def test_a_question_hides_what_would_answer_it(browser: Browser, report: Report)
     browser.resize(1366, 768)
     open_lesson(browser, report("node-failure"), "stop=3")
     browser.run("document.querySelector('[data-letter=C]').dispatchEvent(new Event('click', {bubbles: true}))")
-    assert not any(words in browser.text() for words in ("Details", "toleration", "Eviction", "Manifest"))
+    assert not any(words in browser.text() for words in ("Details", "toleration", "Eviction", "YAML"))
     browser.push("Within a few seconds")
     browser.reads(".reply", "Not quite. A node without power cannot report its failure. The answer: Later than that.")
     assert "Details" in browser.text()
@@ -99,26 +99,35 @@ def test_selecting_a_pod_shows_its_name_its_manifest_and_why_at_that_stop(browse
     open_lesson(browser, report("node-failure"), "stop=8")
     browser.run("document.querySelector('[data-letter=C]').focus()")
     browser.press("Enter")
-    browser.reads("#selection h2", "Pod C web-")
-    browser.reads("#selection", "is evicted in 4 min 40 s, because Node node-2 has the taint")
-    manifest = browser.run("document.querySelector('#selection pre').textContent")
+    browser.reads("#panel-name", "web-")
+    browser.reads("#panel", "is evicted in 4 min 40 s, because Node node-2 has the taint")
+    browser.push("YAML")
+    browser.reads("#panel pre", "kind: Pod")
+    manifest = browser.run("document.querySelector('#panel pre').textContent")
     assert "nodeName: node-2" in manifest
     assert "deletionTimestamp" not in manifest
     assert serious_violations(browser) == []
 
 
-def test_details_opens_at_the_time_of_the_stop_and_leads_back(browser: Browser, report: Report) -> None:
+def test_details_keeps_the_figure_and_the_slider_leaves_the_stop_until_it_closes(
+    browser: Browser, report: Report
+) -> None:
     browser.resize(1366, 768)
     open_lesson(browser, report("node-failure"), "stop=8")
+    drawing = f"[{FIGURE}.textContent, {FIGURE}.getBoundingClientRect().toJSON()]"
+    at_stop = browser.run(drawing)
     browser.push("Details")
+    browser.reads("#panel", "node-2 is powered off")
+    assert browser.run(drawing) == at_stop
+    browser.run("document.querySelector('#marks [data-kind=fault]').click()")
+    browser.reads("#clock", "1:00")
+    assert "Unknown" not in browser.run(f"{FIGURE}.textContent")
+    browser.press("Escape")
     browser.reads("#clock", "2:05")
-    browser.push("Lesson")
-    browser.reads("#stops h2", "The toleration")
-    browser.press("ArrowRight")  # The eviction. The replacements are created at the same instant.
-    browser.push("Show answer")
-    browser.push("Details")
-    browser.reads("#clock", "6:45")
-    assert browser.run("document.querySelectorAll('#cluster .pod').length") == 6
+    assert browser.run(drawing) == at_stop
+    browser.press("End")
+    browser.push("Start again")
+    assert browser.run(STOP) == 1
     assert browser.complaints == []
 
 

@@ -25,16 +25,14 @@ def report_url(tmp_path_factory: pytest.TempPathFactory) -> str:
 
 def test_details_shows_a_node_failure(browser: Any, report_url: str) -> None:
     browser.open(f"{report_url}#details")
-    browser.until("document.title.startsWith('Node failure') && document.querySelectorAll('.node').length === 3")
-    browser.until("document.querySelectorAll('.lanes .bar').length > 6")
+    browser.reads("#panel", "node-2 is powered off")
     text = browser.text()
-    assert "The run has finished: 6 of 6 Pods are ready." in text
-    assert "7 of 7 expectations met." in text
     for line in ("kubectl apply -f manifests/web.yaml", "Node node-2 is now Ready=Unknown", "node-2 is powered off"):
         assert line in text
-    browser.run("document.querySelector('[data-show=\"Node node-2\"]').click()")
-    browser.run("document.querySelector('.manifest').open = true")
-    assert "key: node.kubernetes.io/unreachable" in browser.text()
+    browser.run("document.querySelector('[data-object=\"Node node-2\"]').focus()")
+    browser.press("Enter")
+    browser.push("YAML")
+    browser.reads("#panel", "key: node.kubernetes.io/unreachable")
     assert browser.complaints == []
 
 
@@ -52,17 +50,18 @@ def test_two_runs_are_drawn_on_one_scale(browser: Any, tmp_path: Path) -> None:
     assert browser.complaints == []
 
 
-@pytest.mark.full("browser")
-def test_headlines_are_plain_language_and_waits_are_drawn_to_scale(browser: Any, report_url: str) -> None:
-    """The node is Ready=Unknown for five of the run's eight minutes."""
-    browser.open(f"{report_url}#at=0&ask=0")
-    browser.reads("#headline", "kubectl apply -f manifests/web.yaml")
-    said = "[...document.querySelectorAll('.line button')].map((each) => (each.click(), headline.textContent))"
-    assert [text for text in browser.run(said) if "=" in text or "kubernetes.io" in text] == []
-    width = "document.querySelector('{}').getBoundingClientRect().width"
-    assert browser.run(f"{width.format('.bar.is-unknown')} / {width.format('.lanes')}") == pytest.approx(
-        5 / 8, abs=0.04
-    )
+def test_the_links_of_earlier_releases_open_the_matching_panel(browser: Any, report_url: str) -> None:
+    browser.open(report_url)
+    for fragment, heading, time in (
+        ("t=61&open=scheduler&hide=etcd", "Scheduler", "1:01"),
+        ("t=95&hide=etcd,nodes", "Cluster", "1:35"),
+        ("at=0&open=node/node-1", "node-1", "0:00"),
+        ("t=120&show=Node node-2", "node-2", "2:00"),
+    ):
+        browser.run(f"void (location.hash = '{fragment}')")
+        browser.reads("#panel-name", heading)
+        browser.reads("#clock", time)
+    assert browser.complaints == []
 
 
 @pytest.mark.full("browser")
@@ -72,7 +71,7 @@ def test_in_a_frame_nothing_covers_the_controls(browser: Any, report_url: str, f
     for size in ((720, 480), (720, 600), (640, 360), (375, 500)):
         browser.resize(*size)
         browser.until(
-            "document.querySelector('.pod') && [...document.querySelectorAll('#next, .node .pod')].every((each) => {"
+            "!panel.hidden && [...document.querySelectorAll('#next, #figure, #panel-close')].every((each) => {"
             " const { x, y, width, height } = each.getBoundingClientRect();"
             " return each.contains(document.elementFromPoint(x + width / 2, y + height / 2)); })"
         )
@@ -96,6 +95,6 @@ def test_a_long_word_does_not_widen_the_page(browser: Any, tmp_path: Path) -> No
         for size in ((1400, 900), (640, 360), (390, 844)):
             browser.resize(*size)
             browser.until(
-                "document.querySelector('.node, .say') && [...document.querySelectorAll('html, main, .page, section')]"
-                ".every((each) => each.matches('.time') || each.scrollWidth <= each.clientWidth + 1)"
+                "document.querySelector('#panel-name, .say') && [...document.querySelectorAll('html, main, aside, section')]"
+                ".every((each) => each.scrollWidth <= each.clientWidth + 1)"
             )

@@ -30,7 +30,7 @@ export const MENU = {
  * @type {Record<string, {title: string, isEmpty?: (state: any) => boolean, advice?: [string, string]}>}
  */
 export const CAPTIONS = {
-  cluster: { title: "Select a node, a Pod or a component to inspect it or break it." },
+  cluster: { title: "Select anything to inspect it or break it." },
   chart: {
     title: "Replicas, memory, quotas and PodDisruptionBudgets",
     isEmpty: (state) => !state.plots?.length,
