@@ -122,3 +122,25 @@ def test_the_figure_of_an_embedded_lesson_gets_most_of_the_width(address: str, b
     browser.open(f"{address.partition('?')[0]}?lesson=node-failure&stop=6&embed")
     Student(browser).sees("6 of", FRAME)
     assert browser.run(f"{FRAME}.getElementById('figure').getBoundingClientRect().width") > 600
+
+
+@pytest.mark.full("browser")
+def test_a_last_stop_leads_on_and_the_manual_has_a_search(address: str, unstarted: Served, browser: Browser) -> None:
+    student = Student(browser)
+    root = address.partition("?")[0]
+    browser.open(f"{address}&lesson=scale-up-and-down&stop=99")
+    student.click("Next lesson", FRAME)
+    student.until(f"location.href.startsWith('{root}?lesson=rolling-update')")
+
+    unstarted.kubesim("new", "scenario", directory := str(unstarted.home / "mine"))
+    browser.open(unstarted.kubesim("share", directory, "--site", root).strip().replace("#", "?stop=99#"))
+    student.click("Library", FRAME)
+    student.sees("Courses, lessons and exercises")
+
+    browser.open(f"{root}?manual")
+    student.sees("Search")
+    browser.press("Tab")
+    browser.strike("quorum\r")
+    student.click("Members")
+    student.until(f"location.href === '{root}?manual=reference/etcd#members'")
+    assert browser.complaints == []

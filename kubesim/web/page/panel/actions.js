@@ -11,6 +11,7 @@ import { CommandView } from "./actions_command.js";
 /** @type {Offer} */
 const NOTHING = { actions: [], requests: [] };
 const SHELL = "shell";
+const HOVER_MILLISECONDS = 120; // A pointer that only crosses a button, on its way to "Copy", changes nothing.
 
 /** @returns {((command: string) => void) | undefined} */
 function workspaceTerminal() {
@@ -102,7 +103,7 @@ export class Actions {
   #draw() {
     const { actions, requests } = this.#offer;
     const hadFocus = this.#row.contains(document.activeElement);
-    const canFold = actions.length > 0 && (requests.length > 0 || actions.some(({ isRare }) => isRare));
+    const canFold = actions.some(({ isRare }) => isRare);
     this.#more.hidden = !canFold;
     this.#more.ariaExpanded = String(this.#isUnfolded);
     this.#request.hidden = !requests.length || (canFold && !this.#isUnfolded);
@@ -144,9 +145,13 @@ export class Actions {
     const preview = () => this.#command.preview(currentAction()?.command);
     const button = make("button", {
       type: "button",
-      onpointerenter: preview,
       onfocus: preview,
       onclick: () => this.#run(currentAction()),
+    });
+    button.addEventListener("pointerenter", () => {
+      const timer = setTimeout(preview, HOVER_MILLISECONDS);
+      button.onpointerleave = () => clearTimeout(timer);
+      button.onpointerdown = () => clearTimeout(timer);
     });
     // Tab passes other buttons on the way to "Copy", and each shows its own command.
     button.addEventListener("keydown", ({ key, ctrlKey, metaKey }) => {

@@ -53,7 +53,7 @@ export class CommandView {
 
   preview(command = "") {
     const hasCommand = command !== "" && !this.#isRewound;
-    if (command !== this.#shown) this.#code.textContent = command;
+    if (command !== this.#shown) this.#code.replaceChildren(...unbrokenWords(command));
     this.#shown = command;
     this.#note.textContent = this.#isRewound ? REWOUND : HINT;
     this.#note.hidden = hasCommand;
@@ -103,15 +103,15 @@ export class CommandView {
   }
 }
 
+/** A line must not break at a hyphen of a name or an option. @param {string} command */
+function unbrokenWords(command) {
+  return command.split(/( )/).map((part) => (part.includes("-") ? make("span", {}, part) : part));
+}
+
 /** @param {Hop[]} hops */
 function hopList(hops) {
   const items = hops.map(({ at, text, details }) =>
     make("li", {}, make("b", {}, at), ` ${text}`, ...details.map((rule) => make("code", {}, rule))),
   );
-  return make(
-    "details",
-    {},
-    make("summary", {}, "Path of the request"),
-    make("ol", { tabindex: 0, "aria-label": "Hops" }, ...items),
-  );
+  return make("details", {}, make("summary", {}, "Path of the request"), make("ol", {}, ...items));
 }

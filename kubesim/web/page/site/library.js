@@ -55,7 +55,8 @@ export function leadOn() {
 // The same outside a course.
 export function leadOnInTopic() {
   const { label, query } = onwardInTopic(all.topics, link.step);
-  return { label, action: () => location.assign(addressOf(query)) };
+  const address = new URL(addressOf(query), location); // The lesson's frame, which calls the action, has another base URL.
+  return { label, action: () => location.assign(address) };
 }
 
 export async function showLibrary() {
