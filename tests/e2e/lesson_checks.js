@@ -1,19 +1,22 @@
 // @ts-check
 // Measures the lesson page that is shown. The result is a list of problems in words.
 
+/** @param {DOMRect} inner @param {DOMRect} outer */
+function isInside(inner, outer, tolerance = 1.5) {
+  return (
+    inner.left >= outer.left - tolerance &&
+    inner.right <= outer.right + tolerance &&
+    inner.top >= outer.top - tolerance &&
+    inner.bottom <= outer.bottom + tolerance
+  );
+}
+
 /** @param {number} sizeMin The minimum size of a figure's text, in pixels. */
-// biome-ignore lint/correctness/noUnusedVariables: The tests call it.
-function lessonProblems(sizeMin) {
+function figureProblems(sizeMin) {
   const TOLERANCE = 1.5;
   const figure = /** @type {SVGSVGElement} */ (document.querySelector("#figure"));
   const area = figure.getBoundingClientRect();
   const problems = [];
-  /** @param {DOMRect} inner @param {DOMRect} outer */
-  const isInside = (inner, outer) =>
-    inner.left >= outer.left - TOLERANCE &&
-    inner.right <= outer.right + TOLERANCE &&
-    inner.top >= outer.top - TOLERANCE &&
-    inner.bottom <= outer.bottom + TOLERANCE;
   /** @param {DOMRect} a @param {DOMRect} b */
   const overlap = (a, b) =>
     Math.min(a.right, b.right) - Math.max(a.left, b.left) > TOLERANCE &&
@@ -48,6 +51,15 @@ function lessonProblems(sizeMin) {
     const box = element.getBoundingClientRect();
     if (box.width && !isInside(box, area)) problems.push(`a ${element.tagName} "${element.textContent}" is clipped`);
   }
+  return problems;
+}
+
+/** @param {number} sizeMin */
+// biome-ignore lint/correctness/noUnusedVariables: The tests call it.
+function lessonProblems(sizeMin) {
+  const figure = /** @type {SVGSVGElement} */ (document.querySelector("#figure"));
+  const area = figure.getBoundingClientRect();
+  const problems = figureProblems(sizeMin);
   const highlighted = [...figure.querySelectorAll(".is-highlighted")];
   if (!highlighted.some((each) => each.getBoundingClientRect().width > 0)) problems.push("nothing is highlighted");
 

@@ -86,6 +86,13 @@ def pod_label_facts(workload: Object) -> list[Fact]:
     return [Fact("" if index else "Pod labels", f"{name}={labels[name]}") for index, name in enumerate(names)]
 
 
+def port_facts(service: Object) -> list[Fact]:
+    """Returns the ports of a Service, each with its target port."""
+    ports = (service.get("spec") or {}).get("ports") or ()
+    words = ", ".join(f"{each['port']} → {each.get('targetPort', each['port'])}" for each in ports)
+    return [Fact("ports" if len(ports) > 1 else "port", words)] if ports else []
+
+
 def image_of(pod: Object) -> str:
     """Returns the first image of a Pod or a Pod template, without its registry and path."""
     containers = (pod.get("spec") or {}).get("containers") or ()

@@ -70,6 +70,7 @@ class RequestLog:
 
     def __init__(self, cluster: ClusterState) -> None:
         self.travelling: FlowHistory | None = None  # Set if the latest moment is a request that is animated.
+        self.extended: FlowHistory | None = None  # Set if it is any request.
         self._cluster = cluster
         self._histories: dict[tuple[str, str], FlowHistory] = {}
         self._owners: dict[str, str] = {}  # The Pod, Service or Node with each address.
@@ -84,6 +85,7 @@ class RequestLog:
     def observe(self, moment: Moment) -> None:
         """Processes the next moment."""
         self.travelling = None
+        self.extended = None
         source = moment.source
         if isinstance(source, Write):
             self._index_addresses(source)
@@ -143,6 +145,7 @@ class RequestLog:
         if request.path.hop and (is_new_outcome or is_due):
             history.travelled_seconds = now
             self.travelling = history
+        self.extended = history
         history.client = client
         history.to = to
         history.seconds = now
@@ -210,7 +213,7 @@ class RequestLog:
             service = next((f"Service {each}" for each in service_of_slice(change.new)), key_of(write))
             for history in self._histories.values():
                 path = history.latest.path
-                is_looked_up = path.uses_dns and (service == DNS_SERVICE or short(service) == path.host)
+                is_looked_up = path.uses_dns and (service == DNS_SERVICE or short(service) == path.host.partition(".")[0])
                 if service == history.latest.service or is_looked_up:
                     history.current_count = 0
 

@@ -41,6 +41,19 @@ def trail_of(request: Request, to: str, balancer: str) -> Trail:
     )
 
 
+def outcome_of(request: Request, trail: Trail) -> str:
+    """Returns the outcome in words that need no drawing of the port or the policy."""
+    path = request.path
+    if not trail.reason:
+        return trail.response
+    if trail.end in ("egress", "policy"):
+        return f"{trail.reason} by a NetworkPolicy"
+    if open_ports(path) and trail.end != "dns":
+        return f"refused at port {path.target_port or path.port}"
+    words = f"DNS: {trail.reason}" if trail.end == "dns" else trail.reason
+    return f"{words} (timeout)" if trail.is_lost else words
+
+
 def _label(path: RequestPath, to: str) -> str:
     """An Ingress routes by the path, so a long host name must not displace it."""
     if not uses_ingress(path):

@@ -14,6 +14,7 @@ from kubesim.presentation.figures.cluster_state import ClusterState, key_of, kin
 from kubesim.presentation.figures.control_plane import COMPONENTS
 from kubesim.presentation.figures.figure import Focus, Message, MessageKind
 from kubesim.presentation.figures.targets import find_target, is_target
+from kubesim.presentation.figures.whole_cluster.views import RequestView
 from kubesim.presentation.figures.write_labels import label_of
 from kubesim.presentation.picture.actors import (
     APISERVER,
@@ -46,6 +47,12 @@ class Call(Message, frozen=True):
 
     sent: float = 0.0
     by: str = ""
+
+
+class Packet(Message, frozen=True):
+    """A request in the Pod network. It carries its path, which the state has only after it has arrived."""
+
+    request: RequestView | None = None
 
 
 def calls_at(moment: Moment, cluster: ClusterState) -> list[Call]:

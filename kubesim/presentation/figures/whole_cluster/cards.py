@@ -13,16 +13,16 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, key_of, kind_of
 from kubesim.presentation.figures.figure import Focus, Places
-from kubesim.presentation.figures.object_facts import REPLICATED_KINDS, facts_of, pod_label_facts
+from kubesim.presentation.figures.object_facts import REPLICATED_KINDS, facts_of, pod_label_facts, port_facts
 from kubesim.presentation.figures.targets import OBJECTS_MAX, find_target, is_target
 from kubesim.presentation.figures.timers import Timer, timer_of
 from kubesim.presentation.figures.whole_cluster.custom_resources import DEFINITION, CustomResources
 from kubesim.presentation.figures.whole_cluster.user_objects import UserObjects
-from kubesim.presentation.figures.whole_cluster.views import ObjectCard, Replicas
+from kubesim.presentation.figures.whole_cluster.views import Chip, ObjectCard, Replicas
 from kubesim.presentation.picture.entries import counts, is_of_system, owner_of, short
 
 LINES_MAX = 5
-LIVE_LINES_MAX = 4
+CHIPS_MAX = 12
 POD_LINES = 2  # The height of a row of Pods.
 SLOTS_MAX = 12
 COUNTED_KINDS_MAX = 3
@@ -38,6 +38,7 @@ class ObjectCards:
         self._user_objects = UserObjects(cluster)
         self._custom = CustomResources(cluster)
         self._slots: dict[str, dict[str, int]] = {}  # By workload and Pod.
+        self._by_age: list[str] = []  # The user's objects of all kinds, oldest first.
 
     def observe(self, moment: Moment) -> None:
         """Processes the next moment."""
@@ -57,31 +58,45 @@ class ObjectCards:
         replaced = set(owned).difference(self.targets(focus)) if owned else ()
         return [self._cluster.workload_of(key) if key in replaced else key for key in focus.objects]
 
-    def choose(self, focus: Focus) -> tuple[list[ObjectCard], str]:
-        """Returns the cards, and a count of the user's objects that have none."""
+    def choose(self, focus: Focus, urgent: Sequence[str] = ()) -> tuple[list[ObjectCard], str]:
+        """Returns the cards, and a count of the user's objects that have none. `urgent` ones displace workloads."""
         targets = self.targets(focus)[:OBJECTS_MAX]
         subjects = self.subjects(focus)
-        places: Sequence[str | None] = targets or self._assign_places(subjects)
+        places: Sequence[str | None] = targets or self._assign_places(subjects, urgent)
         shown = list(filter(None, places))
         cards = []
         for key in shown:
             timer = self._timer(key) if key in (*targets, *subjects) and not focus.is_asking else None
             is_subject = key in subjects and not focus.mark
             card = replace(self._card(key, shown), timer=timer, is_subject=is_subject, place=places.index(key))
-            while lines_of(card) > (LIVE_LINES_MAX if focus.is_live else LINES_MAX):
+            if focus.is_live and kind_of(key) == "Service":
+                card = replace(card, facts=[*port_facts(self._cluster.get(key) or {}), *card.facts])
+            while lines_of(card) > LINES_MAX:
                 card.facts.pop()
             cards.append(card)
         if targets and not focus.is_live:
             return cards, ""
-        return cards, _count_by_kind([key for key in self._user_objects.all() if key not in shown])
+        return cards, _count_by_kind([key for key in self._created(focus) if key not in shown])
 
-    def _assign_places(self, subjects: Sequence[str]) -> list[str | None]:
+    def chips(self, focus: Focus, cards: Sequence[ObjectCard], missing: Sequence[str]) -> tuple[list[Chip], int]:
+        """Returns the newest and the missing objects that have no card, and the number of all that have none."""
+        created = self._created(focus)
+        self._by_age = [key for key in dict.fromkeys([*self._by_age, *created]) if key in created]
+        shown = [card.key for card in cards]
+        keys = [key for key in dict.fromkeys([*self._by_age, *missing]) if key not in shown]
+        return [Chip(key, key in missing) for key in keys[-CHIPS_MAX:]], len(keys)
+
+    def _created(self, focus: Focus) -> dict[str, None]:
+        unusual = self._user_objects.unusual() if focus.is_live else []
+        return dict.fromkeys([*self._user_objects.all(), *unusual])
+
+    def _assign_places(self, subjects: Sequence[str], urgent: Sequence[str]) -> list[str | None]:
         named = [key for key in subjects if kind_of(key) not in ("Pod", "Node") and self._cluster.get(key)]
         created = self._user_objects.recorded
         workloads = [key for key in created if kind_of(key) in WORKLOAD_KINDS]
         services = [key for key in created if kind_of(key) == "Service"]
-        keys = dict.fromkeys([*workloads, *named, *services, *created])
-        return self._places.assign(list(keys), [*named, *workloads, *services])
+        keys = dict.fromkeys([*workloads, *named, *services, *urgent, *created])
+        return self._places.assign(list(keys), [*named, *urgent, *workloads, *services])
 
     def _card(self, key: str, shown: Sequence[str]) -> ObjectCard:
         cluster = self._cluster

@@ -25,7 +25,12 @@ def describe_cluster(state: WholeCluster) -> Iterator[str]:
         hidden = state.unscheduled_count - sum(map(bool, state.unscheduled))
         yield f"Without a node: {describe_pods(state.unscheduled, hidden)}."
     yield from map(_describe_node, state.nodes)
-    if others := ", ".join(filter(None, (*state.other_nodes, state.other_objects))):
+    if state.request:
+        yield f"Request from {' to '.join(state.request.hops)}: {state.request.outcome}."
+    if state.chips and state.other_objects:
+        yield f"Other objects: {state.other_objects}."
+    counted = "" if state.chips else state.other_objects
+    if others := ", ".join(filter(None, (*state.other_nodes, counted))):
         yield f"Not shown: {others}."
 
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from typing_extensions import override
 
 from kubesim.api.dependency_records import REFERENCED_OBJECTS
-from kubesim.api.traffic import CLIENT_REQUEST
+from kubesim.api.traffic import CLIENT_REQUEST, PROGRAM_REQUEST
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.client_requests import ClientRequests
@@ -21,6 +21,7 @@ from kubesim.presentation.figures.targets import PANELS
 from kubesim.presentation.figures.timers import timer_of
 from kubesim.presentation.figures.whole_cluster.calls import (
     REQUEST,
+    Packet,
     calls_at,
     is_named,
     named_component,
@@ -28,6 +29,8 @@ from kubesim.presentation.figures.whole_cluster.calls import (
 )
 from kubesim.presentation.figures.whole_cluster.cards import ObjectCards
 from kubesim.presentation.figures.whole_cluster.description import describe_cluster
+from kubesim.presentation.figures.whole_cluster.latest_request import LatestRequest
+from kubesim.presentation.figures.whole_cluster.missing import MissingObjects
 from kubesim.presentation.figures.whole_cluster.nodes import NodeCards, detail_of, without_free_end
 from kubesim.presentation.figures.whole_cluster.plan import live_plan, plan_for, with_common_plan
 from kubesim.presentation.figures.whole_cluster.views import Plan, WholeCluster
@@ -37,13 +40,14 @@ from kubesim.presentation.picture.entries import counts, short
 from kubesim.sim import Record
 
 UNSCHEDULED_MAX = 6
+URGENT_CARDS_MAX = 2
 
 
 class ClusterFigure(Figure):
     """The default figure, for everything that no other figure draws."""
 
     name = "cluster"
-    events = (REQUEST, CLIENT_REQUEST, REFERENCED_OBJECTS, *CONTROL_PLANE_EVENTS)
+    events = (REQUEST, CLIENT_REQUEST, PROGRAM_REQUEST, REFERENCED_OBJECTS, *CONTROL_PLANE_EVENTS)
     marks = (*COMPONENTS, "unscheduled", *PANELS)
 
     def __init__(self, cluster: ClusterState) -> None:
@@ -53,6 +57,8 @@ class ClusterFigure(Figure):
         self._nodes = NodeCards(cluster, self._control_plane)
         self._unscheduled = PodPlaces(UNSCHEDULED_MAX)
         self._requests = ClientRequests(cluster)
+        self._latest_request = LatestRequest(cluster)
+        self._missing = MissingObjects(cluster)
         self._senders: set[str] = set()  # The routes of all messages so far.
 
     @override
@@ -61,15 +67,21 @@ class ClusterFigure(Figure):
         self._cards.observe(moment)
         self._nodes.observe(moment)
         self._requests.observe(moment)
+        self._latest_request.observe(moment)
+        self._missing.observe(moment)
 
     @override
     def is_routine(self, moment: Moment) -> bool:
         if isinstance(moment.source, Write) and moment.source.change.kind == "Pod":
             return not label_of(moment.source, self.cluster)
+        if self._latest_request.is_travelling:
+            return False
         return isinstance(moment.source, Record) and moment.source.event != REQUEST
 
     @override
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
+        if focus.is_live and self._latest_request.is_travelling:
+            return (Packet("network", "packet", "request", request=self._latest_request.view),)
         calls = tuple(call for call in calls_at(moment, self.cluster) if is_named(call, moment, focus))
         if focus.mark == ETCD and self._control_plane.components(focus)[ETCD].link.state == "open":
             calls += storage_calls_at(moment, self.cluster)
@@ -78,13 +90,36 @@ class ClusterFigure(Figure):
 
     @override
     def state(self, focus: Focus) -> WholeCluster:
+        if focus.is_live:
+            return self._live_state(focus)
+        state = self._state_without_plan(focus)
+        return replace(state, plan=plan_for([state], self._named_components(state, focus)))
+
+    def _live_state(self, focus: Focus) -> WholeCluster:
+        """A missing object and the Service of a failed request get a card, with the workload that is affected."""
+        missing = self._missing.find()
+        request = self._latest_request.view
+        urgent = list(missing)
+        if request and request.has_failed and self.cluster.get(request.service):
+            urgent.insert(0, request.service)
+        affected = [self.cluster.workload_of(keys[0]) for keys in missing.values()]
+        workloads = [key for key in affected if kind_of(key) != "Pod" and self.cluster.get(key)]
+        state = self._state_without_plan(focus, [*urgent[:URGENT_CARDS_MAX], *workloads[:1]])
+        pods = (*state.unscheduled, *(pod for node in state.nodes for pod in node.pods))
+        drawn = {pod.key for pod in pods if pod} | {card.key for card in state.objects}
+        needed_by = {target: [key for key in keys if key in drawn] or keys[:1] for target, keys in missing.items()}
+        cards = [replace(card, needed_by=needed_by.get(card.key, ())) for card in state.objects]
+        chips, count = self._cards.chips(focus, cards, list(missing))
+        return replace(state, plan=live_plan(state), objects=cards, chips=chips or (), chip_count=count, request=request)
+
+    def _state_without_plan(self, focus: Focus, urgent: Sequence[str] = ()) -> WholeCluster:
         by_node: dict[str, list[str]] = {}
         for key, pod in self.cluster.all("Pod").items():
             by_node.setdefault(node_of(pod), []).append(key)
         unscheduled = list(map(self.cluster.pod_view, by_node.get("", [])))
         nodes, other_nodes = self._nodes.choose(by_node, focus)
-        cards, other_objects = self._cards.choose(focus)
-        state = WholeCluster(
+        cards, other_objects = self._cards.choose(focus, urgent)
+        return WholeCluster(
             self._control_plane.components(focus),
             cards,
             nodes,
@@ -97,8 +132,6 @@ class ClusterFigure(Figure):
             len(unscheduled),
             self._requests.clients() if "requests" in focus.shown else None,
         )
-        plan = live_plan(state) if focus.is_live else plan_for([state], self._named_components(state, focus))
-        return replace(state, plan=plan)
 
     def _named_components(self, state: WholeCluster, focus: Focus) -> Sequence[str]:
         """The API server matters through its links to all others."""

@@ -30,6 +30,7 @@ from kubesim.sim import DecisionRecord
 NODES_MAX = 6  # A cluster of up to this many nodes is shown whole.
 SELECTED_NODES_MAX = 4  # Of a larger cluster, including the summary of the others.
 PODS_MAX = 9  # On each node.
+LIVE_PODS_MAX = 18  # The page counts those that it has no room for.
 NODES_REQUESTED = "cluster-autoscaler.scale-up.add-nodes"
 PROBE_FAILURES = ("kubelet.container.startup-failing", "kubelet.probe.liveness-failed", "kubelet.probe.kill")
 TERMINATION_STEPS = {
@@ -48,6 +49,7 @@ class NodeCards:
         self._control_plane = control_plane
         self._selection = NodeSelection(cluster, SELECTED_NODES_MAX)
         self._pods = PodPlaces(PODS_MAX)
+        self._live_pods = PodPlaces(LIVE_PODS_MAX)
 
     def observe(self, moment: Moment) -> None:
         """Processes the next moment."""
@@ -70,7 +72,8 @@ class NodeCards:
         cluster = self._cluster
         name = short(key)
         pods = list(map(cluster.pod_view, pod_keys))
-        places = without_free_end(self._pods.assign(key, pods, focus.objects))
+        pod_places = self._live_pods if focus.is_live else self._pods
+        places = without_free_end(pod_places.assign(key, pods, focus.objects))
         machine = machine_state(cluster, key)
         is_named = focus.is_live or key in focus.objects
         has_timer = (is_named or machine != RUNNING) and not focus.is_asking

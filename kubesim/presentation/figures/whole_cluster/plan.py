@@ -10,8 +10,8 @@ from kubesim.presentation.figures.cluster_state import kind_of
 from kubesim.presentation.figures.control_plane import COMPONENTS
 from kubesim.presentation.figures.object_facts import IMAGE
 from kubesim.presentation.figures.targets import OBJECTS_MAX
-from kubesim.presentation.figures.whole_cluster.cards import LIVE_LINES_MAX, lines_of
-from kubesim.presentation.figures.whole_cluster.nodes import NODES_MAX, PODS_MAX
+from kubesim.presentation.figures.whole_cluster.cards import LINES_MAX, lines_of
+from kubesim.presentation.figures.whole_cluster.nodes import NODES_MAX
 from kubesim.presentation.figures.whole_cluster.views import ObjectCard, Plan, WholeCluster
 from kubesim.presentation.picture.entries import by_number
 
@@ -41,15 +41,8 @@ def plan_for(states: Sequence[WholeCluster], components: Collection[str]) -> Pla
 
 def live_plan(state: WholeCluster) -> Plan:
     """Returns a plan that has room for whatever a user creates next."""
-    return replace(
-        plan_for([state], COMPONENTS),
-        card_lines=[LIVE_LINES_MAX] * OBJECTS_MAX,
-        pods=PODS_MAX,
-        has_unscheduled=True,
-        has_other_objects=True,
-        has_missing_controller=False,
-        is_live=True,
-    )
+    plan = plan_for([state], COMPONENTS)
+    return Plan(plan.components, plan.servers, [LINES_MAX] * OBJECTS_MAX, plan.zones, clients=plan.clients, has_other_nodes=plan.has_other_nodes, is_live=True)
 
 
 def with_common_plan(states: Sequence[WholeCluster], senders: Collection[str]) -> list[WholeCluster]:

@@ -40,6 +40,7 @@ class UserObjects:
         self._cluster = cluster
         self._summarized: dict[str, dict[str, str]] = {}  # Secrets and RBAC objects: by kind and key in the record.
         self._requested: dict[str, str] = {}  # The etcd keys of other objects, which only their requests reveal.
+        self._unusual: dict[str, str] = {}  # The same for what kubectl has created among Kubernetes' own objects.
 
     def observe(self, moment: Moment) -> None:
         """Processes the next moment."""
@@ -52,11 +53,17 @@ class UserObjects:
             key = key_of(source)
             self._requested.pop(key, None)
             self._update_recorded(key)
+            if not self._cluster.get(key):
+                self._unusual.pop(key, None)
 
     def all(self) -> list[str]:
         """Returns their keys, including those that can only be counted."""
         summarized = (key for known in self._summarized.values() for key in known.values())
         return [*self.recorded, *(key for key in (*summarized, *self._requested) if not self._cluster.get(key))]
+
+    def unusual(self) -> list[str]:
+        """Returns those that look like objects of Kubernetes itself, such as a Lease or anything in kube-system."""
+        return list(self._unusual)
 
     def _update_recorded(self, key: str) -> None:
         if (obj := self._cluster.get(key)) and _is_created_by_user(key, obj):
@@ -68,13 +75,17 @@ class UserObjects:
         writes = fields.get("writes") or []
         if deleted := {path for _, action, path in writes if action == "delete"}:
             self._requested = {key: path for key, path in self._requested.items() if path not in deleted}
+            self._unusual = {key: path for key, path in self._unusual.items() if path not in deleted}
         is_creation = writes and fields.get("code") == HTTPStatus.CREATED and not fields.get("subresource")
-        if not is_creation or fields["kind"] in REFERENCED_KINDS or not fields.get("by", "").startswith("kubectl"):
+        if not is_creation or not fields.get("by", "").startswith("kubectl"):
             return
         path = writes[-1][2]
         metadata = {"name": path.rpartition("/")[2], "namespace": fields.get("namespace", "")}
         key = name_of(fields["kind"], metadata["name"], metadata["namespace"])
-        if _is_created_by_user(key, {"metadata": metadata}) and not self._cluster.get(key):
+        if not _is_created_by_user(key, {"metadata": metadata}):
+            if fields["kind"] not in ("Event", "Node", "Pod") or is_of_system(key):
+                self._unusual[key] = path
+        elif fields["kind"] not in REFERENCED_KINDS and not self._cluster.get(key):
             self._requested[key] = path
 
     def _observe_summaries(self, fields: Mapping[str, Any]) -> None:

@@ -64,10 +64,33 @@ class ObjectCard(View, frozen=True):
     is_subject: bool = False
     main_fact: int | None = None  # It is highlighted instead of the replicas or the card.
     place: int = 0
+    needed_by: Sequence[str] = ()  # The Pods or workloads that wait for a missing object.
+
+
+class Chip(View, frozen=True):
+    """An object for which the live figure has no card."""
+
+    key: str
+    is_missing: bool = False
+
+
+class RequestView(View, frozen=True):
+    """A request of a program such as curl."""
+
+    hops: list[str]  # `Pod A`, `Service web`, `Pod B`.
+    outcome: str
+    sent: float
+    sender: str
+    sender_node: str
+    service: str
+    target: str  # The Pod or the Node at which it ended, if it got that far.
+    target_node: str
+    has_failed: bool = False
+    until: float | None = None  # The page hides it after this time.
 
 
 class Plan(View, frozen=True):
-    """What the figure has room for. The page computes all positions from it, and from nothing else."""
+    """What the figure has room for. In a lesson, the page computes all positions from it, and from nothing else."""
 
     components: Sequence[str] = ()
     servers: int = 0
@@ -97,3 +120,7 @@ class WholeCluster(View, frozen=True):
     unscheduled: Sequence[PodView | None] = ()
     unscheduled_count: int = 0
     clients: Sequence[Client] | None = None  # None without the panel `requests`.
+    # Only the live figure has the following.
+    chips: Sequence[Chip] = ()  # The last ones matter most.
+    chip_count: int = 0  # Including those that are left out.
+    request: RequestView | None = None

@@ -8,6 +8,7 @@ import { clientRows } from "./figure_cluster_clients.js";
 import { controlPlane, missingController } from "./figure_cluster_components.js";
 import { layoutOf } from "./figure_cluster_layout.js";
 import { cardArrows, links, ownerLines, routeOf } from "./figure_cluster_links.js";
+import { drawLiveCluster } from "./figure_cluster_live.js";
 import { nodeBoxes, nodeContents, zoneFrames } from "./figure_cluster_nodes.js";
 import { objectCard } from "./figure_cluster_objects.js";
 import { podsOf } from "./figure_cluster_pods.js";
@@ -23,13 +24,15 @@ export function clusterSlowdown({ components, objects, nodes, clients }) {
 }
 
 /** @param {State} state @param {Scene} scene */
-export function drawCluster(state, { isNarrow, now, messages: sent }) {
+export function drawCluster(state, scene) {
+  const { isNarrow, now } = scene;
+  /** @type {Call[]} */
+  const all = scene.messages;
+  const recent = all.filter((call) => call.progress < 1 || now - (call.sent ?? now) <= ARROW_SECONDS);
+  if (state.plan.isLive) return drawLiveCluster(state, scene, recent);
   const layout = layoutOf(state.plan, isNarrow);
   const { width } = layout;
   const height = isNarrow && !state.clients ? layout.height - layout.clients.height : layout.height;
-  /** @type {Call[]} */
-  const all = sent;
-  const recent = all.filter((call) => call.progress < 1 || now - (call.sent ?? now) <= ARROW_SECONDS);
   const calls = recent.slice(isNarrow || state.servers ? -1 : 0);
   const shapes = [
     zoneFrames(state, layout),

@@ -66,11 +66,11 @@ function noteOf({ problem, timer, isRestarted }, now) {
 }
 
 /** @param {string} name @param {Component} view @param {string} sender @param {Area} area @param {Layout} layout @param {number} now */
-function component(name, view, sender, area, { font, heading, isNarrow }, now) {
+function component(name, view, sender, area, { font, heading, isNarrow, isLive }, now) {
   const isOtherClient = name === "clients" && sender && !sender.startsWith("kubectl");
   const namesSender = sender && (name === "controller-manager" || isOtherClient);
   const note = noteOf(view, now) ?? (namesSender ? { words: sender, colour: "quiet" } : undefined);
-  const hasMembers = name === "etcd" && !isNarrow;
+  const hasMembers = name === "etcd" && !isNarrow && !(isLive && note);
   const width = hasMembers ? area.width / 2 : area.width;
   const x = area.x + width / 2;
   const y = area.y + area.height / 2;
@@ -82,14 +82,14 @@ function component(name, view, sender, area, { font, heading, isNarrow }, now) {
       ...MIDDLE,
     }),
     note && noteLine(name, note, x, y + font * 0.75, { size: font, fit: width - 2, isCentred: true }),
-    hasMembers && members(view, x + width - 6, y, width - 8),
+    hasMembers && members(view, x + width - 6, y, width - 8, area.height * 0.7),
   ];
 }
 
 /** A cylinder for each member of etcd. @param {Component} etcd @param {number} x @param {number} y @param {number} width */
-function members(etcd, x, y, width) {
+function members(etcd, x, y, width, height = CYLINDER_STEP) {
   const all = etcd.members ?? [{ name: "etcd", problem: etcd.problem }];
-  const step = Math.min(CYLINDER_STEP, width / all.length);
+  const step = Math.min(CYLINDER_STEP, height, width / all.length);
   return all.map(({ name, problem }, index) => {
     const isFull = problem === "full";
     const dash = problem === "stopped" ? "3 5" : "none";
@@ -107,18 +107,19 @@ function members(etcd, x, y, width) {
 
 /** The box around the cards. @param {State} state @param {Layout} layout @param {number} now */
 function store({ components, otherObjects, unscheduledCount }, layout, now) {
-  const { store: area, padding, font, heading, line, isNarrow } = layout;
+  const { store: area, padding, font, heading, line, isNarrow, isLive } = layout;
   const name = layout.servers.length ? "etcd" : "apiserver";
-  const isWideEtcd = name === "etcd" && !isNarrow;
+  const isWideEtcd = name === "etcd" && !isNarrow && !isLive;
   const note = !(isWideEtcd && unscheduledCount) && noteOf(components[name], now);
   const x = area.x + padding + 2;
-  const y = area.y + (isNarrow ? 16 : 26);
+  const inset = isNarrow ? 16 : 26;
+  const y = area.y + (isLive ? 23 : inset);
   return [
     frame(name, name, area, components[name].problem === "stopped"),
     title(x, y, NAMES[name], { size: heading }),
     isWideEtcd && members(components.etcd, x + 86, y, 70),
     note && noteLine(name, note, x + heading * 6.5, y, { size: font, fit: font * 10 }),
-    otherObjects &&
+    otherObjects && !isLive &&
       label(x, bottomOf(area) - line * 0.7, `+ ${otherObjects}`, { size: font, fit: area.width - 2 * padding }),
   ];
 }

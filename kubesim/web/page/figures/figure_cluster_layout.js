@@ -46,16 +46,15 @@ const NODE_WIDTH_MAX = 640;
 const NODE_HEIGHT_MAX = 300;
 const EMPTY_NODE_HEIGHT = 170;
 const POD_SIZE_MAX = 68;
-const CLIENT_GAP = 26;
+export const CLIENT_GAP = 26;
 const NARROW_HEIGHT_MAX = 600;
 const NARROW_COLUMNS_MAX = 4;
 const ROW_GAP = 14; // It separates a barrier from the name of the node above.
 const CARD_LINES = [5, 4, 3, 2];
-export const LIST_ROWS = 3;
 export const NOTES_MAX = 2;
 
 /** @type {(x: number, y: number, width: number, height: number) => Area} */
-const area = (x, y, width, height) => ({ x, y, width, height });
+export const area = (x, y, width, height) => ({ x, y, width, height });
 /** @param {Area} area */
 export const middleOf = ({ x, width }) => x + width / 2;
 /** @param {Area} area */
@@ -72,7 +71,7 @@ export function layoutOf(plan, isNarrow) {
 
 /** @param {Plan} plan @param {Sizes} sizes @param {number} linesMax @returns {Layout} */
 function stacked(plan, sizes, linesMax) {
-  const link = sizes.link * (plan.servers && !plan.isLive ? 1.5 : 1);
+  const link = sizes.link * (plan.servers ? 1.5 : 1);
   const row = topRow(plan, sizes);
   const { missingController, ...components } = row;
   const middle = storeAreas(plan, sizes, Object.keys(row).length ? sizes.component + link : 0, linesMax);
@@ -95,23 +94,24 @@ function stacked(plan, sizes, linesMax) {
 }
 
 /** Equal columns in the middle of an area. @param {Area} room @param {number} count @param {number} gap */
-function columns(room, count, gap, widthMax = Infinity) {
+export function columns(room, count, gap, widthMax = Infinity) {
   const width = Math.min(widthMax, (room.width - gap * (count - 1)) / count);
   const left = middleOf(room) - (count * (width + gap) - gap) / 2;
   return Array.from({ length: count }, (_, index) => ({ ...room, x: left + index * (width + gap), width }));
 }
 
 /** @param {Plan} plan @param {Sizes} sizes @returns {Record<string, Area>} */
-function topRow({ components = [], servers, hasMissingController }, { isNarrow, width, component }) {
+export function topRow({ components = [], servers, hasMissingController }, { isNarrow, isLive, width, component }) {
   const names = components.filter((name) => name in COMPONENT_WIDTHS && !(servers && name === "etcd"));
   if (hasMissingController && (!isNarrow || names.length < NARROW_COMPONENTS_MAX)) names.unshift("missingController");
-  if (!isNarrow) {
+  if (!isNarrow && !isLive) {
     const areas = columns(area(0, 0, width, component), names.length, 14, COMPONENT_WIDTH_MAX);
     return Object.fromEntries(names.map((name, index) => [name, areas[index]]));
   }
+  const gap = isNarrow ? 4 : 10;
   /** @param {string[]} some */
-  const sum = (some) => some.reduce((total, name) => total + COMPONENT_WIDTHS[name] + 4, 0);
-  const spare = (width + 4 - sum(names)) / names.length;
+  const sum = (some) => some.reduce((total, name) => total + COMPONENT_WIDTHS[name] + gap, 0);
+  const spare = (width + gap - sum(names)) / names.length;
   return Object.fromEntries(
     names.map((name, index) => [
       name,
@@ -170,13 +170,21 @@ function nodeAreas({ zones = [], hasOtherNodes, pods = 0 }, sizes, top, room) {
   const nodes = Array.from({ length: count }, (_, index) =>
     area(areas[Math.floor(index / rows)].x, top + (index % rows) * (height + (zoneName || ROW_GAP)), width, height),
   );
+  return { nodes, zones: zoneAreas(zones, nodes, rows > 1 ? rows : count, margin, zoneName) };
+}
+
+/**
+ * A frame around neighbouring nodes of one zone. It ends with a row or a column of `length` nodes.
+ * @param {string[]} zones @param {Area[]} nodes @param {number} length @param {number} margin @param {number} zoneName
+ */
+export function zoneAreas(zones, nodes, length, margin, zoneName) {
   /** @param {number} index */
-  const beginsGroup = (index) => zones[index] !== zones[index - 1] || (rows > 1 && index % rows === 0);
-  const groups = zones.flatMap((name, index) => {
+  const beginsGroup = (index) => zones[index] !== zones[index - 1] || index % length === 0;
+  return zones.flatMap((name, index) => {
     if (!name || !beginsGroup(index)) return [];
     let end = index;
     while (!beginsGroup(end + 1)) end++;
-    const { x, y } = nodes[index];
+    const { x, y, width } = nodes[index];
     return {
       name,
       ...area(
@@ -187,21 +195,12 @@ function nodeAreas({ zones = [], hasOtherNodes, pods = 0 }, sizes, top, room) {
       ),
     };
   });
-  return { nodes, zones: groups };
 }
 
-/** The largest Pods that fit. A live cluster fills its first column first, which leaves room for names. @param {Plan} plan @param {Area} node @param {Sizes} sizes @returns {Grid} */
-function gridOf({ pods = 1, hasImages, isLive }, node, sizes) {
+/** The largest Pods that fit. @param {Plan} plan @param {Area} node @param {Sizes} sizes @returns {Grid} */
+function gridOf({ pods = 1, hasImages }, node, sizes) {
   const room = area(3, sizes.barrier, node.width - 6, node.height - sizes.barrier - footerHeight(node.width, sizes));
   const places = Array.from({ length: pods }, (_, index) => index);
-  if (isLive && !sizes.isNarrow && room.height / LIST_ROWS >= sizes.smallPod + 4) {
-    const height = room.height / LIST_ROWS;
-    const width = Math.min(height * 1.4, room.width / Math.ceil(pods / LIST_ROWS));
-    const cells = places.map((index) =>
-      area(room.x + Math.floor(index / LIST_ROWS) * width, room.y + (index % LIST_ROWS) * height, width, height),
-    );
-    return { size: Math.max(sizes.smallPod, Math.min(width, height) - 8), cells, hasCaptions: false, isList: true };
-  }
   /** @param {number} perRow */
   const fit = (perRow) => Math.min(POD_SIZE_MAX * 1.4, room.width / perRow, room.height / Math.ceil(pods / perRow));
   const perRow = places.map((index) => pods - index).reduce((best, count) => (fit(count) > fit(best) ? count : best));
@@ -216,6 +215,5 @@ function gridOf({ pods = 1, hasImages, isLive }, node, sizes) {
     cells,
     hasCaptions: height >= size + 2 * sizes.line,
     hasImages: hasImages && height >= size + 4 * sizes.line,
-    isList: false,
   };
 }

@@ -111,7 +111,7 @@ export function routeOf(call, state, layout) {
   if (!request) return undefined;
   const isToApiServer = (call.kind === "request") !== (call.route === "etcd");
   const points = isToApiServer ? request : request.toReversed();
-  const rest = pointAlong(points, 0.4);
+  const rest = pointAlong(points, layout.isLive ? 0.5 : 0.4);
   if (call.target?.startsWith("Pod ")) rest[1] = bottomOf(layout.store) + layout.link / 2;
   return { points, rest };
 }
@@ -142,7 +142,7 @@ export function cardArrows({ objects }, layout) {
 export function ownerLines(state, layout) {
   const isCrowded = state.servers || state.otherObjects || state.nodes.some(({ link }) => link.state);
   const owner = state.objects.find(({ isSubject }) => isSubject);
-  if (!owner || isCrowded || layout.isNarrow || state.plan.isLive) return [];
+  if (!owner || isCrowded || layout.isNarrow) return [];
   const area = layout.objects[owner.place ?? 0];
   const level = bottomOf(layout.store) + layout.link / 2;
   const x = area.x + layout.padding * 2.6;

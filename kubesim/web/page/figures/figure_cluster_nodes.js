@@ -5,7 +5,6 @@
 
 import { bottomOf, isSlim, middleOf, NOTES_MAX } from "./figure_cluster_layout.js";
 import { failureNote, fitsWithSymbol, noteLine, restartNote, running, timerNote } from "./figure_cluster_notes.js";
-import { listsPods } from "./figure_cluster_pods.js";
 import { otherNodes, STATUS_COLOURS, stripedBar } from "./figure_nodes.js";
 import { box, END, label, MIDDLE, OFF, text, title, widthOf } from "./figure_shapes.js";
 import { badge, timer as timerRing } from "./figure_symbols.js";
@@ -73,7 +72,7 @@ export function nodeBoxes({ nodes, plan, bootingNodes = 0, otherNodes: summary }
 }
 
 /** All of a node but its box and its Pods. @param {Node} node @param {State} state @param {Layout} layout @param {number} now */
-export function nodeContents(node, state, layout, now) {
+export function nodeContents(node, state, layout, now, notes = notesOf(node, layout, now)) {
   const { key, status, place = 0 } = node;
   const { padding, font, heading } = layout;
   const area = layout.nodes[place];
@@ -85,14 +84,14 @@ export function nodeContents(node, state, layout, now) {
   const nameY = hasStatusLine ? bottom - line : bottom;
   const fit = hasStatusLine ? inner : inner - font * 5.2;
   const isStale = node.machine === "powered off" && status === "Ready";
-  const timer = !node.pods.length && !layout.isNarrow && running(node.timer, now);
+  const timer = !node.pods.length && !layout.isNarrow && !layout.isLive && running(node.timer, now);
   return [
     node.barrier && barrier(node, area, layout),
     timer &&
       timerRing(`timer ${key}`, middleOf(area), (area.y + nameY) / 2, timer.due - now, timer.due - timer.began, {
         radius: 36,
       }),
-    notesOf(node, layout, now).map((note, index) =>
+    notes.map((note, index) =>
       noteLine(`${key} ${index}`, note, x, nameY - (index + 1) * line - 3, { size: font, fit: inner + padding / 2 }),
     ),
     title(x, nameY, distinctName(node.name, state.nodes, fit / (heading * BOLD_CHARACTER_WIDTH)), {
@@ -112,14 +111,13 @@ export function nodeContents(node, state, layout, now) {
 
 /** The most important notes, from the bottom up. @param {Node} node @param {Layout} layout @param {number} now */
 function notesOf(node, layout, now) {
-  const isListed = listsPods(node, layout);
-  const podTimers = isListed ? [] : Object.values(node.details).map((each) => each.timer);
+  const podTimers = Object.values(node.details).map((each) => each.timer);
   const timer = [node.timer, ...podTimers].find((each) => running(each, now));
   const countdown = timerNote(timer, now);
   const notes = [
     node.machine !== "running" && failureNote(node.machine),
     node.hiddenPods && { words: `+${node.hiddenPods} more`, colour: "quiet" },
-    !isListed && node.problem && { words: node.problem, colour: "failed" },
+    node.problem && { words: node.problem, colour: "failed" },
     countdown,
     node.link.state === "noHeartbeats" && failureNote("no heartbeats"),
     node.isRestarted && restartNote("kubelet restarted"),

@@ -18,20 +18,28 @@ export function objectCard(object, layout, now) {
   const area = layout.objects[place];
   const rows = factRows(object, layout);
   const last = lastRow(object, layout);
-  const main = rows.find(({ index }) => index === mainFact)?.row ?? (replicas && last);
-  const note = isMissing ? { words: "does not exist", colour: "quiet" } : timerNote(object.timer, now);
+  const main = !layout.isLive && (rows.find(({ index }) => index === mainFact)?.row ?? (replicas && last));
+  const absence = { words: "does not exist", colour: object.neededBy ? "failed" : "quiet" };
+  const note = isMissing ? absence : timerNote(object.timer, now);
   const noteY = last.y - layout.line / 2;
-  const meaning = isMissing ? OFF : { object: key, name: `${kind} ${name}` };
+  const missing = object.neededBy ? missingMeaning(key, `${kind} ${name}`, object.neededBy[0]) : OFF;
+  const meaning = isMissing ? missing : { object: key, name: `${kind} ${name}` };
   return [
     card(`card ${key}`, area.x, area.y, area.width, area.height, { part: main ? undefined : key, ...meaning }),
     main && region(`main ${key}`, main.x - 5, main.y, main.width + 10, main.height, { part: key, radius: 7 }),
-    heading(object, { ...last, y: area.y }, layout),
+    (layout.isLive ? liveHeading : heading)(object, { ...last, y: area.y }, layout),
     rows.map(({ fact, index, row }) => (fact.maximum ? limitLine : factLine)(`${key} ${index}`, fact, row, layout)),
     note &&
       noteY > area.y + layout.cardHeading &&
       noteLine(`card ${key}`, note, last.x, noteY, { size: layout.font, fit: last.width }),
     replicas && replicaRow(object, replicas, last, layout),
   ];
+}
+
+/** The dashed place of an object that is needed. Without a Pod to draw, it opens the workload. @param {string} key @param {string} name */
+export function missingMeaning(key, name, neededBy = "") {
+  const object = neededBy && !neededBy.startsWith("Pod ") ? neededBy : `figure dependencies ${key}`;
+  return { ...OFF, stroke: "failed", object, name: `${name} does not exist. Show what needs it` };
 }
 
 /** The row of the replicas. Without replicas, it has no height. @param {ObjectCard} object @param {Layout} layout @returns {Area} */
@@ -45,6 +53,7 @@ function lastRow({ replicas, place = 0 }, { objects, padding, line }) {
 function factRows(object, layout) {
   const last = lastRow(object, layout);
   let y = layout.objects[object.place ?? 0].y + layout.cardHeading;
+  if (layout.isLive && hasNameLine(object, layout)) y += layout.line;
   const rows = object.facts.map((fact, index) => {
     const row = { ...last, y, height: layout.line * (fact.pods || fact.gate || fact.maximum ? 2 : 1) };
     y += row.height;
@@ -54,13 +63,11 @@ function factRows(object, layout) {
 }
 
 /** @param {ObjectCard} object @param {Area} area @param {Layout} layout */
-function heading({ kind, name, replicas, isMissing, hasNoController }, { x, y, width }, { font, isNarrow }) {
+function heading(object, { x, y, width }, { font, isNarrow }) {
+  const { kind, name, replicas, isMissing } = object;
   const kindWidth = Math.min(width * (replicas ? 0.4 : 0.66), widthOf(kind, font) * 0.95);
   const [left, middle] = isNarrow ? [x + kindWidth + 8, y + 14] : [x, y + 35];
-  const hasRoom = widthOf(`${name} 0/0 ready`, font) < x + width - left;
-  const unit = hasRoom ? " ready" : "";
-  const ready = replicas && replicas.ready !== null ? `${replicas.ready}/${replicas.desired}${unit}` : "";
-  const count = hasNoController ? "no status" : ready;
+  const count = countOf(object, x + width - left, font);
   const fit = x + width - left - widthOf(count, font);
   return [
     label(x, y + 14, kind, { size: font, fit: isNarrow ? kindWidth + 4 : width }),
@@ -78,6 +85,37 @@ function heading({ kind, name, replicas, isMissing, hasNoController }, { x, y, w
         ...END,
       }),
   ];
+}
+
+/** Whether a live card's name needs a separate line, and has room for it. @param {ObjectCard} object @param {Layout} layout */
+function hasNameLine(object, layout) {
+  const { kind, name, replicas, place = 0 } = object;
+  const needed = widthOf(kind, layout.font) * 0.92 + widthOf(` ${name}${replicas ? " 0/0" : ""}`, layout.font);
+  return needed > lastRow(object, layout).width && layout.objects[place].height > layout.cardHeading + 3 * layout.line;
+}
+
+/** @param {ObjectCard} object @param {Area} area @param {Layout} layout */
+function liveHeading(object, { x, y, width }, layout) {
+  const { key, kind, name, replicas } = object;
+  const size = layout.font;
+  const isBelow = hasNameLine(object, layout);
+  const kindWidth = isBelow ? width : Math.min(width * 0.7, widthOf(kind, size) * 0.92 + 5);
+  const [left, middle] = isBelow ? [x, y + 14 + layout.line] : [x + kindWidth, y + 14];
+  const room = x + width - left;
+  const count = countOf(object, room, size);
+  const colour = replicas && (replicas.ready ?? 0) < replicas.desired ? "waiting" : "quiet";
+  return [
+    label(x, y + 14, kind, { size, fit: kindWidth, key: `kind ${key}` }),
+    text(left, middle, name, { size, bold: true, fit: room - widthOf(count, size), key: `heading ${key}` }),
+    count && text(x + width, middle, count, { size, colour, key: `count ${key}`, ...END }),
+  ];
+}
+
+/** `2/3 ready`, beside the name. @param {ObjectCard} object @param {number} room @param {number} font */
+function countOf({ name, replicas, hasNoController }, room, font) {
+  if (hasNoController) return "no status";
+  const unit = widthOf(`${name} 0/0 ready`, font) < room ? " ready" : "";
+  return replicas && replicas.ready !== null ? `${replicas.ready}/${replicas.desired}${unit}` : "";
 }
 
 /** The centre and the size of each slot, with its Pod. @param {ObjectCard} object @param {Layout} layout */
@@ -101,13 +139,14 @@ function replicaRow(object, { desired, ready }, row, layout) {
   const slots = slotsOf(object, layout);
   if (desired && !slots.length)
     return factLine(key, { label: "Pods", value: "", share: Math.min(1, (ready ?? 0) / desired) }, row, layout);
+  const copy = layout.isLive ? { pod: undefined, isCopy: true } : UNSELECTABLE;
   const limit = desired ? slots[desired - 1].end : row.x - 2;
   const hasRoom = slots.length === desired && row.x + row.width - limit > layout.font * 6;
   return [
     path(`desired ${key}`, `M${limit} ${row.y + 4}v${row.height - 8}`, { stroke: "text" }),
     slots.map(({ view, x, y, size }, index) =>
       view
-        ? { ...pod(`${key} ${view.key}`, x, y, view, { size, hasLetter: size === layout.smallPod }), ...UNSELECTABLE }
+        ? { ...pod(`${key} ${view.key}`, x, y, view, { size, hasLetter: size === layout.smallPod }), ...copy }
         : box(`slot ${key} ${index}`, x - size / 2, y - size / 2, size, size, {
             stroke: "quiet",
             dash: "2 4",

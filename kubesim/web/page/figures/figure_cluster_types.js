@@ -1,9 +1,11 @@
 // @ts-check
 // The state of the whole-cluster figure, and its layout. See kubesim/presentation/figures/whole_cluster/views.py.
 
-/** @import { Pod, SentMessage } from "./figure_types.js" */
+/** @import { Pod, Point, SentMessage } from "./figure_types.js" */
 
-/** @typedef {SentMessage & {sent?: number, by?: string}} Call */
+/** @typedef {SentMessage & {sent?: number, by?: string, request?: Request}} Call */
+/** @typedef {{hops: string[], outcome: string, sent: number, sender: string, senderNode: string, service: string, target: string, targetNode: string, hasFailed?: boolean, until?: number}} Request */
+/** @typedef {{key: string, isMissing?: boolean}} Chip */
 /** @typedef {{label: string, began: number, due: number}} Timer */
 /** @typedef {{state?: "open" | "broken" | "waiting" | "noHeartbeats", server?: string}} Link */
 /** @typedef {{name: string, problem?: string}} Server */
@@ -12,7 +14,7 @@
 /** @typedef {{key: string, name: string, status: string, machine: string, pods: (Pod | null)[], details: Record<string, PodDetail>, link: Link, hiddenPods?: number, barrier?: string, taintEffect?: string, zone?: string, problem?: string, timer?: Timer, isRestarted?: boolean, place?: number}} Node */
 /** @typedef {{label: string, value: string, tone?: string, share?: number, gate?: "open" | "closed", pods?: Pod[], maximum?: number, rejected?: number}} Fact */
 /** @typedef {{desired: number, ready: number | null, slots?: (Pod | null)[]}} Replicas */
-/** @typedef {{key: string, kind: string, name: string, facts: Fact[], replicas?: Replicas, timer?: Timer, leadsTo?: string[], isMissing?: boolean, hasNoController?: boolean, isSubject?: boolean, mainFact?: number, place?: number}} ObjectCard */
+/** @typedef {{key: string, kind: string, name: string, facts: Fact[], replicas?: Replicas, timer?: Timer, leadsTo?: string[], isMissing?: boolean, hasNoController?: boolean, isSubject?: boolean, mainFact?: number, neededBy?: string[], place?: number}} ObjectCard */
 /** @typedef {{route: string, results: {letter?: string, colour?: number, failure?: string}[], failure: string}} Client */
 /** @typedef {{components?: string[], servers?: number, cardLines?: number[], zones?: string[], pods?: number, clients?: number, hasUnscheduled?: boolean, hasOtherObjects?: boolean, hasOtherNodes?: boolean, hasImages?: boolean, hasMissingController?: boolean, isLive?: boolean}} Plan */
 /**
@@ -28,11 +30,15 @@
  * @property {(Pod | null)[]} [unscheduled]
  * @property {number} [unscheduledCount]
  * @property {Client[]} [clients]
+ * @property {Chip[]} [chips]
+ * @property {number} [chipCount]
+ * @property {Request} [request]
  */
 /** @typedef {{x: number, y: number, width: number, height: number}} Area */
 /**
  * @typedef {object} Sizes
  * @property {boolean} isNarrow
+ * @property {boolean} [isLive]
  * @property {number} width
  * @property {number} font
  * @property {number} heading
@@ -47,7 +53,7 @@
  */
 /**
  * The Pods of a node. `cells` are relative to the node.
- * @typedef {{size: number, cells: Area[], hasCaptions: boolean, hasImages?: boolean, isList: boolean}} Grid
+ * @typedef {{size: number, cells: Area[], hasCaptions: boolean, hasImages?: boolean}} Grid
  */
 /**
  * @typedef {object} Areas
@@ -62,6 +68,8 @@
  * @property {(Area & {name: string})[]} zones
  * @property {Grid} grid
  * @property {Area} clients
+ * @property {Area[]} [chips] The rows of chips in the live figure.
+ * @property {Map<string, Point>} [pods] The centres of its Pods, which replace the cells of the grid.
  */
 /** @typedef {Sizes & Areas} Layout */
 

@@ -28,6 +28,7 @@
  * @property {string | string[]} [part] It is outlined while a stop highlights this part.
  * @property {string} [object] The key of the object that a click selects; "" opens the details of all objects.
  * @property {string} [name] The accessible name of that object.
+ * @property {boolean} [isCopy] The keyboard skips it, because another shape selects the same object.
  * @property {string} [legend] The entry of the legend that explains it.
  * @property {Pod} [pod]
  * @property {number} [fit] The maximum width of a text, beyond which it ends in an ellipsis.

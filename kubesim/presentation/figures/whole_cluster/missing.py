@@ -1,0 +1,46 @@
+"""Finds the objects that Pods wait for, but that do not exist. The figure `dependencies` has the details."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubesim.api.meta import field
+from kubesim.history.moment_order import Moment
+from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState
+from kubesim.presentation.figures.dependencies.objects import ReferencedObjects
+from kubesim.presentation.figures.dependencies.pod_history import PodHistories
+from kubesim.presentation.picture.entries import owner_of
+
+
+class MissingObjects:
+    """Follows what Pods refer to."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        self._cluster = cluster
+        self._objects = ReferencedObjects(cluster)
+        self._pods = PodHistories()
+
+    def observe(self, moment: Moment) -> None:
+        """Processes the next moment."""
+        self._objects.observe(moment)
+        self._pods.observe(moment)
+
+    def find(self) -> dict[str, list[str]]:
+        """Returns the Pods and workloads that need each missing object."""
+        needed: dict[str, dict[str, None]] = {}
+        for target, key in (*self._needs_of_pods(), *self._service_accounts()):
+            needed.setdefault(target, {})[key] = None
+        return {target: list(keys) for target, keys in needed.items() if self._objects.presence(target) == "missing"}
+
+    def _needs_of_pods(self) -> Iterator[tuple[str, str]]:
+        for pod in self._pods.by_key.values():
+            if pod.blocked_by and not pod.object["metadata"].get("deletionTimestamp"):
+                yield from ((each.target, pod.key) for each in pod.needs(pod.blocked_by) if not each.is_optional)
+
+    def _service_accounts(self) -> Iterator[tuple[str, str]]:
+        """Admission rejects a Pod whose ServiceAccount is missing, so it is the workload that waits."""
+        for kind in WORKLOAD_KINDS:
+            for key, workload in self._cluster.all(kind).items():
+                name = field(workload, "spec.template.spec.serviceAccountName")
+                if name and not owner_of(workload):
+                    yield f"ServiceAccount {workload['metadata']['namespace']}/{name}", key

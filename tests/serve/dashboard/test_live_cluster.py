@@ -1,0 +1,134 @@
+"""What only the live figure of the whole cluster shows: chips, missing objects and the latest request."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from kubesim.api.resources import NETWORK_POLICIES
+from kubesim.cluster import SimCluster
+from tests.serve.dashboard.test_live_figure import Viewer
+
+SITE = ("create deployment site --image=nginx:1.27 --replicas=2", "expose deployment site --port=80 --target-port=8080")
+CORRECT_PORT = """patch service site -p '{"spec": {"ports": [{"port": 80, "targetPort": 80}]}}'"""
+ENVIRONMENT = {"containers": [{"name": "nginx", "envFrom": [{"configMapRef": {"name": "siteconfig"}}]}]}
+CLAIM = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
+SECRET = {
+    "containers": [{"name": "nginx", "volumeMounts": [{"name": "keys", "mountPath": "/keys"}]}],
+    "volumes": [{"name": "keys", "secret": {"secretName": "keys"}}],
+}
+
+
+def patch_site(spec: dict[str, Any]) -> str:
+    return f"patch deployment site -p '{json.dumps({'spec': {'template': {'spec': spec}}})}'"
+
+
+def curl(url: str) -> str:
+    return f"exec deployment/site -- sh -c 'curl -sS -m 3 {url}; true'"
+
+
+async def run_all(cluster: SimCluster, viewer: Viewer, *commands: str, seconds: float = 15) -> list[str]:
+    for command in commands:
+        await cluster.kubectl.run(command)
+    return await viewer.labels(seconds)
+
+
+async def view_site(cluster: SimCluster) -> Viewer:
+    viewer = Viewer(cluster, "cluster")
+    await run_all(cluster, viewer, *SITE)
+    return viewer
+
+
+def missing_in(viewer: Viewer) -> dict[str, str]:
+    return {card["key"]: card["neededBy"][0].split()[0] for card in viewer.state["objects"] if card.get("isMissing")}
+
+
+async def test_every_object_of_a_user_has_a_card_or_a_chip_or_is_counted(cluster: SimCluster) -> None:
+    viewer = await view_site(cluster)
+    created = {
+        "ConfigMap default/first": "configmap first",
+        "Secret default/password": "secret generic password",
+        "Namespace team": "namespace team",
+        "Role team/reader": "role reader -n team --verb=get --resource=pods",
+        "ServiceAccount team/robot": "serviceaccount robot -n team",
+        "PriorityClass high": "priorityclass high --value=5",
+        "Ingress default/door": "ingress door --rule=/=site:80",
+        "ConfigMap kube-system/mine": "configmap mine -n kube-system",
+    }
+    for command in created.values():
+        await run_all(cluster, viewer, f"create {command}", seconds=1)
+    assert [each["key"] for each in (*viewer.state["objects"][2:], *viewer.state["chips"])] == list(created)
+    more = [f"create configmap c{number}" for number in range(10)]
+    await run_all(cluster, viewer, "delete configmap mine -n kube-system", *more)
+    assert (len(viewer.state["chips"]), viewer.state["chipCount"]) == (12, 16)
+
+
+@pytest.mark.parametrize(
+    ("spec", "key", "waiting", "fix"),
+    [
+        (ENVIRONMENT, "ConfigMap default/siteconfig", "Pod", "create configmap siteconfig"),
+        (SECRET, "Secret default/keys", "Pod", "create secret generic keys"),
+        (CLAIM, "PersistentVolumeClaim default/data", "Pod", "rollout undo deployment site"),
+        ({"serviceAccountName": "robot"}, "ServiceAccount default/robot", "Deployment", "create serviceaccount robot"),
+    ],
+)
+async def test_a_missing_object_has_a_card_while_something_waits_for_it(
+    cluster: SimCluster, spec: dict[str, Any], key: str, waiting: str, fix: str
+) -> None:
+    viewer = await view_site(cluster)
+    await run_all(cluster, viewer, "create configmap site-config", patch_site(spec))
+    assert missing_in(viewer) == {key: waiting}
+    assert viewer.state["chips"] == [{"key": "ConfigMap default/site-config"}]
+    await run_all(cluster, viewer, fix, seconds=1)
+    assert missing_in(viewer) == {}
+
+
+async def test_a_failed_request_stays_until_its_service_changes_and_a_success_travels(cluster: SimCluster) -> None:
+    viewer = await view_site(cluster)
+    assert viewer.state["objects"][1]["facts"][0] == {"label": "port", "value": "80 → 8080"}
+    assert await run_all(cluster, viewer, curl("site"), seconds=600) == ["request"]
+    await run_all(cluster, viewer, "create configmap unrelated")
+    request = viewer.state["request"]
+    assert [hop.split()[0] for hop in request["hops"]] == ["Pod", "Service", "Pod"]
+    assert (request["outcome"], request.get("until")) == ("refused at port 8080", None)
+    assert "refused at port 8080" in viewer.update["description"]
+    await run_all(cluster, viewer, CORRECT_PORT)
+    assert "request" not in viewer.state
+    for seconds in (1, 2, 1.5, 3, 2.4):
+        assert await run_all(cluster, viewer, curl("site"), seconds=seconds) == ["request"]
+        assert viewer.state["request"]["outcome"] == "HTTP 200"
+
+
+async def test_a_failed_request_says_why(cluster: SimCluster) -> None:
+    viewer = await view_site(cluster)
+    await run_all(cluster, viewer, "create service clusterip empty --tcp=80", "run db --image=nginx:1.27")
+    await run_all(cluster, viewer, "expose pod db --port=80")
+    policy = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "spec": {"podSelector": {}}}
+    await cluster.client.create(NETWORK_POLICIES, policy | {"metadata": {"name": "deny", "namespace": "default"}})
+    outcomes = {
+        "empty": "no endpoints",
+        "site:81": "no rule for port 81 (timeout)",
+        "db": "dropped by a NetworkPolicy",
+        "shop.default": "DNS: unknown name",
+    }
+    for url, outcome in outcomes.items():
+        await run_all(cluster, viewer, curl(url))
+        assert viewer.state["request"]["outcome"] == outcome
+    await run_all(cluster, viewer, "create service clusterip shop --tcp=80")
+    assert "request" not in viewer.state
+
+
+async def test_steady_traffic_does_not_travel_and_is_shown_only_while_it_fails(cluster: SimCluster) -> None:
+    viewer = await view_site(cluster)
+    loop = "run load --image=busybox -- sh -c 'while true; do wget -qO- site; sleep 2; done'"
+    await run_all(cluster, viewer, loop, seconds=30)
+    assert await viewer.labels(60) == []
+    assert len(viewer.added) <= 2
+    assert viewer.state["request"]["hasFailed"]
+    await run_all(cluster, viewer, CORRECT_PORT, seconds=30)
+    assert "request" not in viewer.state
+    await run_all(cluster, viewer, curl("nowhere"))
+    await viewer.labels(60)
+    assert (viewer.added, viewer.state["request"]["outcome"]) == ([], "DNS: unknown name")
