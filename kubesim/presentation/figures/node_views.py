@@ -45,8 +45,8 @@ class NodeSelection:
         self._capacity = capacity
         self._places = Places(capacity - 1)
 
-    def choose(self, objects: Sequence[str]) -> tuple[list[str], list[str]]:
-        """Returns the keys of the nodes to show, and the lines of the summary of all others."""
+    def choose(self, objects: Sequence[str], busy: Sequence[str] = ()) -> tuple[list[str], list[str]]:
+        """Returns the nodes to show, and the lines of the summary of all others. `busy` ones precede the rest."""
         cluster = self._cluster
         keys = cluster.node_keys()
         if len(keys) <= self._capacity:
@@ -54,7 +54,7 @@ class NodeSelection:
         named = [node_of(pod) if key.startswith("Pod ") and (pod := cluster.get(key)) else key for key in objects]
         statuses = {key: status_of(cluster, key) for key in keys}
         unhealthy = [key for key in keys if statuses[key] != "Ready" or machine_state(cluster, key) != RUNNING]
-        shown = list(filter(None, self._places.assign(keys, [*named, *unhealthy])))
+        shown = list(filter(None, self._places.assign(keys, [*named, *unhealthy, *busy])))
         others = {key: status for key, status in statuses.items() if key not in shown}
         pods = sum(node_of(pod) in others for pod in cluster.all("Pod").values())
         counts = [f"{count} {status}" for status, count in sorted(Counter(others.values()).items())]

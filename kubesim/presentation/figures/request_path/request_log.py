@@ -213,7 +213,9 @@ class RequestLog:
             service = next((f"Service {each}" for each in service_of_slice(change.new)), key_of(write))
             for history in self._histories.values():
                 path = history.latest.path
-                is_looked_up = path.uses_dns and (service == DNS_SERVICE or short(service) == path.host.partition(".")[0])
+                is_looked_up = path.uses_dns and (
+                    service == DNS_SERVICE or short(service) == path.host.partition(".")[0]
+                )
                 if service == history.latest.service or is_looked_up:
                     history.current_count = 0
 

@@ -79,11 +79,12 @@ class ObjectCards:
         return cards, _count_by_kind([key for key in self._created(focus) if key not in shown])
 
     def chips(self, focus: Focus, cards: Sequence[ObjectCard], missing: Sequence[str]) -> tuple[list[Chip], int]:
-        """Returns the newest and the missing objects that have no card, and the number of all that have none."""
+        """Returns chips for missing objects, workloads and new objects, and the number of all without a card."""
         created = self._created(focus)
         self._by_age = [key for key in dict.fromkeys([*self._by_age, *created]) if key in created]
         shown = [card.key for card in cards]
-        keys = [key for key in dict.fromkeys([*self._by_age, *missing]) if key not in shown]
+        ranked = sorted(self._by_age, key=lambda key: kind_of(key) in WORKLOAD_KINDS or key == self._by_age[-1])
+        keys = [key for key in dict.fromkeys([*ranked, *missing]) if key not in shown]
         return [Chip(key, key in missing) for key in keys[-CHIPS_MAX:]], len(keys)
 
     def _created(self, focus: Focus) -> dict[str, None]:

@@ -42,8 +42,9 @@ def _describe_card(card: ObjectCard) -> str:
         facts.append("no controller")
     if card.replicas and card.replicas.ready is not None:
         facts.insert(0, f"ready {card.replicas.ready} of {card.replicas.desired}")
-    existence = "does not exist" if card.is_missing else "exists"
-    return f"{card.kind} {card.name}: {', '.join(facts) or existence}."
+    if card.is_missing:
+        facts.insert(0, "does not exist")
+    return f"{card.kind} {card.name}: {', '.join(facts) or 'exists'}."
 
 
 def _describe_node(node: NodeCard) -> str:

@@ -107,10 +107,11 @@ class ClusterFigure(Figure):
         state = self._state_without_plan(focus, [*urgent[:URGENT_CARDS_MAX], *workloads[:1]])
         pods = (*state.unscheduled, *(pod for node in state.nodes for pod in node.pods))
         drawn = {pod.key for pod in pods if pod} | {card.key for card in state.objects}
-        needed_by = {target: [key for key in keys if key in drawn] or keys[:1] for target, keys in missing.items()}
-        cards = [replace(card, needed_by=needed_by.get(card.key, ())) for card in state.objects]
+        cards = [self._missing.with_needs(card, missing.get(card.key, []), drawn) for card in state.objects]
         chips, count = self._cards.chips(focus, cards, list(missing))
-        return replace(state, plan=live_plan(state), objects=cards, chips=chips or (), chip_count=count, request=request)
+        return replace(
+            state, plan=live_plan(state), objects=cards, chips=chips or (), chip_count=count, request=request
+        )
 
     def _state_without_plan(self, focus: Focus, urgent: Sequence[str] = ()) -> WholeCluster:
         by_node: dict[str, list[str]] = {}

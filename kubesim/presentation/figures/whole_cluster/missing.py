@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Sequence
+
+from msgspec.structs import replace
 
 from kubesim.api.meta import field
 from kubesim.history.moment_order import Moment
-from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState
+from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, kind_of
 from kubesim.presentation.figures.dependencies.objects import ReferencedObjects
 from kubesim.presentation.figures.dependencies.pod_history import PodHistories
-from kubesim.presentation.picture.entries import owner_of
+from kubesim.presentation.figures.object_facts import Fact, Subject
+from kubesim.presentation.figures.whole_cluster.views import ObjectCard
+from kubesim.presentation.picture.entries import owner_of, short
 
 
 class MissingObjects:
@@ -31,6 +35,15 @@ class MissingObjects:
         for target, key in (*self._needs_of_pods(), *self._service_accounts()):
             needed.setdefault(target, {})[key] = None
         return {target: list(keys) for target, keys in needed.items() if self._objects.presence(target) == "missing"}
+
+    def with_needs(self, card: ObjectCard, waiting: Sequence[str], drawn: Collection[str]) -> ObjectCard:
+        """Adds what waits for an object to its card. The first stands for all of them if none is drawn."""
+        if not waiting:
+            return card
+        fact = Fact("needed by", ", ".join(map(short, waiting)))
+        if kind_of(waiting[0]) == "Pod":
+            fact = Subject(self._cluster, card.key, {}).pods_fact(fact.label, waiting)
+        return replace(card, facts=[fact], needed_by=[key for key in waiting if key in drawn] or waiting[:1])
 
     def _needs_of_pods(self) -> Iterator[tuple[str, str]]:
         for pod in self._pods.by_key.values():

@@ -48,6 +48,7 @@ class NodeCards:
         self._cluster = cluster
         self._control_plane = control_plane
         self._selection = NodeSelection(cluster, SELECTED_NODES_MAX)
+        self._shown: list[str] = []
         self._pods = PodPlaces(PODS_MAX)
         self._live_pods = PodPlaces(LIVE_PODS_MAX)
 
@@ -62,7 +63,9 @@ class NodeCards:
     def choose(self, pods_by_node: Mapping[str, list[str]], focus: Focus) -> tuple[list[NodeCard], list[str]]:
         """Returns the nodes, grouped by zone, and the lines of the summary of all others."""
         keys = self._cluster.node_keys()
-        shown, others = (keys, []) if len(keys) <= NODES_MAX else self._selection.choose(focus.objects)
+        busy = [key for key in (*self._shown, *keys) if key in pods_by_node] if focus.is_live else []
+        shown, others = (keys, []) if len(keys) <= NODES_MAX else self._selection.choose(focus.objects, busy)
+        self._shown = shown
         cards = [self._card(key, pods_by_node.get(key, []), focus) for key in shown]
         if not others:
             cards.sort(key=lambda card: card.zone)

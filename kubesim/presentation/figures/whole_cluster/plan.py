@@ -42,7 +42,15 @@ def plan_for(states: Sequence[WholeCluster], components: Collection[str]) -> Pla
 def live_plan(state: WholeCluster) -> Plan:
     """Returns a plan that has room for whatever a user creates next."""
     plan = plan_for([state], COMPONENTS)
-    return Plan(plan.components, plan.servers, [LINES_MAX] * OBJECTS_MAX, plan.zones, clients=plan.clients, has_other_nodes=plan.has_other_nodes, is_live=True)
+    return Plan(
+        plan.components,
+        plan.servers,
+        [LINES_MAX] * OBJECTS_MAX,
+        plan.zones,
+        clients=plan.clients,
+        has_other_nodes=plan.has_other_nodes,
+        is_live=True,
+    )
 
 
 def with_common_plan(states: Sequence[WholeCluster], senders: Collection[str]) -> list[WholeCluster]:

@@ -119,7 +119,8 @@ function store({ components, otherObjects, unscheduledCount }, layout, now) {
     title(x, y, NAMES[name], { size: heading }),
     isWideEtcd && members(components.etcd, x + 86, y, 70),
     note && noteLine(name, note, x + heading * 6.5, y, { size: font, fit: font * 10 }),
-    otherObjects && !isLive &&
+    otherObjects &&
+      !isLive &&
       label(x, bottomOf(area) - line * 0.7, `+ ${otherObjects}`, { size: font, fit: area.width - 2 * padding }),
   ];
 }

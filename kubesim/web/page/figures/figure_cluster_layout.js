@@ -37,6 +37,8 @@ const NARROW_SIZES = {
 };
 /** The shares of the top row. @type {Record<string, number>} */
 const COMPONENT_WIDTHS = { missingController: 110, clients: 62, scheduler: 80, "controller-manager": 150, etcd: 70 };
+/** The live figure's text is larger on a phone. @type {Record<string, number>} */
+const LIVE_WIDTHS = { clients: 62, scheduler: 84, "controller-manager": 158, etcd: 58 };
 const NARROW_COMPONENTS_MAX = 3; // Including a missing controller.
 const COMPONENT_WIDTH_MAX = 290;
 const SERVER_WIDTH = 160;
@@ -108,14 +110,15 @@ export function topRow({ components = [], servers, hasMissingController }, { isN
     const areas = columns(area(0, 0, width, component), names.length, 14, COMPONENT_WIDTH_MAX);
     return Object.fromEntries(names.map((name, index) => [name, areas[index]]));
   }
+  const widths = isLive ? LIVE_WIDTHS : COMPONENT_WIDTHS;
   const gap = isNarrow ? 4 : 10;
   /** @param {string[]} some */
-  const sum = (some) => some.reduce((total, name) => total + COMPONENT_WIDTHS[name] + gap, 0);
+  const sum = (some) => some.reduce((total, name) => total + widths[name] + gap, 0);
   const spare = (width + gap - sum(names)) / names.length;
   return Object.fromEntries(
     names.map((name, index) => [
       name,
-      area(sum(names.slice(0, index)) + index * spare, 0, COMPONENT_WIDTHS[name] + spare, component),
+      area(sum(names.slice(0, index)) + index * spare, 0, widths[name] + spare, component),
     ]),
   );
 }

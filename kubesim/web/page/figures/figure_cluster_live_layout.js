@@ -5,6 +5,7 @@
 /** @import { Scene } from "./figure_types.js" */
 
 import { area, bottomOf, CLIENT_GAP, columns, topRow, zoneAreas } from "./figure_cluster_layout.js";
+import { linesOf } from "./figure_cluster_objects.js";
 import { NARROW_WIDTH, WIDE } from "./figure_shapes.js";
 
 const SIZES = {
@@ -25,10 +26,10 @@ const GROWS_FROM = { width: 900, height: 520 };
 const HEIGHT_MIN = 345; // A lower room scales the figure down.
 const HEIGHT_MAX = 720;
 const HEIGHT_PER_LINE = 62; // A card gets another line for each.
-const CARD_LINES = { min: 2, narrow: 4, max: 5 };
+const CARD_LINES = { min: 2, max: 5 };
 const CHIP_ROW_HEIGHTS = [0, 430, 500]; // The height from which the figure has room for each row.
 const NETWORK_HEIGHT = { wide: 38, narrow: 62 }; // Between the API server and the nodes.
-const NARROW_NODE_HEIGHT = 164;
+const NARROW_NODE_HEIGHT = { single: 164, several: 132 }; // By the number of rows.
 const NARROW_COLUMNS_MAX = 3;
 const GAP = 14;
 export const TITLE_WIDTH = 108;
@@ -110,14 +111,22 @@ function chipAreas({ chipCount = 0 }, header, isNarrow, room) {
   return rows.map((_, row) => area(header.x, top + row * CHIP_STEP, header.width, CHIP_STEP - 4));
 }
 
-/** A phone has only the places that are used. @param {State} state @param {Area} row @param {Sizes} sizes @param {number} room */
+/** On a phone, each card has only the height that it needs. @param {State} state @param {Area} row @param {Sizes} sizes @param {number} room */
 function cardAreas({ plan, objects }, row, { isNarrow, cardHeading, line }, room) {
-  const fitting = CARD_LINES.min + Math.ceil((room - HEIGHT_MIN - line) / HEIGHT_PER_LINE);
-  const lines = isNarrow ? CARD_LINES.narrow : Math.max(CARD_LINES.min, Math.min(CARD_LINES.max, fitting));
-  const height = cardHeading + lines * line + 6;
-  if (!isNarrow) return columns({ ...row, height }, plan.cardLines?.length ?? 1, GAP);
-  const length = 1 + Math.max(0, ...objects.map(({ place = 0 }) => place));
-  return Array.from({ length }, (_, place) => ({ ...row, y: row.y + place * (height + 8), height }));
+  /** @param {number} lines */
+  const heightOf = (lines) => cardHeading + Math.min(CARD_LINES.max, lines) * line + 6;
+  const extraLines = Math.max(0, Math.ceil((room - HEIGHT_MIN - line) / HEIGHT_PER_LINE));
+  const count = plan.cardLines?.length ?? 1;
+  if (!isNarrow) return columns({ ...row, height: heightOf(CARD_LINES.min + extraLines) }, count, GAP);
+  const areas = Array.from({ length: count }, () => ({ ...row, height: heightOf(0) }));
+  let y = row.y;
+  for (const { facts, replicas, timer, isMissing, place = 0 } of objects) {
+    let lines = facts.reduce((sum, fact) => sum + linesOf(fact), replicas ? 2 : 0);
+    if (timer || isMissing) lines++;
+    areas[place] = { ...row, y, height: heightOf(lines) };
+    y = bottomOf(areas[place]) + 8;
+  }
+  return areas;
 }
 
 /** One row of nodes; on a phone, two columns if there are many. @param {Plan} plan @param {Sizes} sizes @param {number} top @param {number} room */
@@ -126,7 +135,8 @@ function nodeAreas({ zones = [], hasOtherNodes }, { isNarrow, width, padding, li
   const perRow = isNarrow && count > NARROW_COLUMNS_MAX ? 2 : count;
   const margin = zones.some(Boolean) ? padding / 2 : 0;
   const zoneName = margin && line + margin;
-  const height = isNarrow ? NARROW_NODE_HEIGHT : room - zoneName;
+  const narrowHeight = NARROW_NODE_HEIGHT[perRow < count ? "several" : "single"];
+  const height = isNarrow ? narrowHeight : room - zoneName;
   const row = columns(area(margin, top, width - 2 * margin, height), perRow, perRow < count ? GAP : padding + margin);
   const nodes = Array.from({ length: count }, (_, index) => ({
     ...row[index % perRow],

@@ -50,11 +50,13 @@ function withoutNames(node, wanted, { request }, layout) {
   const step = layout.smallPod + POD_GAP;
   const notes = wanted.filter((_, index) => podArea(node, wanted.slice(0, index + 1), layout).height >= step - POD_GAP);
   const room = podArea(node, notes, layout);
-  const capacity = rowsIn(room, step) * Math.max(1, Math.floor(room.width / step));
+  const capacity = rowsIn(room, step) * Math.max(1, Math.floor((room.width + POD_GAP / 2) / step));
   const views = node.pods.flatMap((view) => view ?? []);
   const total = views.length + (node.hiddenPods ?? 0);
   const free = total > capacity || node.hiddenPods ? capacity - 1 : capacity;
-  const important = views.filter(({ key, state }) => state !== "ready" || [request?.sender, request?.target].includes(key));
+  const important = views.filter(
+    ({ key, state }) => state !== "ready" || [request?.sender, request?.target].includes(key),
+  );
   const chosen = [...new Set([...important, ...views])].slice(0, free);
   const places = node.pods.length > free ? views.filter((view) => chosen.includes(view)) : node.pods;
   const pods = places.flatMap((view, index) => (view ? { view, centre: centreIn(room, index, step, step) } : []));
@@ -67,7 +69,7 @@ function podArea({ place = 0 }, notes, layout) {
   const { x, y, width, height } = layout.nodes[place];
   const lines = notes.length + (isSlim(width, layout) ? 2 : 1);
   const top = layout.barrier - 3;
-  return { x: x + 5, y: y + top, width: width - 8, height: height - top - lines * (layout.line - 2) - layout.padding };
+  return { x: x + 3, y: y + top, width: width - 6, height: height - top - lines * (layout.line - 2) - layout.padding };
 }
 
 /** @param {Area} room @param {number} step */
@@ -97,9 +99,15 @@ function nodeNotes(node, { nodes, font, padding }, now) {
     const choices = WAITS[timer.label]?.map((each) => each.replace("#", brief)) ?? [words, brief];
     notes.push({ ...countdown, words: fitting(choices), brief: undefined });
   } else if (isCutOff && node.status === "Ready") {
-    notes.push({ words: fitting(["the failure is not detected yet", "not detected yet", "undetected"]), colour: "waiting" });
+    notes.push({
+      words: fitting(["the failure is not detected yet", "not detected yet", "undetected"]),
+      colour: "waiting",
+    });
   } else if (isCutOff && node.pods.some((view) => view?.state === "terminating")) {
-    notes.push({ words: fitting(["deletion waits for the kubelet", "waits for kubelet", "Terminating"]), colour: "quiet" });
+    notes.push({
+      words: fitting(["deletion waits for the kubelet", "waits for kubelet", "Terminating"]),
+      colour: "quiet",
+    });
   }
   return notes;
 }

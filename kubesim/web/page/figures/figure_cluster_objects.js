@@ -49,17 +49,20 @@ function lastRow({ replicas, place = 0 }, { objects, padding, line }) {
   return { x: area.x + padding + 2, y: bottomOf(area) - height - 5, width: area.width - 2 * padding - 4, height };
 }
 
+/** @param {Fact} fact */
+export const linesOf = ({ pods, gate, maximum }) => (pods || gate || maximum ? 2 : 1);
+
 /** The facts that fit. @param {ObjectCard} object @param {Layout} layout */
 function factRows(object, layout) {
   const last = lastRow(object, layout);
   let y = layout.objects[object.place ?? 0].y + layout.cardHeading;
   if (layout.isLive && hasNameLine(object, layout)) y += layout.line;
   const rows = object.facts.map((fact, index) => {
-    const row = { ...last, y, height: layout.line * (fact.pods || fact.gate || fact.maximum ? 2 : 1) };
+    const row = { ...last, y, height: layout.line * linesOf(fact) };
     y += row.height;
     return { fact, index, row };
   });
-  return rows.filter(({ row }) => bottomOf(row) <= last.y - (object.timer ? layout.line : 0));
+  return rows.filter(({ row }) => bottomOf(row) <= last.y - (object.timer || object.isMissing ? layout.line : 0));
 }
 
 /** @param {ObjectCard} object @param {Area} area @param {Layout} layout */
@@ -99,7 +102,7 @@ function liveHeading(object, { x, y, width }, layout) {
   const { key, kind, name, replicas } = object;
   const size = layout.font;
   const isBelow = hasNameLine(object, layout);
-  const kindWidth = isBelow ? width : Math.min(width * 0.7, widthOf(kind, size) * 0.92 + 5);
+  const kindWidth = isBelow ? width : Math.min(width * 0.7, widthOf(kind, size) * 0.92 + 8);
   const [left, middle] = isBelow ? [x, y + 14 + layout.line] : [x + kindWidth, y + 14];
   const room = x + width - left;
   const count = countOf(object, room, size);
@@ -185,9 +188,12 @@ function factLine(key, { label: name, value, tone = "text", share, gate, pods = 
           fill: tone === "text" ? "running" : tone,
         }),
       ],
-    pods.map((view, index) =>
-      pod(`${key} ${view.key}`, lastPod - (pods.length - 1 - index) * (smallPod + 4), middle, view, { size: smallPod }),
-    ),
+    pods.map((view, index) => ({
+      isCopy: layout.isLive,
+      ...pod(`${key} ${view.key}`, lastPod - (pods.length - 1 - index) * (smallPod + 4), middle, view, {
+        size: smallPod,
+      }),
+    })),
     value &&
       text(x + width, middle, value, {
         size: font,

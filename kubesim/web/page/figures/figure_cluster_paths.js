@@ -6,7 +6,7 @@
 /** @import { Point } from "./figure_types.js" */
 
 import { area, bottomOf, middleOf } from "./figure_cluster_layout.js";
-import { arrow, card, circle, path, pointAlong, text, widthOf } from "./figure_shapes.js";
+import { card, circle, path, pointAlong, text, widthOf } from "./figure_shapes.js";
 import { badge } from "./figure_symbols.js";
 
 const BROKEN = { stroke: "failed", weight: 2, dash: "4 6" };
@@ -56,7 +56,7 @@ const point = (x, y) => [x, y];
  * @param {string} key @param {string} nodeKey @param {number} level @param {number} shift It separates two lines.
  * @param {State} state @param {Layout} layout @returns {Point[]}
  */
-function descent(key, nodeKey, level, shift, state, { nodes, pods, smallPod, barrier, width }) {
+function descent(key, nodeKey, level, shift, state, { nodes, pods, smallPod, width }) {
   const node = state.nodes.find((each) => each.key === nodeKey);
   if (!node && !state.otherNodes) return [];
   const box = nodes[node ? (node.place ?? 0) : nodes.length - 1];
@@ -65,8 +65,8 @@ function descent(key, nodeKey, level, shift, state, { nodes, pods, smallPod, bar
   if (centre) {
     const [x, y] = centre;
     const left = x - smallPod / 2;
-    const isInFirstRow = y < box.y + barrier + smallPod;
-    end = isInFirstRow ? [[x + shift, y - smallPod / 2 - 1]] : [point(left - 4, y + shift), point(left, y + shift)];
+    const isCovered = [...(pods?.values() ?? [])].some((other) => other[0] === x && other[1] > box.y && other[1] < y);
+    end = isCovered ? [point(left - 4, y + shift), point(left - 1, y + shift)] : [[x + shift, y - smallPod / 2 - 1]];
   }
   const [x] = end[0];
   if (box.y === nodes[0].y) return [[x, level], ...end];
@@ -98,12 +98,12 @@ export function requestShapes(state, packet, layout, now) {
   return {
     lines: [
       sent.length && path("request sent", `M${sent.join("L")}`, { stroke: "text", weight: 2.5 }),
-      end && arrow("request delivered", delivered, { stroke: colour, weight: 2.5, radius: 0 }),
+      end && path("request delivered", `M${delivered.join("L")}`, { stroke: colour, weight: 2.5 }),
     ],
     labels: [
       shapes,
       packet && circle("packet", ...pointAlong(whole, packet.progress), 7, { fill: "accent", stroke: "ground" }),
-      !packet && end && request.hasFailed && badge("request end", end[0], end[1] - 4, "cross", 0.75),
+      !packet && end && badge("request end", ...end, request.hasFailed ? "cross" : "tick", 0.7),
     ],
   };
 }
@@ -114,14 +114,17 @@ function summary({ hops, outcome, sent, hasFailed }, colour, isTravelling, layou
   const route = hops.join(" → ");
   const result = `${outcome}${ageOf(now - sent)}`;
   const room = layout.width - 2 * INSET;
-  const resultWidth = Math.min(room, widthOf(result, size) + BADGE_WIDTH + 4);
+  const resultWidth = Math.min(room, widthOf(result, size) * 1.04 + BADGE_WIDTH + 4);
   const routeWidth = Math.min(isNarrow ? room : room - resultWidth, widthOf(route, size) * 0.92 + INSET);
   const width = 2 * INSET + (isNarrow ? Math.max(routeWidth, resultWidth) : routeWidth + resultWidth);
   const plate = area((layout.width - width) / 2, bottomOf(layout.store) + 6, width, (isNarrow ? 2 : 1) * line + 7);
   const left = plate.x + INSET;
   const top = plate.y + 3 + line / 2;
   const [x, y] = isNarrow ? [left, top + line] : [left + routeWidth, top];
-  const meaning = { object: "figure request-path", name: `Request from ${hops.join(" to ")}: ${outcome}. Show its path` };
+  const meaning = {
+    object: "figure request-path",
+    name: `Request from ${hops.join(" to ")}: ${outcome}. Show its path`,
+  };
   const shapes = [
     card("request", plate.x, plate.y, width, plate.height, { stroke: colour, radius: 6, ...meaning }),
     text(left, top, route, { size, fit: routeWidth, key: "request hops" }),

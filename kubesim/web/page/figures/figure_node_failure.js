@@ -293,7 +293,12 @@ function nodeMachine({ key, name, machine: state }, x, { machine, column, paddin
   const options = { size: font, bold: !isRunning, colour: isRunning ? "quiet" : "failed" };
   const outline = { ...(state === "powered off" && OFF), part: `machine ${key}` };
   return [
-    { ...box(`machine ${key}`, x, machine.y, column.width, machine.height, outline), object: key, name: `Machine of ${key}`, isCopy: true },
+    {
+      ...box(`machine ${key}`, x, machine.y, column.width, machine.height, outline),
+      object: key,
+      name: `Machine of ${key}`,
+      isCopy: true,
+    },
     isNarrow
       ? text(x + column.width / 2, machine.y + 14, state.replace("stopped", "down"), { ...options, ...MIDDLE })
       : [

@@ -66,7 +66,11 @@ export class FigureCanvas {
     const attributes = {
       ...shape.attributes,
       class: classes.filter(Boolean).join(" "),
-      ...(shape.object !== undefined && { "data-object": shape.object, role: "button", tabindex: shape.isCopy ? -1 : 0 }),
+      ...(shape.object !== undefined && {
+        "data-object": shape.object,
+        role: "button",
+        tabindex: shape.isCopy ? -1 : 0,
+      }),
       ...(shape.pod && { "data-letter": shape.pod.letter }),
       ...(shape.name && { "aria-label": shape.name }),
       ...(shape.tag === "text" && { "aria-hidden": "true" }), // The figure's description covers it.
