@@ -63,6 +63,7 @@ PROGRAMS = {
     "test_neighbours": ("etcd", "etcdctl", "curl", "docker-compose"),
     "test_lesson_library": ("chromium", "npm"),
     "test_lesson_page": ("npm", "chromium"),
+    "test_live_cluster_figure": ("chromium",),
     "test_service_figure": ("npm", "chromium"),
     "test_picture_lessons": ("node", "npm", "chromium"),
     "test_prometheus": ("kubectl", "prometheus", "curl"),

@@ -120,6 +120,18 @@ async def test_a_failed_request_says_why(cluster: SimCluster) -> None:
     assert "request" not in viewer.state
 
 
+async def test_a_timeout_is_removed_when_the_link_is_repaired(cluster: SimCluster) -> None:
+    viewer = Viewer(cluster, "cluster")
+    on_node = """--image=nginx:1.27 --overrides='{"spec": {"nodeName": "node-%d"}}'"""
+    await run_all(cluster, viewer, f"run a {on_node % 1}", f"run b {on_node % 2}", "expose pod b --port=80")
+    cluster.faults.partition("node-1", "node-2")
+    await run_all(cluster, viewer, "exec a -- sh -c 'curl -m 3 b; true'")
+    assert viewer.state["request"]["outcome"] == "no response (timeout)"
+    cluster.faults.repair("node-1", "node-2")
+    await viewer.labels()
+    assert "request" not in viewer.state
+
+
 async def test_steady_traffic_does_not_travel_and_is_shown_only_while_it_fails(cluster: SimCluster) -> None:
     viewer = await view_site(cluster)
     loop = "run load --image=busybox -- sh -c 'while true; do wget -qO- site; sleep 2; done'"

@@ -12,13 +12,12 @@ from msgspec.structs import replace
 
 from kubesim.api.traffic import AT_INGRESS
 from kubesim.history.moment_order import Moment
-from kubesim.history.narration.events import Line
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of
 from kubesim.presentation.figures.request_path.request_log import HISTORIES_MAX, OUTSIDE, FlowHistory, RequestLog
 from kubesim.presentation.figures.request_path.trails import outcome_of, trail_of
 from kubesim.presentation.figures.whole_cluster.views import RequestView
-from kubesim.presentation.picture.actors import LINK, POWER
 from kubesim.presentation.picture.entries import short
+from kubesim.sim.outages import OutageChange
 
 SUCCESS_SECONDS = 20  # A successful request is shown this long.
 REFRESH_SECONDS = 30  # The time of a failure that repeats is updated this often.
@@ -49,7 +48,8 @@ class RequestIntervals:
         if self.is_steady and interval > 2 * max(self._intervals) + PAUSE_SECONDS:
             self._intervals.clear()
             self._repeats = 0
-        if any(abs(interval - each) <= JITTER_SECONDS for each in self._intervals):
+        # In a paused cluster, all of a user's intervals are zero.
+        if interval > JITTER_SECONDS and any(abs(interval - each) <= JITTER_SECONDS for each in self._intervals):
             self._repeats += 1
         self._intervals.append(interval)
 
@@ -95,7 +95,7 @@ class LatestRequest:
     def _is_outdated(self, shown: Shown, moment: Moment) -> bool:
         """Whether its time is over, or the same request could now have another outcome."""
         source = moment.source
-        if isinstance(source, Line) and (POWER.get(source.verb) or LINK.get(source.verb)):
+        if isinstance(source, OutageChange) and _may_affect(source, shown.view):
             return True
         if shown.view.until is not None and moment.seconds > shown.view.until:
             return True
@@ -165,3 +165,10 @@ class LatestRequest:
 
     def _state_of(self, key: str) -> str:
         return self._cluster.pod_state(key) if kind_of(key) == "Pod" and self._cluster.get(key) else ""
+
+
+def _may_affect(change: OutageChange, request: RequestView) -> bool:
+    """A failure outlasts another fault, unless that stops a node on its path."""
+    is_repair = bool(change.restored) or "running" in change.states.values()
+    is_on_path = any(f"Node {name}" in (request.sender_node, request.target_node) for name in change.states)
+    return is_repair or is_on_path or not request.has_failed

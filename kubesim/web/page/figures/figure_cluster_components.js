@@ -118,6 +118,7 @@ function store({ components, otherObjects, unscheduledCount }, layout, now) {
     frame(name, name, area, components[name].problem === "stopped"),
     title(x, y, NAMES[name], { size: heading }),
     isWideEtcd && members(components.etcd, x + 86, y, 70),
+    isLive && name === "etcd" && members(components.etcd, x + 67, y, 54),
     note && noteLine(name, note, x + heading * 6.5, y, { size: font, fit: font * 10 }),
     otherObjects &&
       !isLive &&

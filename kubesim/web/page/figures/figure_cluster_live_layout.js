@@ -31,6 +31,7 @@ const CHIP_ROW_HEIGHTS = [0, 430, 500]; // The height from which the figure has 
 const NETWORK_HEIGHT = { wide: 38, narrow: 62 }; // Between the API server and the nodes.
 const NARROW_NODE_HEIGHT = { single: 164, several: 132 }; // By the number of rows.
 const NARROW_COLUMNS_MAX = 3;
+const SERVER_HEIGHT_MIN = 100;
 const GAP = 14;
 export const TITLE_WIDTH = 108;
 export const TRAY_LABEL_WIDTH = 150;
@@ -87,7 +88,7 @@ function storeAreas(state, sizes, room) {
   const chips = chipAreas(state, header, isNarrow, room);
   const cardsTop = Math.max(...[header, ...chips].map(bottomOf)) + 5;
   const objects = cardAreas(state, { ...header, y: cardsTop }, sizes, room - (cardsTop - bottomOf(header)));
-  const height = Math.max(...objects.map(bottomOf)) + padding - top;
+  const height = Math.max(servers && SERVER_HEIGHT_MIN, Math.max(...objects.map(bottomOf)) + padding - top);
   const trayRoom = isNarrow ? header.width - TITLE_WIDTH : header.width / 2;
   const trayPods = Math.min(state.unscheduledCount ?? 0, Math.floor((trayRoom - TRAY_LABEL_WIDTH) / (smallPod + 6)));
   const trayWidth = TRAY_LABEL_WIDTH + Math.max(0, trayPods) * (smallPod + 6);

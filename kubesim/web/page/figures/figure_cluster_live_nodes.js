@@ -21,7 +21,7 @@ import { pod } from "./figure_symbols.js";
  */
 
 const POD_GAP = 7;
-const NAMED_WIDTH = { min: 150, several: 230, max: 340 }; // Of a column of Pods with their names.
+const NAMED_WIDTH = { min: 135, withProblem: 230, max: 340 }; // Of a column of Pods with their names.
 const EVICTION = "eviction";
 /** What the control plane waits for, by the label of the timer. The longest wording that fits is used. @type {Record<string, string[]>} */
 const WAITS = {
@@ -36,7 +36,8 @@ export function arrange(node, state, layout, now) {
   const notes = nodeNotes(node, layout, now);
   const named = podArea(node, notes, layout);
   const rows = rowsIn(named, step);
-  const capacity = rows * Math.max(1, Math.floor(named.width / NAMED_WIDTH.several));
+  const widthMin = node.problem ? NAMED_WIDTH.withProblem : NAMED_WIDTH.min;
+  const capacity = rows * Math.max(1, Math.floor(named.width / widthMin));
   if (named.width < NAMED_WIDTH.min || views.length > capacity || node.hiddenPods)
     return withoutNames(node, [...notes, ...podNotes(node, now)], state, layout);
   const places = node.pods.length > capacity ? views : node.pods;

@@ -34,7 +34,7 @@ function missingLine(from, key, state, layout) {
   /** @param {Area} card @returns {Point[]} */
   const exit = ({ x, y, width, height }) => {
     if (layout.isNarrow) return [point(x + width, y + height / 2), point(x + width + 4, y + height / 2)];
-    return [point(x + width * 0.75, isUnscheduled ? y : y + height), point(x + width * 0.75, level)];
+    return [point(x + width * 0.9, isUnscheduled ? y : y + height), point(x + width * 0.9, level)];
   };
   const start = exit(from);
   if (workload) return [...start, ...exit(layout.objects[workload.place ?? 0]).reverse()];
