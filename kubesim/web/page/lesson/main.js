@@ -133,7 +133,7 @@ $("time").hidden = Boolean(data.isShared);
 $("lesson-theme").onclick = theme;
 $("lesson").classList.toggle("has-no-stops", !stops.length);
 $("lesson").hidden = false;
-slider.showRange(0, data.end ?? 0, data.marks ?? []);
+slider.showRange(0, data.end ?? 0, data.marks ?? [], stops);
 $("lesson-title").textContent = data.title || data.name;
 $("lesson-settings").replaceChildren(...(run?.labels ?? []).map((text) => make("li", {}, text)));
 $("lesson-failures").replaceChildren(...data.failures.map((/** @type {string} */ text) => make("li", {}, text)));

@@ -30,7 +30,7 @@ let openKey = ""; // It gets the focus back when the panel closes.
 
 function show() {
   const now = feed.seconds;
-  slider.showRange(figure.began, now, figure.marks);
+  slider.showRange(figure.began, now, figure.marks, feed.lines);
   if (!rewind.past) figure.showPresent(now, feed.clock.speed);
   clockControls.show();
   showTimeButtons();

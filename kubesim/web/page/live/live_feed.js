@@ -46,6 +46,11 @@ export class LiveFeed {
     return isPaused ? seconds : seconds + ((performance.now() - this.#clockReadAt) / 1000) * speed;
   }
 
+  /** The narration. @returns {{seconds: number}[]} */
+  get lines() {
+    return this.#data.lines;
+  }
+
   /** @param {Partial<Clock>} fields */
   setClock(fields) {
     this.clock = { ...this.clock, seconds: this.seconds, ...fields };

@@ -6,6 +6,7 @@
 import { $, make } from "../shared/dom.js";
 import { clock } from "../shared/words.js";
 import { groupMarks } from "./mark_groups.js";
+import { TimeScale } from "./time_scale.js";
 
 const MARK_PIXELS = 24;
 const LISTED_MAX = 6; // Of the marks that share a button.
@@ -16,8 +17,7 @@ export class TimeSlider {
   /** @type {Mark[]} */ #marks = [];
   /** @type {Map<Mark, HTMLElement>} By the first mark of each group. */ #buttons = new Map();
   /** @type {Mark | undefined} */ #pressed;
-  #began = 0;
-  #end = 0;
+  #scale = new TimeScale(0, 0, []);
   #seconds = 0;
   #isDragged = false;
   #isPointedAt = false;
@@ -30,7 +30,7 @@ export class TimeSlider {
     this.keys = {
       ArrowLeft: () => step(-1),
       ArrowRight: () => step(1),
-      Home: () => seek({ seconds: this.#began }),
+      Home: () => seek({ seconds: this.#scale.secondsAt(0) }),
       End: () => seek({ seconds: Infinity }),
     };
     $("back").onclick = this.keys.ArrowLeft;
@@ -41,29 +41,32 @@ export class TimeSlider {
       this.keys[event.key]();
     };
     this.#input.oninput = () => {
-      const seconds = this.#input.valueAsNumber;
-      seek({ seconds: this.#end - seconds < SAME_TIME_SECONDS ? Infinity : seconds });
+      const share = this.#input.valueAsNumber;
+      seek({ seconds: share < 1 ? this.#scale.secondsAt(share) : Infinity });
     };
     this.#followPointer();
     new ResizeObserver(() => this.#drawMarks()).observe($("marks"));
   }
 
-  /** The scale does not change under the mouse, so a mark can be hit at any speed. @param {number} began @param {number} end @param {Mark[]} marks */
-  showRange(began, end, marks) {
-    if (this.#end && (this.#isPointedAt || this.#isDragged)) return;
-    this.#began = began;
-    this.#end = Math.max(end, began + SAME_TIME_SECONDS);
-    this.#marks = marks.filter(({ seconds }) => seconds >= began);
-    this.#input.min = String(began);
-    this.#input.max = String(this.#end);
-    this.#input.value = String(this.#seconds);
+  /**
+   * The scale does not change under the mouse, so a mark can be hit at any speed.
+   * @param {number} began @param {number} end @param {Mark[]} marks
+   * @param {{seconds: number}[]} events What else has happened.
+   */
+  showRange(began, end, marks, events) {
+    const hasNewMarks = marks.length !== this.#marks.length;
+    if (this.#isDragged || (this.#isPointedAt && !hasNewMarks)) return;
+    const times = [...marks, ...events].map(({ seconds }) => seconds);
+    this.#scale = new TimeScale(began, end, times);
+    this.#marks = marks;
+    this.#input.valueAsNumber = this.#scale.shareOf(this.#seconds);
     this.#drawMarks();
   }
 
   /** Shows the time of what is drawn. @param {number} seconds */
   showTime(seconds) {
     this.#seconds = seconds;
-    if (!this.#isDragged) this.#input.value = String(seconds);
+    if (!this.#isDragged) this.#input.valueAsNumber = this.#scale.shareOf(seconds);
     const text = clock(seconds);
     if ($("clock").textContent === text) return;
     $("clock").textContent = text;
@@ -85,8 +88,7 @@ export class TimeSlider {
 
   /** A button that stays keeps its element, and so its focus. */
   #drawMarks() {
-    const duration = this.#end - this.#began;
-    const groups = groupMarks(this.#marks, (duration * MARK_PIXELS) / ($("marks").clientWidth || 1));
+    const groups = groupMarks(this.#marks, this.#scale, MARK_PIXELS / ($("marks").clientWidth || 1));
     const before = this.#buttons;
     this.#buttons = new Map(groups.map(([first]) => [first, before.get(first) ?? make("button", { type: "button" })]));
     for (const [mark, button] of before) {
@@ -99,7 +101,7 @@ export class TimeSlider {
       button.dataset.kind = first.kind;
       button.title = describe(groups[index]);
       button.ariaLabel = `Go to: ${first.text}, at ${clock(first.seconds)}`;
-      button.style.insetInlineStart = `${Math.min(100, (100 * (first.seconds - this.#began)) / duration)}%`;
+      button.style.insetInlineStart = `${100 * this.#scale.shareOf(first.seconds)}%`;
       button.onclick = () => this.#press(groups[index]);
     });
   }
