@@ -68,6 +68,17 @@ class IdleTime:
         self._now_ns = now_ns
         self._vetoes: dict[object, tuple[Callable[[], bool], str]] = {}
         self._limits: dict[object, Callable[[], int | None]] = {}
+        self._observers: dict[object, Callable[[Skip], None]] = {}
+
+    def add_skip(self, skip: Skip) -> None:
+        """Records a skip that begins now."""
+        self.skips.append(skip)
+        for observer in tuple(self._observers.values()):
+            observer(skip)
+
+    def subscribe(self, observer: Callable[[Skip], None]) -> Callable[[], None]:
+        """Calls `observer` at the start of every later skip. Returns a function that unsubscribes."""
+        return _register(self._observers, observer)
 
     def allow_heartbeat_interval(self, interval_ns: int) -> None:
         """Extends the quiet period and the lead time for nodes whose heartbeats are further apart than usual."""

@@ -373,7 +373,7 @@ class SimLoop(EventLoop):
         heapify(self._timers)
         self._serial += len(moved)
         self._timer_cancelled_count = 0
-        self.idle.skips.append(skip)
+        self.idle.add_skip(skip)
         self._set_time(skip.end_ns)
         return True
 

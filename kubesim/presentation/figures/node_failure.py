@@ -53,6 +53,13 @@ class Toleration(View, frozen=True):
     due: float
 
 
+class SkippedRenewals(View, frozen=True):
+    """A Lease is renewed every `period` seconds in idle time, which is skipped and has no frames."""
+
+    period: float
+    until: float
+
+
 class NodeColumn(View, frozen=True):
     """A Node object with its Pods, and its machine with their containers."""
 
@@ -67,6 +74,7 @@ class NodeColumn(View, frozen=True):
     pods: list[PodView | None]
     containers: list[PodView | None]
     hidden_pods: int
+    skipped: SkippedRenewals | None = None
 
 
 class Outage(View, frozen=True):
@@ -113,6 +121,8 @@ class NodeFailureFigure(Figure):
         self._endpoints = Places(ENDPOINTS_MAX)
         self._unscheduled = PodPlaces(UNSCHEDULED_MAX)
         self._renewed: dict[str, float] = {}
+        self._skipped: dict[str, SkippedRenewals] = {}
+        self._has_missed_failure = False  # The figure was opened later, so it lacks the times for the timeline.
         self._last_reported: dict[str, dict[str, PodView]] = {}  # The Pods of each node that has lost contact.
         self._controllers: dict[str, None] = {}
         self._outage: Outage | None = None
@@ -121,7 +131,7 @@ class NodeFailureFigure(Figure):
     def observe(self, moment: Moment) -> None:
         source = moment.source
         if isinstance(source, Record) and source.event == HEARTBEAT:
-            self._renewed[f"Node {source.fields['node']}"] = moment.seconds
+            self._follow_heartbeats(source.fields, moment.seconds)
         elif isinstance(source, OutageChange):
             for node in self._nodes_affected_by(source):
                 self._follow_machine(node)
@@ -131,6 +141,19 @@ class NodeFailureFigure(Figure):
     @property
     def _grace_seconds(self) -> float:
         return float(self.cluster.flags.controller_manager.node_lifecycle.monitor_grace_period)
+
+    def _follow_heartbeats(self, fields: Object, now: float) -> None:
+        if "node" in fields:
+            node = f"Node {fields['node']}"
+            self._renewed[node] = fields.get("renewed", now)
+            self._skipped.pop(node, None)
+        else:
+            skipped = SkippedRenewals(self.cluster.flags.kubelet.renew_seconds, fields["skipped_until"])
+            self._skipped |= {node: skipped for node in self._renewed if not self._is_overdue(node)}
+
+    def _is_overdue(self, node: str) -> bool:
+        now = self.cluster.now
+        return now - self._renewed.get(node, now) > self.cluster.flags.kubelet.overdue_seconds
 
     def _nodes_affected_by(self, change: OutageChange) -> list[str]:
         if change.cut or change.restored:  # One end can be `*`.
@@ -144,12 +167,21 @@ class NodeFailureFigure(Figure):
                 self._outage = None  # The control plane has not noticed it.
         elif node not in self._last_reported and self.cluster.get(node) is not None:
             pods = {key: pod for key, pod in self.cluster.all("Pod").items() if node_of(pod) == node}
-            self._last_reported[node] = {key: self.cluster.pod_view(key) for key in pods}
+            self._last_reported[node] = {key: self._as_reported(key, pod) for key, pod in pods.items()}
+            self._has_missed_failure = self._is_overdue(node)
             tolerations = (each for pod in pods.values() for each in pod["spec"].get("tolerations") or ())
             longest = max((each.get("tolerationSeconds") or 0 for each in tolerations), default=0)
             period = self.cluster.flags.controller_manager.node_lifecycle.monitor_period
             self._outage = Outage(node, self.cluster.now, self._grace_seconds + longest + 2 * period)
             self._controllers = {}
+
+    def _as_reported(self, key: str, pod: Object) -> PodView:
+        """Returns a Pod as its kubelet has reported it, before the control plane marked it as not ready."""
+        view = self.cluster.pod_view(key)
+        containers = (pod.get("status") or {}).get("containerStatuses") or [{}]
+        if status_of(self.cluster, node_of(pod)) == "Unknown" and all(each.get("ready") for each in containers):
+            return replace(view, state="ready", caption="Ready")
+        return view
 
     def _advance(self, outage: Outage, moment: Moment) -> Outage:
         source = moment.source
@@ -230,7 +262,7 @@ class NodeFailureFigure(Figure):
             sum(not pod["metadata"].get("deletionTimestamp") for pod in pods.values()),
             self._unscheduled.assign("", by_node.get("", []), focus.objects),
             list(self._controllers),
-            outage,
+            None if self._has_missed_failure and focus.is_live else outage,
             not self.cluster.stopped.isdisjoint(("controller-manager", "control-plane")),
             hides_grace=focus.is_asking and outage is None and focus.mark == "heartbeats",
         )
@@ -270,6 +302,7 @@ class NodeFailureFigure(Figure):
             places,
             containers,
             len(pods) - sum(map(bool, places)),
+            self._skipped.get(key),
         )
 
     def _toleration_of(self, pods: Sequence[PodView]) -> Toleration | None:

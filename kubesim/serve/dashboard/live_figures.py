@@ -33,6 +33,7 @@ from kubesim.serve.dashboard.live_moments import (
     count_undrawn,
     moment_of,
     present_of,
+    skipped_heartbeats,
     stored_moments,
     with_stored_objects,
 )
@@ -80,6 +81,7 @@ class LiveFigures:
         self._unsubscribe = [
             follow(cluster.observer, self._on_event),
             trace.decisions.subscribe(self._on_event),
+            trace.idle.subscribe(lambda skip: self._on_event(skipped_heartbeats(skip, trace.decisions.revision))),
             cluster.sim.outages.subscribe(self._on_event),
         ]
         for name in (DEFAULT_FIGURE, *ALWAYS_OBSERVING):

@@ -20,6 +20,7 @@ from kubesim.presentation.past.marks import UNWATCHED_WRITE
 from kubesim.presentation.picture.heartbeats import HEARTBEAT, is_heartbeat
 from kubesim.presentation.picture.view_model import position_of
 from kubesim.sim import Clock, DecisionRecord, Record
+from kubesim.sim.idle import Skip
 from kubesim.sim.outages import OutageChange
 
 Event = Write | Record | DecisionRecord | OutageChange
@@ -95,8 +96,16 @@ def present_of(cluster: SimCluster) -> list[Moment]:
 def heartbeat_or(source: Source) -> Source:
     """Converts the renewal of a node's Lease to the record that a recording has for it."""
     if isinstance(source, Write) and is_heartbeat(source.change):
-        return Record(source.time_ns, HEARTBEAT, {"node": source.change.new.name})
+        fields: dict[str, object] = {"node": source.change.new.name}
+        if source.origin.by:  # After an outage of the API server, a write is observed later than it was made.
+            fields["renewed"] = source.origin.time_ns / 1e9
+        return Record(source.time_ns, HEARTBEAT, fields)
     return source
+
+
+def skipped_heartbeats(skip: Skip, revision: int) -> Record:
+    """Returns the record that stands for the heartbeats of all nodes during skipped idle time."""
+    return Record(skip.start_ns, HEARTBEAT, {"skipped_until": skip.end_ns / 1e9}, revision)
 
 
 def age_of(source: Source, clock: Clock) -> float:

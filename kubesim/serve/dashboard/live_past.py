@@ -19,7 +19,7 @@ from kubesim.sim import Simulation
 
 HISTORIES_MAX = 8  # Of other figures than the whole cluster.
 OLDER_SECONDS_MAX = 10  # If a figure's frame is older than the whole cluster's by more, the whole cluster is shown.
-HEARTBEAT_FIGURES = ("node-failure", "raft")  # Their timers are wrong while idle time is skipped.
+HEARTBEAT_FIGURES = ("raft",)  # Their timers are wrong while idle time is skipped.
 
 
 class PastRequest(msgspec.Struct, frozen=True):

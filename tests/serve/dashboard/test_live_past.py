@@ -112,7 +112,9 @@ async def test_another_figure_is_rewound_while_it_was_open_with_true_lease_ages(
     pasts = [await updates.past({"figure": "node-failure", "seconds": opened + each}) for each in offsets]
     assert [pasts[index]["figure"] for index in (0, 1, -1)] == ["cluster", "node-failure", "cluster"]
     frames = [past["frame"] for past in pasts if past["figure"] == "node-failure"]
-    assert max(frame["now"] - node["renewed"] for frame in frames for node in frame["state"]["nodes"]) < 11
+    for frame in frames:
+        for node in frame["state"]["nodes"]:
+            assert frame["now"] - node.get("skipped", {}).get("until", node["renewed"]) < 11
 
 
 async def test_a_position_outside_the_history_is_moved_into_it_and_an_invalid_one_is_refused(

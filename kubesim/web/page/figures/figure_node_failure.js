@@ -16,6 +16,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod, timer, token } from "./figure
  * @property {string} machine
  * @property {boolean} isStale
  * @property {number | null} renewed
+ * @property {{period: number, until: number}} [skipped] The renewals in idle time, which has no frames.
  * @property {{seconds: number, due: number} | null} toleration
  * @property {(Pod | null)[]} pods
  * @property {(Pod | null)[]} containers
@@ -104,7 +105,7 @@ export function drawNodeFailure(state, scene) {
     region("heartbeats", 2, gapY - 26, width - 4, 52, { part: "heartbeats" }),
     state.nodes.map((node, index) => [
       nodeObject(node, left(index), layout),
-      !state.hidesGrace && countdown(node, left(index), state, scene.now, layout),
+      !state.hidesGrace && countdown(withSkippedRenewals(node, scene.now), left(index), state, scene.now, layout),
       heartbeat(node, left(index), scene.now, layout),
       nodeMachine(node, left(index), layout),
     ]),
@@ -227,6 +228,14 @@ function nodeObject(node, x, { column, padding, font, heading, taintY, isNarrow 
       text(x + column.width / 2, taintY, taint, { size: font, bold: true, colour: "unknown", fit: inner, ...MIDDLE }),
     ],
   ];
+}
+
+/** @param {Node} node @param {number} now @returns {Node} */
+function withSkippedRenewals(node, now) {
+  const { renewed, skipped } = node;
+  if (renewed === null || !skipped) return node;
+  const count = Math.floor((Math.min(now, skipped.until + skipped.period) - renewed) / skipped.period);
+  return { ...node, renewed: renewed + count * skipped.period };
 }
 
 /** The timer that runs for a node: its grace period, and later its Pods' toleration. @param {Node} node @param {number} left @param {{grace: number, overdue: number}} state @param {number} now @param {Layout} layout */

@@ -143,6 +143,9 @@ const withLiveNotice = (frame) =>
 const isRoutine = ({ isRoutine = false, messages = [] }) =>
   isRoutine || (messages.length > 0 && messages.every(({ kind }) => kind === "routine"));
 
-/** @param {Frame[]} frames */
-const withoutRoutine = (frames) =>
-  frames.filter((frame, index) => !isRoutine(frame) || index === 0 || index === frames.length - 1);
+/** The clock jumps over what is left out; otherwise a Lease would age without its renewals. @param {Frame[]} frames */
+function withoutRoutine(frames) {
+  const isKept = frames.map((frame, index) => !isRoutine(frame) || index === 0 || index === frames.length - 1);
+  const marked = frames.map((frame, index) => (isKept[index - 1] === false ? { ...frame, isJump: true } : frame));
+  return marked.filter((_, index) => isKept[index]);
+}
