@@ -2,7 +2,7 @@
 // Checks that run in the page. Each returns a list of the problems that it found at the moment that is shown.
 
 const TEXT_PIXELS_MIN = 13;
-const STEPS_MAX = 150;
+const UNCHANGED_MAX = 5; // After so many equal steps, the run has ended.
 
 /** @param {string} selector @param {ParentNode} root */
 const all = (selector, root = document) => [...root.querySelectorAll(selector)];
@@ -26,15 +26,18 @@ function unreadable() {
   return [...small.map((each) => `too small: ${each.outerHTML}`), ...wide.map(() => "too wide")];
 }
 
-/** Steps through the run. @param {(() => string[])[]} checks */
-async function checkEveryStep(...checks) {
+/** Checks the next steps of the run, at most to its end. @param {number} count @param {(() => string[])[]} checks */
+async function checkNextSteps(count, ...checks) {
   const problems = [];
-  for (let step = 0; step < STEPS_MAX; step++) {
+  let unchanged = 0;
+  for (let step = 0; step < count && unchanged < UNCHANGED_MAX; step++) {
+    const before = textOf("#panel") + textOf("#heard");
     document.getElementById("next")?.click();
     await new Promise((resume) => setTimeout(resume));
+    unchanged = before === textOf("#panel") + textOf("#heard") ? unchanged + 1 : 0;
     problems.push(...checks.flatMap((check) => check()).map((problem) => `${textOf("#heard")}: ${problem}`));
   }
   return problems;
 }
 
-void Object.assign(globalThis, { checks: { wrongCounters, unreadable, checkEveryStep } });
+void Object.assign(globalThis, { checks: { wrongCounters, unreadable, checkNextSteps } });

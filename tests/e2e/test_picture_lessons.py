@@ -55,6 +55,6 @@ def test_the_tables_are_readable_and_count_correctly(window: Browser, name: str,
     page.write_text(file_of("shared/index.html", "lesson/main.js", data, title=name), encoding="utf-8")
     window.complaints.clear()
     open_picture(window, page, "at=0&open=controller-manager")
-    problems = "checks.checkEveryStep(checks.wrongCounters, checks.unreadable)"
+    problems = "checks.checkNextSteps(Infinity, checks.wrongCounters, checks.unreadable)"
     assert window.run(problems) == []
     assert window.complaints == []

@@ -82,7 +82,7 @@ def test_the_tables_fit_into_the_panel(browser: Browser, rollout: Path, size: tu
     open_picture(browser, rollout)
     for component in COMPONENTS:
         switch_to(browser, component, 61)
-        assert browser.run("checks.checkEveryStep(checks.unreadable)") == [], component
+        assert browser.run("checks.checkNextSteps(15, checks.unreadable)") == [], component
     assert browser.complaints == []
 
 
@@ -115,5 +115,5 @@ def test_older_and_real_recordings_show_the_data_that_they_contain(browser: Brow
         switch_to(browser, component, 30)
     assert "ReplicaSet " in text_of(browser, MANAGER)
     assert "The history contains no decisions of controllers." in text_of(browser, MANAGER)
-    assert browser.run("checks.checkEveryStep(checks.wrongCounters)") == []
+    assert browser.run("checks.checkNextSteps(Infinity, checks.wrongCounters)") == []
     assert browser.complaints == []

@@ -43,7 +43,7 @@ from kubesim.web.rule_sources import all_rule_sources
 
 ASKED = (
     "course(/go)?|exercise(/hint|/position)?|about|terminal(/(edited|files|read|write|problems))?"
-    "|why|events|explain-schedule|trace-packet|lesson|logs|scale|actions|act|yaml"
+    "|why|events|explain-schedule|last-attempt|trace-packet|lesson|logs|scale|actions|act|yaml"
 )
 ACTIONS = re.compile(rf"do/(pause|resume|step|skip|speed|fault|nodes/[^/]+/(stop|start)|{ASKED})")
 FRAMED_HEADERS = HEADERS | {"X-Frame-Options": "SAMEORIGIN"}

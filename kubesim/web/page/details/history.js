@@ -37,8 +37,8 @@ function overviewOf(entries) {
   /** @type {Map<string, string[]>} */
   const services = new Map([...all("Service").keys()].map((key) => [key, []]));
   for (const slice of all("Slice").values()) services.get(slice.service)?.push(...slice.pods);
-  const { ready = 0, wanted = 0, off, headline = {} } = entries.get("Cluster") ?? {};
-  return { entries, off: new Set(off), nodes: all("Node"), allPods, pods, services, ready, wanted, headline };
+  const { ready = 0, wanted = 0, off } = entries.get("Cluster") ?? {};
+  return { entries, off: new Set(off), nodes: all("Node"), allPods, pods, services, ready, wanted };
 }
 
 /**

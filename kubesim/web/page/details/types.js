@@ -76,7 +76,6 @@
  * @property {Map<string, string[]>} services
  * @property {number} ready
  * @property {number} wanted
- * @property {any} headline
  */
 
 /**

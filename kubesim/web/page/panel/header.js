@@ -43,6 +43,13 @@ export function stateOf(key, picture) {
   return { sign: ready < desired ? "waiting" : "running", text: `${ready} of ${desired} Pods ready` };
 }
 
+/** @param {string} name @param {Picture} picture @returns {State} */
+function componentState(name, { off }) {
+  if (off.has(name)) return { sign: "failed", text: "not running" };
+  const replicas = [...off].filter((each) => each.startsWith(`${name}/`)).map((each) => each.slice(name.length + 1));
+  return replicas.length ? { sign: "failed", text: `${replicas.join(", ")} not running` } : { text: "" };
+}
+
 /** @param {Context} context @returns {{title: (Node | string)[], state: State}} */
 function describe({ key, run, picture }) {
   const { kind, name, namespace } = partsOf(key);
@@ -51,7 +58,7 @@ function describe({ key, run, picture }) {
     return { title: ["Cluster"], state: { text } };
   }
   if (kind === "component") {
-    const state = picture.off.has(name) ? { sign: "failed", text: "not running" } : { text: "" };
+    const state = componentState(name, picture);
     return { title: [COMPONENTS.get(name)?.title ?? name], state };
   }
   const state = run.changeOf(key, Infinity) ? stateOf(key, picture) : { text: "not in the recorded history" };

@@ -33,7 +33,8 @@ export function lineButton(line, { run, seekLine }, addition = "") {
     podSymbol(run.pictures[line.beat + 1], key) || podSymbol(run.pictures[line.beat], key);
   const pods = [...line.objects].filter((key) => key.startsWith("Pod "));
   const symbols = pods.length <= SYMBOLS_MAX && pods[0] === line.objects[0] ? pods.map(symbolOf) : [];
-  const text = make(line.style === "step" ? "code" : "span", { class: "what" }, ...whole(line.text), addition);
+  const words = line.type?.startsWith("heartbeat_") ? `${line.actor} ${line.text}` : line.text;
+  const text = make(line.style === "step" ? "code" : "span", { class: "what" }, ...whole(words), addition);
   const properties = { type: "button", class: "panel-line", "data-line": line.number };
   const time = clock(line.seconds) + tenths(line.seconds);
   return make("button", { ...properties, onclick: () => seekLine(line.number) }, ...symbols, text, origin(line, time));

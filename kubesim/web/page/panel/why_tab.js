@@ -11,6 +11,8 @@ import { Loader, positionOf } from "./loader.js";
 import { relatedObjects } from "./related.js";
 import { Scheduling } from "./scheduling.js";
 
+const LATEST_LINES = 3;
+
 /** @type {Record<string, Record<string, string>>} */
 const FIGURES_OF_KIND = {
   Pod: { kubelet: "Show containers", dependencies: "Show dependencies" },
@@ -65,8 +67,8 @@ function recordedWhy(context) {
   const { key, host, stop } = context;
   const texts = host.details.explanations?.[stop ?? -1]?.[key];
   if (texts) return explanation(texts, context);
-  const thread = threadOf(context, 1);
-  if (thread) return [heading("Its latest event, and what led to it"), thread];
+  const thread = threadOf(context, LATEST_LINES);
+  if (thread) return [heading("Its latest changes and their causes"), thread];
   return [note("The log does not mention it up to this time.")];
 }
 
