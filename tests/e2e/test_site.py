@@ -29,7 +29,8 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
 EXERCISE = "pending-for-lack-of-memory"
 REPAIR = "kubectl set resources deployment/report --requests=memory=400Mi"
-PODS = f"[...{FRAME}.querySelectorAll('#cluster .pod')].map((pod) => pod.dataset.show).sort().join()"
+DRAWN = f"[...{FRAME}.querySelectorAll('#figure [data-letter]')].map((pod) => pod.dataset.object)"
+PODS = f"[...new Set({DRAWN})].sort().join()"
 MARKUP = "<img src=x onerror=alert(1)>"
 
 
@@ -49,7 +50,6 @@ def test_an_exercise_is_solved_and_its_state_is_restored_offline(site: Path, tmp
             student.leave()
         student.open(link)
         student.sees("Solved.")
-        student.click("Details", FRAME)
         student.until(f"{SCREEN}.includes('requirements updated') && {PODS}.includes('report')")
         student.type("tr a-z A-Z < why.txt", "INSUFFICIENT MEMORY")
         # Nothing is removed, as when the worker finishes a last save after Reset has removed the cluster.
@@ -70,12 +70,10 @@ def test_an_embedded_recording_is_small_and_becomes_a_live_cluster_at_the_moment
         assert sum(sent) <= 200_000
         student.click("Next", FRAME)
         student.until(f"{MOMENT} === 85")
-        student.click("Details", FRAME)
         pods, moment = student.until(PODS), student.until(MOMENT)
         student.click("Try it yourself")
         student.until(READY)
-        drawn = f"[...{FRAME}.querySelectorAll('#figure [data-letter]')].map((pod) => pod.dataset.object)"
-        student.until(f"[...new Set({drawn})].sort().join() === {json.dumps(pods)}")
+        student.until(f"{PODS} === {json.dumps(pods)}")
         assert json.loads(student.browser.run("kubesim.ask('journal')"))["start"]["seconds"] == moment
         assert sum(sent) <= 11_000_000
         student.click("Terminal")
@@ -83,7 +81,7 @@ def test_an_embedded_recording_is_small_and_becomes_a_live_cluster_at_the_moment
         student.click("Figure")
         student.until(f"{FRAME}.querySelector('#figure [data-letter]') !== null")
         student.click("Details", FRAME)
-        student.click("Step to the next write", FRAME)
+        student.click("Step to the next", FRAME)
         student.sees("ReplicaSet mine-", FRAME)
         student.click("Step back", FRAME)
         student.sees("Back to live", FRAME)
@@ -215,7 +213,7 @@ def test_a_run_of_a_shared_experiment_is_watched_and_each_combination_keeps_its_
     student.sees("Replicas: 2 Scaling down", FRAME)
     student.sees("Most Pods: 2", FRAME)
     student.click("Details", FRAME)
-    student.until(f"!{FRAME}.querySelector('#rooms').hidden")
+    student.until(f"!{FRAME}.querySelector('#panel').hidden")
     student.click("Try it yourself")
     student.until(READY)
     assert json.loads(student.browser.run("kubesim.ask('journal')"))["start"]["settings"] == ["replicas=2", "case=down"]
@@ -231,7 +229,7 @@ def test_a_run_of_a_shared_experiment_is_watched_and_each_combination_keeps_its_
 
 
 @pytest.mark.full("browser")
-def test_the_site_runs_with_pyodide_from_a_cdn_and_draws_requests(site: Path, student: Student, tmp_path: Path) -> None:
+def test_the_site_runs_with_pyodide_from_a_cdn(site: Path, student: Student, tmp_path: Path) -> None:
     class Public(SimpleHTTPRequestHandler):
         def end_headers(self) -> None:
             self.send_header("Access-Control-Allow-Origin", "*")
@@ -243,8 +241,7 @@ def test_the_site_runs_with_pyodide_from_a_cdn_and_draws_requests(site: Path, st
         assert list((tmp_path / "light").rglob("pyodide*")) == []
         student.open(f"{root}?sandbox")
         student.type("kubesim speed 10; kubectl run web --image=nginx --port=80 --expose", "pod/web created")
-        student.type("kubectl run asks --image=busybox -- sh -c 'while sleep 2; do wget -qO- web; done'")
-        student.until(f"""{FRAME}.querySelector('.request[data-to="Pod default/web"]') !== null""")
+        student.until(f"{PODS} === 'Pod default/web'")
 
 
 @pytest.mark.full("browser")

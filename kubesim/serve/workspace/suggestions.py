@@ -83,7 +83,7 @@ def _suggest_change(cluster: SimCluster) -> dict[str, str]:
             purpose = f"Replace the Pods of the DaemonSet `{found.name}`"
             change = f"kubectl rollout restart {subject}"
         else:
-            purpose = f"Add two replicas to the {kind} `{found.name}`"
+            purpose = f"Scale up the {kind} `{found.name}`"
             change = f"kubectl scale {subject} --replicas={found.object['spec']['replicas'] + 2}"
     return {"purpose": purpose, "change": change, "subject": subject, "namespace": namespace}
 

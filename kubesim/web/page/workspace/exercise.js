@@ -230,7 +230,7 @@ function repairButtons(repairs, refresh) {
     make("button", { type: "button", class: "act-on", onclick: () => refresh("do/fault", fault) }, label),
   );
   return [
-    make("p", {}, "Part of this cluster is still broken. To repair it:"),
+    make("p", {}, "You can repair this cluster:"),
     make("p", { class: "acts" }, ...buttons),
   ];
 }

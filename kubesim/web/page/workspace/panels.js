@@ -2,7 +2,7 @@
 // in an embed and beside a recording none. The others are tabs that share one place.
 
 import { $, make } from "../shared/dom.js";
-import { addSplitter } from "../shared/splitter.js";
+import { addSplitter } from "./splitter.js";
 
 const NAMES = { cluster: "Figure", text: "Instructions", editor: "Editor", terminal: "Terminal" };
 const ALWAYS = { wide: ["text", "terminal"], stacked: ["terminal"], single: [] };

@@ -9,7 +9,6 @@ const PIXELS_MIN = 96;
 const SHARE_MAX = 0.8; // Of the window.
 // For each edge: whether the pane's width changes, and whether it grows towards larger coordinates.
 const EDGES = {
-  left: { isWidth: true, sign: -1 },
   right: { isWidth: true, sign: 1 },
   top: { isWidth: false, sign: -1 },
 };
@@ -48,7 +47,6 @@ export function addSplitter(pane, { edge, name, label }) {
     const direction = { [decreaseKey]: -1, [increaseKey]: 1 }[event.key];
     if (!direction && event.key !== "Enter") return;
     event.preventDefault();
-    event.stopPropagation(); // The arrow keys also step through the timeline.
     resize(direction ? size() + sign * direction * STEP_PIXELS : 0);
   };
   handle.onpointerdown = (down) => {
