@@ -159,7 +159,9 @@ const clusterWords = (names, sent, now = 0) => wordsOf(clusterShapes(names, sent
 test("the Pods of a live cluster keep their places and sizes when more arrive", () => {
   for (const isNarrow of [false, true]) {
     const [few, many] = ["ABC", "ABCDEFGHI"].map((letters) =>
-      flatten(clusterShapes(["a", "b"], [], 0, letters, isNarrow)).filter((shape) => shape.pod),
+      flatten(clusterShapes(["a", "b"], [], 0, letters, isNarrow)).flatMap(({ pod, style, children }) =>
+        pod ? { style, body: flatten(/** @type {Shapes} */ (children))[1] } : [],
+      ),
     );
     assert.deepEqual([few, many.length], [many.slice(0, 3), 9]);
   }
@@ -173,6 +175,6 @@ test("the cluster shows a request with its controller, but not for long", () => 
 });
 
 test("long node names that differ only at the end keep their end", () => {
-  const words = clusterWords(["production-pool-europe-west-1", "production-pool-europe-west-2"], []);
+  const words = clusterWords(["production-pool-europe-west-1", "production-pool-europe-west-2", "c"], []);
   assert.equal(words.filter((word) => /^….*west-[12]$/.test(word)).length, 2);
 });

@@ -21,9 +21,9 @@ const SIZES = {
 };
 const LONG_LETTER_SIZES = { smallPod: 38, line: 19 }; // For a Pod such as A10.
 const MARGIN = 8; // The canvas adds it.
-const WIDE_MIN = 540;
+const WIDTH_MIN = 560;
 const GROWS_FROM = { width: 900, height: 520 };
-const HEIGHT_MIN = 345; // A lower room scales the figure down.
+const HEIGHT_MIN = 345; // A smaller room scales the figure down.
 const HEIGHT_MAX = 720;
 const HEIGHT_PER_LINE = 62; // A card gets another line for each.
 const CARD_LINES = { min: 2, max: 5 };
@@ -41,7 +41,7 @@ const CHIP_STEP = 28;
 export function liveLayoutOf(state, scene) {
   const { plan } = state;
   const room = scene.room?.width ? scene.room : defaultRoom(scene);
-  const isNarrow = room.width < WIDE_MIN;
+  const isNarrow = !room.height;
   const client = isNarrow ? 56 : 36;
   const clientsHeight = (plan.clients ?? 0) * client;
   const below = clientsHeight && clientsHeight + CLIENT_GAP;
@@ -68,12 +68,12 @@ export function liveLayoutOf(state, scene) {
 }
 
 /** @param {Scene} scene */
-const defaultRoom = ({ isNarrow }) => (isNarrow ? { ...WIDE, width: NARROW_WIDTH + MARGIN } : WIDE);
+const defaultRoom = ({ isNarrow }) => (isNarrow ? { width: NARROW_WIDTH + MARGIN, height: 0 } : WIDE);
 
 /** @param {{width: number, height: number}} room @param {number} heightMin */
 function scaleOf({ width, height }, heightMin) {
   const grown = Math.max(1, Math.min(width / GROWS_FROM.width, height / GROWS_FROM.height));
-  return Math.min(grown, Math.max(1, height) / heightMin);
+  return Math.min(grown, width / WIDTH_MIN, height / heightMin);
 }
 
 /** The box with the chips and the cards. @param {State} state @param {Sizes} sizes @param {number} room */

@@ -147,13 +147,21 @@ export function arrangedPods({ node, pods, nameWidth, hidden }, { smallPod: size
 }
 
 /** @param {Pod} view @param {PodDetail} detail @param {Point} start @param {{size: number, fit: number}} options @param {number} now */
-function podRow({ key, state, caption }, { name, status = caption, restarts, timer }, [x, y], { size, fit }, now) {
+function podRow(
+  { key, state, caption, suffix },
+  { name, status = caption, restarts, timer },
+  [x, y],
+  { size, fit },
+  now,
+) {
   const counted = `${name}, ${restarts} restart${restarts === 1 ? "" : "s"}`;
+  const shortest = name.endsWith(`…${suffix}`) ? `…${suffix}` : name;
+  const words = [restarts ? counted : name, name].find((each) => widthOf(each, size) * 0.96 <= fit) ?? shortest;
   const note = timer?.label !== EVICTION && timerNote(timer, now);
   const used = widthOf(status, size) * 0.92 + 6;
   const below = y + size * 0.6;
   return [
-    text(x, y - size * 0.6, restarts ? counted : name, { size, fit, key: `name ${key}` }),
+    text(x, y - size * 0.6, words, { size, fit, key: `name ${key}` }),
     text(x, below, status, { size, fit, colour: CAPTION_COLOURS[state] ?? "quiet", key: `caption ${key}` }),
     note && fit - used > size * 3 && noteLine(key, note, x + used, below, { size, fit: fit - used }),
   ];

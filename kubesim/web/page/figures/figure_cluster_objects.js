@@ -52,6 +52,17 @@ function lastRow({ replicas, place = 0 }, { objects, padding, line }) {
 /** @param {Fact} fact */
 export const linesOf = ({ pods, gate, maximum }) => (pods || gate || maximum ? 2 : 1);
 
+/** Counts the Pods that would cover the label of a fact. @param {Fact} fact @param {Area} row @param {Layout} layout @returns {Fact} */
+function withFittingPods(fact, { width }, { font, smallPod }) {
+  const { pods = [], value } = fact;
+  /** @param {string} words */
+  const roomBeside = (words) => Math.floor((width - widthOf(fact.label + words, font) * 0.95) / (smallPod + 4));
+  if (!pods.length || pods.length <= roomBeside(value)) return fact;
+  const total = pods.length + Number(value);
+  const count = Math.max(0, roomBeside(` +${total}`));
+  return { ...fact, pods: pods.slice(0, count), value: count ? `+${total - count}` : String(total) };
+}
+
 /** The facts that fit. @param {ObjectCard} object @param {Layout} layout */
 function factRows(object, layout) {
   const last = lastRow(object, layout);
@@ -60,7 +71,7 @@ function factRows(object, layout) {
   const rows = object.facts.map((fact, index) => {
     const row = { ...last, y, height: layout.line * linesOf(fact) };
     y += row.height;
-    return { fact, index, row };
+    return { fact: layout.isLive ? withFittingPods(fact, row, layout) : fact, index, row };
   });
   return rows.filter(({ row }) => bottomOf(row) <= last.y - (object.timer || object.isMissing ? layout.line : 0));
 }
@@ -92,8 +103,9 @@ function heading(object, { x, y, width }, { font, isNarrow }) {
 
 /** Whether a live card's name needs a separate line, and has room for it. @param {ObjectCard} object @param {Layout} layout */
 function hasNameLine(object, layout) {
-  const { kind, name, replicas, place = 0 } = object;
-  const needed = widthOf(kind, layout.font) * 0.92 + widthOf(` ${name}${replicas ? " 0/0" : ""}`, layout.font);
+  const { kind, name, place = 0 } = object;
+  const needed =
+    widthOf(kind, layout.font) * 0.92 + widthOf(` ${name} ${countOf(object, 0, layout.font)}`, layout.font);
   return needed > lastRow(object, layout).width && layout.objects[place].height > layout.cardHeading + 3 * layout.line;
 }
 
@@ -117,7 +129,7 @@ function liveHeading(object, { x, y, width }, layout) {
 /** `2/3 ready`, beside the name. @param {ObjectCard} object @param {number} room @param {number} font */
 function countOf({ name, replicas, hasNoController }, room, font) {
   if (hasNoController) return "no status";
-  const unit = widthOf(`${name} 0/0 ready`, font) < room ? " ready" : "";
+  const unit = widthOf(`${name} ${replicas?.ready ?? 0}/${replicas?.desired} ready`, font) < room ? " ready" : "";
   return replicas && replicas.ready !== null ? `${replicas.ready}/${replicas.desired}${unit}` : "";
 }
 

@@ -14,6 +14,7 @@ export class FigureCanvas {
   /** @type {Map<string, Drawn>} */ #drawn = new Map();
   /** @type {string[]} */ #highlighted = [];
   #isAnimated = false;
+  #selected = "";
 
   /** @param {SVGSVGElement} svg */
   constructor(svg) {
@@ -27,7 +28,8 @@ export class FigureCanvas {
   }
 
   /** @param {Drawing} drawing @param {string[]} highlighted @param {boolean} isAnimated */
-  draw({ width, height, shapes }, highlighted, isAnimated) {
+  draw({ width, height, shapes }, highlighted, isAnimated, selected = "") {
+    this.#selected = selected;
     this.#highlighted = highlighted;
     this.#isAnimated = isAnimated;
     this.svg.classList.toggle("is-animated", isAnimated);
@@ -61,7 +63,8 @@ export class FigureCanvas {
   #update(drawn, shape, isKnown) {
     const { element } = drawn;
     drawn.fades &&= this.#isAnimated;
-    const isHighlighted = [shape.part].flat().some((part) => part && this.#highlighted.includes(part));
+    const isSelected = this.#selected && shape.tag === "rect" && shape.object === this.#selected;
+    const isHighlighted = isSelected || [shape.part].flat().some((part) => part && this.#highlighted.includes(part));
     const classes = [shape.attributes.class, drawn.fades && "enters", isHighlighted && "is-highlighted"];
     const attributes = {
       ...shape.attributes,

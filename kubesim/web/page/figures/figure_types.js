@@ -42,7 +42,7 @@
  * @property {number} now Seconds since the start of the run. It advances between frames, which drains timers.
  * @property {SentMessage[]} messages The latest message on each route.
  * @property {boolean} isNarrow
- * @property {{width: number, height: number}} [room] The size of the SVG, for a figure that fills it.
+ * @property {{width: number, height: number}} [room] The size of the SVG, for a figure that fills it. Its height is 0 on a phone, where the page scrolls.
  */
 /** @typedef {{width: number, height: number, shapes: Shapes}} Drawing */
 /** @typedef {(state: any, scene: Scene) => Drawing} Figure */

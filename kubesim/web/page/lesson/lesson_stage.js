@@ -12,6 +12,7 @@ import { phasesOf, sceneAt } from "../figures/figure_timing.js";
 import { legendOf, podNamesOf } from "./lesson_legend.js";
 
 const NARROW = matchMedia("(max-width: 40rem), (max-width: 56rem) and (max-height: 32rem)");
+const PHONE_WIDTH_MAX = 640; // As in live.css: there the figure is as high as its drawing.
 export const LABELS_SECONDS = 2; // For this long, a message keeps its label.
 const ROOM_STEP = 8; // Pixels. A smaller change of the room does not move anything.
 
@@ -127,7 +128,7 @@ export class Stage {
     const { figure, highlighted } = this.#sequence;
     const drawing = FIGURES[figure].draw(scene.state, { ...scene, isNarrow: NARROW.matches, room: this.#room });
     const outlined = this.#selected ? [this.#selected.replace(/^component /, "")] : highlighted;
-    this.#canvas.draw(drawing, outlined, moves);
+    this.#canvas.draw(drawing, outlined, moves, this.#selected);
     this.#reportTime(scene.now);
   }
 
@@ -142,7 +143,7 @@ export class Stage {
     if (!width || !height) return; // Another tab of the workspace is shown.
     const zoom = Number.parseFloat(getComputedStyle(document.documentElement).fontSize) / 16;
     const rounded = (/** @type {number} */ pixels) => Math.floor(pixels / zoom / ROOM_STEP) * ROOM_STEP;
-    this.#room = { width: rounded(width), height: rounded(height) };
+    this.#room = { width: rounded(width), height: innerWidth / zoom <= PHONE_WIDTH_MAX ? 0 : rounded(height) };
     if (this.#scene) this.#draw(this.#scene, false);
   }
 }
