@@ -31,7 +31,7 @@ def read_tab(browser: Browser, name: str) -> str:
 
 
 def test_no_tab_of_a_recording_shows_what_happens_later(browser: Browser, report: Path) -> None:
-    effects = {"why": "not Ready", "yaml": "unreachable", "events": "NodeNotReady", "history": "not Ready"}
+    effects = {"why": "NoExecute", "yaml": "unreachable", "events": "NodeNotReady", "history": "NoExecute"}
     for seconds, has_failed in ((70, False), (200, True)):
         open_picture(browser, report, f"t={seconds}&show=Node node-2")
         assert ("Ready=Unknown" in text_of(browser, "#panel-state")) == has_failed

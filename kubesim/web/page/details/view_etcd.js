@@ -27,7 +27,7 @@ import { card, chip, column, heading, note } from "./widgets.js";
 const KEYS = "Keys in /registry/";
 const REVISIONS = "Revisions, newest first";
 const COLUMNS = 6;
-const ROW = 50; // The height of a member in the coordinates of the arrows.
+const ROW = 160; // The height of a member in the coordinates of the arrows.
 const GUTTER = 44;
 
 /** @param {Scene} scene @returns {Revision[]} The newest first. */

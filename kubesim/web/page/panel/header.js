@@ -46,6 +46,7 @@ export function stateOf(key, picture) {
 /** @param {string} name @param {Picture} picture @returns {State} */
 function componentState(name, { off }) {
   if (off.has(name)) return { sign: "failed", text: "not running" };
+  if (off.has("control-plane") && name !== "clients") return { sign: "failed", text: "the control plane host is off" };
   const replicas = [...off].filter((each) => each.startsWith(`${name}/`)).map((each) => each.slice(name.length + 1));
   return replicas.length ? { sign: "failed", text: `${replicas.join(", ")} not running` } : { text: "" };
 }
