@@ -229,10 +229,7 @@ function repairButtons(repairs, refresh) {
   const buttons = repairs.map(({ label, fault }) =>
     make("button", { type: "button", class: "act-on", onclick: () => refresh("do/fault", fault) }, label),
   );
-  return [
-    make("p", {}, "You can repair this cluster:"),
-    make("p", { class: "acts" }, ...buttons),
-  ];
+  return [make("p", {}, "You can repair this cluster:"), make("p", { class: "acts" }, ...buttons)];
 }
 
 /**

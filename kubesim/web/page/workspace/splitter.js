@@ -1,8 +1,8 @@
 // @ts-check
 // A handle on the edge of a pane that resizes it, by dragging or with the arrow keys. The browser remembers the size.
 
-import { make } from "./dom.js";
-import { loadPreference, savePreference } from "./preferences.js";
+import { make } from "../shared/dom.js";
+import { loadPreference, savePreference } from "../shared/preferences.js";
 
 const STEP_PIXELS = 24;
 const PIXELS_MIN = 96;
