@@ -30,6 +30,7 @@ class OutageChange(msgspec.Struct, frozen=True):
     states: Mapping[str, RunState] = {}
     cut: Sequence[Ends] = ()
     restored: Sequence[Ends] = ()
+    replicas: Mapping[str, Sequence[str]] = {}  # The processes behind a load balancer, by its name.
 
 
 class Outages:
@@ -38,6 +39,7 @@ class Outages:
     def __init__(self) -> None:
         self.states: dict[str, RunState] = {}  # All that are not `running`.
         self.cut: set[Ends] = set()  # No message gets through, in at least one direction.
+        self.replicas: dict[str, Sequence[str]] = {}
 
     def apply(self, change: OutageChange) -> None:
         """Adds the next change."""
@@ -48,10 +50,11 @@ class Outages:
                 self.states[name] = state
         self.cut.update(change.cut)
         self.cut.difference_update(change.restored)
+        self.replicas.update(change.replicas)
 
     def as_change(self, time_ns: int, after: int = 0) -> OutageChange:
         """Returns the one change that leads from a healthy cluster to this state."""
-        return OutageChange(time_ns, after, dict(self.states), sorted(self.cut))
+        return OutageChange(time_ns, after, dict(self.states), sorted(self.cut), replicas=dict(self.replicas))
 
 
 class OutageLog:
@@ -72,6 +75,10 @@ class OutageLog:
         known = self._present.states
         if changed := {name: state for name, state in states.items() if state != known.get(name, "running")}:
             self._add(OutageChange(states=changed))
+
+    def report_replicas(self, name: str, processes: Sequence[str]) -> None:
+        """Records that a message to `name` can go to any of these processes."""
+        self._add(OutageChange(replicas={name: processes}))
 
     def present(self) -> OutageChange:
         """Returns the present state as one change."""

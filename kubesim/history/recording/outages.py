@@ -20,7 +20,7 @@ OUTAGES = "outages"
 
 def outages_as_row(change: OutageChange) -> Object:
     """Returns the fields of a change's row, except its time."""
-    fields = {"states": change.states, "cut": change.cut, "restored": change.restored}
+    fields = {"states": change.states, "cut": change.cut, "restored": change.restored, "replicas": change.replicas}
     return {"record": OUTAGES, "fields": {name: each for name, each in fields.items() if each}, "after": change.after}
 
 
@@ -61,9 +61,13 @@ class OutageReader:
 
 
 def is_cut(outages: Outages, one: str, other: str) -> bool:
-    """Whether the link between two processes is cut, or one between their hosts."""
+    """Whether a process is cut off from another, or from all its replicas. The links of their hosts count too."""
     if not outages.cut:
         return False
+    return all(_is_link_cut(outages, one, each) for each in outages.replicas.get(other) or [other])
+
+
+def _is_link_cut(outages: Outages, one: str, other: str) -> bool:
     return any(ends_of(*ends) in outages.cut for ends in product(_names_of(one), _names_of(other)))
 
 

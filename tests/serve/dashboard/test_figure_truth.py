@@ -196,3 +196,16 @@ async def test_members_and_api_servers_are_drawn_as_they_are_without_any_fault()
             await viewer.labels(5)
             assert viewer.state["components"]["etcd"]["members"][1].get("problem") == problem
             assert viewer.state["servers"][1].get("problem") == problem
+
+
+async def test_a_node_is_partitioned_only_when_it_reaches_none_of_several_api_servers():
+    async with SimCluster(1, apiservers=2) as cluster:
+        viewer = Viewer(cluster, "cluster")
+        for host, machine in {
+            "control-plane": "running",
+            "apiserver-0": "running",
+            "apiserver-1": "partitioned",
+        }.items():
+            cluster.faults.partition("node-1", host)
+            await viewer.labels()
+            assert viewer.state["nodes"][0]["machine"] == machine
