@@ -129,6 +129,7 @@ def test_a_running_cluster_shows_its_reconciles_and_their_source(unstarted: Any,
     browser.reads("[data-owner^=ReplicaSet]", "2 desired, 2 actual, 2 ready")
     for _ in range(60):
         browser.press("ArrowLeft")
+        browser.until("!document.querySelector('#figure').ariaBusy")
         if "requests 2 more" in browser.run("document.querySelector('#panel').textContent"):
             break
     browser.reads(".cm-reconcile.is-current", "was created")
@@ -158,7 +159,7 @@ def test_the_figures_of_components_and_nodes_open_by_keyboard(unstarted: Any, br
     browser.press("Escape")
     browser.until("document.querySelector('[data-figure=cluster]')")
     select(browser, "Node node-2")
-    browser.push("Heartbeats")
+    browser.push("Show heartbeats")
     browser.reads("#figure", "grace period")
     assert browser.complaints == []
 

@@ -117,7 +117,7 @@ def test_details_keeps_the_figure_and_the_slider_leaves_the_stop_until_it_closes
     drawing = f"[{FIGURE}.textContent, {FIGURE}.getBoundingClientRect().toJSON()]"
     at_stop = browser.run(drawing)
     browser.push("Details")
-    browser.reads("#panel", "node-2 is powered off")
+    browser.reads("#panel", "Timers and back-offs")
     assert browser.run(drawing) == at_stop
     browser.run("document.querySelector('#marks [data-kind=fault]').click()")
     browser.reads("#clock", "1:00")

@@ -2,6 +2,7 @@
 // The page of a running cluster. It connects the figure, the panel beside it and the time slider below it.
 
 /** @import { PanelChoice } from "../details/panel_address.js" */
+/** @import { Position } from "../time/time_types.js" */
 /** @import { Update } from "./live_figure.js" */
 
 import { addressOfPanel, panelOfAddress, panelOfComponent, panelOfShape } from "../details/panel_address.js";
@@ -21,7 +22,7 @@ const TICK_MILLISECONDS = 250;
 
 const feed = new LiveFeed({ choice: () => figure.choice, onUpdate, onConnection });
 const clockControls = new ClockControls(feed);
-const rewind = new Rewind(feed, (position) => ask("do/past", { ...figure.choice, ...position }), onRewind);
+const rewind = new Rewind(feed, loadPast, onRewind);
 const slider = new TimeSlider({ seek: (position) => rewind.seek(position), step });
 const stage = new Stage({ select, onTime: (seconds) => slider.showTime(seconds), fitsRoom: true });
 const figure = new LiveFigure(stage, onFigureChoice);
@@ -71,6 +72,12 @@ function onConnection(problem) {
   $("live").classList.toggle("is-disconnected", Boolean(problem));
   $("live").hidden = false;
   if (problem && !rewind.isPresent) rewind.returnToPresent(); // A restarted cluster has another history.
+}
+
+/** @param {Position} position */
+function loadPast(position) {
+  $("figure").ariaBusy = "true";
+  return ask("do/past", { ...figure.choice, ...position }).finally(() => $("figure").removeAttribute("aria-busy"));
 }
 
 function onRewind() {
