@@ -3,6 +3,8 @@
 import gzip
 from pathlib import Path
 
+import pytest
+
 import kubesim_fidelity
 from kubesim.history.recording import decode_lines
 from kubesim.presentation.past import recorded
@@ -18,6 +20,7 @@ def past_of(rows):
     return storyboard.draw_past(storyboard.take(is_complete=True))
 
 
+@pytest.mark.full("library")
 def test_a_mark_has_a_true_frame_even_if_all_others_are_left_out(monkeypatch):
     monkeypatch.setattr(recorded, "FRAMES_MAX", 0)
     frames, (command, fault) = past_of(lesson_rows("node-failure"))

@@ -22,7 +22,7 @@ from kubesim.presentation.figures.figure import Figure, Focus, Frame
 from kubesim.presentation.past.marks import MarkFinder
 from kubesim.presentation.past.sampling import DIGITS, Position, may_change, positions_of, sample
 
-FRAMES_MAX = 600  # Besides those at marks and at the ends of the intervals.
+FRAMES_MAX = 500  # Besides those at marks and at the ends of the intervals.
 DRAWN_OBJECTS_MAX = 100_000  # Frames times Pods and nodes.
 
 

@@ -59,8 +59,8 @@ def sample(
 ) -> set[int]:
     """Chooses among the indexes `changing`: the last one, one for each marked position, and `count` more.
 
-    The states that last longest come first, so that most of the slider is exact. Trace records, such as heartbeats and
-    traffic, get what is left.
+    The states that last longest come first, so that most of the slider is exact. A quarter is spread over all moments.
+    Beyond that, trace records such as heartbeats and traffic only get what is left.
     """
     last_at = {positions[index]: index for index in changing}
     if len(last_at) <= count:
@@ -71,8 +71,8 @@ def sample(
         for index, following in pairwise([*changes, changing[-1]])
     }
     lasting = sorted(filter(durations.get, changes), key=durations.__getitem__, reverse=True)
-    chosen = set(lasting[:count])
-    for candidates in (changes, last_at.values()):
+    chosen = {*lasting[: count // 2], *_spread(list(last_at.values()), count // 4)}
+    for candidates in (lasting, changes, last_at.values()):
         chosen.update(_spread([index for index in candidates if index not in chosen], count - len(chosen)))
     return chosen | {changing[-1]} | _at_marks(positions, changing, marked)
 

@@ -3,6 +3,8 @@
 
 /** @import { Change, Picture, Row } from "./types.js" */
 
+const ROWS_BETWEEN_KEPT_PICTURES = 3000;
+
 /**
  * Returns the number of leading items that satisfy a condition which, once false, stays false.
  * @template T
@@ -99,17 +101,30 @@ export class History {
 
   /** The picture after a turn. @param {number} turn */
   at(turn) {
-    const kept = this.kept[countBefore(this.kept, (picture) => picture.turn <= turn) - 1];
-    const before = kept.turn <= this.recent.turn && this.recent.turn <= turn ? this.recent : kept;
-    const from = countBefore(this.rows, (row) => row.turn <= before.turn);
     const to = countBefore(this.rows, (row) => row.turn <= turn);
-    this.recent = from === to ? before : applyRows(before, this.rows.slice(from, to), this.rows[to - 1].turn);
+    const kept = this.#keptPicture(Math.floor(to / ROWS_BETWEEN_KEPT_PICTURES));
+    const before = kept.turn <= this.recent.turn && this.recent.turn <= turn ? this.recent : kept;
+    this.recent = this.#advance(before, to);
     return this.recent;
   }
 
-  /** Like `at`, and keeps the picture as a starting point. Call it with ascending turns. @param {number} turn */
-  keep(turn) {
-    this.kept.push(this.at(turn));
-    return this.recent;
+  /** An object's last entry up to a turn, even if it has been deleted. @param {string} key @param {number} turn */
+  lastEntry(key, turn) {
+    const row = this.rows.findLast((each) => each.turn <= turn && each.shows?.[key]);
+    return row?.shows?.[key] ?? this.kept[0].entries.get(key);
+  }
+
+  /** The starting points are computed when they are first needed. @param {number} index */
+  #keptPicture(index) {
+    for (let count = this.kept.length; count <= index; count++) {
+      this.kept.push(this.#advance(this.kept[count - 1], count * ROWS_BETWEEN_KEPT_PICTURES));
+    }
+    return this.kept[index];
+  }
+
+  /** The picture after the first `to` rows. @param {Picture} before @param {number} to */
+  #advance(before, to) {
+    const from = countBefore(this.rows, (row) => row.turn <= before.turn);
+    return from >= to ? before : applyRows(before, this.rows.slice(from, to), this.rows[to - 1].turn);
   }
 }

@@ -55,6 +55,7 @@ export class Run {
   /** @type {Knot[]} */ knots = [];
   /** @type {Map<number, Beat>} By revision: the beat that describes it. */ beatOf = new Map();
   /** @type {Map<string, Stop[]>} */ #stops = new Map();
+  /** @type {Picture[] | undefined} */ #pictures;
   isEmpty = false;
   length = 0; // Of the playback, in seconds.
 
@@ -83,13 +84,24 @@ export class Run {
     this.#placeChanges();
     this.#scale();
     this.steps = this.#collectSteps(Map.groupBy(later, (change) => change.decided));
-    /** @type {Picture[]} Before the first beat, and then at the end of each beat. */
-    this.pictures = [Math.max(0, this.beats[0].first - 1), ...this.beats.map((beat) => beat.last)].map((turn) =>
-      this.history.keep(turn),
-    );
+  }
+
+  /** Before the first beat, and then at the end of each beat. In a large cluster, computing them all takes long. */
+  get pictures() {
+    this.#pictures ??= [this.#pictureBefore(this.beats[0]), ...this.beats.map((beat) => this.history.at(beat.last))];
+    return this.#pictures;
+  }
+
+  /** @param {Beat} beat */
+  #pictureBefore(beat) {
+    return this.history.at(this.beats[beat.number - 1]?.last ?? Math.max(0, beat.first - 1));
+  }
+
+  /** All nodes of the run, with their zones. */
+  get nodes() {
     const nodes = new Set(this.changes.filter((change) => change.kind === "Node").map((change) => change.key));
-    this.nodes = [...nodes].sort(BY_NUMBER.compare).map((key) => {
-      const zone = this.pictures.findLast((picture) => picture.nodes.has(key))?.nodes.get(key).zone ?? "";
+    return [...nodes].sort(BY_NUMBER.compare).map((key) => {
+      const zone = this.history.lastEntry(key, Infinity)?.zone ?? "";
       return { key, zone };
     });
   }
@@ -234,7 +246,7 @@ export class Run {
     const isSilent = playhead > beat.to && this.#silenceAfter(beat) > NOTABLE_SILENCE_SECONDS;
     const reached = this.history.turnAt(Math.max(t, beat.t + (beat.line.lasted ?? 0)) + SAME_TIME_SECONDS);
     const turn = Math.min(beat.last, Math.max(reached, Math.floor(positionOf(beat))));
-    const picture = hasLanded ? this.history.at(isOver ? beat.last : turn) : this.pictures[beat.number];
+    const picture = hasLanded ? this.history.at(isOver ? beat.last : turn) : this.#pictureBefore(beat);
     return { playhead, t, beat, hasLanded, isSilent, isOver, picture };
   }
 

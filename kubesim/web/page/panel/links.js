@@ -18,7 +18,11 @@ export function partsOf(key) {
 
 /** A Pod's symbol, as in the figure; "" for any other object. @param {Picture} picture @param {string} key */
 export function podSymbol(picture, key) {
-  const pod = picture.allPods.get(key);
+  return podEntrySymbol(picture.allPods.get(key));
+}
+
+/** @param {any} pod */
+export function podEntrySymbol(pod) {
   if (!pod) return "";
   return make("span", { class: "pod-symbol", "data-state": pod.state, "data-colour": pod.colour ?? 0 }, pod.letter);
 }

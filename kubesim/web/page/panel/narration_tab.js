@@ -8,7 +8,7 @@ import { make, mark, whole } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
 import { questionCard } from "../shared/question.js";
 import { clock, tenths } from "../shared/words.js";
-import { podSymbol } from "./links.js";
+import { podEntrySymbol } from "./links.js";
 
 const SYMBOLS_MAX = 4;
 const END_MARGIN_PIXELS = 24;
@@ -29,8 +29,7 @@ const origin = ({ actor, because }, time) =>
 
 /** A line as a button that goes to its moment. @param {any} line @param {Context} context */
 export function lineButton(line, { run, seekLine }, addition = "") {
-  const symbolOf = (/** @type {string} */ key) =>
-    podSymbol(run.pictures[line.beat + 1], key) || podSymbol(run.pictures[line.beat], key);
+  const symbolOf = (/** @type {string} */ key) => podEntrySymbol(run.history.lastEntry(key, run.beats[line.beat].last));
   const pods = [...line.objects].filter((key) => key.startsWith("Pod "));
   const symbols = pods.length <= SYMBOLS_MAX && pods[0] === line.objects[0] ? pods.map(symbolOf) : [];
   const words = line.type?.startsWith("heartbeat_") ? `${line.actor} ${line.text}` : line.text;
