@@ -52,7 +52,7 @@ def rewinding() -> list[Figure]:
         user.run("pause")
         user.run("step", "6m")
         user.run("resume")
-        chromium.until("scrub.max - scrub.min > 360")
+        chromium.until("document.getElementById('figure').dataset.seconds > 360")
         return [figure for name, fragment in PANELS.items() for figure in inputs(chromium, name, fragment)]
 
 

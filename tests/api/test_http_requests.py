@@ -10,6 +10,8 @@ from kubesim.api import json_codec
 from kubesim.api.http_requests import http_request, session_query
 from kubesim.api.resources import DEPLOYMENTS, LEASES, NODES, PODS
 from kubesim.api.wire import MERGE_PATCH, Options, Request
+from kubesim.apiserver.http.api import command_of
+from kubesim.sim.causes import UserCommand
 
 
 @pytest.mark.parametrize(
@@ -61,6 +63,11 @@ def test_a_patch_sends_its_type_as_the_content_type() -> None:
         "Kubesim-Cause": "7,timer x",
         "Content-Type": "application/merge-patch+json",
     }
+
+
+def test_the_server_reads_the_kubectl_command_that_a_request_names() -> None:
+    command = UserCommand("kubectl delete", "1")
+    assert command_of(http_request(Request("delete", PODS, "a", "p", command=command)).headers) == command
 
 
 def test_a_list_option_of_a_session_becomes_repeated_query_parameters() -> None:

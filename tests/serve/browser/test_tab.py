@@ -271,3 +271,16 @@ def test_curl_reaches_a_node_port_by_its_address(visit: Visit) -> None:
     page.type("kubectl create deploy web --image=nginx; kubectl create svc nodeport web --tcp=80 --node-port=30080")
     page.type("sleep 30")
     assert page.type("curl -s 192.168.49.2:30080 | grep title") == "<title>Welcome to nginx!</title>"
+
+
+def test_rewinding_reaches_back_across_a_reload_and_is_no_input_of_the_journal(visit: Visit) -> None:
+    first = visit()
+    first.type("kubectl run web --image=nginx; sleep 5; kubesim ssh node-1 'sudo systemctl stop kubelet'; sleep 5")
+    page = visit(kept=first.tab.kept())
+    page.ask("follow", place=page.ask("cluster")["place"])
+    command, fault = page.all("news")[0]["figure"]["marks"]
+    assert (command["text"], fault["text"]) == ("kubectl run: Pod web", "kubelet/node-1 is stopped")
+    journal = page.ask("journal")
+    assert "Pod A (Pending)" in page.ask("do/past", **command)["description"]
+    assert "kubelet stopped" in page.ask("do/past", **fault)["description"]
+    assert page.ask("journal") == journal
