@@ -132,6 +132,27 @@ async def test_a_timeout_is_removed_when_the_link_is_repaired(cluster: SimCluste
     assert "request" not in viewer.state
 
 
+async def test_a_failure_before_kube_proxy_has_caught_up_is_shown_only_briefly(cluster: SimCluster) -> None:
+    viewer = await view_site(cluster)
+    await run_all(cluster, viewer, "create service clusterip new --tcp=80", seconds=0.1)
+    await run_all(cluster, viewer, """patch service new -p '{"spec": {"selector": {"app": "site"}}}'""", seconds=0.1)
+    await run_all(cluster, viewer, curl("new"), seconds=1)
+    request = viewer.state["request"]
+    assert (request["outcome"], request["until"]) == ("no endpoints", request["sent"] + 20)
+
+
+async def test_a_request_to_a_closed_node_port_ends_at_the_node_until_a_service_opens_it(cluster: SimCluster) -> None:
+    viewer = await view_site(cluster)
+    spec = json.dumps({"spec": {"hostNetwork": True, "nodeName": "node-1"}})
+    await run_all(cluster, viewer, f"run agent -n kube-system --image=nginx:1.27 --overrides='{spec}'")
+    (address,) = await cluster.kubectl.run("get node node-1 -o jsonpath={.status.addresses[0].address}")
+    await run_all(cluster, viewer, curl(f"{address}:31999"))
+    request = viewer.state["request"]
+    assert (request["target"], request["outcome"]) == ("Node node-1", "refused at port 31999")
+    await run_all(cluster, viewer, "create service nodeport door --tcp=80 --node-port=31999")
+    assert "request" not in viewer.state
+
+
 async def test_steady_traffic_does_not_travel_and_is_shown_only_while_it_fails(cluster: SimCluster) -> None:
     viewer = await view_site(cluster)
     loop = "run load --image=busybox -- sh -c 'while true; do wget -qO- site; sleep 2; done'"

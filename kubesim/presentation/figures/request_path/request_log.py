@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubesim.api import meta
+from kubesim.api.attempts import NO_PROCESS
 from kubesim.api.dependency_records import NETWORK_KINDS, REFERENCED_OBJECTS
 from kubesim.api.services import TERMINAL_PHASES, balancer_addresses, service_of_slice
 from kubesim.api.stored import Object
@@ -164,6 +165,8 @@ class RequestLog:
         service = f"Service {path.service}" if path.service else self._owner(path.address, "Service")
         pod = f"Pod {path.pod}" if path.pod else self._owner(path.target, "Pod")
         node = f"Node {path.entry}" if path.entry else self._owner(path.address, "Node")
+        if node and not service and is_of_system(pod) and path.reason.startswith(NO_PROCESS):
+            pod = ""  # A closed port of a node has nothing to do with the Pods that share its address.
         return Request(path, result, service, pod, node)
 
     def _client_of(self, path: RequestPath) -> str:
@@ -211,12 +214,14 @@ class RequestLog:
                     history.current_count = 0
         elif change.kind in ("Service", "EndpointSlice"):
             service = next((f"Service {each}" for each in service_of_slice(change.new)), key_of(write))
+            node_ports = [each.get("nodePort") for each in meta.field(change.object, "spec.ports") or ()]
             for history in self._histories.values():
                 path = history.latest.path
                 is_looked_up = path.uses_dns and (
                     service == DNS_SERVICE or short(service) == path.host.partition(".")[0]
                 )
-                if service == history.latest.service or is_looked_up:
+                is_opened = history.latest.node and path.port in node_ports
+                if service == history.latest.service or is_looked_up or is_opened:
                     history.current_count = 0
 
 

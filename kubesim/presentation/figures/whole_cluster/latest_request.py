@@ -10,16 +10,19 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from kubesim.api.traffic import AT_INGRESS
+from kubesim.api.attempts import STILL_STARTING
+from kubesim.api.traffic import AT_INGRESS, RequestPath
 from kubesim.history.moment_order import Moment
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of
 from kubesim.presentation.figures.request_path.request_log import HISTORIES_MAX, OUTSIDE, FlowHistory, RequestLog
+from kubesim.presentation.figures.request_path.subject import endpoints_of
 from kubesim.presentation.figures.request_path.trails import outcome_of, trail_of
+from kubesim.presentation.figures.request_path.views import Trail
 from kubesim.presentation.figures.whole_cluster.views import RequestView
 from kubesim.presentation.picture.entries import short
 from kubesim.sim.outages import OutageChange
 
-SUCCESS_SECONDS = 20  # A successful request is shown this long.
+BRIEF_SECONDS = 20  # A success, or a failure that ends by itself, is shown this long.
 REFRESH_SECONDS = 30  # The time of a failure that repeats is updated this often.
 RECOVERY_REQUESTS = 8  # Steady traffic has recovered after this many successes in a row.
 INTERVALS_MAX = 16
@@ -152,8 +155,14 @@ class LatestRequest:
             target,
             self._node_of(target),
             has_failed=bool(request.result.failure),
-            until=None if request.result.failure else flow.seconds + SUCCESS_SECONDS,
+            until=None if self._is_lasting_failure(path, trail) else flow.seconds + BRIEF_SECONDS,
         )
+
+    def _is_lasting_failure(self, path: RequestPath, trail: Trail) -> bool:
+        """No write reports that a server has started, or that kube-proxy has caught up with the endpoints."""
+        if trail.reason == "no endpoints" and any(endpoints_of(self._cluster, trail.service).values()):
+            return False
+        return bool(trail.reason) and not path.reason.endswith(STILL_STARTING)
 
     def _name_of(self, key: str) -> str:
         if kind_of(key) == "Pod":
