@@ -122,7 +122,7 @@ class NodeFailureFigure(Figure):
         self._unscheduled = PodPlaces(UNSCHEDULED_MAX)
         self._renewed: dict[str, float] = {}
         self._skipped: dict[str, SkippedRenewals] = {}
-        self._has_missed_failure = False  # The figure was opened later, so it lacks the times for the timeline.
+        self._has_missed_failure = False  # The node was silent before the known history, so the timeline lacks times.
         self._last_reported: dict[str, dict[str, PodView]] = {}  # The Pods of each node that has lost contact.
         self._controllers: dict[str, None] = {}
         self._outage: Outage | None = None
@@ -168,7 +168,7 @@ class NodeFailureFigure(Figure):
         elif node not in self._last_reported and self.cluster.get(node) is not None:
             pods = {key: pod for key, pod in self.cluster.all("Pod").items() if node_of(pod) == node}
             self._last_reported[node] = {key: self._as_reported(key, pod) for key, pod in pods.items()}
-            self._has_missed_failure = self._is_overdue(node)
+            self._has_missed_failure = self._is_overdue(node) or status_of(self.cluster, node) == "Unknown"
             tolerations = (each for pod in pods.values() for each in pod["spec"].get("tolerations") or ())
             longest = max((each.get("tolerationSeconds") or 0 for each in tolerations), default=0)
             period = self.cluster.flags.controller_manager.node_lifecycle.monitor_period

@@ -48,7 +48,7 @@ STORED_FRAMES_MAX = 24  # For each update of a large cluster.
 REPLAYED_FRAMES_MAX = 400  # For the time before the first page was opened.
 REPLAYED_OBJECTS_MAX = 100_000  # Frames times Pods and nodes.
 # They show what has happened earlier, so they observe the cluster before a page opens them.
-ALWAYS_OBSERVING = ("request", "scheduler", "chart", "kubelet", "request-path", "dependencies")
+ALWAYS_OBSERVING = ("request", "scheduler", "chart", "kubelet", "request-path", "dependencies", "node-failure")
 
 
 class LiveFigures:
@@ -87,6 +87,7 @@ class LiveFigures:
         for name in (DEFAULT_FIGURE, *ALWAYS_OBSERVING):
             self._start(name, ())
         self._whole = self._builders[DEFAULT_FIGURE]
+        self._node_failure = self._builders["node-failure"]  # The stored history has all times of its timeline.
         if replayed_revision is None:
             self._begin(self._present, self._created_seconds)
             self.go_live()
@@ -100,13 +101,15 @@ class LiveFigures:
         first = count_undrawn(stored, began_seconds)
         self._begin(stored[:first], began_seconds)
         count = min(REPLAYED_FRAMES_MAX, REPLAYED_OBJECTS_MAX // self._size())
-        self._advance(stored[first:], [self._whole], drawn=0, stored=count)
+        self._advance(stored[first:], [self._whole, self._node_failure], drawn=0, stored=count)
 
     def go_live(self) -> None:
         """Starts the other figures from the present, because the details that they need were not traced earlier."""
         self._state.now = self._created_seconds
         for builder in self._builders.values():
-            if builder is not self._whole:
+            if builder is self._node_failure:  # It lacks only the latest heartbeats.
+                observe_all(builder, (each for each in self._present if isinstance(each.source, Record)))
+            elif builder is not self._whole:
                 observe_all(builder, self._present)
         for figure in self._figures.values():
             figure.redraw()
@@ -176,6 +179,7 @@ class LiveFigures:
         for moment in earlier:
             self._state.observe(moment)
             observe_all(self._whole, [moment])
+            observe_all(self._node_failure, [moment])
         self._state.now = seconds
         figure = LiveFigure(self._whole, "", self.past.history_of(DEFAULT_FIGURE, ""))
         figure.readers = 1

@@ -17,6 +17,7 @@ from kubesim.presentation.picture import Picture
 from kubesim.serve.control import components, nodes
 from kubesim.serve.dashboard.feed import Feed
 from kubesim.sim import UnknownTargetError, run
+from kubesim.why.past import ClusterHistory
 from tests.serve.control.test_ssh import ssh
 from tests.serve.dashboard.test_live_figure import Viewer
 from tests.serve.dashboard.truth import Truth
@@ -37,6 +38,12 @@ COMMANDS = (
     "run once --image=busybox --restart=Never -- true",
     "cordon node-1",
     "delete node node-2 --wait=false",
+)
+REFUSALS = (ApiError, KubectlError, TransportError, UnknownTargetError, TimeoutError)
+EXAMPLES = (  # Unlike random actions, these must succeed.
+    [("ssh", "systemctl stop kubelet", "node-2"), ("node", "start", "node-2"), ("component", "stop", "scheduler")],
+    [("node", "disconnect", "node-2"), ("node", "stop", "node-1"), ("heal",)],
+    [("crash", "node-2"), ("node", "delete", "node-2"), ("node", "add", "node-2")],
 )
 
 
@@ -93,11 +100,11 @@ def is_observable(cluster):
     return network.connects("observer", "apiserver") and network.connects("apiserver", "etcd")
 
 
-async def attempt(cluster, pods, action):
-    """Performs an action unless the cluster refuses it, and lets its first effects happen."""
+async def attempt(cluster, pods, action, *, may_fail):
+    """Performs an action, and lets its first effects happen."""
     await cluster.run_for(0.1)  # A rewound frame shows the end of its instant.
     was_observable = is_observable(cluster)
-    with suppress(ApiError, KubectlError, TransportError, UnknownTargetError, TimeoutError):
+    with suppress(*(REFUSALS if may_fail else ())):
         async with asyncio.timeout(500):
             await act(cluster, pods, action)
     await cluster.run_for(2.013)  # No timer of the cluster is due at such a time.
@@ -120,12 +127,13 @@ async def check_figures(actions, opens_at):
         viewers = {}
         truths = []
         for number, action in enumerate([("wait", 8), *actions]):
-            await attempt(cluster, pods, action)
+            await attempt(cluster, pods, action, may_fail=actions not in EXAMPLES)
             if number == min(opens_at, len(actions)):
                 feed = Feed(cluster, lambda: None, draws=True)
                 figures = await feed.figures()
                 viewers = {name: Viewer(cluster, name, figures) for name in FIGURES}
             truths.append(Truth(cluster))
+            truths[-1].check_why(ClusterHistory(cluster).active_faults)
             for name, viewer in viewers.items():
                 truths[-1].check(name, latest_state(viewer))
             if viewers:
@@ -142,9 +150,9 @@ async def check_figures(actions, opens_at):
 
 @settings(max_examples=4)
 @given(st.lists(ACTIONS, min_size=3, max_size=10), st.integers(0, 4))
-@example([("ssh", "systemctl stop kubelet", "node-2"), ("node", "start", "node-2")], 0)
-@example([("node", "disconnect", "node-2"), ("node", "stop", "node-1"), ("heal",)], 1)
-@example([("crash", "node-2"), ("node", "delete", "node-2"), ("node", "add", "node-2")], 0)
+@example(EXAMPLES[0], 0)
+@example(EXAMPLES[1], 1)
+@example(EXAMPLES[2], 0)
 def test_the_figures_show_the_state_of_the_cluster_after_any_actions(actions, opens_at):
     run(lambda: check_figures(actions, opens_at))
 
@@ -172,6 +180,38 @@ async def test_a_figure_that_opens_late_shows_running_containers_on_a_partitione
         (node,) = state["nodes"]
         assert (node["pods"][0]["state"], node["containers"][0]["state"]) == ("notReady", "ready")
         assert state["outage"] is None
+
+
+@pytest.mark.parametrize("seconds", [5, 70, 400])
+async def test_the_timeline_of_a_failure_does_not_depend_on_when_its_figure_was_opened(seconds):
+    async with SimCluster(2) as cluster:
+        await cluster.kubectl.run("create deployment web --image=nginx --replicas=2")
+        await cluster.run_for(20)
+        early = Viewer(cluster, "node-failure")
+        other = Viewer(cluster, "cluster")
+        cluster.faults.crash("node-2")
+        await early.labels(seconds)
+        assert early.state["outage"]["node"] == "Node node-2"
+        new_page = Feed(cluster, lambda: None, draws=True)
+        for figures in (other.figures, await new_page.figures()):
+            late = Viewer(cluster, "node-failure", figures)
+            assert late.state["outage"] == early.state["outage"]
+            assert late.state["controllers"] == early.state["controllers"]
+        new_page.stop()
+
+
+async def test_a_failure_that_was_noticed_before_the_loaded_history_has_no_timeline(monkeypatch):
+    monkeypatch.setattr("kubesim.serve.dashboard.feed.HISTORY_CHANGES_MAX", 2)
+    async with SimCluster(2) as cluster:
+        cluster.faults.crash("node-2")
+        await cluster.run_for(70)
+        await cluster.kubectl.run("run web --image=nginx")
+        await cluster.run_for(10)
+        feed = Feed(cluster, lambda: None, draws=True)
+        state = Viewer(cluster, "node-failure", await feed.figures()).state
+        assert state["nodes"][1]["machine"] == "powered off"
+        assert state["outage"] is None
+        feed.stop()
 
 
 async def test_what_stays_off_after_a_restart_of_the_cluster_is_drawn_as_off():

@@ -17,6 +17,7 @@ class Truth:
         self.seconds = cluster.sim.clock.now()
         self.hosts = {name for name, host in cluster.faults.hosts.items() if host.is_on}
         processes = [each for host in cluster.faults.hosts.values() for each in host.processes.values()]
+        self.processes = {each.name for each in processes}
         self.running = {each.name for each in processes if each.is_running}
         if "control-plane" in self.hosts and not network.is_down("etcd"):
             self.running.add("etcd")
@@ -31,8 +32,7 @@ class Truth:
 
     def check(self, figure, state):
         """Raises an AssertionError if the state of a figure shows anything else."""
-        if not state.get("otherNodes"):
-            assert {node["name"] for node in state["nodes"]} == set(self.nodes)
+        assert {node["name"] for node in state["nodes"]} == set(self.nodes)
         homes = Counter(pod["spec"].get("nodeName") for pod in self.pods.values())
         for node in state["nodes"]:
             name = node["name"]
@@ -55,6 +55,12 @@ class Truth:
         for name in self.nodes:
             if {"apiserver", f"kubelet/{name}"} <= self.running:
                 assert picture.nodes[f"Node {name}"].is_cut == (f"kubelet/{name}" not in self.connected), name
+
+    def check_why(self, faults):
+        """Raises an AssertionError if `why`, which replays the faults, disagrees about what runs."""
+        for name in self.processes:
+            stops = [each for each in faults.halts(name) if each.fields["verb"] != "pause"]
+            assert bool(stops) == (name not in self.running), name
 
     def _machine_states(self, name, *, shows_agents):
         if name not in self.hosts:
