@@ -237,11 +237,17 @@ class SimCluster(ClusterReader):
         node = self._with_flags(node)
         self._build_node(node)
         self.nodes = (*self.nodes, node)
-        self.faults.hosts[node.name].start()
+        if node.name in self.faults.removed_while_down:
+            self.faults.removed_while_down.remove(node.name)
+            self.faults.restart(node.name)  # Otherwise `why` would blame the fault of its predecessor.
+        else:
+            self.faults.hosts[node.name].start()
 
     async def remove_node(self, name: str) -> None:
         """Shuts down and removes the host of the node `name`. Its Node object stays until it is deleted."""
         host = self.faults.hosts[name]
+        if not all(process.is_running for process in host.processes.values()):
+            self.faults.removed_while_down.add(name)
         await host.stop()
         for endpoint in (*host.processes, name):
             self._components.pop(endpoint, None)

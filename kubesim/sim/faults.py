@@ -34,6 +34,7 @@ class Faults:
         self._network = network
         self._trace = trace
         self.hosts: dict[str, Host] = {}
+        self.removed_while_down: set[str] = set()  # Former hosts with a fault that nothing has ended.
 
     def targets(self) -> list[str]:
         """Returns the sorted names of all hosts and processes."""

@@ -16,6 +16,7 @@ from kubesim.sim.network import Network
 from kubesim.sim.trace import Trace
 
 CHANGES_MAX = 10_000
+REMOVED_MAX = 1000  # Of hosts and processes. An autoscaler never uses a name twice.
 
 # Only a host is `stopping`, while it delays its shutdown. A process is `stopped` as soon as it receives SIGTERM.
 RunState = Literal["running", "stopping", "stopped", "removed"]
@@ -37,17 +38,20 @@ class Outages:
     """The sum of some changes."""
 
     def __init__(self) -> None:
-        self.states: dict[str, RunState] = {}  # All that are not `running`.
+        self.states: dict[str, RunState] = {}  # All that are not `running`, in the order of their last change.
         self.cut: set[Ends] = set()  # No message gets through, in at least one direction.
         self.replicas: dict[str, Sequence[str]] = {}
 
     def apply(self, change: OutageChange) -> None:
         """Adds the next change."""
         for name, state in change.states.items():
-            if state == "running":
-                self.states.pop(name, None)
-            else:
+            self.states.pop(name, None)
+            if state != "running":
                 self.states[name] = state
+        if "removed" in change.states.values():
+            removed = [name for name, state in self.states.items() if state == "removed"]
+            for name in removed[:-REMOVED_MAX]:
+                del self.states[name]
         self.cut.update(change.cut)
         self.cut.difference_update(change.restored)
         self.replicas.update(change.replicas)

@@ -88,6 +88,8 @@ def _describe(past: History, fault: Record) -> str:
 def remedy_for(past: History, fault: Record) -> str:
     """The command that ends a fault, or else the step of a scenario that does."""
     name = fault.fields["name"]
+    if fault.fields["verb"] == "partition" and fault.fields["target"] == CONTROL_PLANE and _is_node(past, name):
+        return f"Restore the link: `kubesim node reconnect {name}`."
     if "target" in fault.fields:
         ends = f"{name}, {fault.fields['target']}".replace(ANY, f'"{ANY}"')
         return f"Repair the link: `fault: {{repair: [{ends}]}}`."
@@ -103,9 +105,13 @@ def remedy_for(past: History, fault: Record) -> str:
     return f"Start {name} again: `{_start_command(past, name)}`."
 
 
+def _is_node(past: History, name: str) -> bool:
+    return bool(past.revisions(f"Node {name}"))
+
+
 def _start_command(past: History, name: str) -> str:
     process, _, host = name.partition("/")
-    if past.revisions(f"Node {name}"):
+    if _is_node(past, name):
         return f"kubesim node start {name}"
     if name in COMPONENTS or process == "apiserver":
         return f"kubesim component start {process}"

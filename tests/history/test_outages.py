@@ -42,3 +42,11 @@ async def test_the_log_keeps_the_result_of_the_changes_that_it_forgets(sim, monk
         sim.add_host(name, "").crash()
     assert [list(change.states) for change in sim.outages.since(0)] == [["a", "b"], ["c"]]
     assert sim.trace.records == []
+
+
+async def test_the_log_forgets_the_oldest_removed_hosts_but_no_stopped_one(sim, monkeypatch):
+    monkeypatch.setattr(outages, "REMOVED_MAX", 1)
+    sim.outages.report({"a": "stopped", "b": "stopped"})
+    sim.outages.report({"c": "removed"})
+    sim.outages.report({"b": "removed"})
+    assert sim.outages.present().states == {"a": "stopped", "b": "removed"}

@@ -13,6 +13,7 @@ from kubesim.history.recording.writer import decode_lines
 from kubesim.lessons.scenario.faults import inject
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.serve.control.components import switch
+from kubesim.serve.control.nodes import switch_node
 from kubesim.serve.control.why import explain_object
 from kubesim.testing.checks.explanations import Explanations
 from kubesim.testing.recorder import ClusterRecorder
@@ -78,6 +79,8 @@ async def follow(cluster, remedies):
         await switch(cluster, None, name, "start", {"node": node})
     for node in re.findall(r"`kubesim node start (.*?)`", remedies):
         cluster.faults.restart(node)
+    for node in re.findall(r"`kubesim node reconnect (.*?)`", remedies):
+        await switch_node(cluster, node, "reconnect")
 
 
 def available(cluster):
@@ -116,6 +119,15 @@ async def test_a_blocking_fault_is_named_with_a_remedy_that_works(options, fault
         assert available(cluster) == 6
         assert (await explain_object(cluster, {}))["problems"] == []
         assert await explanations.problems(ASKED) == []
+
+
+async def test_the_remedy_for_a_disconnected_node_is_the_command_that_reconnects_it():
+    async with SimCluster(nodes=1) as cluster:
+        await switch_node(cluster, "node-1", "disconnect")
+        answer = await explain_object(cluster, {"object": "node/node-1"})
+        assert list(answer["summary"]["remedies"]) == ["Restore the link: `kubesim node reconnect node-1`."]
+        await follow(cluster, answer["summary"]["remedies"][0])
+        assert not cluster.sim.outages.present().cut
 
 
 async def test_a_crashed_provisioner_is_the_cause_of_a_pending_pvc():

@@ -99,9 +99,8 @@ class Story:
         earlier = [whole(line) | {"seconds": answer["began"], "style": "before"} for line in answer["earlier"]]
         self.lines: list[Line] = [heading | {"text": "Before the last restart"}, *earlier] if earlier else []
         self.lines.append(heading | {"text": "Start of the recorded history."})
-        self._add(
-            answer["lines"], [each for each in answer["changes"] if not each.get("initial")], answer.get("details", [])
-        )
+        changes = [each for each in answer["changes"] if not each.get("initial")]
+        self._add(answer["lines"], changes, answer.get("details", []))
 
     def _add(self, lines: list[Object], changes: list[Object], details: list[Object]) -> None:
         outages = [row for row in details if "shows" in row]

@@ -24,7 +24,7 @@ from kubesim.presentation.figures.node_views import (
     taint_of,
 )
 from kubesim.presentation.figures.write_labels import label_of
-from kubesim.presentation.picture.entries import owner_of, short, slice_of
+from kubesim.presentation.picture.entries import is_of_system, owner_of, short, slice_of
 from kubesim.presentation.picture.heartbeats import HEARTBEAT
 from kubesim.sim import DecisionRecord, Record
 from kubesim.sim.outages import OutageChange
@@ -135,12 +135,25 @@ class NodeFailureFigure(Figure):
         elif isinstance(source, OutageChange):
             for node in self._nodes_affected_by(source):
                 self._follow_machine(node)
+        elif isinstance(source, Write) and source.change.kind == "Node" and self._is_gone(key_of(source)):
+            self._forget(key_of(source))
         elif self._outage is not None:
             self._outage = self._advance(self._outage, moment)
 
     @property
     def _grace_seconds(self) -> float:
         return float(self.cluster.flags.controller_manager.node_lifecycle.monitor_grace_period)
+
+    def _is_gone(self, node: str) -> bool:
+        """Whether both a machine and its Node were deleted, which is not a failure."""
+        return self.cluster.get(node) is None and self.cluster.outages.states.get(short(node)) == "removed"
+
+    def _forget(self, node: str) -> None:
+        for known in (self._renewed, self._skipped, self._last_reported):
+            known.pop(node, None)
+        if self._failed_node() == node:
+            self._outage = None
+            self._controllers = {}
 
     def _follow_heartbeats(self, fields: Object, now: float) -> None:
         if "node" in fields:
@@ -203,7 +216,7 @@ class NodeFailureFigure(Figure):
     def _request_of(self, write: Write) -> Message | None:
         route = ROUTES.get(write.origin.by)
         change = write.change
-        if route is None:
+        if route is None or is_of_system(key_of(write)):
             return None
         if change.kind == "EndpointSlice" and change.old is not None:
             before, after = (slice_of(each).pods for each in (change.old.object, change.object))

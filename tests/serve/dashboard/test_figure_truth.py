@@ -214,6 +214,25 @@ async def test_a_failure_that_was_noticed_before_the_loaded_history_has_no_timel
         feed.stop()
 
 
+async def test_a_deleted_node_is_not_drawn_as_a_failure():
+    async with SimCluster(2) as cluster:
+        viewer = Viewer(cluster, "node-failure")
+        await nodes.delete_node(cluster, "node-2")
+        await viewer.labels()
+        assert viewer.state["outage"] is None
+
+
+async def test_the_endpoints_of_system_pods_have_no_messages():
+    async with SimCluster(1) as cluster:
+        await cluster.kubectl.run("run dns --image=nginx -n kube-system")
+        await cluster.kubectl.run("expose pod dns --port=80 -n kube-system")
+        await cluster.run_for(20)
+        viewer = Viewer(cluster, "node-failure")
+        cluster.faults.crash("node-1")
+        await viewer.labels(70)
+        assert viewer.state["controllers"] == ["node"]
+
+
 async def test_what_stays_off_after_a_restart_of_the_cluster_is_drawn_as_off():
     cluster = SimCluster(2)
     await cluster.start(off=["node-2", "scheduler"])
