@@ -45,7 +45,6 @@ spec:
   steps:
     - figure: control-loop
       open: controller-manager
-      hide: [scheduler, etcd, clients]
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
   expect:
     - eventually: {get: events, where: {reason: ScalingReplicaSet, message: {matches: " from 1 to "}}}

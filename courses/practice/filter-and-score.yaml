@@ -55,7 +55,6 @@ spec:
   steps:
     - figure: scheduler
       open: scheduler
-      hide: [controller-manager, etcd, nodes, clients]
       kubectl:
         - label nodes node-2 node-3 disk=ssd
         - >-

@@ -56,7 +56,6 @@ spec:
   steps:
     - figure: node-failure
       open: controller-manager
-      hide: [scheduler, etcd, clients]
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
   expect:
     - eventually: {get: node/node-2, where: {"status.conditions[Ready].status": Unknown}}

@@ -58,7 +58,6 @@ spec:
   steps:
     - figure: rolling-update
       open: controller-manager
-      hide: [scheduler, etcd, nodes, clients]
       kubectl: create deployment web --image=nginx:1.27 --replicas=2
   expect:
     - eventually: {get: deployment/web, where: {spec.replicas: 3, status.replicas: 5}}

@@ -54,7 +54,6 @@ spec:
   steps:
     - figure: raft
       open: etcd
-      hide: [controller-manager, scheduler, nodes, clients]
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
   expect:
     - now: {get: configmap/one-down}

@@ -48,7 +48,6 @@ spec:
   steps:
     - figure: request
       open: apiserver
-      hide: [controller-manager, scheduler, etcd, nodes]
       kubectl:
         - run first --image=nginx:1.27
         - create quota limits --hard=pods=1

@@ -48,7 +48,6 @@ spec:
   steps:
     - figure: service
       open: node/node-1
-      hide: [controller-manager, scheduler, etcd, clients]
       kubectl:
         - cordon node-1
         - create deployment web --image=nginx:1.27 --replicas=2

@@ -59,7 +59,6 @@ spec:
   steps:
     - figure: list-and-watch
       open: apiserver
-      hide: [controller-manager, scheduler, etcd, clients]
       kubectl:
         - run shop --image=nginx:1.27 --overrides='{"spec":{"nodeName":"node-1"}}'
         - run mail --image=nginx:1.27 --overrides='{"spec":{"nodeName":"node-3"}}'

@@ -18,7 +18,6 @@ spec:
   steps:
     - at: 0s
       open: controller-manager
-      hide: [scheduler, etcd]
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
       stops:
         - see: created replicaset

@@ -16,7 +16,6 @@ spec:
   steps:
     - at: 0s
       open: apiserver
-      hide: [controller-manager, scheduler, etcd, nodes]
       stops: []
     - at: 8s
       kubectl: run hello --image=nginx:1.27 --dry-run=server
@@ -106,7 +105,6 @@ spec:
             Mutating admission adds its fields. Then validation refuses the Pod with **{status}**, and names the wrong
             field.
     - at: 1m
-      hide: [controller-manager, scheduler, nodes]
       kubectl: create configmap settings --from-literal=color=blue
       stops:
         - see: request configmap
@@ -117,7 +115,6 @@ spec:
             server stores it in etcd.
           note: Only the API server connects to etcd.
     - at: 1m20s
-      hide: [scheduler]
       kubectl: create deployment web --image=nginx:1.27
       stops:
         - see: request pod

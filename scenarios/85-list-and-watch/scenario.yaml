@@ -16,7 +16,6 @@ spec:
   steps:
     - at: 0s
       open: apiserver
-      hide: [controller-manager, etcd]
       stops: []
     - at: 8s
       kubectl: run first --image=nginx:1.27
@@ -70,7 +69,6 @@ spec:
           title: The scheduler stops
           say: The scheduler has such a cache, too. Now it stops, so its watch ends and its cache is lost.
     - at: 50s
-      hide: [etcd]
       kubectl: create deployment second --image=nginx:1.27
       stops:
         - see: created pod

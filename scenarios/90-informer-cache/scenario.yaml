@@ -16,7 +16,6 @@ spec:
   steps:
     - at: 0s
       open: apiserver
-      hide: [scheduler, etcd]
       fault:
         stop: controller-manager
       stops: []

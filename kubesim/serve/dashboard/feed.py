@@ -104,7 +104,7 @@ class Feed:
         if self._cluster.sim.loop.mode is Mode.PAUSED:
             self._rows.narrator.flush()  # While paused, lines held back for grouping would never be sent.
         if not self._cluster.observer.has_pending:  # A detail must follow the changes that it refers to.
-            self._rows.flush_details()
+            self._rows.catch_up()
         return self._rows.buffer.end()
 
     async def _load_history(self, history: StoredHistory, decisions: list[DecisionRecord]) -> None:

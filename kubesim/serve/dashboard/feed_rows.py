@@ -12,17 +12,19 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.events import Line, name_of
 from kubesim.history.narration.formats import date, time_of_day
-from kubesim.history.narration.narrator import ELECTION_EVENTS, Narrator, last_monitor_run_ns
+from kubesim.history.narration.narrator import ELECTION_EVENTS, RESTORED, Narrator, last_monitor_run_ns
 from kubesim.history.recording import RECORDED
 from kubesim.history.recording.moments import Moment, Write
 from kubesim.history.stored_past import StoredHistory
 from kubesim.presentation.picture.view_model import EVENTS, Detail, ViewModel, in_order, position_of
 from kubesim.serve.control.watch import CAUSES_REMEMBERED
 from kubesim.serve.dashboard.feed_buffer import DETAILS_MAX, FeedBuffer
+from kubesim.serve.dashboard.unwatched_writes import UnwatchedWrites
 from kubesim.sim import DecisionRecord, Record
 from kubesim.web import LEFT_OUT, Key, change_of
 
-SHOWN_KINDS = frozenset(row.kind for row in RECORDED) - {LEASES.kind, *LEFT_OUT}
+WATCHED_KINDS = frozenset(row.kind for row in RECORDED)
+SHOWN_KINDS = WATCHED_KINDS - {LEASES.kind, *LEFT_OUT}
 ADDONS_INSTALLED_SECONDS = 30
 ADDON_OBJECTS = frozenset(
     name_of(obj["kind"], obj["metadata"]["name"], obj["metadata"].get("namespace", ""))
@@ -48,6 +50,7 @@ class RowBuilder:
         self._cluster = cluster
         self._on_row = on_row
         self._start = FeedStart(cluster, history)
+        self._unwatched = UnwatchedWrites(cluster, history.end)
         self._model = ViewModel(cluster.extra_config)
         self.buffer.add_initial_row(self._model.detail(self._start.outages) or {})
         self._objects: dict[Key, Object] = {}  # The current state, which `change_of` updates.
@@ -78,10 +81,30 @@ class RowBuilder:
         details += in_order(records[-DETAILS_MAX:], decisions[-DETAILS_MAX:])
         self._pending_details += sorted(details, key=position_of)
         for moment in history:
-            self.add_moment(moment)
+            self._narrate_and_add(moment)
+            if isinstance(moment, Write) and moment.change.kind not in WATCHED_KINDS:
+                self._add_change(self._unwatched.remember(moment))
 
     def add_moment(self, moment: Moment) -> None:
-        """Narrates a write or a trace record. A write also becomes a change."""
+        """Adds a write or a trace record that has just happened."""
+        if isinstance(moment, Write):
+            self._add_unwatched(self._unwatched.read_until(moment.change.revision))
+        self._narrate_and_add(moment)
+        if isinstance(moment, Record) and moment.event == RESTORED:
+            self.flush_details()
+            self._add_unwatched(self._unwatched.list_again())
+
+    def catch_up(self) -> None:
+        """Adds the unwatched writes and the details that have followed the last watched write."""
+        self._add_unwatched(self._unwatched.read_until(self._cluster.sim.decisions.revision))
+        self.flush_details()
+
+    def _add_unwatched(self, writes: Iterable[Write]) -> None:
+        for write in writes:
+            self.flush_details(before=position_of(write))
+            self._add_change(write)
+
+    def _narrate_and_add(self, moment: Moment) -> None:
         if isinstance(moment, Write) and not moment.change.initial:
             self.flush_details(before=position_of(moment))
         elif isinstance(moment, Record) and moment.event in ELECTION_EVENTS:

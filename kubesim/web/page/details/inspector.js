@@ -54,11 +54,11 @@ export class Inspector {
     this.#panel.focus();
   }
 
-  /** Opens the tables that the scenario has chosen, or else the log. Pressed again, it goes to the log and then closes. */
+  /** Closes the panel, or opens it at the tables that the scenario has chosen, by default at the log. */
   toggleDetails() {
-    if (this.#panel.key === LOG.key) return this.close();
+    if (this.#panel.key) return this.close();
     const chosen = this.#shownMoment().picture.views.get("layout")?.get("open");
-    this.#open(this.#panel.key ? LOG : panelOfComponent(chosen));
+    this.#open(panelOfComponent(chosen));
     this.#panel.focus();
   }
 

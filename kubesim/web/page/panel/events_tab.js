@@ -12,9 +12,9 @@ import { Loader, positionOf } from "./loader.js";
 /** @typedef {{time: string, type: string, reason: string, message: string, count: number, by: string}} ShortEvent */
 
 /** See `events_by_object` in kubesim/web/explanations.py. @param {Context} context @returns {ShortEvent[]} */
-function recordedEvents(context) {
-  const { seconds = 0, revision = Infinity } = positionOf(context);
-  const writes = [...context.host.details.events[context.key]];
+function recordedEvents({ key, run, moment, host }) {
+  const { seconds, revision = Infinity } = run.figurePosition(moment);
+  const writes = [...host.details.events[key]];
   const earlier = writes.filter(({ t, rev }) => t <= seconds && rev <= revision);
   const latest = new Map(earlier.map((event) => [event.id, event]));
   return [...latest.values()].sort((a, b) => a.t - b.t).map((event) => ({ ...event, time: clock(event.t) }));

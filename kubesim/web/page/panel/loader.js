@@ -4,7 +4,6 @@
 /** @import { Child } from "../details/widgets.js" */
 /** @import { Context } from "./panel_types.js" */
 
-import { countBefore } from "../details/history.js";
 import { note, redraw, updateTimes } from "../details/widgets.js";
 import { make } from "../shared/dom.js";
 
@@ -12,17 +11,9 @@ const PAUSE_MILLISECONDS = 150;
 const REFRESH_PAUSE_MILLISECONDS = 500;
 const PAUSE_FACTOR = 4; // Refreshing takes at most a fifth of the cluster's time.
 const REFRESH_SECONDS = 5; // Ages and Events change without a change of the picture.
-const SAME_TIME_SECONDS = 1e-6;
 
 /** The moment as the fields of a request. The present has none. @param {Context} context */
-export function positionOf({ run, moment, picture, isPresent }) {
-  if (isPresent) return {};
-  const next = run.changes[countBefore(run.changes, (change) => change.initial || change.turn <= picture.turn)];
-  const { rows, times } = run.history;
-  const written = times[countBefore(rows, (row) => row.turn <= picture.turn) - 1] ?? 0;
-  const seconds = Math.max(moment.t, written);
-  return next?.t <= seconds + SAME_TIME_SECONDS ? { seconds, revision: next.rev - 1 } : { seconds };
-}
+export const positionOf = ({ run, moment, isPresent }) => (isPresent ? {} : run.figurePosition(moment));
 
 /** A TypeError is a failed connection. Any other error is the cluster's answer. @param {Error} error */
 function describeError(error) {

@@ -58,6 +58,7 @@ export class Panel {
   #tabs = make("div", { class: "panel-tabs", role: "tablist", "aria-labelledby": "panel-name" });
   #body = make("div", { id: "panel-body", tabindex: 0 });
   #scroller = make("div", { class: "panel-scroller" });
+  #clusterButton = make("button", { type: "button", id: "panel-cluster", title: "The log and all objects" }, "Cluster");
 
   /** @param {HTMLElement} root @param {Host} host */
   constructor(root, host) {
@@ -67,7 +68,9 @@ export class Panel {
     this.#tabs.onkeydown = (event) => this.#moveAmongTabs(event);
     this.#scroller.append(this.#actions?.element ?? "", this.#tabs, this.#body);
     const close = make("button", { type: "button", id: "panel-close", onclick: () => this.close() }, "Close");
-    root.replaceChildren(make("header", {}, this.#title, close), this.#scroller);
+    this.#clusterButton.onclick = () => this.#choose("cluster");
+    const buttons = make("div", { class: "panel-exits" }, close, this.#clusterButton);
+    root.replaceChildren(make("header", {}, this.#title, buttons), this.#scroller);
   }
 
   /** The name in `run.steps` whose tables are visible, or "none". */
@@ -82,6 +85,7 @@ export class Panel {
     const isNew = key !== this.key;
     this.key = key;
     this.#root.hidden = false;
+    this.#clusterButton.hidden = key === "cluster";
     if (isNew) this.#listTabs(tabs);
     if (isNew || wanted !== this.tab) this.#selectTab(wanted);
     this.#host.onChoice();
