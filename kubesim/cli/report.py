@@ -34,7 +34,7 @@ UNSUPPORTED_SUFFIXES = (".png", ".jpg", ".jpeg", ".gif", ".webp", ".pdf", ".mp4"
 def report(recording: Path, page: Path | None, seconds: float | None, output: str | None, theme: str) -> int:
     """Export a run: a recording from `kubesim run --trace` or `kubesim replay --trace`, or a scenario.
 
-    FILE.html is a self-contained page with the narration, a timeline, the causes, and every object at any time.
+    FILE.html is a self-contained page with a figure, the narration, the causes, and every object at any time.
     FILE.svg shows the cluster at the time given by --at, or else a 15-second animation. FILE.md is the narration as
     Markdown. Without FILE, the format given by --output is printed.
 

@@ -64,6 +64,25 @@ def test_a_pod_can_be_found_and_read_with_the_keyboard(browser: Browser, report:
     assert browser.complaints == []
 
 
+def test_the_log_can_be_reached_from_the_tables_of_a_component(browser: Browser, report: Path) -> None:
+    open_picture(browser, report, "t=200&open=scheduler")
+    browser.tab_to("Cluster")
+    browser.press("Enter")
+    browser.reads("#lines", "NoExecute")
+
+
+def test_a_secret_is_listed_before_the_built_in_objects(served: Served, browser: Browser) -> None:
+    browser.open(served.kubesim("dashboard", "--url").strip())
+    browser.open(browser.run("location.origin") + "/dashboard.html#show=cluster&tab=objects")
+    browser.reads(BODY, "Built-in ClusterRole")
+    served.kubectl("create", "secret", "generic", "login", "--from-literal=password=secret")
+    browser.reads(BODY, "Secret (1)")
+    own = text_of(browser, BODY).partition("Built-in")[0]
+    assert "login" in own
+    assert "kube" not in own
+    assert browser.complaints == []
+
+
 def test_a_live_pod_is_explained_now_and_at_an_earlier_moment(served: Served, browser: Browser) -> None:
     served.kubectl("run", "web", "--image=nginx")
     served.kubectl("wait", "--for=condition=Ready", "pod/web")

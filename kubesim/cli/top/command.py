@@ -17,7 +17,7 @@ from kubesim.extras import install_advice
 def top(profile_name: str, home: Path) -> None:
     """Show the running cluster in the terminal, also over SSH: the nodes, the Pods and the causes of changes.
 
-    It has the same view and keys as `kubesim dashboard`: Space pauses the cluster, → advances it by one write, and
+    As in `kubesim dashboard`, Space pauses the cluster, → advances it by one write, and
     Enter explains the selected object. The bottom line lists the other keys.
 
     \b

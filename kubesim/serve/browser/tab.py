@@ -67,6 +67,7 @@ class Tab:
             "journal": lambda: msgspec.json.encode(self.journal()).decode(),
             "do/actions": lambda **body: list_actions(self.running.cluster, body),
             "do/events": lambda **body: self.running.ask("POST", "events", body),
+            "do/last-attempt": lambda **body: self.running.ask("POST", "last-attempt", body),
             "do/why": lambda **body: self.running.ask("POST", "why", body),
             "do/lesson": self.running.control.player.sheet,
             "do/yaml": lambda **body: encode_yaml(self.running.cluster, body),

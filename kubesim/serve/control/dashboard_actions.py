@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import shlex
 
 from kubesim.api.errors import BadRequestError, ServiceUnavailableError, TransportError
@@ -14,8 +15,20 @@ LOG_LINES_MAX = 200
 
 
 async def logs(cluster: SimCluster, body: Object) -> Object:
-    """The output of `kubectl logs` for all containers of the Pod {"namespace", "name"}."""
-    words = ["logs", f"pod/{body.get('name')}", f"--namespace={body.get('namespace')}", "--all-containers"]
+    """The output of `kubectl logs` for all containers of the Pod {"namespace", "name"}.
+
+    With a list of "containers", the response has the output for each one in "logs".
+    """
+    containers = body.get("containers")
+    if containers is None:
+        return await _read_logs(cluster, body, "--all-containers")
+    if not isinstance(containers, list):
+        raise BadRequestError('"containers" must be a list')
+    return {"logs": await asyncio.gather(*(_read_logs(cluster, body, f"--container={name}") for name in containers))}
+
+
+async def _read_logs(cluster: SimCluster, body: Object, container_flag: str) -> Object:
+    words = ["logs", f"pod/{body.get('name')}", f"--namespace={body.get('namespace')}", container_flag]
     printed = await cluster.kubectl(shlex.join([*words, f"--tail={LOG_LINES_MAX}"]), check=False)
     return {"out": str(printed), "err": printed.stderr}
 

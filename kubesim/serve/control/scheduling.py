@@ -7,9 +7,11 @@ from collections.abc import Sequence
 from kubesim.api.errors import BadRequestError, ExpiredError, NotFoundError
 from kubesim.api.resources import PODS, Resource
 from kubesim.api.stored import Object, Stored
+from kubesim.apiserver.storage import decode, etcd_prefix
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import ATTEMPT, ATTEMPT_SUMMARY, latest_scheduling_results, scheduling_history_of
 from kubesim.sim import Record
+from kubesim.sim.blocking_work import off_loop
 
 EXPLAINED_MAX = 10  # Only a Pod's latest attempts are explained, unless a specific one is requested.
 FORGOTTEN = "the history no longer has the cluster's state at that time; `kubesim start --history` raises the limit"
@@ -58,14 +60,19 @@ async def last_attempt(cluster: SimCluster, body: Object) -> Object:
     if "seconds" in body:
         until_ns = history_at(cluster, body).now_ns
         records = [record for record in records if record.time_ns <= until_ns]
+        if (revision := body.get("revision")) is not None:
+            records = [record for record in records if record.after < revision]
     if not records:
         return {"attempt": None}
-    attempt = dict(records[-1].fields) | await _explain(cluster, records[-1])
+    attempt = dict(records[-1].fields) | await _explain(cluster, records[-1], from_store=True)
     return {"attempt": attempt_view(attempt) | {"t": attempt["t"]}}
 
 
-async def _explain(cluster: SimCluster, record: Record) -> Object:
-    """One attempt, with its table if the history still has the cluster's state at that time."""
+async def _explain(cluster: SimCluster, record: Record, *, from_store: bool = False) -> Object:
+    """One attempt, with its table if the history still has the cluster's state at that time.
+
+    With `from_store`, it sends no requests. So it leaves the run unchanged, and needs no API server.
+    """
     from kubesim.scheduler.explain.past_attempt import PastAttempt, placed_before
 
     story = _facts(record)
@@ -75,13 +82,24 @@ async def _explain(cluster: SimCluster, record: Record) -> Object:
     listed: dict[Resource, Sequence[Stored]] = {}
     try:
         for resource, revision in past.needs().items():
-            listed[resource] = (await cluster.at(revision, resource)).items
+            if from_store:
+                listed[resource] = await _stored_at(cluster, revision, resource)
+            else:
+                listed[resource] = (await cluster.at(revision, resource)).items
     except ExpiredError:
         summary = {key: record.fields[key] for key in ("rejected", "scores") if key in record.fields}
         return story | summary | {"forgotten": FORGOTTEN}
     past.fill(listed, placed_before(cluster.sim.trace.records, record))
     table = past.table(listed)
     return story if table is None else story | {"table": table}
+
+
+async def _stored_at(cluster: SimCluster, revision: int, resource: Resource) -> list[Stored]:
+    store = cluster.etcd.store
+    if not store.compacted_revision <= revision <= store.revision:
+        raise ExpiredError(FORGOTTEN)
+    view = store.view()
+    return await off_loop(lambda: [decode(kv) for kv in view.range(etcd_prefix(resource).encode(), revision)])
 
 
 def _facts(record: Record) -> Object:

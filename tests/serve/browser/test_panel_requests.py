@@ -25,11 +25,17 @@ def test_answers_describe_the_requested_moment_and_leave_the_journal_unchanged(v
     assert "Started" in [event["reason"] for event in events]
     assert page.ask("do/events", **WEB, seconds=1e300)["events"] == events
     assert page.ask("do/events", **WEB, **earlier)["events"] == []
-    assert page.tab.running.segment.inputs == inputs
 
     uid = created["patch"]["metadata"]["uid"]
     assert "NodeResourcesFit" in str(page.ask("do/last-attempt", uid=uid)["attempt"])
     assert page.ask("do/last-attempt", uid=uid, seconds=0) == {"attempt": None}
+    assert page.ask("do/last-attempt", uid=uid, **earlier) == {"attempt": None}
+    bound = next(change for change in page.ask("cluster")["changes"][::-1] if "binding" in change.get("request", ""))
+    assert page.ask("do/last-attempt", uid=uid, seconds=bound["t"], revision=bound["rev"])["attempt"]
+    assert page.tab.running.segment.inputs == inputs
+
+    logs = page.ask("do/logs", **WEB, containers=["absent", "web"])["logs"]
+    assert [bool(log["err"]) for log in logs] == [True, False]
     page.type("kubectl run other --image=nginx")
     page.wait(5)
     assert visit(kept=page.tab.kept()).tab.running.digest() == page.tab.running.digest()

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from kubesim.cluster import SimCluster
+from kubesim.etcd.balancer import Balancer
 from kubesim.presentation.picture.overview import Picture
 from kubesim.serve.dashboard import feed as dashboard_feed
 from kubesim.serve.dashboard import feed_buffer
@@ -117,4 +118,27 @@ async def test_a_page_that_reads_before_the_loop_is_idle_still_gets_the_triggers
         await asyncio.sleep(0)
     await cluster.run_for(1)
     assert re.search(r"'trigger': 'ReplicaSet web-\w+ was created'", str(feed.everything()["details"]))
+    feed.stop()
+
+
+@pytest.mark.cluster(etcd_members=3)
+async def test_unwatched_kinds_arrive_in_order_and_without_secret_values(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create secret generic mine --from-literal=password=hunter2")
+    feed = Feed(cluster, lambda: None)
+    await feed.remember()
+    await cluster.kubectl.run("""patch secret mine -p '{"stringData": {"password": "hunter3"}}'""")
+    await cluster.kubectl.run("create configmap mine")
+    assert isinstance(cluster.etcd, Balancer)
+    snapshot = cluster.etcd.cluster.take_snapshot()
+    await cluster.kubectl.run("create role mine --verb=get --resource=pods")
+    await cluster.kubectl.run("delete secret mine")
+
+    def changes() -> list[str]:
+        return [f"{row['verb']} {row['kind']}" for row in feed.everything()["changes"] if row["name"] == "mine"]
+
+    await cluster.run_for(1)
+    assert changes() == ["ADDED Secret", "MODIFIED Secret", "ADDED ConfigMap", "ADDED Role", "DELETED Secret"]
+    await cluster.etcd.cluster.restore(snapshot)
+    assert changes()[5:] == ["DELETED Role", "ADDED Secret"]
+    assert not re.search("hunter|aHVudGVy", str(feed.everything()["changes"]))
     feed.stop()

@@ -9,7 +9,7 @@ import { make, mark } from "../shared/dom.js";
 import { countBefore } from "./history.js";
 import { nameOf } from "./objects.js";
 import { ruleLink } from "./rule.js";
-import { card, chip, column, heading, note, timeSince, timeUntil } from "./widgets.js";
+import { card, chip, column, heading, more, note, timeSince, timeUntil } from "./widgets.js";
 import { clock, span } from "../shared/words.js";
 
 const LISTED_MAX = 8;
@@ -46,14 +46,11 @@ export function updateHeartbeat(box, node, { entries, moment, run }) {
   const known = times.filter((at) => at <= moment.t + 0.001);
   const age = Math.max(0, moment.t - Math.max(...known));
   for (const element of box.querySelectorAll(".heartbeat")) {
-    const text = known.length ? `${element.getAttribute("data-label")} ${span(Math.floor(age))} ago` : "";
+    const text = known.length ? `♥ Lease renewed ${span(Math.floor(age))} ago` : "";
     if (element.textContent !== text) element.textContent = text;
     element.classList.toggle("is-overdue", age > run.silentAfter);
   }
 }
-
-/** @param {string} label */
-const heartbeat = (label) => make("span", { class: "heartbeat", "data-label": label });
 
 /** The state of a node's kube-proxy and its rules. @param {string} node @param {Scene} scene */
 function proxyOf(node, scene) {
@@ -69,8 +66,7 @@ function proxyOf(node, scene) {
 /** A captioned list, shortened to its first items. @template T @param {string} caption @param {T[]} items @param {(item: T) => Node} draw */
 function section(caption, items, draw) {
   if (!items.length) return [];
-  const more = items.length - LISTED_MAX;
-  return [heading(caption), ...items.slice(0, LISTED_MAX).map(draw), more > 0 ? note(`and ${more} more`) : ""];
+  return [heading(caption), ...items.slice(0, LISTED_MAX).map(draw), more(items.length - LISTED_MAX)];
 }
 
 /** @param {any} wait @param {Picture} picture */
@@ -118,7 +114,7 @@ export function kubeletColumn(node, scene) {
     "kubelet",
     isOff ? chip("failed", "not running") : "",
     isDown("runtime", node, scene) && !isOff ? chip("failed", "container runtime not running") : "",
-    make("p", {}, heartbeat("♥ Lease renewed")),
+    make("p", {}, make("span", { class: "heartbeat" })),
     ...section("Waiting", isOff ? [] : waits, (wait) => drawWait(wait, scene.picture)),
     ...section("Probes", isOff ? [] : probes, (probe) => drawProbe(probe, scene.picture)),
     heading("Latest decisions"),

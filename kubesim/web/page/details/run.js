@@ -337,13 +337,6 @@ export class Run {
     return line.actor.includes("kubelet") ? last((other) => other.objects.includes(line.objects[0])) : undefined;
   }
 
-  /** The chain of a line's causes, oldest first. @param {any} line */
-  causesOf(line) {
-    const chain = [];
-    for (let beat = this.causeOf(line); beat; beat = this.causeOf(beat.line)) chain.unshift(beat);
-    return chain;
-  }
-
   /** The lines about an object up to a beat. @param {string} key */
   lifeOf(key, beat = Infinity) {
     const isAbout = (/** @type {any} */ line) => line.objects.includes(key) || line.nodes.includes(key);

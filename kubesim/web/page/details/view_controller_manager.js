@@ -7,7 +7,7 @@ import { objectLink, podSymbol } from "../panel/links.js";
 import { make } from "../shared/dom.js";
 import { nameOf } from "./objects.js";
 import { ruleLink } from "./rule.js";
-import { card, chip, column, facts, heading, note, timeUntil } from "./widgets.js";
+import { card, chip, column, facts, heading, more, note, timeUntil } from "./widgets.js";
 import { clock } from "../shared/words.js";
 
 const ROOTS_MAX = 20;
@@ -18,8 +18,6 @@ const SHORT_KINDS = new Map([["HorizontalPodAutoscaler", "HPA"]]);
 
 /** @param {string} key */
 const kindOf = (key) => SHORT_KINDS.get(key.split(" ")[0]) ?? key.split(" ")[0];
-/** @param {number} count */
-const more = (count) => (count > 0 ? note(`and ${count} more`) : "");
 
 /** @param {Scene} scene @param {string} type */
 const entriesOf = (scene, type) => [...scene.entries].filter(([, entry]) => entry.type === type);

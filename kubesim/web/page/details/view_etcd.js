@@ -57,7 +57,7 @@ function keysOf(scene) {
       String(count),
     ),
   );
-  const omitted = note("Leases, Events and some other kinds are not shown.");
+  const omitted = note("Some kinds, such as Leases and Events, are not shown.");
   return [make("ul", { class: "etcd-keys" }, ...rows), omitted];
 }
 

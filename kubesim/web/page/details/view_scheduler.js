@@ -5,8 +5,9 @@
 
 import { objectLink } from "../panel/links.js";
 import { make, mark } from "../shared/dom.js";
+import { nameOf } from "./objects.js";
 import { ruleLink } from "./rule.js";
-import { card, column, heading, note } from "./widgets.js";
+import { card, column, heading, more, note } from "./widgets.js";
 
 /**
  * @typedef {{label: string, why: string, plugin?: string}} Rejection
@@ -49,12 +50,8 @@ const PLUGINS = {
 };
 const LABELLED_PERCENT = 9; // A narrower part of a bar has no room for its number.
 
-/** @param {string} key */
-const nameOf = (key) => key.slice(key.lastIndexOf("/") + 1);
 /** @param {string} plugin */
 const colorOf = (plugin) => `score-${plugin ? (Object.hasOwn(PLUGINS, plugin) ? PLUGINS[plugin][0] : 8) : 0}`;
-/** @param {number | undefined} count */
-const more = (count) => (count ? note(`and ${count} more`) : "");
 
 /** @param {Scene} scene @param {string} key @param {string} text @param {boolean} isCurrent */
 function podCard(scene, key, text, isCurrent) {

@@ -23,6 +23,9 @@ export const chip = (state, ...children) => make("span", { class: state ? `chip 
 /** Secondary text. @param {Child[]} children */
 export const note = (...children) => make("small", {}, ...children);
 
+/** Counts the items that a list leaves out. */
+export const more = (count = 0) => (count > 0 ? note(`and ${count} more`) : "");
+
 /** A list of names and values. Rows without a value are left out. @param {[string, ...Child[]][]} rows */
 export function facts(rows) {
   const given = rows.filter(([, ...value]) => value.some(Boolean));

@@ -9,10 +9,12 @@ import { clock } from "../shared/words.js";
 import { COMPONENTS } from "./components.js";
 import { partsOf, podSymbol } from "./links.js";
 
+const SCALED_KINDS = ["Deployment", "ReplicaSet", "StatefulSet"];
+
 /** @typedef {{text: string, sign?: string}} State `sign` is the name of a mark. */
 
 /** @param {string} key @param {Picture} picture @returns {State} */
-function nodeState(key, { nodes, off }) {
+function nodeState(key, { nodes, off, objects }) {
   const { ready, hasPower, isCut } = nodes.get(key);
   const { name } = partsOf(key);
   const problem = [
@@ -23,24 +25,41 @@ function nodeState(key, { nodes, off }) {
   ].find(Boolean);
   if (ready !== "True") return { sign: "failed", text: [problem, `Ready=${ready}`].filter(Boolean).join(", ") };
   if (problem) return { sign: "failed", text: `${problem}, still shows as Ready` };
-  return { sign: "running", text: "Ready" };
+  return { sign: "running", text: objects.get(key)?.object.spec?.unschedulable ? "Ready, cordoned" : "Ready" };
+}
+
+/** @returns {State} */
+const readiness = (ready = 0, desired = 0) => ({
+  sign: ready < desired ? "waiting" : "running",
+  text: `${ready} of ${desired} ${desired === 1 ? "Pod" : "Pods"} ready`,
+});
+
+/** @param {{conditions?: {type: string, status: string}[], active?: number}} status @returns {State} */
+function jobState({ conditions = [], active = 0 }) {
+  const has = (/** @type {string} */ type) => conditions.some((each) => each.type === type && each.status === "True");
+  if (has("Complete")) return { sign: "ended", text: "Complete" };
+  if (has("Failed")) return { sign: "failed", text: "Failed" };
+  return { sign: "waiting", text: has("Suspended") ? "Suspended" : `${active} active` };
 }
 
 /** @param {string} key @param {Picture} picture @returns {State} */
 export function stateOf(key, picture) {
   const object = picture.objects.get(key)?.object;
-  if (!object) return { text: "does not exist at this time" };
+  if (!object) return { text: "does not exist" };
   if (picture.nodes.has(key)) return nodeState(key, picture);
   const pod = picture.allPods.get(key);
   if (pod?.sign === "believed") return { text: `still shows as Ready, but ${partsOf(pod.node).name} is powered off` };
   if (pod) return { text: [pod.caption, pod.node && `on ${partsOf(pod.node).name}`].filter(Boolean).join(", ") };
+  if (object.metadata.deletionTimestamp) return { sign: "ending", text: "Terminating" };
   const endpoints = picture.services.get(key)?.length;
   if (endpoints) return { sign: "running", text: `${endpoints} ready ${endpoints === 1 ? "Pod" : "Pods"}` };
   if (endpoints === 0 && object.spec?.selector) return { sign: "failed", text: "no ready Pods" };
-  if (!/^(Deployment|ReplicaSet|StatefulSet) /.test(key)) return { text: String(object.status?.phase ?? "") };
-  const ready = object.status?.readyReplicas ?? 0;
-  const desired = object.spec?.replicas ?? 1;
-  return { sign: ready < desired ? "waiting" : "running", text: `${ready} of ${desired} Pods ready` };
+  const { kind } = partsOf(key);
+  const { spec, status = {} } = object;
+  if (kind === "Job") return jobState(status);
+  if (kind === "DaemonSet") return readiness(status.numberReady, status.desiredNumberScheduled);
+  if (SCALED_KINDS.includes(kind)) return readiness(status.readyReplicas, spec?.replicas ?? 1);
+  return { text: String(status.phase ?? "") };
 }
 
 /** @param {string} name @param {Picture} picture @returns {State} */
@@ -55,7 +74,7 @@ function componentState(name, { off }) {
 function describe({ key, run, picture }) {
   const { kind, name, namespace } = partsOf(key);
   if (kind === "cluster") {
-    const text = picture.wanted ? `${picture.ready} of ${picture.wanted} Pods ready` : "";
+    const text = picture.wanted ? readiness(picture.ready, picture.wanted).text : "";
     return { title: ["Cluster"], state: { text } };
   }
   if (kind === "component") {
@@ -71,7 +90,7 @@ function describe({ key, run, picture }) {
 export function headerOf(context) {
   const { key, picture, moment, host, isPresent } = context;
   const { title, state } = describe(context);
-  const time = host.ask && !isPresent ? make("time", {}, ` at ${clock(moment.t)}`) : "";
-  const line = make("p", { id: "panel-state" }, state.sign && mark(state.sign), state.text, time);
+  const time = host.ask && !isPresent ? make("time", {}, `at ${clock(moment.t)}`) : "";
+  const line = make("p", { id: "panel-state" }, state.sign && mark(state.sign), state.text, time && " ", time);
   return [podSymbol(picture, key), make("div", {}, make("h2", { id: "panel-name" }, ...title), line)];
 }

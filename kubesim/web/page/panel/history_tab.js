@@ -1,7 +1,7 @@
 // @ts-check
 // The tab "History": what has happened to an object and what caused it, and who wrote which field.
 
-/** @import { Change } from "../details/types.js" */
+/** @import { Beat, Change } from "../details/types.js" */
 /** @import { Context } from "./panel_types.js" */
 
 import { writtenFields } from "../details/objects.js";
@@ -14,12 +14,23 @@ const LINES_MAX = 60;
 const WRITES_MAX = 40;
 const FIELDS_MAX = 6;
 
+/** The causes of a line. Of a line about several Pods, only the selected one is followed. @param {any} line @param {Context} context @returns {Beat[]} */
+function causesOf(line, context) {
+  const { key, run } = context;
+  const reasons = [...line.reasons].filter((revision) => run.writeOf(revision, line.t)?.key === key);
+  const isShared = line.objects.length > 1 && line.objects.includes(key);
+  const own = { ...line, objects: [key], reasons: reasons.length ? reasons : line.reasons };
+  const beat = run.causeOf(isShared ? own : line);
+  if (!beat) return [];
+  return [beat, ...causesOf(beat.lines.find((each) => each.objects.includes(key)) ?? beat.line, context)];
+}
+
 /** An object's latest narration lines with their causes; "" if it has none. @param {Context} context @param {number} count */
 export function threadOf(context, count) {
   const { key, run, moment } = context;
   const lines = run.lifeOf(key, moment.beat.number).filter((line) => hasHappened(line, context));
   const own = new Set(lines.slice(-count));
-  const found = new Set([...own].flatMap((line) => [...run.causesOf(line), run.beats[line.beat]]));
+  const found = new Set([...own].flatMap((line) => [...causesOf(line, context), run.beats[line.beat]]));
   const beats = [...found].sort((a, b) => a.number - b.number);
   const items = beats.flatMap((beat, number) => {
     const line = beat.lines.find((each) => own.has(each)) ?? beat.line;
@@ -41,12 +52,12 @@ function writeItem(change) {
   return make("li", {}, writer, ...listed, more ? note(`and ${more} more fields`) : "");
 }
 
-/** @param {Context} context */
-function fieldChanges({ key, run, picture }) {
+/** @param {Context} context @param {boolean} isFolded */
+function fieldChanges({ key, run, picture }, isFolded) {
   const changes = run.changes.filter((change) => change.key === key && !change.initial && change.turn <= picture.turn);
   if (!changes.length) return "";
   const list = make("ol", { class: "panel-list" }, ...changes.slice(-WRITES_MAX).map(writeItem));
-  return make("details", { id: "panel-fields" }, make("summary", {}, "Field changes"), list);
+  return isFolded ? make("details", { id: "panel-fields" }, make("summary", {}, "Field changes"), list) : list;
 }
 
 export class HistoryTab {
@@ -58,7 +69,8 @@ export class HistoryTab {
     const position = `${context.picture.turn} ${context.moment.beat.number}`;
     if (position === this.#drawn) return;
     this.#drawn = position;
-    const thread = threadOf(context, LINES_MAX) || note("The log does not mention it up to this time.");
-    redraw(this.element, [thread, fieldChanges(context)]);
+    const thread = threadOf(context, LINES_MAX);
+    const changes = fieldChanges(context, Boolean(thread));
+    redraw(this.element, thread || changes ? [thread, changes] : [note("No change is recorded up to this time.")]);
   }
 }

@@ -7,6 +7,11 @@
 import { make, whole } from "../shared/dom.js";
 
 const GENERATED_POD_NAME = /(?<=\bPod )([a-z0-9-]+-[a-z0-9]{5})(?![\w-])/;
+const DURATION = /(\b\d+(?:\.\d+)? (?:d|h|min|s|ms)\b(?: \d+ (?:h|min|s)\b)*)/;
+
+/** Keeps each duration and each name on one line. @param {string} text @returns {(Node | string)[]} */
+export const unbroken = (text) =>
+  text.split(DURATION).flatMap((part, number) => (number % 2 ? make("span", { class: "whole" }, part) : whole(part)));
 
 /** Splits `Pod default/web-1`. @param {string} key */
 export function partsOf(key) {
@@ -46,7 +51,7 @@ export function sentence(text, context) {
   const prose = (/** @type {string} */ words) =>
     words
       .split(GENERATED_POD_NAME)
-      .flatMap((part, number) => (number % 2 ? symbolForName(part, context) : whole(part)));
+      .flatMap((part, number) => (number % 2 ? symbolForName(part, context) : unbroken(part)));
   return text.split(/`([^`]+)`/).flatMap((part, number) => (number % 2 ? make("code", {}, part) : prose(part)));
 }
 

@@ -3,7 +3,7 @@
 
 /** @import { Context } from "./panel_types.js" */
 
-import { note } from "../details/widgets.js";
+import { heading, note } from "../details/widgets.js";
 import { make } from "../shared/dom.js";
 import { clock } from "../shared/words.js";
 import { panelButton, partsOf } from "./links.js";
@@ -11,17 +11,39 @@ import { Loader } from "./loader.js";
 
 const NOT_RECORDED = "Container logs are not part of the history. Return to the present to read them.";
 
+/**
+ * Why the logs cannot be read, or "". A request would wait for its timeout, which never expires in a paused cluster.
+ * @param {Context} context
+ */
+function obstacleOf({ key, picture, isPresent }) {
+  if (!isPresent) return NOT_RECORDED;
+  const pod = picture.allPods.get(key);
+  if (!pod) return "Only an existing Pod has logs.";
+  if (picture.off.has("control-plane") || picture.off.has("etcd")) return "The API server cannot answer requests now.";
+  const node = picture.nodes.get(pod.node);
+  const isUnreachable = node && (!node.hasPower || node.isCut);
+  return isUnreachable ? `The logs are on ${partsOf(pod.node).name}, which the API server cannot reach.` : "";
+}
+
+/** @param {string} container @param {{out: string, err: string}} log */
+const output = (container, { out, err }) => [
+  err && make("p", {}, err),
+  out && make("pre", { class: "panel-logs", tabindex: 0, role: "group", "aria-label": `Output of ${container}` }, out),
+  out || err ? "" : note("The log is empty."),
+];
+
 export class LogsTab extends Loader {
   #refreshes = 0;
   /** @type {Context | undefined} */ #context;
 
   /** @param {Context} context */
   show(context) {
-    const { key, picture, isPresent } = context;
+    const { key, picture } = context;
+    const obstacle = obstacleOf(context);
     const version = `${picture.allPods.get(key)?.state} ${this.#refreshes}`;
     this.#context = context;
-    if (isPresent) this.request("present", version, () => this.#read(context));
-    else this.request("past", "", async () => [note(NOT_RECORDED)]);
+    if (obstacle) this.request(obstacle, "", async () => [note(obstacle)]);
+    else this.request("present", version, () => this.#read(context));
   }
 
   #refresh() {
@@ -30,15 +52,18 @@ export class LogsTab extends Loader {
   }
 
   /** @param {Context} context */
-  async #read({ key, host, moment }) {
-    const answer = await host.ask?.("do/logs", partsOf(key));
-    const { out, err } = answer;
+  async #read({ key, host, moment, picture }) {
+    const spec = picture.objects.get(key)?.object.spec;
+    const containers = [...(spec.initContainers ?? []), ...spec.containers, ...(spec.ephemeralContainers ?? [])];
+    const names = containers.map(({ name }) => name);
+    const answer = await host.ask?.("do/logs", { ...partsOf(key), containers: names });
     const refresh = panelButton("Refresh", () => this.#refresh());
     return [
       make("p", { class: "panel-buttons" }, refresh, note(`Read at ${clock(moment.t)}`)),
-      err && make("p", {}, err),
-      out && make("pre", { class: "panel-logs", tabindex: 0, role: "group", "aria-label": "Output" }, out),
-      out || err ? "" : note("The log is empty."),
+      ...names.flatMap((name, index) => [
+        names.length > 1 ? heading(`Container ${name}`) : "",
+        ...output(name, answer.logs[index]),
+      ]),
     ];
   }
 }

@@ -4,11 +4,11 @@
 /** @import { Context } from "./panel_types.js" */
 
 import { note } from "../details/widgets.js";
-import { make, mark, whole } from "../shared/dom.js";
+import { make, mark } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
 import { questionCard } from "../shared/question.js";
 import { clock, tenths } from "../shared/words.js";
-import { podEntrySymbol } from "./links.js";
+import { podEntrySymbol, unbroken } from "./links.js";
 
 const SYMBOLS_MAX = 4;
 const END_MARGIN_PIXELS = 24;
@@ -25,7 +25,7 @@ export function hasHappened(line, { moment, picture, isPresent }) {
 
 /** @param {any} line @param {string} time */
 const origin = ({ actor, because }, time) =>
-  note(make("time", {}, time), ` ${actor}`, ...whole(because ? ` ← ${because}` : ""));
+  note(make("time", {}, time), ` ${actor}`, ...unbroken(because ? ` ← ${because}` : ""));
 
 /** A line as a button that goes to its moment. @param {any} line @param {Context} context */
 export function lineButton(line, { run, seekLine }, addition = "") {
@@ -33,7 +33,7 @@ export function lineButton(line, { run, seekLine }, addition = "") {
   const pods = [...line.objects].filter((key) => key.startsWith("Pod "));
   const symbols = pods.length <= SYMBOLS_MAX && pods[0] === line.objects[0] ? pods.map(symbolOf) : [];
   const words = line.type?.startsWith("heartbeat_") ? `${line.actor} ${line.text}` : line.text;
-  const text = make(line.style === "step" ? "code" : "span", { class: "what" }, ...whole(words), addition);
+  const text = make(line.style === "step" ? "code" : "span", { class: "what" }, ...unbroken(words), addition);
   const properties = { type: "button", class: "panel-line", "data-line": line.number };
   const time = clock(line.seconds) + tenths(line.seconds);
   return make("button", { ...properties, onclick: () => seekLine(line.number) }, ...symbols, text, origin(line, time));
@@ -48,7 +48,7 @@ function lineItem(line, context) {
     return make("li", { class: "ask" }, question);
   }
   if (style === "before") return make("li", { class: "before" }, text, origin(line, line.date.slice(11, 19)));
-  if (line.due) return make("li", { class: "due" }, text);
+  if (line.due) return make("li", { class: "due" }, ...unbroken(text));
   if (style === "output" && !line.actor) return make("li", { class: "output" }, text);
   if (style === "met" || style === "failed") {
     const verdict = make("span", { class: "heard" }, style === "met" ? "met: " : "not met: ");

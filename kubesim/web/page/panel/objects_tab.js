@@ -9,6 +9,18 @@ import { stateOf } from "./header.js";
 import { objectLink, panelButton, partsOf } from "./links.js";
 
 const FIRST_KINDS = ["Deployment", "StatefulSet", "DaemonSet", "CronJob", "Job", "Pod", "Service", "Node"];
+const BUILT_IN_KEYS = [
+  / (kube-|kubeadm:|system[:-])/,
+  /^(Namespace |ServiceAccount \S+\/)default$/,
+  /^(Service|ServiceCIDR|Endpoints|EndpointSlice) (default\/)?kubernetes$/,
+  /\/kube-root-ca\.crt$/,
+];
+const BUILT_IN_MARKS = [
+  "addonmanager.kubernetes.io/mode",
+  "apf.kubernetes.io/autoupdate-spec",
+  "kube-aggregator.kubernetes.io/automanaged",
+  "kubernetes.io/bootstrapping",
+];
 const LISTED_FIRST = 12;
 const LISTED_MORE = 100;
 const BY_NUMBER = new Intl.Collator("en", { numeric: true });
@@ -16,8 +28,12 @@ const BY_NUMBER = new Intl.Collator("en", { numeric: true });
 /** @param {string} kind */
 const rankOf = (kind) => (FIRST_KINDS.includes(kind) ? FIRST_KINDS.indexOf(kind) : FIRST_KINDS.length);
 
-/** Sorts by name, with the objects of Kubernetes itself last. @param {string} a @param {string} b */
-const compareKeys = (a, b) => Number(a.includes(" kube-")) - Number(b.includes(" kube-")) || BY_NUMBER.compare(a, b);
+/** Whether Kubernetes or an add-on has created an object for its own use. @param {string} key @param {Context} context */
+function isBuiltIn(key, { picture }) {
+  const { labels, annotations } = picture.objects.get(key)?.object.metadata ?? {};
+  const isMarked = BUILT_IN_MARKS.some((name) => labels?.[name] ?? annotations?.[name]);
+  return isMarked || BUILT_IN_KEYS.some((pattern) => pattern.test(key));
+}
 
 /** @param {string} key @param {Context} context */
 function objectItem(key, context) {
@@ -36,7 +52,7 @@ export class ObjectsTab {
     })
   );
   #list = make("div", { class: "panel-objects" });
-  /** @type {Map<string, number>} How many objects of each kind are listed. */ #limits = new Map();
+  /** @type {Map<string, number>} How many objects each section lists. */ #limits = new Map();
   /** @type {Context | undefined} */ #context;
   element = make("div", {}, this.#filter, this.#list);
 
@@ -55,22 +71,37 @@ export class ObjectsTab {
       const text = `${key} ${stateOf(key, context.picture).text}`.toLowerCase();
       return words.every((word) => text.includes(word));
     });
-    const kinds = [...Map.groupBy(keys, (key) => partsOf(key).kind)];
-    kinds.sort(([a], [b]) => rankOf(a) - rankOf(b) || a.localeCompare(b));
-    const sections = kinds.map(([kind, own]) => this.#section(kind, own.sort(compareKeys), context));
+    const groups = Map.groupBy(keys, (key) => isBuiltIn(key, context));
+    const sections = [
+      ...this.#sections("", groups.get(false) ?? [], context),
+      ...this.#sections("Built-in ", groups.get(true) ?? [], context),
+    ];
     redraw(this.#list, sections.length ? sections : [note("No object matches the filter.")]);
   }
 
-  /** @param {string} kind @param {string[]} keys @param {Context} context */
-  #section(kind, keys, context) {
-    const limit = this.#limits.get(kind) ?? LISTED_FIRST;
+  /** @param {string} prefix Of each title. @param {string[]} keys @param {Context} context */
+  #sections(prefix, keys, context) {
+    const kinds = [...Map.groupBy(keys, (key) => partsOf(key).kind)];
+    kinds.sort(([a], [b]) => rankOf(a) - rankOf(b) || a.localeCompare(b));
+    return kinds.map(([kind, own]) => this.#section(prefix + kind, own.sort(BY_NUMBER.compare), context));
+  }
+
+  /** @param {string} title @param {string[]} keys @param {Context} context */
+  #section(title, keys, context) {
+    const limit = this.#limits.get(title) ?? LISTED_FIRST;
     const items = keys.slice(0, limit).map((key) => objectItem(key, context));
     const more = panelButton("Show more", () => {
-      this.#limits.set(kind, limit + LISTED_MORE);
+      this.#limits.set(title, limit + LISTED_MORE);
       this.#draw();
     });
-    more.dataset.key = `${kind} ${limit}`;
-    const title = heading(`${kind} (${keys.length})`);
-    return make("div", { "data-kind": kind }, title, make("ul", {}, ...items), keys.length > limit ? more : "");
+    more.dataset.key = `${title} ${limit}`;
+    const caption = heading(`${title} (${keys.length})`);
+    return make(
+      "div",
+      { "data-kind": partsOf(keys[0]).kind },
+      caption,
+      make("ul", {}, ...items),
+      keys.length > limit ? more : "",
+    );
   }
 }

@@ -4,7 +4,7 @@
 /** @import { Picture } from "../details/types.js" */
 /** @import { Context } from "./panel_types.js" */
 
-import { heading, note } from "../details/widgets.js";
+import { heading, more } from "../details/widgets.js";
 import { make } from "../shared/dom.js";
 import { objectLink, partsOf } from "./links.js";
 
@@ -34,8 +34,7 @@ function links(context, title, keys) {
     const { kind, name } = partsOf(key);
     return make("li", {}, objectLink(context, key, kind === "Pod" ? name : `${kind} ${name}`));
   });
-  const more = keys.length - items.length;
-  return [heading(title), make("ul", {}, ...items), more ? note(`and ${more} more`) : ""];
+  return [heading(title), make("ul", {}, ...items), more(keys.length - items.length)];
 }
 
 /** @param {Context} context */
