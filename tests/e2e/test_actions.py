@@ -35,7 +35,8 @@ def test_a_button_shows_its_command_keeps_the_focus_and_is_disabled_in_the_past(
     browser.push("Send")
     browser.reads(".actions-result", "HTTP 200")
     select(browser, "Pod default/web")
-    browser.push("Scale up")
+    assert browser.run("document.querySelector('.actions-row').offsetHeight") < 32  # One row.
+    browser.push("Scale +")
     browser.reads(".actions-result", "deployment.apps/web scaled")
 
     select(browser, "Node node-2")
@@ -48,6 +49,8 @@ def test_a_button_shows_its_command_keeps_the_focus_and_is_disabled_in_the_past(
     browser.reads(".actions-result", "node-2 was powered off.")
     browser.press(" ")
     browser.reads(":focus", "Power off")
+    browser.run("document.activeElement.dispatchEvent(new MouseEvent('click', { detail: 2 }))")  # A double click.
+    assert "node-2 was powered on." in browser.text()
     browser.push("More")
     assert serious_violations(browser) == []
 

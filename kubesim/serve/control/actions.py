@@ -109,13 +109,13 @@ def _scale_actions(cluster: SimCluster, stored: Stored) -> Iterator[Action]:
         return
     target = f"{workload.object['kind'].lower()}/{workload.name}"
     replicas = workload.object["spec"]["replicas"]
-    for direction, wanted in (("down", max(0, replicas - 1)), ("up", replicas + 1)):
+    for direction, sign, wanted in (("down", "\N{MINUS SIGN}", max(0, replicas - 1)), ("up", "+", replicas + 1)):
         command = _kubectl(workload, "scale", target, f"--replicas={wanted}")
-        yield Action(f"scale {direction}", f"Scale {direction}", command)
+        yield Action(f"scale {direction}", f"Scale {sign}", command)
 
 
 def _workload_of(cluster: SimCluster, stored: Stored) -> Stored | None:
-    """The object whose replicas decide about this one: its topmost scalable owner, or itself."""
+    """The object whose replica count controls this one: its topmost scalable owner, or itself."""
     for _ in range(2):  # From a Pod to its ReplicaSet, and from there to the Deployment.
         reference = controller_of(stored.object)
         if reference and reference["kind"] in SCALABLE:
@@ -180,6 +180,8 @@ def _has_address(cluster: SimCluster, stored: Stored) -> bool:
 def _request(sender: Stored, target: Stored, *, peer: Stored) -> Action:
     is_same_namespace = sender.namespace in ("", target.namespace)
     source = sender.name if is_same_namespace else sender.key
+    if sender.object["kind"] == "Node":
+        source = f"node/{sender.name}"  # A Pod with the same name would take precedence.
     if target.object["kind"] == "Pod":
         address = f"pod/{target.name}"
     else:

@@ -2,7 +2,7 @@
 // The buttons that act on the selected object, the command that does the same, and its result.
 // The cluster provides the labels and the commands (serve/control/actions.py).
 
-import { make } from "../shared/dom.js";
+import { make, setText } from "../shared/dom.js";
 import { CommandView } from "./actions_command.js";
 
 /** @typedef {{name: string, label: string, command: string, isRare: boolean}} Action */
@@ -11,11 +11,33 @@ import { CommandView } from "./actions_command.js";
 /** @type {Offer} */
 const NOTHING = { actions: [], requests: [] };
 const SHELL = "shell";
-const HOVER_MILLISECONDS = 120; // A pointer that only crosses a button, on its way to "Copy", changes nothing.
+// The other actions ignore the second click of a double click, which would undo the first one or open a second shell.
+const REPEATABLE = /^(scale|request) /;
+const HOVER_MILLISECONDS = 120; // The pointer must rest this long, because it crosses buttons on its way to "Copy".
 
 /** @returns {((command: string) => void) | undefined} */
 function workspaceTerminal() {
   return "kubesim" in parent ? /** @type {any} */ (parent).kubesim.run : undefined;
+}
+
+/**
+ * Calls `callback` when the pointer rests on a button, unless it has pressed the button since it entered.
+ * @param {HTMLElement} button
+ * @param {() => void} callback
+ */
+function onPointerRest(button, callback) {
+  let timer = 0;
+  const wait = () => {
+    clearTimeout(timer);
+    timer = setTimeout(callback, HOVER_MILLISECONDS);
+  };
+  const cancel = () => {
+    clearTimeout(timer);
+    button.removeEventListener("pointermove", wait);
+  };
+  button.addEventListener("pointerenter", () => button.addEventListener("pointermove", wait));
+  button.addEventListener("pointerleave", cancel);
+  button.addEventListener("pointerdown", cancel);
 }
 
 export class Actions {
@@ -33,7 +55,7 @@ export class Actions {
   /** @type {HTMLElement[]} A button keeps its place when its label changes, and so keeps the focus. */
   #buttons = [];
   #command = new CommandView();
-  #more = make("button", { type: "button", class: "actions-more", onclick: () => this.#toggle() }, "More");
+  #more = make("button", { type: "button", class: "actions-more", onclick: () => this.#toggle() });
   #direction = make("span");
   #peers = /** @type {HTMLSelectElement} */ (
     make("select", { onchange: () => this.#command.preview(this.#chosenRequest()?.command) })
@@ -103,7 +125,9 @@ export class Actions {
   #draw() {
     const { actions, requests } = this.#offer;
     const hadFocus = this.#row.contains(document.activeElement);
-    const canFold = actions.some(({ isRare }) => isRare);
+    const hasRare = actions.some(({ isRare }) => isRare);
+    const canFold = hasRare || (actions.length > 0 && requests.length > 0);
+    setText(this.#more, hasRare ? "More" : "Request");
     this.#more.hidden = !canFold;
     this.#more.ariaExpanded = String(this.#isUnfolded);
     this.#request.hidden = !requests.length || (canFold && !this.#isUnfolded);
@@ -121,7 +145,7 @@ export class Actions {
       this.#buttons[index] ??= this.#makeButton(() => this.#offer.actions[index]);
       const button = this.#buttons[index];
       if (!button.parentNode) (isRare ? this.#request : this.#more).before(button);
-      if (button.textContent !== label) button.textContent = label;
+      setText(button, label);
       button.hidden = (isRare && !this.#isUnfolded) || (name === SHELL && !workspaceTerminal());
       button.ariaDisabled = String(!this.#isPresent);
       button.ariaDescription = command;
@@ -130,7 +154,7 @@ export class Actions {
 
   #drawPeers() {
     const { requests } = this.#offer;
-    this.#direction.textContent = this.#key.startsWith("Service ") ? "Request from" : "Request to";
+    setText(this.#direction, this.#key.startsWith("Service ") ? "Request from" : "Request to");
     this.#send.ariaDisabled = String(!this.#isPresent);
     const shown = [...this.#peers.options].map(({ value }) => value);
     if (shown.join() === requests.map(({ name }) => name).join()) return;
@@ -143,15 +167,11 @@ export class Actions {
   /** @param {() => Action | undefined} currentAction */
   #makeButton(currentAction) {
     const preview = () => this.#command.preview(currentAction()?.command);
-    const button = make("button", {
-      type: "button",
-      onfocus: preview,
-      onclick: () => this.#run(currentAction()),
-    });
-    button.addEventListener("pointerenter", () => {
-      const timer = setTimeout(preview, HOVER_MILLISECONDS);
-      button.onpointerleave = () => clearTimeout(timer);
-      button.onpointerdown = () => clearTimeout(timer);
+    const button = make("button", { type: "button", onfocus: preview });
+    onPointerRest(button, preview);
+    button.addEventListener("click", ({ detail: clicks }) => {
+      const action = currentAction();
+      if (action && (clicks !== 2 || REPEATABLE.test(action.name))) this.#run(action);
     });
     // Tab passes other buttons on the way to "Copy", and each shows its own command.
     button.addEventListener("keydown", ({ key, ctrlKey, metaKey }) => {
@@ -160,14 +180,14 @@ export class Actions {
     return button;
   }
 
-  /** @param {Action | undefined} action */
+  /** @param {Action} action */
   async #run(action) {
-    if (!action || !this.#isPresent || this.#running.has(action.command)) return;
+    if (!this.#isPresent || this.#running.has(action.command)) return;
     const { name, command } = action;
     const finish = this.#command.begin(command);
     if (name === SHELL) {
       workspaceTerminal()?.(command);
-      finish({ command, text: "The command runs in the terminal. Type exit to leave the shell." });
+      finish({ command, text: "It was typed into the terminal. Leave a shell with exit before you open another." });
       return;
     }
     this.#running.add(command);
