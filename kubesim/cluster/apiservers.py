@@ -130,7 +130,9 @@ class ApiServers(ApiServerEndpoint):
             self.processes.append(control_plane.add(self.name, main))
             return
         self._sim.network.attach(self.name, LOAD_BALANCER)
-        self._sim.outages.report_replicas(self.name, [each.name for each in self._endpoints])
+        backends = [each.name for each in self._endpoints]
+        self._sim.network.set_backends(self.name, backends)
+        self._sim.outages.report_replicas(self.name, backends)
         for number, endpoint in enumerate(self._endpoints):
             host = self._sim.add_host(f"{APISERVER}-{number}", f"192.168.49.{FIRST_ADDRESS + number}")
             own = Balancer(self._sim, etcd.cluster, source=endpoint.name) if isinstance(etcd, Balancer) else etcd

@@ -14,6 +14,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
+from itertools import product
 from random import Random
 from typing import Any
 
@@ -74,6 +75,7 @@ class Network(msgspec.Struct):
     random: Random
     _endpoints: dict[str, Endpoint] = {}
     _links: dict[tuple[str, str], Link] = {}
+    _backends: dict[str, list[str]] = {}  # The endpoints behind each load balancer.
     _down: dict[str, None] = {}  # Hosts and endpoints that are dead.
     _observers: dict[Callable[[], None], None] = {}
     # True while there are no rules and every host is up. Hot paths check it to skip the network entirely.
@@ -84,6 +86,10 @@ class Network(msgspec.Struct):
     def attach(self, name: str, host: str, handler: Handler | None = None) -> None:
         """Registers an endpoint; `handler` serves the requests to it."""
         self._endpoints[name] = Endpoint(host, handler)
+
+    def set_backends(self, balancer: str, backends: list[str]) -> None:
+        """Declares a load balancer. A peer that is cut off from all its backends is also cut off from it."""
+        self._backends[balancer] = backends
 
     def detach(self, name: str) -> None:
         """Removes the endpoint `name`: connections to it are refused."""
@@ -231,6 +237,15 @@ class Network(msgspec.Struct):
         """All links that apply, most general first."""
         if not self._links:
             return []
+        rules = self._direct_rules(source, target)
+        if source in self._backends or target in self._backends:
+            ways = product(self._backends.get(source, [source]), self._backends.get(target, [target]))
+            cuts = [list(filter(Link.is_cut, self._direct_rules(*way))) for way in ways]
+            if all(cuts) and not any(link.is_cut() for link in rules):
+                rules += cuts[0]
+        return rules
+
+    def _direct_rules(self, source: str, target: str) -> list[Link]:
         names = [(a, b) for a in self._names(source) for b in self._names(target)]
         return [self._links[pair] for pair in names if pair in self._links]
 

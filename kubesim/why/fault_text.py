@@ -88,7 +88,8 @@ def _describe(past: History, fault: Record) -> str:
 def remedy_for(past: History, fault: Record) -> str:
     """The command that ends a fault, or else the step of a scenario that does."""
     name = fault.fields["name"]
-    if fault.fields["verb"] == "partition" and fault.fields["target"] == CONTROL_PLANE and _is_node(past, name):
+    is_to_control_plane = fault.fields.get("target", "").startswith((CONTROL_PLANE, "apiserver"))
+    if fault.fields["verb"] == "partition" and is_to_control_plane and _is_node(past, name):
         return f"Restore the link: `kubesim node reconnect {name}`."
     if "target" in fault.fields:
         ends = f"{name}, {fault.fields['target']}".replace(ANY, f'"{ANY}"')

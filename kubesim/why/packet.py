@@ -21,6 +21,7 @@ from kubesim.api.services import balancer_addresses
 from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import (
     ANSWERED,
+    AT_API_SERVER,
     AT_NETWORK,
     CONNECTED,
     REFUSED,
@@ -299,6 +300,8 @@ def _addresses(service: Object) -> list[str]:
 
 async def explain_failure(cluster: ObservedCluster, reply: Reply) -> str:
     """Explains why a connection to `reply.address` failed; "" if there is nothing to add to its reason."""
+    if reply.hop == AT_API_SERVER:  # Its endpoint is not a Pod.
+        return ""
     present = next((pod for pod in cluster.all(PODS) if _ip(pod) == reply.address and not _is_host(pod)), None)
     if present is not None:
         return _of_pod(present, reply) if reply.outcome == REFUSED else _of_node(cluster, present)

@@ -74,6 +74,8 @@ async def switch(
     for process in processes:
         if verb == "stop":
             await cluster.faults.stop(process)
+        elif name in CENTRAL:
+            _start_with_host(cluster, process)
         else:
             cluster.faults.restart(process)
     if pods is not None and not node:
@@ -84,6 +86,12 @@ async def switch(
     elif name in ELECTED and verb == "start":
         result["lease_seconds"] = lease_seconds(cluster, name)
     return result
+
+
+def _start_with_host(cluster: SimCluster, process: str) -> None:
+    """A scenario may have powered off a host of the control plane, and no other command powers it on."""
+    host = next(each for each in cluster.faults.hosts.values() if process in each.processes)
+    cluster.faults.restart(process if host.is_on else host.name)
 
 
 def lease_seconds(cluster: SimCluster, component: str) -> int:

@@ -55,7 +55,8 @@ async def switch_node(cluster: SimCluster, name: str, verb: str, pods: ControlPl
     if verb == "start":
         cluster.faults.restart(name)
     elif verb == "disconnect":
-        cluster.faults.partition(name, CONTROL_PLANE)
+        for host in _control_plane_hosts(cluster):
+            cluster.faults.partition(name, host)
     elif verb == "reconnect":
         while links := cut_links(cluster, name):
             cluster.faults.repair(*links[0])
@@ -70,10 +71,15 @@ async def switch_node(cluster: SimCluster, name: str, verb: str, pods: ControlPl
 
 def cut_links(cluster: SimCluster, node: str) -> list[tuple[str, str]]:
     """The cut links between a node and the control plane. A scenario may have named their processes, or `*`."""
-    here = {node, f"kubelet/{node}"}
-    there = {ANY, CONTROL_PLANE, *(process.name for process in cluster.apiserver_processes)}
+    here = {node, f"kubelet/{node}", f"kube-proxy/{node}"}
+    there = {ANY, *_control_plane_hosts(cluster), *(process.name for process in cluster.apiserver_processes)}
     links = cluster.sim.network.links()
     return [ends for ends, link in links.items() if link.is_cut() and here & {*ends} and there & {*ends}]
+
+
+def _control_plane_hosts(cluster: SimCluster) -> list[str]:
+    """If there are several API servers, each has a separate host."""
+    return sorted({CONTROL_PLANE, *(process.host.name for process in cluster.apiserver_processes)})
 
 
 def _control_plane_note(cluster: SimCluster, name: str, pods: ControlPlanePods | None) -> Object:

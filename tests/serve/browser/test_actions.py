@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from base64 import b64decode
 from collections.abc import Callable
 from io import BytesIO
@@ -15,8 +16,11 @@ from kubesim.cluster import SimCluster
 from kubesim.grading.journal_replay import replay
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.serve.checkpoint.faults import active_faults
 from kubesim.serve.control.action_runner import PAUSED
 from kubesim.serve.control.actions import actions_on
+from kubesim.serve.control.why import explain_object
+from kubesim.serve.daemon.control_api import Control
 from kubesim.serve.host_shell import ARGUMENT, COMMANDS
 from kubesim.sim import run
 from tests.serve.browser.page import Page
@@ -32,7 +36,7 @@ COMPONENTS = {
 }  # fmt: skip
 EVERY_BUTTON = [
     (POD, "Service shop/web"), (NODE, "Service shop/web"), ("Service shop/web", "Node node-1"),
-    (POD, "Delete"), (POD, "Scale up"), (WEB, "Scale up"), (WEB, "Scale down"),
+    (POD, "Delete"), (POD, "Scale +"), (WEB, "Scale +"), (WEB, "Scale \N{MINUS SIGN}"),
     (NODE, "Cut link"), (NODE, "Restore link"), (NODE, "Power off"), (NODE, "Power on"),
     *((key, f"{verb} {title}") for title, key in COMPONENTS.items() for verb in ("Stop", "Start")),
 ]  # fmt: skip
@@ -132,14 +136,14 @@ def test_an_action_that_cannot_complete_in_a_paused_cluster_says_why(visit: Visi
     page = with_web(visit())
     for title in ("API server", "etcd"):
         press(page, COMPONENTS[title], f"Stop {title}")
-        assert f"{title}, which is stopped" in press(page, WEB, "Scale up")["text"]
+        assert f"{title}, which is stopped" in press(page, WEB, "Scale +")["text"]
         assert "HTTP 200" in press(page, NODE, "Service shop/web")["text"]
         press(page, COMPONENTS[title], f"Start {title}")
         page.ask("do/step", seconds=5)
     page.ask("do/fault", slow=["*", "apiserver"], latency=1)
-    assert press(page, WEB, "Scale up")["text"] == PAUSED
+    assert press(page, WEB, "Scale +")["text"] == PAUSED
     page.ask("do/step", seconds=20)
-    assert "--replicas=3" in offered(page, WEB)["Scale up"]["command"]
+    assert "--replicas=3" in offered(page, WEB)["Scale +"]["command"]
     assert page.ask("do/act", key=NODE, name="start") == '"start" is not possible for Node node-2 in its current state'
     for key in ("", "cluster", "component clients", "Node gone", "Pod shop/gone", "Namespace shop"):
         assert offered(page, key) == {}
@@ -153,3 +157,36 @@ async def test_the_labels_follow_the_actual_state_whatever_has_caused_it() -> No
         assert [each.label for each in actions_on(cluster, NODE)][:3] == ["Power off", "Restore link", "Start kubelet"]
         labels = [each.label for each in actions_on(cluster, "component etcd")]
         assert labels == ["Stop etcd", "Stop etcd-0", "Start etcd-1", "Stop etcd-2"]
+
+
+async def act(cluster: SimCluster, key: str, name: str) -> Any:
+    return await Control(cluster).commands["POST act"]({"key": key, "name": name})
+
+
+@pytest.mark.parametrize("apiservers", [1, 2])
+async def test_a_disconnected_node_reaches_no_api_server_and_why_names_the_command(apiservers: int) -> None:
+    async with SimCluster(2, apiservers=apiservers) as cluster:
+        await asyncio.sleep(1)
+        kernels = cluster.pod_network.kernels
+        await act(cluster, NODE, "disconnect")
+        await cluster.kubectl("create service clusterip web --tcp=80")
+        await asyncio.sleep(60)
+        assert "NotReady" in await cluster.kubectl("get node node-2")
+        assert [name for name in kernels if kernels[name].frozen_seconds is not None] == ["node-2"]
+        assert "`kubesim node reconnect node-2`" in str(await explain_object(cluster, {"object": "node/node-2"}))
+        assert "apiserver is unreachable" in (await act(cluster, NODE, "request Service default/kubernetes"))["text"]
+        await act(cluster, NODE, "reconnect")
+        await asyncio.sleep(60)
+        assert "NotReady" not in await cluster.kubectl("get node node-2")
+        assert kernels["node-2"].frozen_seconds is None
+
+
+async def test_the_buttons_end_the_faults_of_lessons() -> None:
+    async with SimCluster(2, etcd_members=3) as cluster:
+        cluster.faults.partition("kube-proxy/node-2", "apiserver")
+        cluster.faults.crash("etcd-1")
+        cluster.faults.crash("control-plane")
+        await act(cluster, NODE, "reconnect")
+        await act(cluster, "component etcd", "start etcd etcd-1")
+        await act(cluster, "component apiserver", "start apiserver")
+        assert active_faults(cluster) == []
