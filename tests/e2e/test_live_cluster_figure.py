@@ -15,7 +15,7 @@ from tests.e2e.browser import Browser
 from tests.serve.dashboard.test_live_cluster import CLAIM, ENVIRONMENT, SITE, curl, patch_site, run_all
 from tests.serve.dashboard.test_live_figure import Viewer
 
-ROOMS = ((870, 470), (870, 385), (670, 470), (670, 385), (1200, 680), (382, 0))  # A phone's figure has any height.
+ROOMS = ((870, 470), (864, 376), (670, 470), (672, 376), (1200, 680), (382, 0))  # A phone's figure has any height.
 DRAW = """function draw({ state, now }, width, height, svg = document.querySelector("#figure")) {
   svg.style.cssText = `width: ${width}px; height: ${height ? `${height}px` : "auto"}`;
   const canvas = new MODULES["figures/figure_render.js"].FigureCanvas(svg);
@@ -49,6 +49,8 @@ async def frames_of(nodes: int, servers: int = 1) -> dict[str, Any]:
         cluster.faults.crash("node-1")
         for name, seconds in (("off", 1), ("grace", 30), ("toleration", 60), ("evicted", 300)):
             await add(name, seconds=seconds)
+        cluster.faults.crash("apiserver" if servers == 1 else "apiserver-1")
+        await add("stopped", seconds=1)
     return frames
 
 

@@ -21,7 +21,6 @@ MARKS_MAX = 200
 TEXT_LETTERS_MAX = 72
 KUBECTL = "kubectl"
 WATCH_DELAY_NS_MAX = 10**9
-UNWATCHED_WRITE = "unwatched_write"  # Stands for a request that was not traced, with its by, kind, name and writes.
 
 
 class Mark(msgspec.Struct, frozen=True):
@@ -102,7 +101,7 @@ def _write_of_user(source: Source) -> tuple[int, str] | None:
         # After an etcd restore, old revisions are listed again.
         is_new = not change.initial and source.time_ns - source.origin.time_ns <= WATCH_DELAY_NS_MAX
         return (change.revision, f"{change.kind} {change.new.name}") if is_new else None
-    if isinstance(source, Record) and source.event in (REQUEST, UNWATCHED_WRITE):  # Not all kinds are watched.
+    if isinstance(source, Record) and source.event == REQUEST:  # Not all kinds are watched.
         fields = source.fields
         if fields.get("by") == KUBECTL and fields.get("writes"):
             return fields["writes"][-1][0], f"{fields.get('kind')} {fields.get('name', '')}"

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from http import HTTPStatus
 from operator import itemgetter
 
 from msgspec.structs import replace
 
 from kubesim.api.dependency_records import REFERENCED_KINDS, REFERENCED_OBJECTS
 from kubesim.api.wire import ADDED, DELETED
+from kubesim.apiserver.request_progress import REQUEST
+from kubesim.apiserver.storage import etcd_prefix
 from kubesim.cluster import SimCluster
 from kubesim.history.moment_order import Moment, Source
 from kubesim.history.narration.events import Line, What
@@ -16,7 +19,6 @@ from kubesim.history.narration.narrator import RESTORED, fault_line
 from kubesim.history.recording import Change
 from kubesim.history.recording.moments import FAULT, Write, with_origin
 from kubesim.presentation.figures.cluster_state import key_of
-from kubesim.presentation.past.marks import UNWATCHED_WRITE
 from kubesim.presentation.picture.heartbeats import HEARTBEAT, is_heartbeat
 from kubesim.presentation.picture.view_model import position_of
 from kubesim.sim import Clock, DecisionRecord, Record
@@ -39,7 +41,9 @@ def moment_of(event: Event) -> Moment:
 
 def stored_moments(events: Iterable[Event], watched_kinds: Collection[str]) -> list[Moment]:
     """Returns the moments of stored events in order. The initial objects come first, and keep their order."""
-    placed = []
+    # The store has all objects, so one that no write adds is missing.
+    empty = (Record(0, REFERENCED_OBJECTS, {"of": kind, "objects": {}, "complete": True}) for kind in REFERENCED_KINDS)
+    placed = [((-1, 0, 0), moment_of(record)) for record in empty]
     for event in events:
         position = (-1, 0, 0) if isinstance(event, Write) and event.change.initial else position_of(event)
         if isinstance(event, Write) and event.change.kind not in watched_kinds:
@@ -76,9 +80,23 @@ def _records_of_unwatched(write: Write) -> Iterator[Record]:
     if change.kind in REFERENCED_KINDS:
         objects = {change.new.key: None if change.verb == DELETED else change.object}
         yield Record(write.time_ns, REFERENCED_OBJECTS, {"of": change.kind, "objects": objects})
-    if write.origin.command and not change.initial:
-        fields = {"by": write.origin.by, "kind": change.kind, "name": change.new.name, "writes": [[change.revision]]}
-        yield Record(write.time_ns, UNWATCHED_WRITE, fields)
+    if change.verb == DELETED or (write.origin.command and not change.initial):
+        yield _request_of(write)
+
+
+def _request_of(write: Write) -> Record:
+    """Returns as much of a request's record as the slider's marks and the figure's chips need."""
+    change = write.change
+    action = "delete" if change.verb == DELETED else "put"
+    fields = {
+        "by": write.origin.by,
+        "kind": change.kind,
+        "name": change.new.name,
+        "namespace": change.new.namespace,
+        "code": HTTPStatus.CREATED if change.verb == ADDED else HTTPStatus.OK,
+        "writes": [[change.revision, action, etcd_prefix(change.resource) + change.new.key]],
+    }
+    return Record(write.time_ns, REQUEST, fields)
 
 
 def present_of(cluster: SimCluster) -> list[Moment]:

@@ -3,18 +3,25 @@
 from __future__ import annotations
 
 import json
+from itertools import accumulate
 from typing import Any
 
 import pytest
 
-from kubesim.api.resources import NETWORK_POLICIES
+from kubesim.api.resources import CONFIG_MAPS, NETWORK_POLICIES
 from kubesim.cluster import SimCluster
+from kubesim.presentation.figures.whole_cluster.latest_request import RequestIntervals
+from kubesim.serve.dashboard.feed import Feed
 from tests.serve.dashboard.test_live_figure import Viewer
+
+pytestmark = pytest.mark.cluster(nodes=1)
+EXHAUSTIVE = pytest.mark.full("searches")
 
 SITE = ("create deployment site --image=nginx:1.27 --replicas=2", "expose deployment site --port=80 --target-port=8080")
 CORRECT_PORT = """patch service site -p '{"spec": {"ports": [{"port": 80, "targetPort": 80}]}}'"""
 ENVIRONMENT = {"containers": [{"name": "nginx", "envFrom": [{"configMapRef": {"name": "siteconfig"}}]}]}
 CLAIM = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
+ACCOUNT = {"serviceAccountName": "robot"}
 SECRET = {
     "containers": [{"name": "nginx", "volumeMounts": [{"name": "keys", "mountPath": "/keys"}]}],
     "volumes": [{"name": "keys", "secret": {"secretName": "keys"}}],
@@ -36,9 +43,10 @@ async def run_all(cluster: SimCluster, viewer: Viewer, *commands: str, seconds: 
 
 
 async def view_site(cluster: SimCluster) -> Viewer:
-    viewer = Viewer(cluster, "cluster")
-    await run_all(cluster, viewer, *SITE)
-    return viewer
+    for command in SITE:
+        await cluster.kubectl.run(command)
+    await cluster.run_for(15)
+    return Viewer(cluster, "cluster")
 
 
 def missing_in(viewer: Viewer) -> dict[str, str]:
@@ -69,9 +77,9 @@ async def test_every_object_of_a_user_has_a_card_or_a_chip_or_is_counted(cluster
     ("spec", "key", "waiting", "fix"),
     [
         (ENVIRONMENT, "ConfigMap default/siteconfig", "Pod", "create configmap siteconfig"),
-        (SECRET, "Secret default/keys", "Pod", "create secret generic keys"),
-        (CLAIM, "PersistentVolumeClaim default/data", "Pod", "rollout undo deployment site"),
-        ({"serviceAccountName": "robot"}, "ServiceAccount default/robot", "Deployment", "create serviceaccount robot"),
+        pytest.param(SECRET, "Secret default/keys", "Pod", "create secret generic keys", marks=EXHAUSTIVE),
+        pytest.param(CLAIM, "PersistentVolumeClaim default/data", "Pod", "rollout undo deploy site", marks=EXHAUSTIVE),
+        pytest.param(ACCOUNT, "ServiceAccount default/robot", "Deployment", "create sa robot", marks=EXHAUSTIVE),
     ],
 )
 async def test_a_missing_object_has_a_card_while_something_waits_for_it(
@@ -85,10 +93,63 @@ async def test_a_missing_object_has_a_card_while_something_waits_for_it(
     assert missing_in(viewer) == {}
 
 
+async def test_a_service_account_is_missing_only_for_a_workload_that_lacks_pods(cluster: SimCluster) -> None:
+    viewer = Viewer(cluster, "cluster")
+    await run_all(
+        cluster,
+        viewer,
+        "create deployment idle --image=nginx:1.27 --replicas=0",
+        "set serviceaccount deployment idle unused",
+        "create namespace team",
+        "create cronjob report -n team --image=busybox --schedule='* * * * *'",
+        "set serviceaccount cronjob report robot -n team",
+        seconds=61,
+    )
+    assert missing_in(viewer) == {"ServiceAccount team/robot": "CronJob"}
+    assert "ServiceAccount in team robot: does not exist" in viewer.update["description"]
+
+
+async def test_a_page_that_is_opened_late_has_all_objects_and_the_missing_ones_of_the_past(cluster: SimCluster) -> None:
+    await cluster.client.create(CONFIG_MAPS, {"metadata": {"name": "of-an-add-on", "namespace": "kube-system"}})
+    classes = ("create priorityclass high --value=5", "create priorityclass low --value=1", "delete priorityclass low")
+    for command in (SITE[0], patch_site(SECRET), "create configmap mine -n kube-system", *classes):
+        await cluster.kubectl.run(command)
+    await cluster.run_for(5)
+    broken = cluster.sim.clock.now() - 1
+    await cluster.kubectl.run("create secret generic keys")
+    viewer = Viewer(cluster, "cluster", await Feed(cluster, lambda: None, draws=True).figures())
+    chips = {chip["key"] for chip in viewer.state["chips"]}
+    assert chips == {"ConfigMap kube-system/mine", "PriorityClass high", "Secret default/keys"}
+    assert missing_in(viewer) == {}
+    past = viewer.figures.past_of({"figure": "cluster", "subject": "", "seconds": broken})
+    assert "Secret keys: does not exist" in past["description"]
+    await run_all(cluster, viewer, "delete priorityclass high", seconds=1)
+    assert viewer.state["chipCount"] == 2
+
+
+@pytest.mark.parametrize(
+    ("pauses", "is_steady"),
+    [
+        ([2, 2, 2], True),
+        ([60, 60, 60], True),
+        ([0, 0, 0, 30] * 3, True),
+        ([number / 10 for number in range(20)], True),
+        (list(range(3, 30)), False),
+        ([300, 2, 2, 2, 20], False),
+        ([2, 2, 5, 7, 9, 5], False),
+    ],
+)
+def test_a_user_who_repeats_a_request_is_not_steady_traffic(pauses: list[float], is_steady: bool) -> None:
+    intervals = RequestIntervals(0)
+    for now in accumulate(pauses):
+        intervals.add(now)
+    assert intervals.is_steady == is_steady
+
+
 async def test_a_failed_request_stays_until_its_service_changes_and_a_success_travels(cluster: SimCluster) -> None:
     viewer = await view_site(cluster)
     assert viewer.state["objects"][1]["facts"][0] == {"label": "port", "value": "80 → 8080"}
-    assert await run_all(cluster, viewer, curl("site"), seconds=600) == ["request"]
+    assert await run_all(cluster, viewer, curl("site"), seconds=60) == ["request"]
     await run_all(cluster, viewer, "create configmap unrelated")
     request = viewer.state["request"]
     assert [hop.split()[0] for hop in request["hops"]] == ["Pod", "Service", "Pod"]
@@ -120,6 +181,7 @@ async def test_a_failed_request_says_why(cluster: SimCluster) -> None:
     assert "request" not in viewer.state
 
 
+@pytest.mark.cluster(nodes=2)
 async def test_a_timeout_is_removed_when_the_link_is_repaired(cluster: SimCluster) -> None:
     viewer = Viewer(cluster, "cluster")
     on_node = """--image=nginx:1.27 --overrides='{"spec": {"nodeName": "node-%d"}}'"""
@@ -132,6 +194,7 @@ async def test_a_timeout_is_removed_when_the_link_is_repaired(cluster: SimCluste
     assert "request" not in viewer.state
 
 
+@EXHAUSTIVE
 async def test_a_failure_before_kube_proxy_has_caught_up_is_shown_only_briefly(cluster: SimCluster) -> None:
     viewer = await view_site(cluster)
     await run_all(cluster, viewer, "create service clusterip new --tcp=80", seconds=0.1)
@@ -141,6 +204,7 @@ async def test_a_failure_before_kube_proxy_has_caught_up_is_shown_only_briefly(c
     assert (request["outcome"], request["until"]) == ("no endpoints", request["sent"] + 20)
 
 
+@EXHAUSTIVE
 async def test_a_request_to_a_closed_node_port_ends_at_the_node_until_a_service_opens_it(cluster: SimCluster) -> None:
     viewer = await view_site(cluster)
     spec = json.dumps({"spec": {"hostNetwork": True, "nodeName": "node-1"}})

@@ -14,6 +14,7 @@ from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, key_of, kind_of
 from kubesim.presentation.figures.figure import Focus, Places
 from kubesim.presentation.figures.object_facts import REPLICATED_KINDS, facts_of, pod_label_facts, port_facts
+from kubesim.presentation.figures.request_path.request_log import namespace_of
 from kubesim.presentation.figures.targets import OBJECTS_MAX, find_target, is_target
 from kubesim.presentation.figures.timers import Timer, timer_of
 from kubesim.presentation.figures.whole_cluster.custom_resources import DEFINITION, CustomResources
@@ -102,10 +103,10 @@ class ObjectCards:
     def _card(self, key: str, shown: Sequence[str]) -> ObjectCard:
         cluster = self._cluster
         kind = f"{kind_of(key)} {cluster.letter_of(key)}".strip()
+        if namespace_of(key) not in ("", "default"):
+            kind = f"{kind} in {namespace_of(key)}"
         if (obj := cluster.get(key)) is None:
             return ObjectCard(key, kind, short(key), [], is_missing=True)
-        if (namespace := obj["metadata"].get("namespace") or "default") != "default":
-            kind = f"{kind} in {namespace}"
         facts = facts_of(cluster, key, obj)
         if kind_of(key) in REPLICATED_KINDS and any(kind_of(each) in SELECTING_KINDS for each in shown):
             facts += pod_label_facts(obj)

@@ -26,7 +26,7 @@ def describe_cluster(state: WholeCluster) -> Iterator[str]:
         yield f"Without a node: {describe_pods(state.unscheduled, hidden)}."
     yield from map(_describe_node, state.nodes)
     if state.request:
-        yield f"Request from {' to '.join(state.request.hops)}: {state.request.outcome}."
+        yield f"Latest request, from {' to '.join(state.request.hops)}: {state.request.outcome}."
     if state.chips and state.other_objects:
         yield f"Other objects: {state.other_objects}."
     counted = "" if state.chips else state.other_objects

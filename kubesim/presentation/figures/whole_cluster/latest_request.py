@@ -26,7 +26,9 @@ BRIEF_SECONDS = 20  # A success, or a failure that ends by itself, is shown this
 REFRESH_SECONDS = 30  # The time of a failure that repeats is updated this often.
 RECOVERY_REQUESTS = 8  # Steady traffic has recovered after this many successes in a row.
 INTERVALS_MAX = 16
-REPEATS_MIN = 2
+BURST_SECONDS = 45  # A user does not send INTERVALS_MAX requests in this time.
+RECENT_INTERVALS = 3
+REPEATS_MIN = 2  # Among the recent intervals of a loop.
 JITTER_SECONDS = 0.05
 PAUSE_SECONDS = 15  # It exceeds the window in which the network samples requests.
 
@@ -37,23 +39,25 @@ class RequestIntervals:
     def __init__(self, now: float) -> None:
         self._latest = now
         self._intervals: deque[float] = deque(maxlen=INTERVALS_MAX)
-        self._repeats = 0
+        self._repeats: deque[bool] = deque(maxlen=RECENT_INTERVALS)  # Whether each had occurred before.
 
     @property
     def is_steady(self) -> bool:
-        """Whether the requests are regular, or too many for a user."""
-        return self._repeats >= REPEATS_MIN or len(self._intervals) == INTERVALS_MAX
+        """Whether the requests are regular, or too frequent for a user."""
+        if sum(self._repeats) >= REPEATS_MIN:
+            return True
+        intervals = self._intervals
+        return len(intervals) == INTERVALS_MAX and sum(intervals) <= BURST_SECONDS and max(intervals) <= PAUSE_SECONDS
 
     def add(self, now: float) -> None:
-        """Adds a request. One that follows a long pause begins a new series."""
+        """Adds a request. One that follows an unusual pause begins a new series."""
         interval = now - self._latest
         self._latest = now
-        if self.is_steady and interval > 2 * max(self._intervals) + PAUSE_SECONDS:
-            self._intervals.clear()
-            self._repeats = 0
-        # In a paused cluster, all of a user's intervals are zero.
-        if interval > JITTER_SECONDS and any(abs(interval - each) <= JITTER_SECONDS for each in self._intervals):
-            self._repeats += 1
+        is_repeat = any(abs(interval - each) <= JITTER_SECONDS for each in self._intervals)
+        if interval > PAUSE_SECONDS and not is_repeat:
+            self._repeats.clear()
+        if interval > JITTER_SECONDS:  # In a paused cluster, all of a user's intervals are zero.
+            self._repeats.append(is_repeat)
         self._intervals.append(interval)
 
 

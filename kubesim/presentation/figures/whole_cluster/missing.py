@@ -13,7 +13,7 @@ from kubesim.presentation.figures.dependencies.objects import ReferencedObjects
 from kubesim.presentation.figures.dependencies.pod_history import PodHistories
 from kubesim.presentation.figures.object_facts import Fact, Subject
 from kubesim.presentation.figures.whole_cluster.views import ObjectCard
-from kubesim.presentation.picture.entries import owner_of, short
+from kubesim.presentation.picture.entries import counts, short
 
 
 class MissingObjects:
@@ -55,5 +55,8 @@ class MissingObjects:
         for kind in WORKLOAD_KINDS:
             for key, workload in self._cluster.all(kind).items():
                 name = field(workload, "spec.template.spec.serviceAccountName")
-                if name and not owner_of(workload):
-                    yield f"ServiceAccount {workload['metadata']['namespace']}/{name}", key
+                if not name:
+                    continue
+                actual, desired = counts(kind, workload)
+                if actual < desired:
+                    yield f"ServiceAccount {workload['metadata']['namespace']}/{name}", self._cluster.workload_of(key)

@@ -55,6 +55,8 @@ class UserObjects:
             self._update_recorded(key)
             if not self._cluster.get(key):
                 self._unusual.pop(key, None)
+            elif source.change.old is None and source.origin.command and is_of_system(key):
+                self._unusual.setdefault(key, "")  # Its request was not traced if no page was open.
 
     def all(self) -> list[str]:
         """Returns their keys, including those that can only be counted."""

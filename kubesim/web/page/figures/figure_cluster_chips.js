@@ -5,7 +5,7 @@
 
 import { bottomOf } from "./figure_cluster_layout.js";
 import { TITLE_WIDTH } from "./figure_cluster_live_layout.js";
-import { missingMeaning } from "./figure_cluster_objects.js";
+import { missingMeaning, withShortKind } from "./figure_cluster_objects.js";
 import { card, MIDDLE, text, widthOf } from "./figure_shapes.js";
 
 /** @typedef {{key: string, words: string, colour: string, options: import("./figure_shapes.js").ShapeOptions}} Item */
@@ -13,14 +13,6 @@ import { card, MIDDLE, text, widthOf } from "./figure_shapes.js";
 const WIDTH_MAX = 250;
 const GAP = 6;
 const NOTE_WIDTH = 110; // Such as "stopped", beside the title.
-/** @type {Record<string, string>} */
-const SHORT_KINDS = {
-  CustomResourceDefinition: "CRD",
-  HorizontalPodAutoscaler: "HPA",
-  PersistentVolume: "PV",
-  PersistentVolumeClaim: "PVC",
-  PodDisruptionBudget: "PDB",
-};
 
 /** @param {State} state @param {Layout} layout */
 export function chipRows(state, layout) {
@@ -49,7 +41,7 @@ function freePart(row, { components, servers, unscheduledCount }, { unscheduled 
 /** @param {Chip} chip @returns {Item} */
 function itemOf({ key, isMissing }) {
   const name = key.replace(" default/", " ");
-  const words = name.replace(/^\S+/, (kind) => SHORT_KINDS[kind] ?? kind);
+  const words = withShortKind(name);
   if (isMissing) return { key, words: `no ${words}`, colour: "failed", options: missingMeaning(key, name) };
   return { key, words, colour: "text", options: { part: key, object: key, name } };
 }

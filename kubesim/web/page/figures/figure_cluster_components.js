@@ -130,11 +130,12 @@ function store({ components, otherObjects, unscheduledCount }, layout, now) {
 function server({ name, problem }, area, { font, heading }) {
   const x = middleOf(area);
   const y = area.y + area.height / 2;
+  const number = name.replace(/.*-/, "");
   const isRoomy = area.width > font * 9;
   return [
-    frame(name, "apiserver", area, Boolean(problem)),
+    { ...frame(name, "apiserver", area, Boolean(problem)), name: `API server ${number}` },
     !isRoomy && label(x, y - heading * 2.6, "API", { size: font, ...MIDDLE }),
-    title(x, y - heading * 1.6, isRoomy ? name : name.replace(/.*-/, ""), { size: heading, ...MIDDLE }),
+    title(x, y - heading * 1.6, isRoomy ? name : number, { size: heading, ...MIDDLE }),
     badge(`state ${name}`, x, y + 2, problem ? "cross" : "tick", isRoomy ? 1.4 : 1),
     isRoomy && text(x, y + 34, problem ?? "running", { size: font, colour: problem ? "failed" : "quiet", ...MIDDLE }),
   ];

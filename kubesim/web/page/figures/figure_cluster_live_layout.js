@@ -25,8 +25,7 @@ const WIDTH_MIN = 560;
 const GROWS_FROM = { width: 900, height: 520 };
 const HEIGHT_MIN = 345; // A smaller room scales the figure down.
 const HEIGHT_MAX = 720;
-const HEIGHT_PER_LINE = 62; // A card gets another line for each.
-const CARD_LINES = { min: 2, max: 5 };
+const CARD_LINE_HEIGHTS = [0, 0, 360, 426, 488]; // The height from which the cards have room for each line.
 const CHIP_ROW_HEIGHTS = [0, 430, 500]; // The height from which the figure has room for each row.
 const NETWORK_HEIGHT = { wide: 38, narrow: 62 }; // Between the API server and the nodes.
 const NARROW_NODE_HEIGHT = { single: 164, several: 132 }; // By the number of rows.
@@ -84,13 +83,16 @@ function storeAreas(state, sizes, room) {
   const side = Math.ceil(servers / 2) * sizes.font * 2.4;
   const x = servers && side + (isNarrow ? 12 : 26);
   const width = sizes.width - 2 * x;
-  const header = area(x + padding, top + 3, width - 2 * padding, smallPod + 5);
+  const hasLongTitle = servers || state.components.apiserver.problem;
+  const titleHeight = isNarrow && hasLongTitle && state.unscheduledCount ? smallPod + 5 : 0; // The tray would cover it.
+  const header = area(x + padding, top + 3 + titleHeight, width - 2 * padding, smallPod + 5);
   const chips = chipAreas(state, header, isNarrow, room);
   const cardsTop = Math.max(...[header, ...chips].map(bottomOf)) + 5;
   const objects = cardAreas(state, { ...header, y: cardsTop }, sizes, room - (cardsTop - bottomOf(header)));
   const height = Math.max(servers && SERVER_HEIGHT_MIN, Math.max(...objects.map(bottomOf)) + padding - top);
   const trayRoom = isNarrow ? header.width - TITLE_WIDTH : header.width / 2;
-  const trayPods = Math.min(state.unscheduledCount ?? 0, Math.floor((trayRoom - TRAY_LABEL_WIDTH) / (smallPod + 6)));
+  const waiting = state.unscheduled?.filter(Boolean).length ?? 0;
+  const trayPods = Math.min(waiting, Math.floor((trayRoom - TRAY_LABEL_WIDTH) / (smallPod + 6)));
   const trayWidth = TRAY_LABEL_WIDTH + Math.max(0, trayPods) * (smallPod + 6);
   return {
     store: area(x, top, width, height),
@@ -115,10 +117,10 @@ function chipAreas({ chipCount = 0 }, header, isNarrow, room) {
 /** On a phone, each card has only the height that it needs. @param {State} state @param {Area} row @param {Sizes} sizes @param {number} room */
 function cardAreas({ plan, objects }, row, { isNarrow, cardHeading, line }, room) {
   /** @param {number} lines */
-  const heightOf = (lines) => cardHeading + Math.min(CARD_LINES.max, lines) * line + 6;
-  const extraLines = Math.max(0, Math.ceil((room - HEIGHT_MIN - line) / HEIGHT_PER_LINE));
+  const heightOf = (lines) => cardHeading + Math.min(CARD_LINE_HEIGHTS.length, lines) * line + 6;
+  const fittingLines = CARD_LINE_HEIGHTS.filter((height) => height <= room).length;
   const count = plan.cardLines?.length ?? 1;
-  if (!isNarrow) return columns({ ...row, height: heightOf(CARD_LINES.min + extraLines) }, count, GAP);
+  if (!isNarrow) return columns({ ...row, height: heightOf(fittingLines) }, count, GAP);
   const areas = Array.from({ length: count }, () => ({ ...row, height: heightOf(0) }));
   let y = row.y;
   for (const { facts, replicas, timer, isMissing, place = 0 } of objects) {

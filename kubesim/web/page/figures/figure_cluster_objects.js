@@ -11,6 +11,18 @@ import { badge, pod } from "./figure_symbols.js";
 const SLOT_GAP = 7;
 const MAXIMUM_SHARE = 0.5; // Of a row's width.
 const UNSELECTABLE = { object: undefined, name: undefined, pod: undefined }; // The keyboard visits each Pod only once.
+const KIND_SHARE_MIN = 0.35; // Of a heading that is too long.
+/** @type {Record<string, string>} */
+const SHORT_KINDS = {
+  CustomResourceDefinition: "CRD",
+  HorizontalPodAutoscaler: "HPA",
+  PersistentVolume: "PV",
+  PersistentVolumeClaim: "PVC",
+  PodDisruptionBudget: "PDB",
+};
+
+/** @param {string} words They begin with a kind. */
+export const withShortKind = (words) => words.replace(/^\S+/, (kind) => SHORT_KINDS[kind] ?? kind);
 
 /** @param {ObjectCard} object @param {Layout} layout @param {number} now */
 export function objectCard(object, layout, now) {
@@ -63,17 +75,27 @@ function withFittingPods(fact, { width }, { font, smallPod }) {
   return { ...fact, pods: pods.slice(0, count), value: count ? `+${total - count}` : String(total) };
 }
 
+/** Names or counts the Pods of a fact, which then needs only one line. @param {Fact} fact @returns {Fact} */
+function withLetters({ pods = [], ...fact }) {
+  if (!pods.length) return fact;
+  if (fact.value) return { ...fact, value: String(pods.length + Number(fact.value)) };
+  return { ...fact, value: pods.map(({ letter }) => letter).join(", ") };
+}
+
 /** The facts that fit. @param {ObjectCard} object @param {Layout} layout */
 function factRows(object, layout) {
+  const { isLive, line } = layout;
   const last = lastRow(object, layout);
+  const bottom = last.y - (object.timer || object.isMissing ? line : 0);
   let y = layout.objects[object.place ?? 0].y + layout.cardHeading;
-  if (layout.isLive && hasNameLine(object, layout)) y += layout.line;
-  const rows = object.facts.map((fact, index) => {
-    const row = { ...last, y, height: layout.line * linesOf(fact) };
+  if (isLive && hasNameLine(object, layout)) y += line;
+  const rows = object.facts.map((whole, index) => {
+    const fact = isLive && y + line * linesOf(whole) > bottom ? withLetters(whole) : whole;
+    const row = { ...last, y, height: line * linesOf(fact) };
     y += row.height;
-    return { fact: layout.isLive ? withFittingPods(fact, row, layout) : fact, index, row };
+    return { fact: isLive ? withFittingPods(fact, row, layout) : fact, index, row };
   });
-  return rows.filter(({ row }) => bottomOf(row) <= last.y - (object.timer || object.isMissing ? layout.line : 0));
+  return rows.filter(({ row }) => bottomOf(row) <= bottom);
 }
 
 /** @param {ObjectCard} object @param {Area} area @param {Layout} layout */
@@ -101,26 +123,34 @@ function heading(object, { x, y, width }, { font, isNarrow }) {
   ];
 }
 
-/** Whether a live card's name needs a separate line, and has room for it. @param {ObjectCard} object @param {Layout} layout */
-function hasNameLine(object, layout) {
-  const { kind, name, place = 0 } = object;
-  const needed =
-    widthOf(kind, layout.font) * 0.92 + widthOf(` ${name} ${countOf(object, 0, layout.font)}`, layout.font);
-  return needed > lastRow(object, layout).width && layout.objects[place].height > layout.cardHeading + 3 * layout.line;
+/** The widths of a live card's kind, and of its name with the count. @param {ObjectCard} object @param {number} font */
+function headingWidths(object, font) {
+  return {
+    kind: widthOf(withShortKind(object.kind), font) * 0.92 + 8,
+    name: widthOf(object.name, font) * 1.1 + widthOf(` ${countOf(object, 0, font)}`, font),
+  };
 }
 
-/** @param {ObjectCard} object @param {Area} area @param {Layout} layout */
+/** Whether a live card's name needs a separate line, and has room for it. @param {ObjectCard} object @param {Layout} layout */
+function hasNameLine(object, layout) {
+  const { kind, name } = headingWidths(object, layout.font);
+  const hasRoom = layout.objects[object.place ?? 0].height > layout.cardHeading + 3 * layout.line;
+  return hasRoom && kind + name > lastRow(object, layout).width;
+}
+
+/** The kind is shortened before the name. @param {ObjectCard} object @param {Area} area @param {Layout} layout */
 function liveHeading(object, { x, y, width }, layout) {
   const { key, kind, name, replicas } = object;
   const size = layout.font;
   const isBelow = hasNameLine(object, layout);
-  const kindWidth = isBelow ? width : Math.min(width * 0.7, widthOf(kind, size) * 0.92 + 8);
+  const wanted = headingWidths(object, size);
+  const kindWidth = isBelow ? width : Math.min(wanted.kind, Math.max(width * KIND_SHARE_MIN, width - wanted.name));
   const [left, middle] = isBelow ? [x, y + 14 + layout.line] : [x + kindWidth, y + 14];
   const room = x + width - left;
   const count = countOf(object, room, size);
   const colour = replicas && (replicas.ready ?? 0) < replicas.desired ? "waiting" : "quiet";
   return [
-    label(x, y + 14, kind, { size, fit: kindWidth, key: `kind ${key}` }),
+    label(x, y + 14, withShortKind(kind), { size, fit: kindWidth, key: `kind ${key}` }),
     text(left, middle, name, { size, bold: true, fit: room - widthOf(count, size), key: `heading ${key}` }),
     count && text(x + width, middle, count, { size, colour, key: `count ${key}`, ...END }),
   ];
