@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.errors import InvalidError
 from kubesim.api.resources import CONFIG_MAPS, NETWORK_POLICIES
 from kubesim.cluster import SimCluster
 from kubesim.presentation.figures.whole_cluster.latest_request import RequestIntervals
@@ -144,6 +145,14 @@ def test_a_user_who_repeats_a_request_is_not_steady_traffic(pauses: list[float],
     for now in accumulate(pauses):
         intervals.add(now)
     assert intervals.is_steady == is_steady
+
+
+async def test_a_rejected_dry_run_is_not_drawn(cluster: SimCluster) -> None:
+    viewer = Viewer(cluster, "cluster")
+    for mode, labels in (("server", []), ("none", ["422 Invalid"])):
+        with pytest.raises(InvalidError):
+            await cluster.kubectl.run(f"run Bad_Name --image=nginx:1.27 --dry-run={mode}")
+        assert await viewer.labels() == labels
 
 
 async def test_a_failed_request_stays_until_its_service_changes_and_a_success_travels(cluster: SimCluster) -> None:

@@ -89,6 +89,8 @@ def is_named(call: Call, moment: Moment, focus: Focus) -> bool:
     """Whether a stop shows a message: an error, or a request of a user, of a Pod or of the component that it names."""
     if not focus.is_live and isinstance(moment.source, Write) and not _is_drawn(key_of(moment.source), focus):
         return False
+    if focus.is_live and isinstance(moment.source, Record) and moment.source.fields.get("dry_run"):
+        return False  # An exercise repeats dry runs to check its goals.
     if focus.is_live or call.kind == "error" or call.route == CLIENTS or call.target.startswith("Pod "):
         return True
     is_about_node = isinstance(moment.source, Write) and moment.source.change.kind == "Node"
