@@ -144,6 +144,7 @@ def test_the_keys_reach_a_lesson_at_once_and_the_address_names_its_stop(address:
     student.browser.run(
         f"{FRAME}.querySelector('[data-letter=C]').dispatchEvent(new Event('click', {{bubbles: true}}))"
     )
+    student.click("YAML", FRAME)
     student.sees("nodeName: node-2", FRAME)
 
 
