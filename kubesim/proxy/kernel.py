@@ -417,6 +417,8 @@ class Kernel:
 
 async def cross(network: Network, source: str, target: str, *, retransmit: bool) -> bool:
     """Sends a packet between two nodes and returns whether it arrived. With `retransmit`, a lost one is retried."""
+    if not retransmit and network.is_cut(source, target):
+        return False  # A trace must not wait until a held link is released.
     if await network.cross(source, target):
         return True
     for pause in SYN_RETRIES_SECONDS if retransmit else ():

@@ -65,7 +65,7 @@ class OutageLog:
     """Receives the states of hosts and processes from them, and reads those of links from the network."""
 
     def __init__(self, network: Network, trace: Trace) -> None:
-        self.endpoints: list[str] = []  # Components without a process, which run unless their endpoint is taken down.
+        self.endpoints: dict[str, str] = {}  # By component without a process: the endpoint that shows whether it runs.
         self._network = network
         self._trace = trace
         self._present = Outages()
@@ -106,7 +106,8 @@ class OutageLog:
         return lambda: self._observers.remove(observer)
 
     def _read_network(self) -> None:
-        self.report({name: "stopped" if self._network.is_taken_down(name) else "running" for name in self.endpoints})
+        for name, endpoint in self.endpoints.items():
+            self.report({name: "stopped" if self._network.is_taken_down(endpoint) else "running"})
         cut = {ends_of(*ends) for ends, link in self._network.links().items() if link.is_cut()}
         known = self._present.cut
         if cut != known:

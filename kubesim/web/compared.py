@@ -22,7 +22,7 @@ from kubesim.web.run_data import data_of
 
 CELL_CLASSES = {"✔": "is-met", "✘": "is-failed", "≠": "is-failed", "-": "same"}
 POD_STATES = {
-    "running": "ready", "waiting": "not ready", "failed": "failing", "unknown": "node unreachable",
+    "running": "ready", "waiting": "not ready yet", "failed": "stopped", "unknown": "not ready",
     "ending": "terminating or completed",
 }  # fmt: skip
 LATE_SECONDS = 2.0  # A larger time difference is highlighted.

@@ -95,7 +95,8 @@ def frame_of(data: Object, place: int) -> Frame:
     newest = max(max(each.get("revisions", [0])) for each in lines[: place + 1])
     end = next((each for each in range(place + 1, len(lines)) if is_news(lines[each])), len(lines))
     changes = (change for change in data["changes"] if change["t"] < time_of(line) or change.get("rev", 0) <= newest)
-    details = (row for row in data["details"] if row["t"] <= time_of(line) + 1e-6)
+    next_fault = next((each["turn"] for each in lines[end:] if each["style"] == "fault"), math.inf)
+    details = (row for row in data["details"] if row["t"] <= time_of(line) + 1e-6 and row["turn"] < next_fault)
     headline = headline_of(line)
     said = [each for each in lines[:place] if each["style"] == "say" and time_of(each) == time_of(line)]
     if said and not said[-1].get("isStop") and line["style"] in ("step", "fault"):

@@ -9,6 +9,7 @@ import pytest
 from msgspec import to_builtins
 
 from kubesim.api.stored import Object
+from kubesim.history.narration.events import What
 from kubesim.history.recording import read_recording
 from kubesim.presentation.picture.entries import Headline, node_of
 from kubesim.presentation.picture.overview import Picture
@@ -67,3 +68,9 @@ def test_markdown_ends_at_the_requested_time(data: Object) -> None:
     assert "| 1:00.0 | fault | **crash node-2** |  |" in told
     assert "| node-2 | shows Ready, down, no heartbeat for 41 s | D web-" in told
     assert "is now Ready=Unknown" not in told
+
+
+def test_the_frame_of_a_fault_does_not_show_the_next_fault_of_the_same_instant() -> None:
+    line = {"seconds": 1, "style": "fault", "type": What.FAULT, "text": "a fault", "target": "scheduler"}
+    data = data_of([{"t": 1, "line": line | {"verb": verb}} for verb in ("crash", "restart")], has_slider=False)
+    assert [frame.picture.whole.off for frame in animation_frames(data)] == [["scheduler"], []]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 
 from kubesim.api.resources import PODS, SERVICES
@@ -138,3 +140,9 @@ async def test_a_target_can_be_a_service_a_node_an_address_or_a_url(cluster: Sim
         ("192.168.49.3", 30000, "/"),
         ("10.0.0.1", 53, "/"),
     ]
+
+
+async def test_a_trace_does_not_wait_for_a_held_link(cluster: SimCluster) -> None:
+    cluster.faults.hold("node-1", "node-2")
+    trace = await asyncio.wait_for(trace_packet(cluster, "node-1", "node-2"), 1)
+    assert trace.verdict == "no response: node-2 is unreachable from node-1"

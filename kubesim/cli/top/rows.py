@@ -59,7 +59,7 @@ def rows(picture: Picture, seconds: float, chosen: str) -> Iterator[Row]:
         yield Row(key, joined(sign(state), f" Service {short(key)}  ", quiet(count)))
     yield heading("Control plane")
     for name in PROCESSES:
-        is_off = name in picture.whole.off
+        is_off = name in picture.whole.off or "control-plane" in picture.whole.off
         yield Row(name, joined(sign("failed" if is_off else "running"), f" {name}  ", quiet("not running" * is_off)))
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from datetime import timedelta
 from typing import Any
 
@@ -37,7 +38,10 @@ class Story:
 
     def at(self, number: int) -> Picture:
         """The cluster as it was after a line."""
-        outages = [row for row in self._outages if row["t"] <= self.lines[number]["seconds"] + 1e-6]
+        seconds = self.lines[number]["seconds"] + 1e-6
+        faults = (line for line in self.lines[number + 1 :] if line["style"] == "fault" and line["seconds"] <= seconds)
+        end = next((line["turn"] for line in faults), math.inf)  # Of this line's part of the instant.
+        outages = [row for row in self._outages if row["t"] <= seconds and row["turn"] < end]
         return Picture(self._shown, self._until(number) + outages + self.lines[: number + 1])
 
     def object(self, key: str, number: int | None, back: int = 0) -> Object | None:

@@ -46,7 +46,6 @@ class Pod(Part, frozen=True):
     app: str  # The name that the user chose: `web` for web-f5cd4cc65-krrfl.
     suffix: str  # The generated suffix: `krrfl`.
     cpu: int  # The CPU request in millicores.
-    memory: int  # The memory request in bytes.
     image: str
     owner: str = ""  # Its controller: `ReplicaSet default/web-f5cd4cc65`.
     revision: int = 0  # The revision of its workload's Pod template; 0 if it has none.
@@ -66,7 +65,6 @@ class Node(Part, frozen=True):
     has_power: bool
     is_cut: bool  # Whether it is partitioned from the control plane.
     cpu: int
-    memory: int
     zone: str
     taints: list[str]
     wait: Countdown | None = None
@@ -143,8 +141,7 @@ def node_of(obj: Object, *, has_power: bool, is_cut: bool) -> Node:
     zone = (obj["metadata"].get("labels") or {}).get("topology.kubernetes.io/zone", "")
     taints = [f"{taint['key']}:{taint['effect']}" for taint in (obj.get("spec") or {}).get("taints") or ()]
     cpu = milli(room.get("cpu", 0))
-    memory = milli(room.get("memory", 0)) // 1000
-    return Node(ready, sign, word, has_power, is_cut, min(cpu, AMOUNT_MAX), min(memory, AMOUNT_MAX), zone, taints)
+    return Node(ready, sign, word, has_power, is_cut, min(cpu, AMOUNT_MAX), zone, taints)
 
 
 def has_terminated(pod: Object) -> bool:

@@ -142,7 +142,6 @@ def pod_entry(key: str, pod: Object, identities: PodIdentities, *, revision: int
         app=app,
         suffix=suffix,
         cpu=min(total_requests(requesting, "cpu"), AMOUNT_MAX),
-        memory=min(total_requests(requesting, "memory") // 1000, AMOUNT_MAX),
         image=image.rpartition("/")[2],
         owner=owner_of(pod),
         revision=revision,

@@ -14,13 +14,14 @@ from kubesim.history.narration.events import Line, name_of
 from kubesim.history.narration.formats import date, time_of_day
 from kubesim.history.narration.narrator import ELECTION_EVENTS, RESTORED, Narrator, last_monitor_run_ns
 from kubesim.history.recording import RECORDED
-from kubesim.history.recording.moments import Moment, Write
+from kubesim.history.recording.moments import FAULT, Moment, Write
 from kubesim.history.stored_past import StoredHistory
 from kubesim.presentation.picture.view_model import EVENTS, Detail, ViewModel, in_order, position_of
 from kubesim.serve.control.watch import CAUSES_REMEMBERED
 from kubesim.serve.dashboard.feed_buffer import DETAILS_MAX, FeedBuffer
 from kubesim.serve.dashboard.unwatched_writes import UnwatchedWrites
 from kubesim.sim import DecisionRecord, Record
+from kubesim.sim.outages import OutageChange
 from kubesim.web import LEFT_OUT, Key, change_of
 
 WATCHED_KINDS = frozenset(row.kind for row in RECORDED)
@@ -56,6 +57,7 @@ class RowBuilder:
         self._objects: dict[Key, Object] = {}  # The current state, which `change_of` updates.
         # Details arrive at once, but changes at the end of their instant. So details wait here for earlier changes.
         self._pending_details: deque[Detail] = deque()
+        self._last_fault = (-1, 0, 0)  # Its sort key.
         time_of = time_of_day(self._start.epoch_unix_ns)
         self.narrator = Narrator(
             self._add_line, time_of=time_of, remembered=CAUSES_REMEMBERED, flag_changes=history.flag_changes
@@ -110,9 +112,22 @@ class RowBuilder:
         elif isinstance(moment, Record) and moment.event in ELECTION_EVENTS:
             microseconds, revision, _ = position_of(moment)
             self.flush_details(before=(microseconds, revision + 1, 0))  # The votes precede the line about their result.
+        elif isinstance(moment, Record) and moment.event == FAULT:
+            self._flush_before_fault(position_of(moment))
         self.narrator.ingest(moment)
         if isinstance(moment, Write) and moment.change.kind in SHOWN_KINDS:
             self._add_change(moment)
+
+    def _flush_before_fault(self, position: tuple[int, int, int]) -> None:
+        """Adds the earlier details, including the outage of a previous fault that has the same sort key."""
+        self.flush_details(before=position)
+        pending = self._pending_details
+        while pending and position_of(pending[0]) == position == self._last_fault:
+            detail = pending.popleft()
+            self._add_detail(detail)
+            if isinstance(detail, OutageChange):
+                break
+        self._last_fault = position
 
     def queue_detail(self, detail: Detail) -> None:
         """Queues a detail until the next change or the next `flush_details`."""
@@ -122,9 +137,12 @@ class RowBuilder:
         """Adds the queued details: all of them, or those whose sort key is less than `before`."""
         pending = self._pending_details
         while pending and (before is None or position_of(pending[0]) < before):
-            if row := self._model.detail(pending.popleft()):
-                self.buffer.add_detail(row)
-                self._on_row()
+            self._add_detail(pending.popleft())
+
+    def _add_detail(self, detail: Detail) -> None:
+        if row := self._model.detail(detail):
+            self.buffer.add_detail(row)
+            self._on_row()
 
     def _add_change(self, write: Write) -> None:
         change = write.change

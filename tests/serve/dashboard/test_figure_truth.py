@@ -97,7 +97,7 @@ async def act(cluster, pods, action):
 
 def is_observable(cluster):
     network = cluster.sim.network
-    return network.connects("observer", "apiserver") and network.connects("apiserver", "etcd")
+    return network.connects("observer", "apiserver") and network.connects("apiserver", cluster.etcd.name)
 
 
 async def attempt(cluster, pods, action, *, may_fail):

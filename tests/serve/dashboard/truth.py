@@ -19,7 +19,7 @@ class Truth:
         processes = [each for host in cluster.faults.hosts.values() for each in host.processes.values()]
         self.processes = {each.name for each in processes}
         self.running = {each.name for each in processes if each.is_running}
-        if "control-plane" in self.hosts and not network.is_down("etcd"):
+        if "control-plane" in self.hosts and not network.is_down(cluster.etcd.name):
             self.running.add("etcd")
         self.connected = {name for name in self.running if network.connects(name, "apiserver")}
         self.nodes = stored(cluster, "minions")
@@ -50,7 +50,7 @@ class Truth:
         """Raises an AssertionError if the data of the panel and of `top` shows anything else."""
         powered = {key.removeprefix("Node "): node.has_power for key, node in picture.nodes.items()}
         assert powered == {name: name in self.hosts for name in self.nodes}
-        for name in ELECTED:
+        for name in (*ELECTED, "etcd"):
             assert {name, "control-plane"}.isdisjoint(picture.whole.off) == (name in self.running), name
         for name in self.nodes:
             if {"apiserver", f"kubelet/{name}"} <= self.running:
