@@ -89,7 +89,7 @@ async def asked(cluster: SimCluster, size: str) -> list[Figure]:
     NarrationStream(cluster, "story").stop()
     seconds["watch"] = process_time() - began
     began = process_time()
-    feed = Feed(cluster, lambda: None)
+    feed = Feed(cluster, lambda: None, draws=True)
     on_loop += [seconds["watch"], process_time() - began]
     await feed.remember()
     told = process_time()

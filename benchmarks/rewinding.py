@@ -32,7 +32,7 @@ INPUT_TO_PAINT = """new Promise((end) => {
   }).observe(document.getElementById("figure"), { attributeFilter: ["data-seconds"] });
   %s;
 })"""
-MOVE = "scrub.value = +scrub.min + %f * (scrub.max - scrub.min); scrub.dispatchEvent(new Event('input'))"
+MOVE = "scrub.value = %f; scrub.dispatchEvent(new Event('input'))"
 
 
 def rewinding() -> list[Figure]:
@@ -73,7 +73,7 @@ def inputs(chromium: Browser, name: str, fragment: str) -> Iterator[Figure]:
     moves = [MOVE % (number * 5 % SAMPLES / SAMPLES) for number in range(1, SAMPLES + 1)]
     for what, scripts in (("a step", steps), ("a move of the slider", moves)):
         times = [milliseconds_to_paint(chromium, script) for script in scripts]
-        note = f"the slowest took {max(times):.0f} ms"
+        note = f"the median of {len(times)}; the slowest took {max(times):.0f} ms"
         yield Figure(f"{what}, with {name}", median(times), "ms", at_most=MILLISECONDS_MAX, note=note)
 
 

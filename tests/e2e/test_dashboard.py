@@ -57,6 +57,27 @@ def test_a_pod_shows_its_events_logs_and_history(served: Any, browser: Any) -> N
 
 
 @pytest.mark.full("browser")
+def test_the_panel_shows_no_later_state_for_a_time_whose_rows_were_dropped(unstarted: Any, browser: Any) -> None:
+    unstarted.kubesim("start")
+    unstarted.kubesim("pause")
+    open_figure(browser, unstarted)
+    unstarted.kubesim("step", "10")
+    unstarted.kubesim("node", "stop", "node-2")
+    unstarted.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=300")
+    unstarted.kubesim("step", "7m")
+    open_figure(browser, unstarted)
+    select(browser, "Node node-2")
+    browser.reads("#panel-state", "powered off")
+    browser.run("scrub.value = 0; scrub.dispatchEvent(new Event('input'))")
+    browser.until("document.querySelector('#panel-notice').checkVisibility()")
+    assert "powered off" not in browser.run("document.querySelector('#panel').innerText")
+    assert serious_violations(browser) == []
+    browser.push("Back to live")
+    browser.until("document.querySelector('#panel-body').checkVisibility()")
+    assert browser.complaints == []
+
+
+@pytest.mark.full("browser")
 def test_the_clock_shows_the_time_of_what_is_drawn(unstarted: Any, browser: Any) -> None:
     unstarted.kubesim("start")
     unstarted.kubesim("pause")

@@ -2,7 +2,7 @@
 
 `Feed` watches the cluster, `feed_rows.py` converts what happens into rows, and `feed_buffer.py` stores the latest ones.
 All pages read from that one buffer; a page that falls too far behind reloads the full state. The cluster is only
-watched if a page has polled within the last 30 seconds.
+watched while a page follows a figure, or has polled within the last 30 seconds.
 """
 
 from __future__ import annotations
@@ -138,10 +138,16 @@ class Feed:
                 self._wake()
         if self._backlog is not None:
             self._backlog.append(event)
-        elif wall_seconds() - self._last_poll_seconds > FORGOTTEN_SECONDS:
+        elif self._is_unused():
             self.stop()
         else:
             self._add(event)
+
+    def _is_unused(self) -> bool:
+        """An open page does not poll while its tab is frozen, or while a long fast-forward blocks it."""
+        if wall_seconds() - self._last_poll_seconds <= FORGOTTEN_SECONDS:
+            return False
+        return self._figures is None or not self._figures.has_readers
 
     def _add(self, event: Moment | DecisionRecord | OutageChange) -> None:
         if isinstance(event, DecisionRecord | OutageChange) or (isinstance(event, Record) and is_detail(event)):
@@ -204,7 +210,7 @@ class FeedUpdates:
         return (await self.feed().figures()).past_of(body)
 
     def feed(self) -> Feed:
-        """The feed. It is recreated if no page has polled for some time."""
+        """The feed. It is recreated if it has stopped because no page used it."""
         if self._feed is None or self._feed.is_stopped:
             self.stop()
             self._feed = Feed(self._cluster, self._wake, draws=self._draws)

@@ -60,6 +60,7 @@ class FeedBuffer:
         initial_changes = [initial_change(key, obj) for key, obj in self._initial_objects.items()]
         return {
             **self._picture.copy(),
+            "droppedUntil": self._picture.seconds,
             "lines": list(self.lines.rows),
             "details": list(self.details.rows),
             "changes": [*initial_changes, *self.changes.rows],
@@ -142,6 +143,7 @@ class InitialPicture:
         self._diagram: dict[str, Object] = {}
         self._views: dict[str, Object] = {}
         self._unapplied: deque[Object] = deque()  # The buffered rows that have updates, oldest first.
+        self.seconds = -1.0  # The time of the latest dropped update. Earlier states cannot be reconstructed.
 
     def copy(self) -> Object:
         """The diagram and the views, in the format that a page reads."""
@@ -163,9 +165,17 @@ class InitialPicture:
         Earlier rows of another kind may still be buffered. If they kept their updates, a page would apply them over
         the newer state.
         """
+        if "verb" in dropped:  # A change updates the initial objects, even if it has no other updates.
+            self.seconds = max(self.seconds, time_of(dropped))
         while has_picture_updates(dropped):
             oldest = self._unapplied.popleft()
+            self.seconds = max(self.seconds, time_of(oldest))
             self.apply(oldest.pop("shows", {}), oldest.pop("views", {}))
+
+
+def time_of(row: Object) -> float:
+    """The second of a row of any kind."""
+    return float(row.get("t", row.get("seconds", 0)))
 
 
 def has_picture_updates(row: Object) -> bool:

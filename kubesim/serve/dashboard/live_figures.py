@@ -90,7 +90,13 @@ class LiveFigures:
         self._node_failure = self._builders["node-failure"]  # The stored history has all times of its timeline.
         if replayed_revision is None:
             self._begin(self._present, self._created_seconds)
+            self._observe_present()
             self.go_live()
+
+    @property
+    def has_readers(self) -> bool:
+        """Whether a page follows a figure. The slider is a permanent reader of the whole cluster."""
+        return sum(figure.readers for figure in self._figures.values()) > 1
 
     def replay(self, events: Iterable[Event], began_seconds: float) -> None:
         """Draws the whole cluster for the stored events since a time. It may run in another thread."""
@@ -102,19 +108,23 @@ class LiveFigures:
         self._begin(stored[:first], began_seconds)
         count = min(REPLAYED_FRAMES_MAX, REPLAYED_OBJECTS_MAX // self._size())
         self._advance(stored[first:], [self._whole, self._node_failure], drawn=0, stored=count)
+        self._observe_present()
 
     def go_live(self) -> None:
+        """Lets the event loop use the state and the figures."""
+        self._is_live = True
+
+    def _observe_present(self) -> None:
         """Starts the other figures from the present, because the details that they need were not traced earlier."""
         self._state.now = self._created_seconds
-        for builder in self._builders.values():
+        for builder in list(self._builders.values()):  # The event loop may call `stop` meanwhile.
             if builder is self._node_failure:  # It lacks only the latest heartbeats.
                 observe_all(builder, (each for each in self._present if isinstance(each.source, Record)))
             elif builder is not self._whole:
                 observe_all(builder, self._present)
-        for figure in self._figures.values():
+        for figure in list(self._figures.values()):
             figure.redraw()
         self._present = []
-        self._is_live = True
 
     def past_of(self, body: object) -> Object:
         """Answers `do/past`."""

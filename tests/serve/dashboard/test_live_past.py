@@ -10,7 +10,7 @@ import pytest
 from kubesim.api.errors import BadRequestError
 from kubesim.cluster import SimCluster
 from kubesim.etcd.balancer import Balancer
-from kubesim.serve.dashboard import frame_history, live_figures
+from kubesim.serve.dashboard import feed_buffer, frame_history, live_figures
 from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.serve.dashboard.live_figures import FigureReader
 
@@ -180,3 +180,28 @@ async def test_revisions_that_repeat_after_an_etcd_restore_are_drawn_at_their_ow
     assert [[card["name"] for card in past["frame"]["state"]["objects"]] for past in pasts] == [["lost"], ["new"]]
     await assert_same_letters(updates, 1)
     await assert_same_letters(FeedUpdates(cluster, "reloaded", draws=True), 1)
+
+
+async def test_the_history_survives_while_an_open_page_sleeps(
+    cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    updates, reader = await open_page(cluster)
+    feed = updates.feed()
+    monkeypatch.setattr("kubesim.serve.dashboard.feed.FORGOTTEN_SECONDS", -1)
+    await cluster.run_for(15)
+    assert not feed.is_stopped
+    reader.close()
+    await cluster.run_for(15)
+    assert feed.is_stopped
+
+
+@pytest.mark.parametrize("limit", ["CHANGES_MAX", "DETAILS_MAX"])
+async def test_a_page_learns_until_when_the_rows_of_its_panel_were_dropped(
+    cluster: SimCluster, monkeypatch: pytest.MonkeyPatch, limit: str
+) -> None:
+    assert (await FeedUpdates(cluster, "complete").everything())["droppedUntil"] < 0
+    monkeypatch.setattr(feed_buffer, limit, 3)
+    created = cluster.sim.clock.now()
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
+    await cluster.run_for(20)
+    assert created <= (await FeedUpdates(cluster, "test").everything())["droppedUntil"] < created + 5

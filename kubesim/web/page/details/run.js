@@ -56,6 +56,7 @@ export class Run {
   /** @type {Map<number, Beat>} By revision: the beat that describes it. */ beatOf = new Map();
   /** @type {Map<string, Stop[]>} */ #stops = new Map();
   /** @type {Picture[] | undefined} */ #pictures;
+  /** @type {number} */ #droppedUntil;
   isEmpty = false;
   length = 0; // Of the playback, in seconds.
 
@@ -65,6 +66,7 @@ export class Run {
     /** @type {number} */ this.seed = data.seed;
     /** @type {number} */ this.end = data.end;
     /** @type {number} The age in seconds at which a heartbeat is overdue. */ this.silentAfter = data.silentAfter;
+    this.#droppedUntil = data.droppedUntil ?? -1;
     this.shown = data.shown;
     this.rules = data.rules;
     /** @type {Record<string, number> | undefined} Of a running cluster. */ this.heartbeats = data.heartbeats;
@@ -95,6 +97,11 @@ export class Run {
   /** @param {Beat} beat */
   #pictureBefore(beat) {
     return this.history.at(this.beats[beat.number - 1]?.last ?? Math.max(0, beat.first - 1));
+  }
+
+  /** Whether the picture at a time is true. A busy cluster drops its oldest rows. @param {number} t */
+  hasPictureAt(t) {
+    return t > this.#droppedUntil + SAME_TIME_SECONDS;
   }
 
   /** All nodes of the run, with their zones. */

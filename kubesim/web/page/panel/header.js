@@ -86,11 +86,13 @@ function describe({ key, run, picture }) {
   return { title: [make("small", {}, kind), " ", make("span", {}, path)], state };
 }
 
-/** @param {Context} context */
-export function headerOf(context) {
+/** @param {Context} context @param {boolean} isKnown Whether the picture is that of the moment. */
+export function headerOf(context, isKnown) {
   const { key, picture, moment, host, isPresent } = context;
-  const { title, state } = describe(context);
+  const { title, state: pictured } = describe(context);
+  const state = isKnown ? pictured : { text: "" };
   const time = host.ask && !isPresent ? make("time", {}, `at ${clock(moment.t)}`) : "";
   const line = make("p", { id: "panel-state" }, state.sign && mark(state.sign), state.text, time && " ", time);
-  return [podSymbol(picture, key), make("div", {}, make("h2", { id: "panel-name" }, ...title), line)];
+  const symbol = isKnown ? podSymbol(picture, key) : "";
+  return [symbol, make("div", {}, make("h2", { id: "panel-name" }, ...title), line)];
 }

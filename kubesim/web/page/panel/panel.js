@@ -19,6 +19,8 @@ import { ObjectsTab } from "./objects_tab.js";
 import { WhyTab } from "./why_tab.js";
 import { YamlTab } from "./yaml_tab.js";
 
+const NO_DETAILS = "The details of this time are no longer kept. Move the slider to a later time.";
+
 /** @type {Record<string, {label: string, View: new () => Tab}>} */
 const TABS = {
   why: { label: "Why", View: WhyTab },
@@ -57,6 +59,7 @@ export class Panel {
   #title = make("div", { class: "panel-title", tabindex: -1, role: "group", "aria-labelledby": "panel-name" });
   #tabs = make("div", { class: "panel-tabs", role: "tablist", "aria-labelledby": "panel-name" });
   #body = make("div", { id: "panel-body", tabindex: 0 });
+  #notice = make("p", { id: "panel-notice", hidden: true }, NO_DETAILS);
   #scroller = make("div", { class: "panel-scroller" });
   #clusterButton = make("button", { type: "button", id: "panel-cluster", title: "The log and all objects" }, "Cluster");
 
@@ -66,7 +69,7 @@ export class Panel {
     this.#host = host;
     this.#actions = host.ask && new Actions(host.ask);
     this.#tabs.onkeydown = (event) => this.#moveAmongTabs(event);
-    this.#scroller.append(this.#actions?.element ?? "", this.#tabs, this.#body);
+    this.#scroller.append(this.#actions?.element ?? "", this.#tabs, this.#notice, this.#body);
     const close = make("button", { type: "button", id: "panel-close", onclick: () => this.close() }, "Close");
     this.#clusterButton.onclick = () => this.#choose("cluster");
     const buttons = make("div", { class: "panel-exits" }, close, this.#clusterButton);
@@ -121,8 +124,12 @@ export class Panel {
       choose: (key) => this.#choose(key),
       seekLine: (line) => this.#seekLine(line),
     };
-    redraw(this.#title, headerOf(context));
+    const isKnown = isPresent || run.hasPictureAt(moment.t);
+    this.#body.hidden = !isKnown && this.tab !== "log";
+    this.#notice.hidden = !this.#body.hidden;
+    redraw(this.#title, headerOf(context, isKnown));
     this.#actions?.show(this.key, { isPresent, turn: moment.picture.turn });
+    if (this.#body.hidden) return;
     this.#view.show(context);
     updateTimes(this.#body, moment.t);
   }
