@@ -37,6 +37,10 @@ def test_the_dashboard_powers_off_a_node_explains_it_and_rewinds(served: Any, br
     browser.reads("#panel-body", "node-2 was stopped")
     browser.run("document.querySelector('#marks [data-kind=fault]').click()")
     browser.until(f"{IS_POWERED_OFF} && !document.querySelector('#figure').textContent.includes('Unknown')")
+    browser.run("void (location.hash = 'figure=scheduler')")
+    browser.reads("#figure-title", "no drawing of this time")
+    browser.push("← Whole cluster")
+    browser.reads("#figure-title", "node-2")
     browser.push("Back to live")
     browser.reads("#figure", "Unknown")
     assert browser.complaints == []
@@ -148,6 +152,7 @@ def test_a_running_cluster_shows_its_reconciles_and_their_source(unstarted: Any,
     select(browser, "component controller-manager")
     unstarted.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=2")
     browser.reads("[data-owner^=ReplicaSet]", "2 desired, 2 actual, 2 ready")
+    browser.press("End")
     for _ in range(60):
         browser.press("ArrowLeft")
         browser.until("!document.querySelector('#figure').ariaBusy")

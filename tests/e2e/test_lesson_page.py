@@ -16,14 +16,15 @@ from kubesim.web.report import report_of
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
 from tests.e2e.lesson_pages import MOVING, STOP, open_lesson, problems_of_stop, visit_stops
-from tests.e2e.live_pages import run_all_parts, run_part
+from tests.e2e.live_pages import open_workspace, run_all_parts, run_part, share_packages
 from tests.e2e.picture_pages import serious_violations
-from tests.e2e.visitor import patiently
+from tests.e2e.visitor import FRAME, SCREEN, patiently
 from tests.presentation.stops.lessons import rows_of
 
 pytestmark = pytest.mark.e2e
 
 FIGURE = "document.querySelector('#figure')"
+LIVE_TEXT = f"{FRAME}.querySelector('#figure').textContent"
 Report = Callable[..., Path]
 
 
@@ -161,11 +162,11 @@ def test_in_a_frame_the_sentence_the_figure_and_next_are_visible(
 
 @pytest.mark.full("real-time")
 def test_a_practice_shows_the_figure_of_its_live_cluster(unstarted: Served, browser: Browser) -> None:
+    share_packages(unstarted)
     unstarted.kubesim("course", "start", "control-plane", "heartbeats")
-    browser.resize(1366, 768)
-    browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
-    browser.reads("#figure", "3 desired")
-    browser.reads(".screen", "$ ")
+    student = open_workspace(browser, unstarted, "-p", "exercise")
+    student.sees("3 desired", FRAME)
+    student.until(f"{SCREEN}.includes('$')")
     run_part(browser)
     assert browser.run("document.querySelector('.forward').disabled && !document.querySelector('[data-command]')")
     browser.push("No, it is marked")
@@ -173,29 +174,30 @@ def test_a_practice_shows_the_figure_of_its_live_cluster(unstarted: Served, brow
     browser.push("kubesim component stop")
     assert "The result differs from your prediction. It still shows as Ready." in browser.text()
     browser.push("Continue")
-    browser.reads("#figure", "kubelet stopped")
-    browser.until("/Lease: [34]\\d s old/.test(document.querySelector('#figure').textContent)")
+    student.sees("kubelet stopped", FRAME)
+    student.until(rf"/Lease: [34]\d s old/.test({LIVE_TEXT})")
     run_part(browser)
-    browser.reads("#figure", "until eviction")
-    assert all(timer in browser.text() for timer in ("grace period", "until eviction"))
-    browser.reads("#figure-legend", "…-")
-    assert browser.out_of_view("#figure, #play") == []
+    student.sees("until eviction", FRAME)
+    student.sees("grace period", FRAME)
+    student.sees("…-", FRAME)
+    assert browser.out_of_view("iframe") == []
+    assert browser.run(f"{FRAME}.documentElement.scrollHeight <= {FRAME}.defaultView.innerHeight")
     assert serious_violations(browser) == []
-    browser.push("Details")
-    browser.reads("#cluster", "Timers and back-offs")
+    student.click("Details", FRAME)
+    student.sees("Timers and back-offs", FRAME)
     assert browser.complaints == []
 
 
 @pytest.mark.full("browser")
 def test_a_practice_draws_the_list_and_the_watch_of_the_student(unstarted: Served, browser: Browser) -> None:
+    share_packages(unstarted)
     unstarted.kubesim("course", "start", "control-plane", "watch-events")
-    browser.resize(1366, 768)
-    browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
-    browser.reads("#figure", "Controller manager")
-    browser.reads(".screen", "$ ")
+    student = open_workspace(browser, unstarted, "-p", "exercise")
+    student.sees("Controller manager", FRAME)
+    student.until(f"{SCREEN}.includes('$')")
     run_all_parts(browser)
-    browser.reads("#figure", "watch closed")
-    drawn = browser.run("document.querySelector('#figure').textContent")
+    student.sees("watch closed", FRAME)
+    drawn = browser.run(LIVE_TEXT)
     assert all(each in drawn for each in ("kubectl is here", "watch Pods from", "MODIFIED ")), drawn
     assert browser.complaints == []
 

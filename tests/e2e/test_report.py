@@ -65,6 +65,14 @@ def test_the_links_of_earlier_releases_open_the_matching_panel(browser: Any, rep
 
 
 @pytest.mark.full("browser")
+def test_the_lesson_continues_from_the_time_of_a_link(browser: Any, report_url: str) -> None:
+    browser.open(f"{report_url}#details&t=95")
+    browser.reads("#clock", "1:35")
+    browser.push("Replay")
+    browser.reads("#stops h2", "The grace period")
+
+
+@pytest.mark.full("browser")
 @pytest.mark.parametrize("fragment", ["details&t=95", "details&t=95&embed"])
 def test_in_a_frame_nothing_covers_the_controls(browser: Any, report_url: str, fragment: str) -> None:
     browser.open(f"{report_url}#{fragment}")

@@ -11,7 +11,7 @@ import { $ } from "../shared/dom.js";
 import { clock } from "../shared/words.js";
 import { recordedPast } from "../time/recorded_past.js";
 import { addressOfPanel, LOG, panelOfAddress, panelOfComponent, panelOfShape } from "./panel_address.js";
-import { Run } from "./run.js";
+import { Run, textOfMoment } from "./run.js";
 
 const ADDRESS_DELAY_MILLISECONDS = 300; // Browsers limit how often a page may change its URL.
 
@@ -44,7 +44,11 @@ export class Inspector {
 
   /** Shows what the parameters of a URL name (docs/dashboard.md). @param {URLSearchParams} wanted */
   recall(wanted) {
-    if (!wanted.has("stop") || !this.#lesson.stop) this.#go(this.#momentOf(wanted));
+    if (!wanted.has("stop") || !this.#lesson.stop) {
+      const moment = this.#momentOf(wanted);
+      this.#lesson.continueFrom(moment.t);
+      this.#go(moment);
+    }
     this.#open(panelOfAddress(wanted) ?? LOG);
   }
 
@@ -110,7 +114,7 @@ export class Inspector {
     if (step) return step;
     if (!wanted.has("t")) return run.at(wanted.has("at") ? number("at") : run.length);
     const revision = wanted.has("revision") ? number("revision") : undefined;
-    return run.momentAt({ seconds: Math.min(run.end, number("t")), revision });
+    return run.momentAt(this.#pastAt({ seconds: Math.min(run.end, number("t")), revision }));
   }
 
   #shownMoment() {
@@ -128,7 +132,7 @@ export class Inspector {
     this.#moment = moment;
     this.#lesson.stage.showPast(past, false);
     document.documentElement.dataset.seconds = String(moment.t); // The browser version starts its cluster at this time.
-    $("heard").textContent = `${clock(moment.t)}: ${moment.step?.what ?? moment.beat.line.text}`;
+    $("heard").textContent = `${clock(moment.t)}: ${textOfMoment(moment)}`;
     if (this.#panel.key) this.#showPanel();
     else this.#open(LOG);
   }
@@ -149,7 +153,7 @@ export class Inspector {
     if (!moment) return { stop: String(this.#lesson.index + 1) };
     if (moment.step?.component === this.#panel.component) return { step: String(moment.stop) };
     const { seconds, revision } = this.#run.figurePosition(moment);
-    return { t: String(Number(seconds.toFixed(4))), ...(revision && { revision: String(revision) }) };
+    return { t: String(Number(seconds.toFixed(6))), ...(revision && { revision: String(revision) }) };
   }
 
   #returnToStop() {
@@ -157,7 +161,7 @@ export class Inspector {
     const closed = this.#openKey;
     if (!closed) return;
     if (!lesson.stops.length) return this.#open(LOG);
-    lesson.go(lesson.stop ? lesson.index : lesson.indexAt(this.#shownMoment().t));
+    lesson.go(lesson.index);
     if (!lesson.stage.focus(closed)) $("stop-next").focus();
   }
 }

@@ -1,9 +1,9 @@
 // @ts-check
 // A recorded run: its moments, the state at each of them, and what caused what.
 //
-// A run is played as a sequence of beats, one for each narration line. A beat takes the same time on the screen however
-// little time passed, and idle periods are shortened. The timeline is to scale, except that crowded beats are spread
-// into the idle period that follows. Stepping also stops at each step of the open component, such as a reconcile.
+// A run is a sequence of beats, one for each narration line. Stepping stops at each beat, and at each step of the open
+// component, such as a reconcile. A playhead is a position on a scale where all beats have the same length and idle
+// periods are shortened. The timeline of a comparison and the URL parameter `at` use it.
 
 /** @import { Beat, Change, Moment, Picture, Row, Step } from "./types.js" */
 /** @import { Position } from "../time/time_types.js" */
@@ -11,20 +11,17 @@
 import { countBefore, History } from "./history.js";
 import { restore } from "./objects.js";
 
-const BEAT_SECONDS = 2.2; // On the screen.
-const LANDING_SECONDS = 0.6; // Until the request has arrived and the picture changes.
-const SILENCE_PACE = 30; // Seconds of the run per second on the screen.
+const BEAT_SECONDS = 2.2; // Of the playhead.
+const SILENCE_PACE = 30; // Seconds of the run per second of the playhead.
 const SILENCE_SECONDS_MAX = 12;
 const NOTABLE_SILENCE_SECONDS = 4;
 const SAME_TIME_SECONDS = 0.0005;
 const END_OF_TURN = 0.99; // After all stops of that turn.
-const BEAT_WIDTH = 0.006; // As a share of the timeline's width.
-const BEATS_SHARE_MAX = 0.15;
 const ASIDE = new Set(["say", "ask", "met", "failed", "before"]);
 const BY_NUMBER = new Intl.Collator("en", { numeric: true }); // node-2 before node-10.
 const LINE = { seconds: 0, turn: 0, actor: "", because: "", objects: [], revisions: [], reasons: [], nodes: [] };
 
-/** @typedef {{playhead: number, x: number, t: number}} Knot */
+/** @typedef {{playhead: number, x: number, t: number}} Knot A comparison sets `x`. */
 /** @typedef {{position: number, step?: Step, beat: Beat}} Stop The whole part of `position` is a turn. */
 
 /** The position of a beat among the stops: after its own writes. @param {Beat} beat */
@@ -50,6 +47,12 @@ export function componentsOf(beat) {
   return [...new Set(components)].filter(Boolean);
 }
 
+/** A narration line as a sentence. A line about heartbeats lacks its subject. @param {any} line @returns {string} */
+export const textOfLine = ({ type, actor, text }) => (type?.startsWith("heartbeat_") ? `${actor} ${text}` : text);
+
+/** What happens at a moment. @param {Moment} moment */
+export const textOfMoment = ({ step, beat }) => step?.what ?? textOfLine(beat.line);
+
 export class Run {
   /** @type {Beat[]} */ beats = [];
   /** @type {Knot[]} */ knots = [];
@@ -58,7 +61,7 @@ export class Run {
   /** @type {Picture[] | undefined} */ #pictures;
   /** @type {number} */ #droppedUntil;
   isEmpty = false;
-  length = 0; // Of the playback, in seconds.
+  length = 0; // The playhead at the end.
 
   /** @param {any} data See kubesim/web/run_data.py. */
   constructor(data) {
@@ -90,13 +93,9 @@ export class Run {
 
   /** Before the first beat, and then at the end of each beat. In a large cluster, computing them all takes long. */
   get pictures() {
-    this.#pictures ??= [this.#pictureBefore(this.beats[0]), ...this.beats.map((beat) => this.history.at(beat.last))];
+    const start = Math.max(0, this.beats[0].first - 1);
+    this.#pictures ??= [this.history.at(start), ...this.beats.map((beat) => this.history.at(beat.last))];
     return this.#pictures;
-  }
-
-  /** @param {Beat} beat */
-  #pictureBefore(beat) {
-    return this.history.at(this.beats[beat.number - 1]?.last ?? Math.max(0, beat.first - 1));
   }
 
   /** Whether the picture at a time is true. A busy cluster drops its oldest rows. @param {number} t */
@@ -198,20 +197,12 @@ export class Run {
   }
 
   #scale() {
-    const count = this.beats.length;
-    const first = this.beats[0].t;
-    const duration = this.end - first;
-    const width = duration > 0 ? Math.min(BEAT_WIDTH, BEATS_SHARE_MAX / count) : 1 / count;
     let playhead = 0;
-    let x = 0;
     for (const beat of this.beats) {
       beat.from = playhead;
-      x = Math.max(x, Math.min((beat.t - first) / (duration || 1), 1 - (count - beat.number) * width));
-      this.knots.push({ playhead, x, t: beat.t });
       playhead += BEAT_SECONDS;
-      x += width;
       beat.to = playhead;
-      this.knots.push({ playhead, x, t: beat.t });
+      this.knots.push({ playhead: beat.from, x: 0, t: beat.t }, { playhead: beat.to, x: 0, t: beat.t });
       playhead += Math.min(SILENCE_SECONDS_MAX, this.#silenceAfter(beat) / SILENCE_PACE);
     }
     this.length = playhead;
@@ -232,29 +223,30 @@ export class Run {
     return a[to] + ((b[to] - a[to]) * (value - a[from])) / (b[from] - a[from] || 1);
   }
 
-  /** Where a moment of the playback is on the timeline, from 0 to 1. @param {number} playhead */
+  /** Where a playhead is on the timeline, from 0 to 1. @param {number} playhead */
   x(playhead) {
     return this.#interpolate("playhead", "x", playhead);
   }
 
-  /** The moment of the playback at which everything up to `t` has happened. @param {number} t */
-  playheadAt(t, beat = this.beats.findLast((each) => each.t <= t + SAME_TIME_SECONDS) ?? this.beats[0]) {
+  /** The playhead at which everything up to `t` has happened. @param {number} t */
+  playheadAt(t) {
+    const beat = this.beats.findLast((each) => each.t <= t + SAME_TIME_SECONDS) ?? this.beats[0];
     if (t - beat.t < 0.5) return beat.to - 0.01;
     const until = this.beats[beat.number + 1]?.from ?? this.length;
     return beat.to + (until - beat.to) * Math.min(1, (t - beat.t) / this.#silenceAfter(beat));
   }
 
-  /** What the page shows at a moment of the playback. @param {number} playhead @returns {Moment} */
+  /** The moment at a playhead. @param {number} playhead @returns {Moment} */
   at(playhead) {
     const beat = this.beats.findLast((candidate) => candidate.from <= playhead) ?? this.beats[0];
     const isOver = playhead >= this.length - 0.005;
     const t = isOver ? this.end : this.#interpolate("playhead", "t", playhead);
-    const hasLanded = playhead >= beat.from + LANDING_SECONDS;
     const isSilent = playhead > beat.to && this.#silenceAfter(beat) > NOTABLE_SILENCE_SECONDS;
     const reached = this.history.turnAt(Math.max(t, beat.t + (beat.line.lasted ?? 0)) + SAME_TIME_SECONDS);
     const turn = Math.min(beat.last, Math.max(reached, Math.floor(positionOf(beat))));
-    const picture = hasLanded ? this.history.at(isOver ? beat.last : turn) : this.#pictureBefore(beat);
-    return { playhead, t, beat, hasLanded, isSilent, isOver, picture };
+    const picture = this.history.at(isOver ? beat.last : turn);
+    const stop = isSilent || isOver ? picture.turn + END_OF_TURN : positionOf(beat);
+    return { t: Math.max(t, this.history.timeOf(turn)), beat, picture, stop, isSilent, isOver };
   }
 
   /** The moment at a position of the figure. @param {Position} position @returns {Moment} */
@@ -263,12 +255,10 @@ export class Run {
     const turn = later ? later.turn - 1 : this.history.turnAt(seconds + SAME_TIME_SECONDS);
     const beat = this.#beatAt(turn);
     return {
-      playhead: this.playheadAt(seconds, beat),
       t: seconds,
       beat,
       picture: this.history.at(turn),
       stop: turn + END_OF_TURN,
-      hasLanded: true,
       isSilent: seconds - beat.t > NOTABLE_SILENCE_SECONDS,
       isOver: false,
     };
@@ -311,17 +301,18 @@ export class Run {
     const stop = stops[direction < 0 ? next - 1 : next];
     if (!stop) return undefined;
     const { step, beat } = stop;
-    const t = step?.t ?? beat.t;
     const picture = this.history.at(Math.floor(stop.position));
-    const flags = { hasLanded: true, isSilent: false, isOver: false };
-    return { playhead: this.playheadAt(t, beat), t, beat, picture, step, stop: stop.position, ...flags };
+    const t = Math.max(step?.t ?? beat.t, this.history.timeOf(picture.turn)); // A line can summarize later writes.
+    return { t, beat, picture, step, stop: stop.position, isSilent: false, isOver: false };
   }
 
   /** The next or the previous stop from a moment. @param {Moment} moment @param {string} open @param {number} direction */
   stepFrom(moment, open, direction) {
-    const { beat, picture, hasLanded, isSilent, isOver } = moment;
-    const isAtBeat = hasLanded && !isSilent && !isOver;
-    return this.atStop(open, moment.stop ?? (isAtBeat ? positionOf(beat) : picture.turn + END_OF_TURN), direction);
+    const next = this.atStop(open, moment.stop, direction);
+    if (!next || direction > 0 || moment.step || next.step) return next;
+    // A mark is just after its own line, so going back to that line would change nothing.
+    const isShown = next.beat === moment.beat && moment.t - next.t < SAME_TIME_SECONDS;
+    return isShown ? this.atStop(open, next.stop, direction) : next;
   }
 
   /**

@@ -57,7 +57,7 @@
  * @property {number} last Its last turn.
  * @property {Change[]} changes All changes from its first turn to its last.
  * @property {Change[]} writes The changes that its lines describe.
- * @property {number} from Where it begins in the playback.
+ * @property {number} from The playhead at its start.
  * @property {number} to
  */
 
@@ -80,15 +80,13 @@
 
 /**
  * @typedef {object} Moment
- * @property {number} playhead
  * @property {number} t
  * @property {Beat} beat
- * @property {boolean} hasLanded Whether the picture already shows the beat's changes.
  * @property {boolean} isSilent
  * @property {boolean} isOver
  * @property {Picture} picture
  * @property {Step} [step] Set if the user has stepped to it.
- * @property {number} [stop] The position of the stop that the user has stepped to.
+ * @property {number} stop Its position among the places at which stepping stops.
  */
 
 /**

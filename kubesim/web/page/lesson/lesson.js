@@ -51,6 +51,12 @@ export class Lesson {
     return this.stops.findLastIndex((stop) => stop.seconds <= seconds + SAME_TIME_SECONDS);
   }
 
+  /** Makes the buttons continue from a time, without showing its stop. @param {number} seconds */
+  continueFrom(seconds) {
+    this.index = Math.max(0, this.indexAt(seconds));
+    this.labelButtons();
+  }
+
   next() {
     // On a phone, a question can be below the visible part of the page.
     const firstAnswer = this.isWaitingForAnswer && this.#questions.get(this.index)?.querySelector(".choice, input");
@@ -77,15 +83,15 @@ export class Lesson {
       current,
     );
     $("stops").scrollTop = Math.min($("stops").scrollHeight, current.offsetTop);
-    $("stop-back").ariaDisabled = String(this.index === 0);
-    this.labelNext();
+    this.labelButtons();
     $("stop-heard").textContent = `${titleOf(stop)}. ${current.querySelector(".say")?.textContent}`;
     if (hadFocus) $("stop-next").focus({ preventScroll: true });
     this.stage.show(stop, isAnimated);
     this.#offerDetails();
   }
 
-  labelNext() {
+  labelButtons() {
+    $("stop-back").ariaDisabled = String(this.index === 0);
     $("stop-next").textContent = this.isAtEnd ? this.onward.label : "Next";
   }
 

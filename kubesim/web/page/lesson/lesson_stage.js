@@ -13,7 +13,6 @@ import { legendOf, podNamesOf } from "./lesson_legend.js";
 
 const NARROW = matchMedia("(max-width: 40rem), (max-width: 56rem) and (max-height: 32rem)");
 const PHONE_WIDTH_MAX = 640; // As in live.css: there the figure is as high as its drawing.
-export const LABELS_SECONDS = 2; // For this long, a message keeps its label.
 const ROOM_STEP = 8; // Pixels. A smaller change of the room does not move anything.
 
 /**
@@ -48,6 +47,11 @@ export class Stage {
     $("figure").addEventListener("keydown", (event) => ["Enter", " "].includes(event.key) && selectTarget(event));
     NARROW.addEventListener("change", () => this.finish());
     if (fitsRoom) new ResizeObserver(() => requestAnimationFrame(() => this.#fitRoom())).observe($("figure"));
+  }
+
+  /** The time of what is drawn. */
+  get seconds() {
+    return this.#scene?.now ?? 0;
   }
 
   /** Whether a movement is running. */
@@ -86,10 +90,8 @@ export class Stage {
   }
 
   /** Shows a moment to which the user has rewound. @param {Past} past @param {boolean} namesPods */
-  showPast({ figure, description, frame, seconds }, namesPods) {
-    const messages = seconds - frame.now < LABELS_SECONDS ? frame.messages : [];
-    const frames = [{ ...frame, now: seconds, messages }];
-    this.show({ figure, description, frames, highlighted: [], namesPods }, false);
+  showPast({ figure, description, frame }, namesPods) {
+    this.show({ figure, description, frames: [frame], highlighted: [], namesPods }, false);
   }
 
   /** Draws the same state at a later time, for a cluster that keeps running. @param {number} now */

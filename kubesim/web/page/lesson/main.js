@@ -123,9 +123,11 @@ addEventListener("hashchange", recall);
 // The browser version sends this event in a course.
 addEventListener("onward", (event) => {
   lesson.onward = /** @type {CustomEvent} */ (event).detail;
-  lesson.labelNext();
+  lesson.labelButtons();
 });
-addEventListener("beforeprint", () => inspector?.prepareForPrint());
+addEventListener("beforeprint", () => {
+  if (!isOneStop()) inspector?.prepareForPrint();
+});
 offerExport(lesson, data.name);
 $("details-button").hidden = Boolean(data.isShared);
 $("details-button").onclick = () => inspect((each) => each.toggleDetails());

@@ -6,6 +6,7 @@
 /** @import { Update } from "./live_figure.js" */
 
 import { addressOfPanel, panelOfAddress, panelOfComponent, panelOfShape } from "../details/panel_address.js";
+import { textOfLine } from "../details/run.js";
 import { Stage } from "../lesson/lesson_stage.js";
 import { Panel } from "../panel/panel.js";
 import { $, enlarge, make, setText, theme } from "../shared/dom.js";
@@ -31,7 +32,9 @@ let openKey = ""; // It gets the focus back when the panel closes.
 
 function show() {
   const now = feed.seconds;
-  slider.showRange(figure.began, now, figure.marks, feed.lines);
+  const began = Math.max(figure.began, feed.began);
+  const marks = figure.marks.filter(({ seconds }) => seconds >= began);
+  slider.showRange(began, now, marks, feed.lines);
   if (!rewind.past) figure.showPresent(now, feed.clock.speed);
   clockControls.show();
   showTimeButtons();
@@ -44,13 +47,13 @@ function showTimeButtons() {
   const { isPresent } = rewind;
   $("live").classList.toggle("is-rewound", !isPresent);
   setText($("now"), timeStatus());
-  $("now").ariaDisabled = String(isPresent && !figure.isBehind);
+  $("now").ariaDisabled = String(isPresent && !figure.isBehind(feed.seconds));
   $("next").ariaDisabled = String(isPresent && !feed.clock.isPaused);
 }
 
 function timeStatus() {
   if (!rewind.isPresent) return "Back to live";
-  if (figure.isBehind) return "Skip to now";
+  if (figure.isBehind(feed.seconds)) return "Skip to now";
   return feed.clock.isPaused ? "Paused" : "Live";
 }
 
@@ -62,7 +65,7 @@ function tick() {
 /** @param {Update | undefined} update @param {{text: string}[]} lines */
 function onUpdate(update, lines) {
   if (update) figure.receive(update);
-  if (lines.length && rewind.isPresent) setText($("heard"), lines[lines.length - 1].text);
+  if (lines.length && rewind.isPresent) setText($("heard"), textOfLine(lines.at(-1)));
   if (update) show();
 }
 
@@ -91,7 +94,7 @@ function onRewind() {
 /** @param {number} direction */
 function step(direction) {
   if (rewind.isPresent && direction > 0) clockControls.stepToNextWrite();
-  else rewind.step(panel.component, direction);
+  else rewind.step(panel.component, direction, stage.seconds);
 }
 
 /** @param {string} key An object, `subject KEY` for the same figure about another object, or `figure NAME SUBJECT`. */
@@ -156,7 +159,6 @@ $("live-figure").after($("panel"));
 $("now").before($("time"));
 $("figure-title").after($("figure-legend"), $("details-button"));
 $("details-button").className = "act-on";
-document.documentElement.classList.add("live");
 
 await feed.connect();
 $("title").textContent = `Cluster ${feed.title}`;
@@ -166,9 +168,9 @@ $("now").onclick = () => rewind.returnToPresent();
 $("save").onclick = () => saveScenario().catch((error) => showError(error.message));
 $("wall").onclick = () => enlarge($("wall"));
 $("theme").onclick = theme;
+const TIME_KEYS = { ...slider.keys, " ": () => clockControls.toggle() };
 listenToKeys(() => ({
-  ...slider.keys,
-  " ": () => clockControls.toggle(),
+  ...($("live").matches(".is-disconnected") ? {} : TIME_KEYS),
   Escape: () => (panel.key ? panel.close() : figure.back()),
 }));
 addEventListener("hashchange", (event) => readAddress(event.newURL));

@@ -29,7 +29,7 @@ export class LiveFeed {
   /** @type {Run | undefined} */ #run;
   /** @type {(() => void) | undefined} */ #unsubscribe;
   #isConnected = false;
-  #isOutdated = false;
+  #outdatedFrom = Infinity; // The second of the earliest row that `#run` lacks.
   #changesMax = 0;
   #clockReadAt = 0;
   #nextRebuildAt = 0;
@@ -46,6 +46,11 @@ export class LiveFeed {
     return isPaused ? seconds : seconds + ((performance.now() - this.#clockReadAt) / 1000) * speed;
   }
 
+  /** The time at which its history begins. @returns {number} */
+  get began() {
+    return this.#data.began;
+  }
+
   /** The narration. @returns {{seconds: number}[]} */
   get lines() {
     return this.#data.lines;
@@ -58,11 +63,11 @@ export class LiveFeed {
   }
 
   /** The history at least up to a time. In a busy cluster, it can be a moment behind. */
-  run(until = Infinity) {
+  run(until = Number.MAX_VALUE) {
     const began = performance.now();
-    if (!this.#run || (this.#isOutdated && until > this.#run.end && began >= this.#nextRebuildAt)) {
+    if (!this.#run || (until >= this.#outdatedFrom && began >= this.#nextRebuildAt)) {
       this.#run = new Run({ ...this.#data, end: this.seconds });
-      this.#isOutdated = false;
+      this.#outdatedFrom = Infinity;
       this.#nextRebuildAt = began + (performance.now() - began) / REBUILD_SHARE;
     }
     this.#run.heartbeats = this.clock.heartbeats;
@@ -119,7 +124,9 @@ export class LiveFeed {
     data.lines.push(...lines);
     data.changes.push(...changes);
     data.details.push(...details);
-    this.#isOutdated ||= lines.length + changes.length + details.length > 0;
+    for (const row of [...lines, ...changes, ...details]) {
+      this.#outdatedFrom = Math.min(this.#outdatedFrom, Math.floor(row.t ?? row.seconds));
+    }
     this.setClock(clock);
     this.#handlers.onUpdate(figure, lines);
     if (data.changes.length > this.#changesMax || data.details.length > ROWS_MAX) this.#reconnect(0);

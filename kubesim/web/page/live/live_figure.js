@@ -5,10 +5,11 @@
 /** @import { Stage } from "../lesson/lesson_stage.js" */
 /** @import { Mark, Past } from "../time/time_types.js" */
 
-import { LABELS_SECONDS } from "../lesson/lesson_stage.js";
 import { $, isStill, make, setText } from "../shared/dom.js";
 import { CAPTIONS, MENU, ONE_MEMBER } from "./live_captions.js";
 
+const LABELS_SECONDS = 2; // For this long, a message keeps its label.
+const LAG_SECONDS_MAX = 3; // A figure that is further behind the cluster is not called live.
 const QUEUED_MAX = 40;
 const CATCH_UP_PACE = 3; // While further changes wait to be played.
 
@@ -25,6 +26,7 @@ export class LiveFigure {
   /** @type {Update | undefined} */ #update;
   /** @type {Frame[]} The frame that is shown, and those that have not been played yet. */ #frames = [];
   #isDrawn = false;
+  #playsChanges = false; // Whether the latest movement is more than routine.
   #movedAt = 0;
   #menu = /** @type {HTMLSelectElement} */ ($("figure-menu"));
   #stage;
@@ -43,8 +45,13 @@ export class LiveFigure {
     return this.#update?.figure ?? "";
   }
 
-  /** Whether changes wait to be played. */
-  get isBehind() {
+  /** Whether it has yet to show changes that the cluster is past. @param {number} now */
+  isBehind(now) {
+    const lags = this.#stage.isMoving && now - this.#stage.seconds > LAG_SECONDS_MAX;
+    return this.#hasQueuedChanges || (this.#playsChanges && lags);
+  }
+
+  get #hasQueuedChanges() {
     return this.#frames.slice(1).some((frame) => !isRoutine(frame));
   }
 
@@ -87,14 +94,16 @@ export class LiveFigure {
     if (stage.isMoving) this.#movedAt = performance.now();
     if (!this.#isDrawn || (this.#frames.length > 1 && !stage.isMoving)) this.#play(this.#update, speed);
     if (!stage.isMoving) stage.showTime(now);
-    stage.pace = this.isBehind || (speed > 1 && this.#frames.length > 1) ? CATCH_UP_PACE : 1;
+    stage.pace = this.#hasQueuedChanges || (speed > 1 && this.#frames.length > 1) ? CATCH_UP_PACE : 1;
   }
 
   /** @param {Past} past @param {string} sentence What happens at that moment. */
   showPast(past, sentence) {
-    const isSubstitute = past.figure !== (this.choice.figure || this.name) && past.figure === "cluster";
+    const chosen = this.choice.figure || this.#update?.default;
+    const isSubstitute = past.figure === "cluster" && chosen !== "cluster";
     const note = isSubstitute ? "The chosen figure has no drawing of this time." : "";
-    const mark = this.marks.findLast(({ seconds }) => seconds === past.seconds);
+    const mark = this.marks.findLast(({ seconds, revision }) => seconds === past.seconds && revision === past.revision);
+    $("live").dataset.figure = past.figure;
     this.#stage.showPast({ ...past, frame: withLiveNotice(past.frame) }, true);
     setText($("figure-title"), note || sentence || mark?.text || "An earlier state. Rewinding does not undo anything.");
     $("figure-advice").hidden = true;
@@ -121,6 +130,7 @@ export class LiveFigure {
     this.#frames = [{ ...last, messages: [...byRoute.values()] }];
     this.#movedAt = performance.now();
     this.#isDrawn = true;
+    this.#playsChanges = !added.every(isRoutine);
   }
 }
 

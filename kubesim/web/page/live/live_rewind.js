@@ -6,7 +6,10 @@
 /** @import { Past, Position } from "../time/time_types.js" */
 /** @import { LiveFeed } from "./live_feed.js" */
 
+import { textOfMoment } from "../details/run.js";
 import { showError } from "../shared/message.js";
+
+const SAME_TIME_SECONDS = 0.001;
 
 /** @typedef {{run: Run, moment: Moment}} Step */
 
@@ -32,8 +35,7 @@ export class Rewind {
 
   /** What happens at the step to which the user has gone; "" between steps. */
   get sentence() {
-    const moment = this.#step?.moment;
-    return moment?.step?.what ?? moment?.beat.line.text ?? "";
+    return this.#step ? textOfMoment(this.#step.moment) : "";
   }
 
   /** The history, and its moment that is shown. @returns {Step} */
@@ -56,14 +58,21 @@ export class Rewind {
     this.seek(run.figurePosition(moment), { run, moment });
   }
 
-  /** Goes to the next or the previous line of the log, or step of a component. @param {string} component @param {number} direction */
-  step(component, direction) {
-    const { run, moment } = this.current();
+  /**
+   * Goes to the next or the previous line of the log, or step of a component.
+   * @param {string} component @param {number} direction
+   * @param {number} drawnSeconds In the present, the figure can be behind the cluster.
+   */
+  step(component, direction, drawnSeconds) {
+    const run = this.#step?.run ?? this.#feed.run();
+    const moment = this.#step?.moment ?? run.momentAt(this.#position() ?? { seconds: drawnSeconds });
     const next = run.isEmpty ? undefined : run.stepFrom(moment, component, direction);
     if (next) return this.go(next, run);
     if (direction < 0) return;
     const longer = this.#feed.run();
-    const later = longer !== run && longer.stepFrom(moment, component, direction);
+    // If the history has been loaded again, its turns have other numbers.
+    const same = longer.momentAt({ seconds: moment.t, revision: moment.picture.revision });
+    const later = longer !== run && !longer.isEmpty && longer.stepFrom(same, component, direction);
     return later ? this.go(later, longer) : this.returnToPresent();
   }
 
@@ -79,6 +88,11 @@ export class Rewind {
     this.#onChange();
   }
 
+  /** The position that is drawn, or is about to be. */
+  #position() {
+    return this.#isLoading ? this.#wanted : this.past;
+  }
+
   /** One request at a time, so a drag skips the positions that the cluster is too slow for. */
   async #loadWanted() {
     const wanted = this.#wanted;
@@ -88,7 +102,9 @@ export class Rewind {
     this.#isLoading = false;
     if (!past || !this.#wanted) return this.returnToPresent();
     this.past = past;
+    const isBeforeFirstFrame = past.seconds > wanted.seconds + SAME_TIME_SECONDS;
     if (this.#wanted !== wanted) this.#loadWanted();
+    else if (isBeforeFirstFrame) this.#step = undefined;
     this.#onChange();
   }
 }

@@ -3,6 +3,7 @@
 
 /** @import { Context } from "./panel_types.js" */
 
+import { textOfLine } from "../details/run.js";
 import { note } from "../details/widgets.js";
 import { make, mark } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
@@ -32,7 +33,7 @@ export function lineButton(line, { run, seekLine }, addition = "") {
   const symbolOf = (/** @type {string} */ key) => podEntrySymbol(run.history.lastEntry(key, run.beats[line.beat].last));
   const pods = [...line.objects].filter((key) => key.startsWith("Pod "));
   const symbols = pods.length <= SYMBOLS_MAX && pods[0] === line.objects[0] ? pods.map(symbolOf) : [];
-  const words = line.type?.startsWith("heartbeat_") ? `${line.actor} ${line.text}` : line.text;
+  const words = textOfLine(line);
   const text = make(line.style === "step" ? "code" : "span", { class: "what" }, ...unbroken(words), addition);
   const properties = { type: "button", class: "panel-line", "data-line": line.number };
   const time = clock(line.seconds) + tenths(line.seconds);

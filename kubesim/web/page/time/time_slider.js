@@ -59,6 +59,7 @@ export class TimeSlider {
     const times = [...marks, ...events].map(({ seconds }) => seconds);
     this.#scale = new TimeScale(began, end, times);
     this.#marks = marks;
+    $("clock").style.minInlineSize = `${clock(end).length}ch`; // The slider must not move during a drag.
     this.#input.valueAsNumber = this.#scale.shareOf(this.#seconds);
     this.#drawMarks();
   }
