@@ -180,7 +180,7 @@ def test_a_practice_shows_the_figure_of_its_live_cluster(unstarted: Served, brow
     student.sees("until eviction", FRAME)
     student.sees("grace period", FRAME)
     student.sees("…-", FRAME)
-    assert browser.out_of_view("iframe") == []
+    assert browser.run("document.querySelector('iframe').getBoundingClientRect().bottom <= innerHeight")
     assert browser.run(f"{FRAME}.documentElement.scrollHeight <= {FRAME}.defaultView.innerHeight")
     assert serious_violations(browser) == []
     student.click("Details", FRAME)
