@@ -48,13 +48,13 @@ export class Timeline {
     this.drawing.style.blockSize = `${y / 16}rem`;
   }
 
-  // When which part of the control plane, or you, did something. Recordings of real clusters do not know it.
+  // When which part of the control plane, or you, did something. A recording of a real cluster knows only the clients.
   #partLanes() {
     const lanes = Object.entries(PART_LABELS).map(([part, label]) => {
       const dots = this.run.beats.filter((beat) => componentsOf(beat).includes(part));
       return { label, bars: [], dots, height: PART_HEIGHT };
     });
-    return lanes.some(({ dots }) => dots.length) ? lanes : [];
+    return lanes.filter(({ dots }) => dots.length);
   }
 
   #patterns() {
