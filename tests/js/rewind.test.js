@@ -18,7 +18,7 @@ function runOf(times, firstTurn = 1) {
 /** A cluster at second 100, whose figure can be drawn from `began` on. @param {Run} run */
 function rewindOf(run, began = 0) {
   /** @type {any} */
-  const feed = { seconds: 100, run: () => run };
+  const feed = { began: 0, seconds: 100, run: () => run };
   /** @type {(position: {seconds: number}) => Promise<any>} */
   const load = async ({ seconds }) => ({ seconds: Math.max(began, seconds) });
   return { feed, rewind: new Rewind(feed, load, () => undefined) };
@@ -35,6 +35,14 @@ test("a step back starts from the drawing while the figure is behind", () => {
   const { rewind } = rewindOf(runOf([10, 20, 30]));
   rewind.step("none", -1, 25);
   assert.equal(rewind.sentence, "at 20");
+});
+
+test("a step back from the first line goes to the start of the history", async () => {
+  const { rewind } = rewindOf(runOf([10]));
+  rewind.step("none", -1, 100);
+  rewind.step("none", -1, 10);
+  await settled();
+  assert.equal(rewind.past?.seconds, 0);
 });
 
 test("the panel does not go further back than the figure", async () => {
