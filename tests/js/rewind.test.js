@@ -18,7 +18,7 @@ function runOf(times, firstTurn = 1) {
 /** A cluster at second 100, whose figure can be drawn from `began` on. @param {Run} run */
 function rewindOf(run, began = 0) {
   /** @type {any} */
-  const feed = { began: 0, seconds: 100, run: () => run };
+  const feed = { seconds: 100, run: () => run };
   /** @type {(position: {seconds: number}) => Promise<any>} */
   const load = async ({ seconds }) => ({ seconds: Math.max(began, seconds) });
   return { feed, rewind: new Rewind(feed, load, () => undefined) };

@@ -12,7 +12,7 @@ SPECIFIER = re.compile(r'(?:from |import\(?) ?"(\.[^"]+)"')
 def test_every_import_of_our_own_modules_resolves_in_the_source_tree():
     imports = [(path, found) for path in PAGE.rglob("*.js") for found in SPECIFIER.findall(path.read_text("utf-8"))]
     unresolved = {found for path, found in imports if not (path.parent / found).is_file()}
-    assert unresolved == {"../others/fit.js", "../others/xterm.js"}  # A site adds these from npm.
+    assert unresolved == set()
 
 
 def test_every_file_is_directly_in_the_directory_of_its_role():

@@ -32,9 +32,7 @@ let openKey = ""; // It gets the focus back when the panel closes.
 
 function show() {
   const now = feed.seconds;
-  const began = Math.max(figure.began, feed.began);
-  const marks = figure.marks.filter(({ seconds }) => seconds >= began);
-  slider.showRange(began, now, marks, feed.lines);
+  slider.showRange(figure.began, now, figure.marks, feed.lines);
   if (!rewind.past) figure.showPresent(now, feed.clock.speed);
   clockControls.show();
   showTimeButtons();

@@ -46,11 +46,6 @@ export class LiveFeed {
     return isPaused ? seconds : seconds + ((performance.now() - this.#clockReadAt) / 1000) * speed;
   }
 
-  /** The time at which its history begins. @returns {number} */
-  get began() {
-    return this.#data.began;
-  }
-
   /** The narration. @returns {{seconds: number}[]} */
   get lines() {
     return this.#data.lines;

@@ -68,7 +68,7 @@ export class Rewind {
     const moment = this.#step?.moment ?? run.momentAt(this.#position() ?? { seconds: drawnSeconds });
     const next = run.isEmpty ? undefined : run.stepFrom(moment, component, direction);
     if (next) return this.go(next, run);
-    if (direction < 0) return this.seek({ seconds: this.#feed.began, revision: 0 });
+    if (direction < 0) return this.seek({ seconds: 0 }); // The cluster answers with its first frame.
     const longer = this.#feed.run();
     // If the history has been loaded again, its turns have other numbers.
     const same = longer.momentAt({ seconds: moment.t, revision: moment.picture.revision });
