@@ -21,7 +21,13 @@ PODS = 2000
 SAMPLES = 12
 MILLISECONDS_MAX = 100
 PAUSE_SECONDS = 0.1
-PANELS = {"no panel": "", "the log": "details", "a node's panel": "open=node/node-7", "the scheduler": "open=scheduler"}
+PANELS = {
+    "no panel": "",
+    "the log": "details",
+    "a node's Why": "show=Node node-7",
+    "its kubelet": "open=node/node-7",
+    "the scheduler": "open=scheduler",
+}
 # The present is drawn with data-seconds too. A task that an animation frame posts runs after that frame's paint.
 INPUT_TO_PAINT = """new Promise((end) => {
   const began = performance.now();

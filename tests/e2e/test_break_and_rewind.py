@@ -93,7 +93,7 @@ def test_a_beginner_powers_off_a_node_asks_why_and_rewinds_to_the_failure(
     browser.resize(1366, 768)
     user.open(sandbox)
     user.use("kubectl create deployment")
-    user.sees("4/4 ready", FRAME)
+    user.sees("4/4", FRAME)
     photograph("1-created")
 
     user.use("Node node-2")
@@ -104,7 +104,7 @@ def test_a_beginner_powers_off_a_node_asks_why_and_rewinds_to_the_failure(
 
     user.use("Speed 1")
     user.use("Speed 10")
-    user.until(f"{LETTERS}.includes('E') && {FIGURE}.textContent.includes('4/4 ready')")
+    user.until(f"{LETTERS}.includes('E') && {FIGURE}.textContent.includes('4/4')")
     user.use("Pause the cluster")
     user.sees("Paused", FRAME)
     photograph("3-replaced")

@@ -52,7 +52,7 @@ async def test_a_page_that_opens_late_shows_an_earlier_partition_and_its_running
     await news.everything()
     await cluster.run_for(20)
     data = await news.everything()
-    node = Picture(data["shown"], data["lines"] + data["changes"]).nodes["Node node-2"]
+    node = Picture(data["shown"], data["lines"] + data["changes"] + data["details"]).nodes["Node node-2"]
     assert (node.is_cut, node.has_power, node.wait.why) == (True, True, "silence")
     assert [line["type"] for line in data["lines"]][-3:] == ["fault", "heartbeat_missed", "loss_due"]
     news.stop()

@@ -75,6 +75,9 @@ export class Actions {
       this.#command.element,
     );
     this.element.addEventListener("pointerleave", () => this.#command.showLastRun());
+    this.element.addEventListener("focusout", ({ relatedTarget }) => {
+      if (relatedTarget instanceof Node && !this.element.contains(relatedTarget)) this.#command.showLastRun();
+    });
   }
 
   /**
