@@ -11,7 +11,6 @@ As in Linux (tcp_syn_retries=6), a lost SYN is retransmitted after 1, 2, 4 … s
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
 from html import escape
 from typing import TYPE_CHECKING, Protocol
 
@@ -86,7 +85,6 @@ class SharedNetwork(Protocol):
     policies: PolicyAgent
     apiserver: Transport
     trust: Trust | None
-    on_reply: list[Callable[[Connection, Reply], None]]
     attempts: AttemptLog
     rules_reporter: RulesReporter
     traffic_reporter: TrafficReporter
@@ -169,10 +167,7 @@ class Kernel:
             return await self._look_up(message)
         if message.arrived:  # Each connection is reported once, on the sender's node.
             return await self.connect(message)
-        reply = await self.connect(message, sender=self.name)
-        for listener in self._shared.on_reply:
-            listener(message, reply)
-        return reply
+        return await self.connect(message, sender=self.name)
 
     async def _look_up(self, question: Name) -> Addresses:
         unanswered: list[Reply] = []

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Callable
 
 from kubesim.api.tokens import Trust
-from kubesim.api.traffic import Connection, Reply
 from kubesim.client.client import Client
 from kubesim.proxy.attempt_log import AttemptLog
 from kubesim.proxy.config import ProxyConfig
@@ -46,9 +45,8 @@ class PodNetwork:
         self._client = client
         self.apiserver = client.transport  # For programs in Pods, which send their own tokens.
         self.trust = trust
-        self.on_reply: list[Callable[[Connection, Reply], None]] = []  # Called with the outcome of each connection.
         self.attempts = AttemptLog(sim)
-        self.outside = Outside(sim.network, self.routes, self.kernels, self.on_reply, self.attempts)
+        self.outside = Outside(sim.network, self.routes, self.kernels, self.attempts)
         self.rules_reporter = RulesReporter(sim, self.feed)
         self.traffic_reporter = TrafficReporter(sim)
         sim.trace.snapshots["kube-proxy"] = self._report_rules

@@ -7,7 +7,7 @@ externalTrafficPolicy Local, has a ready endpoint. Pod IPs and cluster IPs are n
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -23,27 +23,16 @@ if TYPE_CHECKING:
 
 OUTSIDE = "outside"
 
-Listeners = list[Callable[[Connection, Reply], None]]
-
 
 class Outside:
     """Clients on the internet."""
 
-    def __init__(
-        self, network: Network, routes: Routes, kernels: Mapping[str, Kernel], on_reply: Listeners, attempts: AttemptLog
-    ) -> None:
+    def __init__(self, network: Network, routes: Routes, kernels: Mapping[str, Kernel], attempts: AttemptLog) -> None:
         self._network = network
         self._routes = routes
         self._kernels = kernels
-        self._on_reply = on_reply
         self._attempts = attempts
-        network.attach(kernel_of(OUTSIDE), OUTSIDE, self._handle)
-
-    async def _handle(self, connection: Connection) -> Reply:
-        reply = await self.connect(connection)
-        for listener in self._on_reply:
-            listener(connection, reply)
-        return reply
+        network.attach(kernel_of(OUTSIDE), OUTSIDE, self.connect)
 
     async def connect(self, connection: Connection) -> Reply:
         """Routes a connection to its entry node."""

@@ -122,7 +122,7 @@ async def test_the_checks_have_no_side_effects_even_on_a_slow_and_lossy_link(clu
     link = cluster.sim.network.link("node-1", "node-2")
     link.latency_seconds, link.loss = 1, 0.5
     packets = []
-    cluster.pod_network.on_reply.append(lambda *each: packets.append(each))
+    monkeypatch.setattr(cluster.pod_network.attempts, "note_connection", lambda *each, **_: packets.append(each))
     log = await cluster.kubectl.run("logs deploy/web")
 
     def state():
