@@ -6,7 +6,9 @@ They are those that `attempt_log.py` records for a failure. Upstream has no coun
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 
 import msgspec
 from msgspec.structs import replace
@@ -20,6 +22,18 @@ WINDOW_SECONDS = 10
 REPEATS_MAX = 10  # Of one request with one outcome, in one window.
 SOURCE_RECORDS_MAX = 30
 WINDOW_RECORDS_MAX = 100
+
+_IS_UNDRAWN: ContextVar[bool] = ContextVar("kubesim_is_undrawn", default=False)
+
+
+@contextmanager
+def undrawn_requests() -> Iterator[None]:
+    """Keeps the requests and lookups that the block causes out of the figures."""
+    token = _IS_UNDRAWN.set(True)
+    try:
+        yield
+    finally:
+        _IS_UNDRAWN.reset(token)
 
 
 class PathLog:
@@ -40,7 +54,7 @@ class PathLog:
         ends = (connection.source, connection.destination)
         is_http = isinstance(connection.data, HttpCall)
         name = self._names.get(ends, "") if is_http else self._names.pop(ends, "")
-        if connection.paths is None and not self._has_room(*ends, connection.port, reply.outcome, reply.code):
+        if connection.paths is None and not self._is_sampled(*ends, connection.port, reply.outcome, reply.code):
             return
 
         def path() -> RequestPath:
@@ -67,7 +81,7 @@ class PathLog:
             self._names[question.source, address] = question.name
             if len(self._names) > NAMES_MAX:
                 del self._names[next(iter(self._names))]
-        elif question.paths is not None or self._has_room(question.source, question.name, found.reason):
+        elif question.paths is not None or self._is_sampled(question.source, question.name, found.reason):
             path = self._path_of(replace(failed_lookup(node, question, found, ""), address=address), question)
             status = "resolved" if address else path.status
             self._report(lambda: replace(path, status=status, has_failed=not address, uses_dns=True), question)
@@ -99,7 +113,9 @@ class PathLog:
         else:
             message.paths.append(path)
 
-    def _has_room(self, source: str, *request: object) -> bool:
+    def _is_sampled(self, source: str, *request: object) -> bool:
+        if _IS_UNDRAWN.get():
+            return False
         window = self._sim.clock.now() // WINDOW_SECONDS
         if window != self._window:
             self._window = window

@@ -29,6 +29,7 @@ from kubesim.lessons.exercise.permissions import current_grants, first_violation
 from kubesim.lessons.exercise.schema import Access, Command, File, Goal, Permissions, Request
 from kubesim.lessons.exercise.unchanged import ProtectedObjects
 from kubesim.lessons.scenario.check import MISSING, ParsedCheck, World, parse_check, value_at
+from kubesim.proxy.path_log import undrawn_requests
 from kubesim.sim import Clock
 
 COMMAND_SECONDS = 10
@@ -270,7 +271,8 @@ class Progress:
         """Runs a command. Returns whether it gave the expected result, and its output."""
         from kubesim.lessons.exercise.goal_shell import run_within, shell_on  # Most exercises run no command.
 
-        ended = await run_within(shell_on(self._cluster), command.run, COMMAND_SECONDS)
+        with undrawn_requests():
+            ended = await run_within(shell_on(self._cluster), command.run, COMMAND_SECONDS)
         world = self._cluster.observer.latest
         printed = (ended.stdout + ended.stderr).strip()
         holds = (

@@ -9,6 +9,7 @@ import click
 import pytest
 
 from kubesim.api.errors import BadRequestError
+from kubesim.api.traffic import PROGRAM_REQUEST
 from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
 from kubesim.lessons.exercise import exercises, load_exercise
@@ -82,6 +83,21 @@ async def test_an_answer_file_written_in_the_dashboard_terminal_is_graded(cluste
     name = next(goal.file.path for goal in load_exercise(path).spec.expect if goal.file)
     await typed(PageTerminal(cluster, profile, exercise), f"echo no idea > {name}")
     assert f'{name} says "no idea"' in [goal["seen"] for goal in (await exercise.sheet())["goals"]]
+
+
+async def test_the_students_requests_are_drawn_and_those_of_a_goal_are_not(cluster: SimCluster, tmp_path: Path) -> None:
+    profile = Profile(tmp_path)
+    profile.save(Settings(exercise_files=str(tmp_path)))
+    exercise = ServedExercise(exercises()["name-from-next-door"], profile)
+    await exercise.play_start(cluster)
+    await exercise.begin(cluster)
+    events = []
+    cluster.sim.trace.subscribe(lambda record: events.append(record.event))
+    cluster.sim.trace.details |= {PROGRAM_REQUEST}
+    assert not (await exercise.sheet())["solved"]
+    assert PROGRAM_REQUEST not in events
+    await typed(PageTerminal(cluster, profile), "kubectl exec kiosk -- curl -s http://prices/")
+    assert PROGRAM_REQUEST in events
 
 
 def test_only_options_that_name_a_file_a_context_or_a_profile_are_refused() -> None:
