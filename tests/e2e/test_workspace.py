@@ -14,6 +14,8 @@ from tests.e2e.visitor import EDITOR, FRAME, READY, SCREEN, Student
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
+ASKS_BEFORE_LEAVING = "!dispatchEvent(new Event('beforeunload', {cancelable: true}))"
+
 
 @pytest.fixture(autouse=True)
 def _packages(unstarted: Served) -> None:
@@ -102,6 +104,7 @@ def test_a_users_cluster_shows_only_the_figure_until_a_command_needs_more(unstar
     student.until(f"{SCREEN}.endsWith('~ $')")
     student.type("kubectl edit deployment web")
     student.until(f"{EDITOR}.hasFocus()")
+    assert serious_violations(browser) == []
     browser.run(f"{EDITOR}.setValue({EDITOR}.getValue().replace('cas: 1', 'cas: 3'))")
     student.click("Save and close")
     student.sees("web edited")
@@ -125,8 +128,13 @@ def test_the_plain_terminal_and_editor_work_without_npm(
     browser.type("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: mine}\nata: {}")
     browser.push('Line 4: unknown field "ata"')
     browser.type("d")
+    assert browser.run(ASKS_BEFORE_LEAVING)
     browser.push("Save and close")
     browser.reads("#screen.is-plain", "configmap/mine created")
+    assert not browser.run(ASKS_BEFORE_LEAVING)
+    student.sees("Shift-Tab leaves the terminal")
+    browser.type("clear\n")
+    student.until("document.querySelector('#screen').innerText.trim() === '~ $'")
     state = browser.run("fetch('others/state.json').then((response) => response.json())")["state"]
     assert state == ("fetching" if npm else "unavailable")
     assert serious_violations(browser) == []

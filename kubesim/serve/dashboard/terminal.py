@@ -120,10 +120,12 @@ class PageTerminal:
 
     def _show(self, frame: Frame | None) -> None:
         text = "The shell has ended. Enter starts another.\r\n" if frame is None else self._decoder.decode(frame.data)
-        self._text, self._printed = (self._text + text)[-LETTERS_MAX:], self._printed + len(text)
+        self._text = (self._text + text)[-LETTERS_MAX:]
+        self._printed += len(text)
 
     def _show_file(self, file: Object | None) -> None:
-        self._edits += file is not None
+        if file is not None:
+            self._edits += 1
         self._file = file and {"number": self._edits, **file}
 
     async def _kubesim(self, given: Sequence[str], console: Console) -> int:

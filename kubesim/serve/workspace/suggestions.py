@@ -29,7 +29,8 @@ Then let kubesim explain what happened:
 ```sh
 kubesim why {subject}{namespace}
 ```"""
-EXPERIMENT = """The experiment runs in this cluster for {duration} in all. You can look at it and change it at any time:
+EXPERIMENT = """The experiment runs its own steps in this cluster, for {duration} in all.
+You can look at the cluster and change it at any time:
 
 ```sh
 kubectl get pods -o wide

@@ -134,6 +134,8 @@ export class CodeEditor {
       handlers: this.handlers,
       extraKeys: { Tab: indent, "Shift-Tab": "indentLess" },
     });
+    // CodeMirror's input field is outside its scrolling element, which a keyboard has to reach too.
+    Object.assign(this.#view.getScrollerElement(), { tabIndex: 0, role: "group", ariaLabel: "Lines of the file" });
     this.#view.on(
       "change",
       (/** @type {unknown} */ _, /** @type {{origin: string}} */ { origin }) =>

@@ -16,6 +16,7 @@ export class Editor {
   path = FIRST_FILE;
   isChosen = false; // Until the student chooses a file, the editor shows the first one that exists.
   saved = "";
+  hasSaveFailed = false;
   /** @type {string | undefined} The path of the file that a command is waiting for. */
   awaited;
   /** @type {string | undefined} The text of that file at the last `:w`. */
@@ -53,6 +54,10 @@ export class Editor {
     place.append(this.tools, this.waiting, this.code.element, this.list);
     new ResizeObserver(() => place.hidden || Promise.all([this.code.load(), this.refresh()])).observe(place);
     connection.hearers.edit = this.serve.bind(this);
+    addEventListener("beforeunload", (event) => {
+      const losesText = (this.awaited || this.hasSaveFailed) && this.code.text !== this.saved;
+      if (losesText) event.preventDefault(); // The browser then asks.
+    });
   }
 
   // Commands write files too, so the editor polls while it is visible.
@@ -103,8 +108,11 @@ export class Editor {
     if (this.awaited || text === this.saved) return;
     try {
       await this.ask("write", { path, text });
-      this.saved = text;
+      if (path === this.path && !this.awaited) this.saved = text; // Another file may have been opened meanwhile.
+      if (this.hasSaveFailed) tell("");
+      this.hasSaveFailed = false;
     } catch (error) {
+      this.hasSaveFailed = true;
       tell(`${path} could not be saved: ${/** @type {Error} */ (error).message}`);
     }
   }

@@ -49,7 +49,8 @@ export class Terminal {
     const buttons = Object.entries(SOFT_KEYS).map(([name, keys]) =>
       make("button", { type: "button", onpointerdown: keepFocus, onclick: () => this.#send(keys) }, name),
     );
-    place.append(this.#screen.element, make("div", { id: "soft-keys" }, ...buttons));
+    const hint = make("span", { id: "leave-hint" }, "Shift-Tab leaves the terminal");
+    place.append(this.#screen.element, hint, make("div", { id: "soft-keys" }, ...buttons));
     connection.hearers.out = (text) => this.#write(text);
   }
 

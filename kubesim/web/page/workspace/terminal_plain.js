@@ -33,6 +33,7 @@ export class PlainScreen {
   #field = /** @type {HTMLTextAreaElement} */ (
     make("textarea", {
       rows: 1,
+      wrap: "off", // Wrapping a long paste after each character is slow.
       "aria-label": "Terminal input. Press Shift-Tab to leave.",
       autocapitalize: "off",
       autocomplete: "off",
@@ -86,7 +87,7 @@ export class PlainScreen {
   #control(command, parameter) {
     const count = Number(parameter) || 1;
     if (command === "\n") this.#earlierLines.append(make("div", {}, this.#line || " "));
-    if (command === "J" && parameter) this.#earlierLines.replaceChildren();
+    if (command === "H") this.#earlierLines.replaceChildren(); // `clear` and `watch` go home, and then erase.
     if (command === "C") this.#column = Math.min(this.#line.length, this.#column + count);
     if (["\b", "D"].includes(command)) this.#column = Math.max(0, this.#column - count);
     if (["\n", "\r", "H"].includes(command)) this.#column = 0;
