@@ -103,6 +103,7 @@ def test_a_long_word_does_not_widen_the_page(browser: Any, tmp_path: Path) -> No
         for size in ((1400, 900), (640, 360), (390, 844)):
             browser.resize(*size)
             browser.until(
-                "document.querySelector('#panel-name, .say') && [...document.querySelectorAll('html, main, aside, section')]"
+                "document.querySelector('#panel-name, .say')"
+                " && [...document.querySelectorAll('html, main, aside, section')]"
                 ".every((each) => each.scrollWidth <= each.clientWidth + 1)"
             )
