@@ -9,6 +9,7 @@ export const ONE_MEMBER = [
   "the practice “Lose and restore quorum”.",
 ];
 
+/** @type {Record<string, string>} */
 export const MENU = {
   cluster: "Whole cluster",
   kubelet: "Containers",

@@ -76,7 +76,7 @@ export class LiveFigure {
     this.marks = [...earlier, ...update.marks].filter(({ seconds }) => seconds >= update.began);
     if (update.isFirst) {
       this.#menu.value = update.figure;
-      setText($("figure-back"), update.default === "cluster" ? "← Whole cluster" : "← Back");
+      setText($("figure-back"), `← ${MENU[update.default]}`);
       $("figure-back").hidden = update.figure === update.default && !this.choice.subject;
       this.#frames = update.frames;
       this.#isDrawn = false;
