@@ -53,11 +53,6 @@ def open_figure(browser: Browser, served: Served, *arguments: str, fragment: str
     browser.open(f"{address.partition('?')[0]}dashboard.html{fragment}")
 
 
-def open_details(browser: Browser, served: Served, *arguments: str) -> None:
-    """Opens the figure page with the panel of the button Details."""
-    open_figure(browser, served, *arguments, fragment="#details")
-
-
 def run_part(browser: Browser) -> bool:
     """Answers the current part's prediction, runs its commands, and continues. Returns False at the last part."""
     return bool(browser.run(RUN_PART))

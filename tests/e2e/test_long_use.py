@@ -80,11 +80,13 @@ def add_workloads(user: User) -> None:
 def test_resource_use_does_not_grow_after_the_second_day_of_a_class(user: User, browser: Any) -> None:
     user.run("start", "--nodes", 4, "--speed", 600)
     add_workloads(user)
-    browser.open(user.ask("POST", "dashboard")["url"] + "#details")  # It reconnects after each start.
+    address = user.ask("POST", "dashboard")["url"]
+    browser.log_in(address)
+    browser.open(f"{address.partition('?')[0]}dashboard.html#details")  # It reconnects after each start.
     days = []
     for day in range(DAYS or 3):
         answers = [play_round(user, day * ROUNDS_A_DAY + number) for number in range(ROUNDS_A_DAY)]
-        browser.until("document.querySelectorAll('.node').length === 4")
+        browser.until("document.querySelectorAll('#live:not(.is-disconnected) [data-object^=Node]').length === 4")
         user.ask("POST", "skip", {"seconds": 300})  # A machine that is too slow for this speed catches up.
         assert len(user.ask("GET", PODS)["items"]) < 40
         memory = user.peak_megabytes()

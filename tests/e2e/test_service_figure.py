@@ -2,21 +2,22 @@
 
 import pytest
 
-from tests.e2e.live_pages import run_part
+from tests.e2e.live_pages import open_workspace, run_part, share_packages
+from tests.e2e.visitor import FRAME, SCREEN
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
 
 def test_a_traced_packet_passes_the_rules_of_the_clients_node(unstarted, browser):
+    share_packages(unstarted)
     unstarted.kubesim("course", "start", "control-plane", "service-rules")
-    browser.resize(1366, 768)
-    browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
-    browser.reads("#figure", "No Service")
-    browser.reads(".screen", "$ ")
+    student = open_workspace(browser, unstarted, "-p", "exercise")
+    student.sees("No Service", FRAME)
+    student.until(f"{SCREEN}.includes('$')")
     run_part(browser)
-    browser.reads("#figure", "50%")
+    student.sees("50%", FRAME)
     run_part(browser)
-    browser.reads("#figure", "1 answered")
-    browser.reads("#figure", "to 10.244.")
-    assert "kube-proxy on node-1 is connected" in browser.run("document.querySelector('#figure').ariaLabel")
+    student.sees("1 answered", FRAME)
+    student.sees("to 10.244.", FRAME)
+    assert "kube-proxy on node-1 is connected" in browser.run(f"{FRAME}.querySelector('#figure').ariaLabel")
     assert browser.complaints == []

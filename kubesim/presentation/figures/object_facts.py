@@ -90,7 +90,8 @@ def port_facts(service: Object) -> list[Fact]:
     """Returns the ports of a Service, each with its target port."""
     ports = (service.get("spec") or {}).get("ports") or ()
     words = ", ".join(f"{each['port']} → {each.get('targetPort', each['port'])}" for each in ports)
-    return [Fact("ports" if len(ports) > 1 else "port", words)] if ports else []
+    label = "ports" if len(ports) > 1 else "port"
+    return [Fact(label, words)] if ports else []
 
 
 def image_of(pod: Object) -> str:

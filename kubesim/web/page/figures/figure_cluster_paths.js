@@ -30,7 +30,8 @@ export function missingLines(state, layout) {
 function missingLine(from, key, state, layout) {
   const isUnscheduled = state.unscheduled?.some((view) => view?.key === key);
   const workload = state.objects.find((each) => each.key === key);
-  const level = isUnscheduled ? layout.objects[0].y - 3 : bottomOf(layout.store) + (state.request ? 3 : 16);
+  const gap = state.request ? 3 : 16;
+  const level = isUnscheduled ? layout.objects[0].y - 3 : bottomOf(layout.store) + gap;
   /** @param {Area} card @returns {Point[]} */
   const exit = ({ x, y, width, height }) => {
     if (layout.isNarrow) return [point(x + width, y + height / 2), point(x + width + 4, y + height / 2)];

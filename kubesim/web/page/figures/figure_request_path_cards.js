@@ -62,8 +62,9 @@ export function clientCard({ key, name, pod: view, tags = [], isIsolated }, layo
   const top = layout.hasClientTags ? Math.max(4, (height - 160) / 2) : (height - 96) / 2;
   const [iconX, iconY] = isNarrow ? [28, 23] : [width / 2, top + 34];
   const barrier = isNarrow ? `M0 ${height + 6}H${width}` : `M${width + 6} 0V${height}`;
+  const part = view ? "" : key;
   return group(`client ${key}`, x, y, [
-    box("card", 0, 0, width, height, key.startsWith("Node ") ? selectable(key) : { part: view ? "" : key }),
+    box("card", 0, 0, width, height, key.startsWith("Node ") ? selectable(key) : { part }),
     view ? pod(key, iconX, iconY, view, { size: podSize }) : label(iconX, iconY, "client", { size: font, ...MIDDLE }),
     isNarrow
       ? title(56, iconY, name, { size: font, fit: width - 60 })
