@@ -180,7 +180,7 @@ class SimCluster(ClusterReader):
             prepare: Runs as part of the boot, once the nodes are Ready.
         """
         RegistryTracer(self.sim.trace, self.registries)
-        self.sim.outages.endpoints["etcd"] = self.etcd.name
+        self.sim.outages.endpoints["etcd"] = getattr(self.etcd, "name", "etcd")  # A lab's store need not have one.
         for host in self.faults.hosts.values():
             if host.name in off:
                 self.sim.network.take_down(host.name)
