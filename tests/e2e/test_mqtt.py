@@ -55,8 +55,8 @@ def test_mqtt_messages_match_the_trace_in_order_per_topic(
     told = watcher.trace()
     events = [message["record"]["event"] for message in told.pop("record")]  # All have the documented format.
     assert "fault" in events
-    assert {row["record"] for row in recorded.pop("record")} - {"heartbeat"} <= set(events)
-    del recorded["rule"], recorded["decision"], recorded["appendix"], recorded["outages"]  # They have no topic.
+    assert {row["record"] for row in recorded.pop("record")} - {"heartbeat", "outages"} <= set(events)
+    del recorded["rule"], recorded["decision"], recorded["appendix"]  # They have no topic.
     plain = {
         topic: [{key: value for key, value in line.items() if key not in ("schema", "serial")} for line in lines]
         for topic, lines in told.items()
