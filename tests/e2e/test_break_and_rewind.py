@@ -33,7 +33,7 @@ PRECEDES_FOCUS = """(element) => {
 def control(name: str) -> str:
     """A script for the visible control, in the workspace or its frame, whose name begins so."""
     return f"""[document, {FRAME}].flatMap((page) => [...page.querySelectorAll('button, input, [role=button]')])
-      .filter((each) => each.checkVisibility() && each.tabIndex >= 0)
+      .filter((each) => each.checkVisibility() && !each.ariaBusy && each.tabIndex >= 0)
       .find((each) => (each.ariaLabel ?? each.textContent).startsWith({json.dumps(name)}))"""
 
 

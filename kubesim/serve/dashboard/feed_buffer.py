@@ -175,7 +175,7 @@ class InitialPicture:
 
 def time_of(row: Object) -> float:
     """The second of a row of any kind."""
-    return float(row.get("t", row.get("seconds", 0)))
+    return float(row["t"] if "t" in row else row.get("seconds", 0))
 
 
 def has_picture_updates(row: Object) -> bool:
