@@ -56,6 +56,7 @@ MOVED = {
     "kubelet.runtime": "runtime",
     "kubelet.runtime.pages": "runtime",
     "labs.grading": "grading.labs",
+    "lessons.exercise.course": "lessons.course",
     "lessons.exercise.workplace": "lessons.exercise.goal_shell",
     "lessons.scenario.comparisons": "history.where",
     "protobuf": "api.protobuf",

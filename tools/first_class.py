@@ -6,8 +6,8 @@ import textwrap
 from collections.abc import Iterator
 from pathlib import Path
 
+from kubesim.lessons.course import file_of, read_course
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import file_of, read_course
 
 PAGE = Path(__file__).parents[1] / "docs" / "course.md"
 MARK = "<!-- From courses/practice by `make reference` -->"

@@ -34,7 +34,7 @@ def exercise_names(_context: Any, _parameter: Any, incomplete: str) -> list[Comp
 
 def course_names(_context: Any, _parameter: Any, incomplete: str) -> list[str]:
     """The courses with this prefix."""
-    from kubesim.lessons.exercise.course import courses
+    from kubesim.lessons.course import courses
 
     return [name for name in courses() if name.startswith(incomplete)]
 

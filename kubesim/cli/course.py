@@ -19,7 +19,7 @@ from kubesim.serve.profiles.home import home_of_environment, mark_step_done
 from kubesim.serve.profiles.profile import Profile
 
 if TYPE_CHECKING:
-    from kubesim.lessons.exercise.course import CourseProgress
+    from kubesim.lessons.course import CourseProgress
 
 RESTORED = (
     "The step's cluster was stopped, and is running again with your work. `kubesim exercise question` shows the task, "
@@ -64,8 +64,8 @@ def show(name: str, home: Path, output: str) -> None:
     Example:
       kubesim course show ckad
     """
-    from kubesim.lessons.exercise.course import overview
-    from kubesim.serve.courses.course import load_progress
+    from kubesim.lessons.course import overview
+    from kubesim.serve.courses.progress import load_progress
 
     learned = load_progress(home)
     first_open = move_to_step(learned, name).at if name else ""
@@ -117,8 +117,8 @@ def start(
       kubesim course start cka 3
     """
     from kubesim.cli.bus_options import classroom_settings
-    from kubesim.lessons.exercise.course import is_scenario
-    from kubesim.serve.courses.course import load_progress
+    from kubesim.lessons.course import is_scenario
+    from kubesim.serve.courses.progress import load_progress
 
     learned = move_to_step(load_progress(home), name, step)
     if mqtt and is_scenario(learned.at):
@@ -153,7 +153,7 @@ def open_(name: str, port: int | None, profile_name: str, home: Path, *, only_ur
       kubesim course open first-class --port 8080
     """
     from kubesim.cli.course_pages import open_in_foreground
-    from kubesim.serve.courses.course import load_progress
+    from kubesim.serve.courses.progress import load_progress
 
     if name:
         move_to_step(load_progress(home), name)  # Rejects an unknown course.
@@ -176,8 +176,9 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
       kubesim course next
       kubesim course next --skip
     """
-    from kubesim.lessons.exercise.course import is_scenario, read_course
-    from kubesim.serve.courses.course import load_progress, loaded_step, mark_skipped
+    from kubesim.lessons.course import is_scenario, read_course
+    from kubesim.serve.courses.course import mark_skipped
+    from kubesim.serve.courses.progress import load_progress, loaded_step
 
     profile = Profile(home, profile_name)
     learned = load_progress(home)
@@ -218,7 +219,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
 def protect_work(profile: Profile, step: str, override: str) -> None:
     """Asks before a step replaces unfinished work that was not skipped. A scenario replaces nothing."""
     from kubesim.cli.exercise_cluster import ask_before_replacing
-    from kubesim.lessons.exercise.course import is_scenario
+    from kubesim.lessons.course import is_scenario
     from kubesim.serve.courses.course import is_skipped
 
     if not is_scenario(step) and profile.exists() and not is_skipped(profile):
@@ -228,7 +229,7 @@ def protect_work(profile: Profile, step: str, override: str) -> None:
 
 def is_stopped_at(profile: Profile, learned: CourseProgress) -> bool:
     """Whether the profile has the stopped cluster of the current step, with unfinished work."""
-    from kubesim.serve.courses.course import loaded_step
+    from kubesim.serve.courses.progress import loaded_step
 
     is_unfinished = loaded_step(profile) == learned.at and learned.at not in learned.done
     return is_unfinished and bool(profile.settings().exercise) and profile.pid() is None
@@ -237,7 +238,7 @@ def is_stopped_at(profile: Profile, learned: CourseProgress) -> bool:
 def restore_step(profile: Profile, learned: CourseProgress) -> None:
     """Starts the current step's stopped cluster again."""
     from kubesim.cli.exercise_cluster import resume_cluster
-    from kubesim.serve.courses.course import save_position
+    from kubesim.serve.courses.progress import save_position
 
     resume_cluster(profile)
     save_position(profile.home, learned)
@@ -258,8 +259,8 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
     """Runs a lesson or an experiment, or starts the cluster of an exercise."""
     from kubesim.cli.exercise_texts import print_prose
     from kubesim.cli.run import run
-    from kubesim.lessons.exercise.course import file_of, read_course
-    from kubesim.serve.courses.course import save_position
+    from kubesim.lessons.course import file_of, read_course
+    from kubesim.serve.courses.progress import save_position
 
     for number, chapter in enumerate(read_course(learned.course).chapters, 1):
         if learned.at in chapter.steps:
@@ -302,7 +303,7 @@ def explain_experiment(profile: Profile) -> None:
 def serve_lesson(profile: Profile, learned: CourseProgress, *, replace: bool) -> None:
     """Starts a cluster that runs the current lesson or experiment live, for kubectl and `kubesim dashboard`."""
     from kubesim.cli.exercise_cluster import begin_lesson
-    from kubesim.serve.courses.course import save_position
+    from kubesim.serve.courses.progress import save_position
 
     exercise.confirm_replacement(profile, replace=replace)
     begin_lesson(profile, learned.at, Path.cwd())

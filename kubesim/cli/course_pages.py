@@ -17,7 +17,7 @@ import click
 import msgspec
 
 from kubesim.cli.exercise_cluster import replace_cluster, resume_cluster
-from kubesim.lessons.exercise.course import CourseProgress
+from kubesim.lessons.course import CourseProgress
 from kubesim.serve.course_server.cluster import CourseCluster
 from kubesim.serve.course_server.files import PageFiles
 from kubesim.serve.course_server.server import CourseServer, step_query

@@ -228,7 +228,7 @@ def grade_exercises(
 def exercises_named(names: Sequence[str]) -> list[Exercise | Task]:
     """The exercises, practices and courses with these names or paths, each exercise once."""
     from kubesim.cli.exercise import exercise_named
-    from kubesim.lessons.exercise.course import courses, files, is_scenario, read_course
+    from kubesim.lessons.course import courses, files, is_scenario, read_course
 
     library = files()
     found = []

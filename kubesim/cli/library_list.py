@@ -35,7 +35,7 @@ def print_library(
     `told` names the field that is shown instead of the title.
     """
     from kubesim.kubectl.command import unknown
-    from kubesim.lessons.exercise.course import CourseProgress, files, matches_search, overview
+    from kubesim.lessons.course import CourseProgress, files, matches_search, overview
 
     topics = {each["name"]: each for each in overview(CourseProgress(steps_done(home)))["topics"]}
     if topic and topic not in topics:
@@ -69,7 +69,7 @@ def print_library(
 
 def step_line(item: Mapping[str, Any], name: str, *, is_at: bool = False) -> str:
     """A step with its tick, level and title."""
-    from kubesim.lessons.exercise.course import LEVELS
+    from kubesim.lessons.course import LEVELS
 
     mark = click.style("✔", fg="green") if item["done"] else " "
     level = click.style(f"{LEVELS[item['level']]:<6}", dim=True)

@@ -46,13 +46,13 @@ def schema_text(kind: str) -> str:
     import msgspec
 
     from kubesim.containers.behaviour import Behaviour
-    from kubesim.lessons.exercise.course import Course
+    from kubesim.lessons.course import Course
     from kubesim.lessons.exercise.schema import ExerciseFile
     from kubesim.lessons.scenario.containers import ContainerBehavior
     from kubesim.lessons.scenario.experiment.settings import Setting
 
     if kind == "course":
-        found = msgspec.json.schema(Course)
+        found = _as_written(Course)
     elif kind == "behavior":  # One for all containers, or one for each.
         forms, parts = msgspec.json.schema_components((Behaviour, dict[str, Behaviour]))
         documented = _as_written(ContainerBehavior)

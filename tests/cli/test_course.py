@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.cli.grade import exercises_named, path_of
-from kubesim.lessons.exercise.course import (
+from kubesim.lessons.course import (
     LEVELS,
     CourseProgress,
     courses,
@@ -23,8 +23,8 @@ from kubesim.lessons.exercise.course import (
     topics,
 )
 from kubesim.lessons.scenario.library import experiments
-from kubesim.serve.courses.course import load_progress
 from kubesim.serve.courses.hints import with_profile_flag
+from kubesim.serve.courses.progress import load_progress
 from tests.cli.conftest import Call
 from tests.serve.tiny_experiment import tiny as tiny
 from tools import first_class

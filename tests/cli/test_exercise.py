@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.lessons.course import files
 from kubesim.lessons.exercise import exercises, find_exercise
-from kubesim.lessons.exercise.course import files
 from kubesim.lessons.scenario import find_scenario
 from kubesim.serve.profiles.profile import Profile, Settings
 from tests.cli.conftest import Call

@@ -13,8 +13,8 @@ import pytest
 
 from kubesim.cli.exercise_cluster import resume_cluster
 from kubesim.cli.timeline import Quiz
+from kubesim.lessons.course import CourseProgress, courses, file_of, is_scenario, read_course
 from kubesim.lessons.exercise import exercises, load_exercise
-from kubesim.lessons.exercise.course import CourseProgress, courses, file_of, is_scenario, read_course
 from kubesim.lessons.exercise.schema import SHELL_BLOCK, Mistake
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.experiment.settings import combinations
@@ -22,7 +22,7 @@ from kubesim.lessons.scenario.questions import Question
 from kubesim.serve.browser.site.experiments import all_outcomes
 from kubesim.serve.control.client import ask
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
-from kubesim.serve.courses.course import loaded_step, save_position
+from kubesim.serve.courses.progress import loaded_step, save_position
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
 from tests.cli.conftest import Call

@@ -28,8 +28,8 @@ from kubesim.kubectl import Command
 from kubesim.kubectl.command import parse_words
 from kubesim.kubectl.shell import StudentShell
 from kubesim.kubectl.terminal import Terminal
+from kubesim.lessons.course import files, is_scenario
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import files, is_scenario
 from kubesim.lessons.exercise.goal_shell import run_within, ssh
 from kubesim.lessons.exercise.trial import attempt_at
 from kubesim.lessons.scenario import load_scenario

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from kubesim.lessons.exercise.course import CourseProgress, files, overview
+from kubesim.lessons.course import CourseProgress, files, overview
 from kubesim.lessons.scenario.library import library
 from kubesim.web.assets import bundle_modules
 

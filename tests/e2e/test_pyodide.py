@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.exercise.course import files
+from kubesim.lessons.course import files
 from kubesim.serve.browser.site.bundle import in_node
 from tests.e2e.built_site import artifacts
 from tests.e2e.programs import recording_hashes

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.cli.site import VISIT
-from kubesim.lessons.exercise.course import file_of
+from kubesim.lessons.course import file_of
 from kubesim.serve.browser.site.bundle import write
 from kubesim.serve.browser.site.files import SiteHandler, build_site
 from kubesim.serve.pinned_packages import npm_package

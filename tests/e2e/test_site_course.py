@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from kubesim.lessons.course import file_of, read_course
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import file_of, read_course
 from tests.e2e.built_site import address as address
 from tests.e2e.built_site import site as site
 from tests.e2e.built_site import student as student

@@ -278,15 +278,15 @@ def written_out(document: Manifest) -> Manifest:
     return document
 
 
-def read_document(path: Path, what: str) -> Manifest:
-    """Reads a file's single YAML document with its line numbers. `what` names the kind of file in errors."""
+def read_document(path: Path, what: str, fields: str = "apiVersion and kind") -> Manifest:
+    """Reads a file's single YAML document with its line numbers. `what` and `fields` describe it in errors."""
     try:
         nodes, contents = compose(read_text(path), str(path))
     except ManifestError as error:
         raise ScenarioError(str(error)) from None
     if len(contents) != 1 or not isinstance(contents[0], dict) or not isinstance(nodes[0], yaml.MappingNode):
         one = f"an {what}" if what[0] in "aeiou" else f"a {what}"
-        raise ScenarioError(f"{path}: {one} file must contain one YAML document, a mapping with apiVersion and kind")
+        raise ScenarioError(f"{path}: {one} file must contain one YAML document, a mapping with {fields}")
     return Manifest(contents[0], str(path), nodes[0])
 
 

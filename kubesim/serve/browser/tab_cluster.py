@@ -24,7 +24,7 @@ from kubesim.api.stored import Object
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.etcd.balancer import current_state, load_state
-from kubesim.lessons.exercise.course import file_of
+from kubesim.lessons.course import file_of
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.load import load_scenario, node_names
 from kubesim.serve.browser.generated_values import GeneratedValues

@@ -12,14 +12,15 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from kubesim.lessons.exercise.course import file_of, title_in
+from kubesim.lessons.course import file_of, title_in
 from kubesim.lessons.scenario.load import node_names
 from kubesim.lessons.scenario.parameters import CASE
 from kubesim.serve.browser.experiment_runs import load_run
 from kubesim.serve.browser.tab_cluster import PLAIN
 from kubesim.serve.control.client import ask
-from kubesim.serve.courses.course import is_unfinished, loaded_step, settings_for
+from kubesim.serve.courses.course import is_unfinished, settings_for
 from kubesim.serve.courses.hints import forget_hints
+from kubesim.serve.courses.progress import loaded_step
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, Settings
 

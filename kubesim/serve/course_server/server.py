@@ -20,12 +20,13 @@ from urllib.parse import urlencode
 
 import msgspec
 
-from kubesim.lessons.exercise.course import file_of
+from kubesim.lessons.course import file_of
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.browser.site.pages import index_page
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles
-from kubesim.serve.courses.course import course_overview, load_progress, loaded_step, save_position
+from kubesim.serve.courses.course import course_overview
+from kubesim.serve.courses.progress import load_progress, loaded_step, save_position
 from kubesim.serve.dashboard.guard import Guard
 from kubesim.serve.dashboard.server import FRAMED_HEADERS, TYPED_BYTES_MAX
 from kubesim.serve.errors import ServiceError

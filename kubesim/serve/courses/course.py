@@ -1,4 +1,4 @@
-"""A student's position in a course (HOME/course.txt), and the dashboard's commands to navigate it.
+"""The cluster of a course's step, and the dashboard's commands to go to another step.
 
 POST course {}                                    all courses and topics, and which step this cluster is
 POST course/go {"course": "ckad", "step": "…"}    replaces this cluster with that of another step
@@ -14,42 +14,30 @@ import msgspec
 
 from kubesim.api.errors import BadRequestError, ConflictError
 from kubesim.api.stored import Object
+from kubesim.lessons.course import LIBRARY, Catalog, is_scenario, overview
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import CourseProgress, file_of, is_scenario, overview, step_in
 from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.nodes import nodes_of
 from kubesim.serve.control.client import ask
 from kubesim.serve.courses.exercise_cluster import settings_of
 from kubesim.serve.courses.hints import forget_hints
+from kubesim.serve.courses.progress import (
+    catalog_of,
+    course_step,
+    is_loaded_step_done,
+    load_progress,
+    loaded_step,
+    mark_loaded_step_done,
+    save_position,
+)
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles.home import mark_step_done, steps_done, words_in
+from kubesim.serve.profiles.home import words_in
 from kubesim.serve.profiles.profile import Profile, Settings, write_atomically
 from kubesim.system.processes import Signal, send_signal
 from kubesim.web.markdown import render_overview
 
 LESSON_SECONDS = 75  # The real time that a live lesson takes: the same as the playback of a report.
-
-
-def load_progress(home: Path) -> CourseProgress:
-    """Loads the student's completed steps and current position from the data directory."""
-    at, course, *_ = (*words_in(home / "course.txt"), "", "")
-    return CourseProgress(steps_done(home), course, at)
-
-
-def save_position(home: Path, learned: CourseProgress) -> None:
-    """Stores the student's position in the course."""
-    try:
-        home.mkdir(parents=True, exist_ok=True)
-        write_atomically(home / "course.txt", f"{learned.at}\n{learned.course}\n".encode())
-    except OSError as error:
-        raise ServiceError(f"{home} cannot be written ({error.strerror}); choose another with --data-dir") from None
-
-
-def loaded_step(profile: Profile) -> str:
-    """The step that a profile's cluster was created for, or ""."""
-    settings = profile.settings()
-    return step_in(Path(settings.exercise or settings.scenario))
 
 
 def is_unfinished(profile: Profile) -> bool:
@@ -59,7 +47,7 @@ def is_unfinished(profile: Profile) -> bool:
         has_run_by_itself = bool(settings.scenario) and settings.scenario_seconds is None
         return profile.has_state() and not has_run_by_itself
     if profile.pid() is None:  # Only the stored progress is available.
-        return loaded_step(profile) not in load_progress(profile.home).done
+        return not is_loaded_step_done(profile)
     return not all(goal["holds"] for goal in ask(profile, "GET", "exercise")["goals"])
 
 
@@ -84,7 +72,11 @@ def _current_run(profile: Profile) -> tuple[str, ...]:
 
 def course_overview(profile: Profile, _: Object) -> Object:
     """The course overview for the dashboard. Only an exercise's cluster may be replaced."""
-    found = render_overview(overview(load_progress(profile.home)))
+    try:
+        catalog = catalog_of(profile.settings())
+    except ScenarioError as error:
+        raise BadRequestError(str(error)) from None
+    found = render_overview(overview(load_progress(profile.home, catalog)))
     return {**found, "loaded": loaded_step(profile), "canGo": profile.exercise_file.exists()}
 
 
@@ -96,21 +88,22 @@ def go_to_step(profile: Profile, body: Object) -> Object:
             "separate one"
         )
     try:
-        learned = load_progress(profile.home).going(str(body.get("course") or ""), str(body.get("step") or ""))
-        profile.save_exercise(settings_for(learned.at, profile.settings()))
+        learned = load_progress(profile.home, catalog_of(profile.settings()))
+        learned = learned.going(str(body.get("course") or ""), str(body.get("step") or ""))
+        profile.save_exercise(settings_for(learned.at, profile.settings(), learned.catalog))
         save_position(profile.home, learned)
     except (ScenarioError, ServiceError, OSError) as error:
         raise BadRequestError(str(error)) from None
-    if (left := loaded_step(profile)).startswith("lesson/"):
-        mark_step_done(profile.home, left)
+    if loaded_step(profile).startswith("lesson/"):
+        mark_loaded_step_done(profile)
     forget_hints(profile)
     asyncio.get_running_loop().call_soon(send_signal, os.getpid(), Signal.SIGHUP)
     return course_overview(profile, body)
 
 
-def settings_for(step: str, before: Settings) -> Settings:
+def settings_for(step: str, before: Settings, catalog: Catalog = LIBRARY) -> Settings:
     """The settings for a step's cluster. The student's directory, kubeconfig and classroom are kept."""
-    path = file_of(step)
+    path = catalog.file_of(step)
     if is_scenario(step):
         scenario = load_scenario(path).scenario
         nodes = tuple(node.name for node in nodes_of(scenario))
@@ -120,4 +113,6 @@ def settings_for(step: str, before: Settings) -> Settings:
         exercise = load_exercise(path)
         write_given_files(exercise.spec.gives, Path(before.exercise_files))
         made = settings_of(exercise, Path(before.exercise_files))
-    return msgspec.structs.replace(made, exercise_files=before.exercise_files, kubeconfig=before.kubeconfig)
+    return msgspec.structs.replace(
+        made, exercise_files=before.exercise_files, kubeconfig=before.kubeconfig, course=course_step(catalog, step)
+    )

@@ -19,7 +19,6 @@ from kubesim.api.errors import BadRequestError
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.kubectl.shell import StudentShell
 from kubesim.lessons.exercise import Exercise, Progress, Result, Task, load_exercise, read_task
-from kubesim.lessons.exercise.course import step_in
 from kubesim.lessons.exercise.durability import DurabilityCheck
 from kubesim.lessons.exercise.files import Workspace
 from kubesim.lessons.exercise.initial_state import InitialState
@@ -30,9 +29,9 @@ from kubesim.lessons.exercise.trial import play_start
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.serve.checkpoint.state import Position, SavedExercise
 from kubesim.serve.courses.hints import give_hint, hints_given, with_profile_flag
+from kubesim.serve.courses.progress import mark_loaded_step_done
 from kubesim.serve.courses.task_run import TaskProgress
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles.home import mark_step_done
 from kubesim.serve.profiles.profile import Profile
 from kubesim.web.markdown import render, render_inline, render_question
 
@@ -172,12 +171,12 @@ class ServedExercise:
         return {"title": part.title, "before": before, "prediction": prediction, "after": after}
 
     def _ending(self, *, is_solved: bool) -> dict[str, Any]:
-        """The fields that are shown once all goals are reached. It then also marks the library's step as done."""
+        """The fields that are shown once all goals are reached. It then also marks its step as done."""
         if isinstance(self._exercise, Task):
             return {"solved": is_solved, "guided": False, "gives": [], "because": "", "ask": []}
         if is_solved and not self._is_ticked:
             self._is_ticked = True
-            mark_step_done(self._profile.home, step_in(self._exercise.start.path))
+            mark_loaded_step_done(self._profile)
         spec = self._exercise.spec
         return {
             "solved": is_solved,

@@ -22,17 +22,22 @@ def home_of_environment() -> Path:
     return home_folder(Path(home) if home else None)
 
 
-def steps_done(home: Path) -> tuple[str, ...]:
-    """The lessons and exercises that the student has done: HOME/done.txt has a line for each."""
-    return words_in(home / "done.txt")
+def progress_folder(home: Path, course: str) -> Path:
+    """Where the progress in a teacher's course is stored; `course` is "" for the library. No profile's name has a _."""
+    return home / "course_progress" / course if course else home
 
 
-def mark_step_done(home: Path, step: str) -> None:
+def steps_done(folder: Path) -> tuple[str, ...]:
+    """The steps that the student has done: done.txt in the `progress_folder` has a line for each."""
+    return words_in(folder / "done.txt")
+
+
+def mark_step_done(folder: Path, step: str) -> None:
     """Marks a step as done. Write errors are ignored, so that they do not fail a lesson."""
-    if step and step not in steps_done(home):
+    if step and step not in steps_done(folder):
         with suppress(OSError):
-            home.mkdir(parents=True, exist_ok=True)
-            with (home / "done.txt").open("a", encoding="utf-8") as file:  # Several processes may append at once.
+            folder.mkdir(parents=True, exist_ok=True)
+            with (folder / "done.txt").open("a", encoding="utf-8") as file:  # Several processes may append at once.
                 file.write(f"{step}\n")
 
 

@@ -44,6 +44,14 @@ LOCK_TRIES = 10  # Another command that checks the lock holds it for a few micro
 LOCK_RETRY_SECONDS = 0.02
 
 
+class CourseStep(msgspec.Struct, frozen=True):
+    """A step of a teacher's course. It is stored, as the course's files can change while the step's cluster runs."""
+
+    directory: str
+    name: str  # Of the course.
+    step: str  # "" for the sandbox.
+
+
 class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
     """The configuration of a profile's cluster, which later starts reuse."""
 
@@ -83,6 +91,7 @@ class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
     exercise: str = ""  # The file of the exercise that the cluster was created for; "" for none.
     exercise_files: str = ""  # The student's working directory.
     exercise_scripts: bool = False  # Whether it is checked by scripts, which the command line runs.
+    course: CourseStep | None = None  # Set if the cluster was created for a teacher's course.
     seed: int = 0  # The random seed of the first start; 0 picks one.
     mqtt: str = ""  # The URL of a broker; "" for none.
     student: str = ""  # The cluster's name in the classroom; "" uses the profile's name.

@@ -5,8 +5,8 @@ from hashlib import sha256
 from io import BytesIO
 from pathlib import Path
 
+from kubesim.lessons.course import files
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import files
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 

@@ -6,8 +6,8 @@ from functools import partial
 
 import pytest
 
+from kubesim.lessons.course import file_of, read_course
 from kubesim.lessons.exercise import Result, exercises, find_exercise, load_exercise
-from kubesim.lessons.exercise.course import file_of, read_course
 from kubesim.lessons.exercise.progress import points_of
 from kubesim.lessons.exercise.trial import trial, try_repair
 from kubesim.sim import run as run_on_virtual_time

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.lessons.course import file_of, files
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import file_of, files
 from kubesim.lessons.exercise.parts import parse_parts, printed_text
 from kubesim.lessons.scenario import ScenarioError
 

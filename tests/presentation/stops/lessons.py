@@ -7,7 +7,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from kubesim.history.recording import decode_lines
-from kubesim.lessons.exercise.course import read_course
+from kubesim.lessons.course import read_course
 from kubesim.lessons.scenario import find_scenario, library, load_scenario, run_scenario
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run

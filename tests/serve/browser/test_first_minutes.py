@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.exercise.course import file_of
+from kubesim.lessons.course import file_of
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.browser.links import pack_directory
 from kubesim.serve.workspace.lesson_text import lesson_text

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 
 from kubesim.cli.main import kubesim
 from kubesim.grading.journal_replay import OTHER_BUILD, decode_journal, replay
-from kubesim.lessons.exercise.course import read_course
+from kubesim.lessons.course import read_course
 from kubesim.serve.browser.links import pack_directory
 from tests.serve.browser.page import Page
 

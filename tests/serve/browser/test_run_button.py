@@ -11,8 +11,8 @@ import msgspec
 import pytest
 
 from kubesim.kubectl.shell import Console
+from kubesim.lessons.course import courses, file_of, read_course
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import courses, file_of, read_course
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.courses.course import settings_for
 from kubesim.serve.profiles.profile import Settings

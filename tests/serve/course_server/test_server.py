@@ -16,12 +16,12 @@ import pytest
 
 from kubesim.cli.exercise import confirm_replacement
 from kubesim.cli.manual import search_results
-from kubesim.lessons.exercise.course import CourseProgress, courses, read_course
+from kubesim.lessons.course import CourseProgress, courses, read_course
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles
 from kubesim.serve.course_server.manual import PageRenderer
 from kubesim.serve.course_server.server import CourseServer
-from kubesim.serve.courses.course import load_progress
+from kubesim.serve.courses.progress import load_progress
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.manual import Page, read_pages
 from kubesim.serve.profiles.profile import Profile, Settings

@@ -13,8 +13,8 @@ import pytest
 from kubesim.api.errors import ConflictError, ServiceUnavailableError
 from kubesim.cli.in_tab import attempt
 from kubesim.cli.start import with_new_defaults
+from kubesim.lessons.course import file_of
 from kubesim.lessons.exercise import exercises, load_exercise
-from kubesim.lessons.exercise.course import file_of
 from kubesim.lessons.exercise.files import resolve_values, write_given_files
 from kubesim.lessons.exercise.goal_shell import run_within
 from kubesim.lessons.exercise.trial import COMMAND_SECONDS, PATIENCE_SECONDS, solve

@@ -13,7 +13,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.history.recording import decode_lines
-from kubesim.lessons.exercise.course import CourseProgress, overview, title_in
+from kubesim.lessons.course import CourseProgress, overview, title_in
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.pinned_packages import Files

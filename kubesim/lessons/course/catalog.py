@@ -1,0 +1,124 @@
+"""The courses and steps that a student can open."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from pathlib import Path
+
+from kubesim.kubectl.command import unknown
+from kubesim.lessons.course.load import load_course
+from kubesim.lessons.course.schema import FILE, Course
+from kubesim.lessons.exercise.library import exercises, practices
+from kubesim.lessons.scenario import ScenarioError
+from kubesim.lessons.scenario.library import experiments, files_in, library
+from kubesim.lessons.scenario.load import read_document, validated
+from kubesim.lessons.scenario.location import library_folder
+
+
+class Catalog:
+    """The built-in library, or the course in a teacher's directory.
+
+    The directory's course.yaml is read once, and raises ScenarioError if it is invalid; a new Catalog sees an edit.
+    """
+
+    def __init__(self, directory: Path | None = None) -> None:
+        self.directory = directory.resolve() if directory else None
+        self._course: Course | None = None
+        self._steps: dict[str, Path] = {}
+        if self.directory:
+            self._course, self._steps = load_course(self.directory / FILE, _built_in_files())
+
+    @property
+    def name(self) -> str:
+        """The name of the teacher's course; "" for the library."""
+        return self._course.name if self._course else ""
+
+    def argument_for(self, course: str) -> str:
+        """How a command names one of the courses: by its name, or by the teacher's directory."""
+        if self.directory is None:
+            return course
+        return path_argument(self.directory)
+
+    def courses(self) -> dict[str, Path]:
+        """Name → course.yaml: the teacher's course, or the built-in ones in the order of their numbers."""
+        if self.directory:
+            return {self.name: self.directory / FILE}
+        return files_in(library_folder("courses"), FILE)
+
+    def read_course(self, name: str) -> Course:
+        """The course with that name. Raises ScenarioError with the available names if it does not exist."""
+        known = self.courses()
+        if name not in known:
+            raise ScenarioError(unknown(f'course "{name}"', name, list(known)))
+        if self._course:
+            return self._course
+        document = read_document(known[name], "course")
+        return validated(Course, document.object, document)
+
+    def files(self) -> dict[str, Path]:
+        """Step → its file, for the whole library and the teacher's steps."""
+        return _built_in_files() | self._steps
+
+    def listed(self) -> dict[str, Path]:
+        """The part of `files` that the pages show: the steps of the teacher's course, or the whole library."""
+        return dict(self._steps) or _built_in_files()
+
+    def own(self) -> dict[str, Path]:
+        """The part of `listed` that is in the teacher's directory."""
+        return {step: file for step, file in self._steps.items() if file.parent.parent == self.directory}
+
+    def file_of(self, step: str) -> Path:
+        """The file of a step; ScenarioError if there is none."""
+        known = self.files()
+        if step not in known:
+            raise ScenarioError(f'there is no step "{step}"')
+        return known[step]
+
+    def step_in(self, file: Path) -> str:
+        """The step that a file defines; "" if there is none."""
+        resolved = file.resolve()
+        return next((step for step, path in self.files().items() if path in (file, resolved)), "")
+
+
+LIBRARY = Catalog()
+
+
+def find_course(name_or_directory: str) -> tuple[Catalog, str]:
+    """The catalog and the name of a built-in course, or of a directory or its course.yaml. Raises ScenarioError."""
+    built_in = list(LIBRARY.courses())
+    if name_or_directory in built_in:
+        return LIBRARY, name_or_directory
+    if directory := course_directory(Path(name_or_directory)):
+        catalog = Catalog(directory)
+        return catalog, catalog.name
+    if os.path.isdir(name_or_directory):
+        raise ScenarioError(f"{name_or_directory} has no {FILE}; `kubesim new course DIRECTORY` creates a course")
+    if os.path.dirname(name_or_directory):
+        raise ScenarioError(f"{name_or_directory}: there is no such directory")
+    raise ScenarioError(unknown(f'course "{name_or_directory}"', name_or_directory, built_in))
+
+
+def course_directory(path: Path) -> Path | None:
+    """The directory of a course, given that directory or its course.yaml; None for any other path."""
+    directory = path.parent if path.name == FILE else path
+    return directory if os.path.isfile(directory / FILE) else None
+
+
+def path_argument(path: Path) -> str:
+    """An absolute path as an argument of a suggested command. It cannot be taken for a built-in name."""
+    if path == Path.cwd():
+        return "."
+    if path.is_relative_to(Path.cwd()):
+        return shlex.quote(f"./{path.relative_to(Path.cwd()).as_posix()}")
+    return shlex.quote(path.as_posix())
+
+
+def is_scenario(step: str) -> bool:
+    """Whether a step is a lesson or an experiment. These need no served cluster, and are not graded."""
+    return step.startswith(("lesson/", "experiment/"))
+
+
+def _built_in_files() -> dict[str, Path]:
+    kinds = {"practice": practices(), "lesson": library(), "experiment": experiments(), "exercise": exercises()}
+    return {f"{kind}/{name}": path for kind, known in kinds.items() for name, path in known.items()}

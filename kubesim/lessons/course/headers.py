@@ -1,0 +1,51 @@
+"""The title and the tags of a step, for lists."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from kubesim.api import go_yaml
+from kubesim.lessons.scenario.load import ScenarioError, read_document
+from kubesim.lessons.scenario.location import library_folder
+
+PLURAL = re.compile(r"(?<=\w{3})(ies|s)$")
+HEADER_LINE = re.compile(r"^  (?:title|tags): .*$", re.MULTILINE)
+
+
+def read_header(path: Path) -> dict[str, Any]:
+    """The title and tags of a step. Of a built-in one only these lines are parsed, as a list has over a hundred."""
+    if not any(path.is_relative_to(library_folder(name)) for name in ("scenarios", "exercises", "courses")):
+        return _own_header(path)
+    lines = HEADER_LINE.findall(path.read_text(encoding="utf-8"))
+    return {"title": "", "tags": []} | (go_yaml.load("\n".join(lines), go_yaml.StrictLoader) or {})
+
+
+def _own_header(path: Path) -> dict[str, Any]:
+    """An invalid step is still listed, by its directory's name. Opening it shows the error."""
+    try:
+        spec = read_document(path, "step").object.get("spec")
+    except ScenarioError:
+        spec = None
+    fields = spec if isinstance(spec, dict) else {}
+    title = str(fields.get("title") or path.parent.name)
+    tags = fields["tags"] if isinstance(fields.get("tags"), list) else []
+    return {"title": " ".join(title.split()), "tags": [str(tag) for tag in tags]}
+
+
+def title_in(path: Path) -> str:
+    """The title of a step."""
+    return str(read_header(path)["title"])
+
+
+def matches_search(item: Mapping[str, Any], search: str) -> bool:
+    """Whether every word of `search` is the item's kind or occurs in its name, title or tags, in any letter case.
+
+    A plural finds the singular, and `readinessProbe` finds the tag "readiness probe".
+    """
+    tags = [tag.replace(" ", "") for tag in item["tags"]]
+    text = " ".join([item["name"], item["title"], *tags]).casefold()
+    words = [PLURAL.sub("", word) for word in search.casefold().split()]
+    return all(word in text or word == item["kind"] for word in words)

@@ -1,0 +1,75 @@
+"""The courses and the topics (courses/topics.yaml) with a student's progress, as lists and pages show them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+
+from kubesim.lessons.course.headers import read_header
+from kubesim.lessons.course.progress import CourseProgress
+from kubesim.lessons.course.schema import Course
+from kubesim.lessons.glossary import read_glossary
+from kubesim.lessons.scenario.location import library_folder
+
+LEVELS = {1: "easy", 2: "medium", 3: "hard"}
+
+
+class Topic(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """A topic in the library's lists. `levels` maps each of its steps to a difficulty of 1, 2 or 3."""
+
+    name: str
+    title: str
+    levels: dict[str, int] = {}
+
+
+OTHERS = Topic("others", "Others")  # For steps that topics.yaml does not list yet.
+
+
+def topics() -> list[Topic]:
+    """All topics, in the order in which they are best learned."""
+    return msgspec.yaml.decode((library_folder("courses") / "topics.yaml").read_bytes(), type=list[Topic])
+
+
+def overview(learned: CourseProgress) -> dict[str, Any]:
+    """All courses and topics with their completion, the current step, and the next step."""
+    catalog = learned.catalog
+    all_topics = [*topics(), OTHERS]
+    items = dict[str, dict[str, Any]]()
+    for step, path in catalog.listed().items():
+        topic = next((each for each in all_topics if step in each.levels), OTHERS)
+        kind, _, name = step.partition("/")
+        items[step] = {
+            "id": step, "kind": kind, "name": name, **read_header(path), "topic": topic.name,
+            "level": topic.levels.get(step, 1), "done": step in learned.done,
+        }  # fmt: skip
+    by_level = sorted(items.values(), key=lambda item: item["level"])
+    grouped = [
+        {"name": topic.name, "title": topic.title, "items": [item for item in by_level if item["topic"] == topic.name]}
+        for topic in all_topics
+    ]
+    return {
+        "courses": [outline(name, catalog.read_course(name), items) for name in catalog.courses()],
+        "topics": [topic for topic in grouped if topic["items"]],
+        "glossary": read_glossary(),
+        "course": learned.course,
+        "at": items.get(learned.at),
+        "next": items.get(learned.next_step()),
+    }
+
+
+def outline(name: str, course: Course, items: dict[str, dict[str, Any]]) -> dict[str, Any]:
+    """A course with the title and completion of each step."""
+    return {
+        "name": name,
+        "title": course.title,
+        "about": course.about,
+        "assumes": course.assumes,
+        "outcomes": course.outcomes,
+        "minutes": sum(chapter.minutes for chapter in course.chapters),
+        "steps": len(course.steps),
+        "done": sum(items[step]["done"] for step in course.steps),
+        "chapters": [
+            {**chapter.model_dump(), "steps": [items[step] for step in chapter.steps]} for chapter in course.chapters
+        ],
+    }

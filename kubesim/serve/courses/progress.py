@@ -1,0 +1,110 @@
+"""Stores a student's progress in the data directory.
+
+done.txt, course.txt          the completed steps and the position, in the library
+course_progress/NAME/…        the same files for a teacher's course
+course_directory.txt          the directory of the current course, if it is a teacher's
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from pathlib import Path
+
+from kubesim.lessons.course import LIBRARY, Catalog, CourseProgress
+from kubesim.lessons.course.catalog import course_directory
+from kubesim.lessons.scenario import ScenarioError
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.home import mark_step_done, progress_folder, steps_done, words_in
+from kubesim.serve.profiles.profile import CourseStep, Profile, Settings, write_atomically
+
+POSITION_FILE = "course.txt"
+CURRENT_COURSE_FILE = "course_directory.txt"
+
+
+def load_progress(home: Path, catalog: Catalog = LIBRARY) -> CourseProgress:
+    """Loads the student's completed steps and position. A step that the teacher has removed is no position."""
+    folder = progress_folder(home, catalog.name)
+    at, course, *_ = (*words_in(folder / POSITION_FILE), "", "")
+    if catalog.directory and at not in catalog.listed():
+        at = ""
+    return CourseProgress(steps_done(folder), course, at, catalog)
+
+
+def save_position(home: Path, learned: CourseProgress) -> None:
+    """Stores the student's position, and makes its course the current one."""
+    folder = progress_folder(home, learned.catalog.name)
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        write_atomically(folder / POSITION_FILE, f"{learned.at}\n{learned.course}\n".encode())
+        if directory := learned.catalog.directory:
+            write_atomically(home / CURRENT_COURSE_FILE, os.fsencode(directory))
+        else:
+            (home / CURRENT_COURSE_FILE).unlink(missing_ok=True)
+    except OSError as error:
+        raise ServiceError(f"{home} cannot be written ({error.strerror}); choose another with --data-dir") from None
+
+
+def current_catalog(home: Path) -> Catalog:
+    """The catalog of the course that the student opened last. Raises ScenarioError if it is gone or invalid."""
+    try:
+        directory = Path(os.fsdecode((home / CURRENT_COURSE_FILE).read_bytes()))
+    except OSError:
+        return LIBRARY
+    if course_directory(directory) is None:
+        raise ScenarioError(
+            f"your course is no longer in {directory}; `kubesim course start DIRECTORY` continues it in its new place"
+        )
+    return Catalog(directory)
+
+
+def mark_done(home: Path, catalog: Catalog, step: str) -> None:
+    """Marks a step as done in a teacher's course, or in the library."""
+    mark_step_done(progress_folder(home, catalog.name), step)
+
+
+def mark_run_done(home: Path, file: Path) -> None:
+    """Marks the step of a scenario file as done: in the current course if that has it, or else in the library."""
+    with suppress(ScenarioError):  # An invalid course must not fail the run.
+        catalog = current_catalog(home)
+        if (step := catalog.step_in(file)) in catalog.listed():
+            mark_done(home, catalog, step)
+            return
+    mark_done(home, LIBRARY, LIBRARY.step_in(file))
+
+
+def course_step(catalog: Catalog, step: str) -> CourseStep | None:
+    """The value of `Settings.course` for a step's cluster."""
+    return CourseStep(str(catalog.directory), catalog.name, step) if catalog.directory else None
+
+
+def catalog_of(settings: Settings) -> Catalog:
+    """The catalog that a cluster was created for. Raises ScenarioError if it is no longer valid."""
+    return Catalog(Path(settings.course.directory)) if settings.course else LIBRARY
+
+
+def loaded_step(profile: Profile) -> str:
+    """The step that a profile's cluster was created for, or ""."""
+    settings = profile.settings()
+    return settings.course.step if settings.course else LIBRARY.step_in(Path(settings.exercise or settings.scenario))
+
+
+def loaded_course(profile: Profile) -> str:
+    """The name of the teacher's course that a profile's cluster was created for, or ""."""
+    course = profile.settings().course
+    return course.name if course else ""
+
+
+def is_loaded(profile: Profile, catalog: Catalog, step: str) -> bool:
+    """Whether a profile's cluster was created for this step of this catalog."""
+    return loaded_course(profile) == catalog.name and loaded_step(profile) == step
+
+
+def is_loaded_step_done(profile: Profile) -> bool:
+    """Whether the step of a profile's cluster is marked as done."""
+    return loaded_step(profile) in steps_done(progress_folder(profile.home, loaded_course(profile)))
+
+
+def mark_loaded_step_done(profile: Profile) -> None:
+    """Marks the step of a profile's cluster as done."""
+    mark_step_done(progress_folder(profile.home, loaded_course(profile)), loaded_step(profile))
