@@ -13,9 +13,8 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.history.recording import decode_lines
-from kubesim.lessons.course import CourseProgress, overview, title_in
+from kubesim.lessons.course import LIBRARY, Catalog, CourseProgress, overview, title_in
 from kubesim.lessons.scenario import load_scenario, run_scenario
-from kubesim.lessons.scenario.library import library
 from kubesim.serve.pinned_packages import Files
 from kubesim.sim import run
 from kubesim.web import data_of, live_page
@@ -29,27 +28,33 @@ HOME_LESSON = "desired-and-actual-state"
 STOP_FIELDS = ("name", "title", "stops", "failures")
 
 
-def index_page(folder: str, progress: Object | None = None) -> bytes:
+def index_page(folder: str, progress: Object | None = None, catalog: Catalog = LIBRARY) -> bytes:
     """index.html, which loads its files from `folder`. Only a local server knows the student's `progress`."""
-    page = (SITE / "index.html").read_text("utf-8").replace("{{folder}}", folder)
+    page = (SITE / "index.html").read_text("utf-8").replace("{{folder}}", folder).replace("{{course}}", catalog.name)
     return page.replace("{{local}}", escape(json.dumps(progress))).encode()
 
 
-def page_files() -> Files:
-    """The scripts, the styles and the lists of the library."""
+def page_files(catalog: Catalog = LIBRARY) -> Files:
+    """The scripts, the styles and the lists of the catalog."""
     scripts = {path: compact_text_of(path) for path in page_paths(".js")}
-    everything = overview(CourseProgress())
     texts = scripts | {
         "film.js": bundle_modules("lesson/main.js", is_served=True),
         "shared.html": live_page("Shared lesson", module="film.js"),
         "style.css": bundle_styles(),
         "workspace.css": workspace_styles(),
         "rules.json": json.dumps(all_rule_sources()),
-        "library.json": json.dumps(render_overview(everything)),
-        "home.json": json.dumps(list(map(course_summary, everything["courses"]))),
     }
     own = {f"site/{path.name}": path.read_bytes() for path in sorted(SITE.iterdir()) if path.suffix != ".html"}
-    return own | {name: text.encode() for name, text in texts.items()}
+    return own | {name: text.encode() for name, text in texts.items()} | list_files(catalog)
+
+
+def list_files(catalog: Catalog) -> Files:
+    """The part of `page_files` that depends on the catalog."""
+    everything = overview(CourseProgress(catalog=catalog))
+    return {
+        "library.json": json.dumps(render_overview(everything)).encode(),
+        "home.json": json.dumps(list(map(course_summary, everything["courses"]))).encode(),
+    }
 
 
 def course_summary(course: Object) -> Object:
@@ -69,9 +74,9 @@ def record_lesson(path: Path) -> tuple[bytes, str]:
     return msgspec.json.encode(data), sha256(recording.getvalue()).hexdigest()
 
 
-def lesson_files(name: str, player_data: bytes) -> Files:
+def lesson_files(name: str, player_data: bytes, catalog: Catalog = LIBRARY) -> Files:
     """What the page shows of a lesson without a cluster."""
-    title = title_in(library()[name])
+    title = title_in(catalog.file_of(f"lesson/{name}"))
     data = json.loads(player_data)
     stops = [{field: stop[field] for field in ("seconds", "figure", "subject")} for stop in data["stops"]]
     first = first_page_data(name, data)
