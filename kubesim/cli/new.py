@@ -9,118 +9,11 @@ from pathlib import Path
 
 import click
 
-from kubesim.cli.schema import with_schema
+from kubesim.cli.new_templates import course_files, exercise_files, lesson_files
 from kubesim.cli.service_options import Command
 from kubesim.system.processes import quote_path
 
 NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
-HEAD = """\
-apiVersion: kubesim.dev/v1alpha1
-kind: {kind}
-metadata:
-  name: "{name}"
-spec:
-"""
-START = """\
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  name: web
-spec:
-  replicas: 2
-  selector:
-    matchLabels: {app: web}
-  template:
-    metadata:
-      labels: {app: web}
-    spec:
-      containers:
-        - name: web
-          image: nginx:1.27
-"""
-EXERCISE = """\
-  title: A Deployment has too few replicas
-  question: |
-    "The web Deployment should have four Pods, but I only see two. Can you help?"
-  cluster:
-    nodes: 2
-  until: 1m  # How old the cluster is when the student gets it.
-  steps:
-    - kubectl: apply -f start.yaml
-  checkDurability: true  # The goals must also hold in a copy of the cluster whose Pods are replaced.
-  expect:
-    - say: Four web Pods are available
-      now:
-        get: deployment/web
-        where: {status.availableReplicas: 4}
-    - say: At least two of them were available at all times
-      always:
-        get: deployment/web
-        where: {status.availableReplicas: {atLeast: 2}}
-  hints:
-    - Which field sets the number of Pods?
-    - "`kubectl scale` changes the replica count of a Deployment."
-  solution: scale deployment/web --replicas=4
-  because: A Deployment keeps spec.replicas Pods running.
-  otherSolutions:  # Students find other solutions. The goals must accept these …
-    - say: The manifest is changed
-      run: "sed 's/replicas: 2/replicas: 4/' start.yaml | kubectl apply -f -"
-    - say: One Pod at a time
-      run: [kubectl scale deployment/web --replicas=3, kubectl scale deployment/web --replicas=4]
-  mistakes:  # … and reject these.
-    - say: Two bare Pods without a controller
-      run: kubectl run a --image=nginx --labels=app=web && kubectl run b --image=nginx --labels=app=web
-      misses: Four web Pods
-    - say: The Deployment is deleted and recreated
-      run: [kubectl delete deployment web, kubectl create deployment web --image=nginx --replicas=4]
-      misses: At least two
-"""
-SCENARIO = """\
-  title: A ReplicaSet replaces deleted Pods
-  about: A Deployment keeps its number of Pods, even if a user deletes them.
-  cluster:
-    nodes: 2
-  until: 1m  # The length of the run, in virtual time.
-  steps:  # A step does something to the cluster. Its stops explain the result, one for each press of Next.
-    - at: 0s
-      kubectl: apply -f start.yaml
-      stops:
-        - see: deployment.complete  # The moment to stop at. `kubesim narrate DIRECTORY --moments` lists them all.
-          figure: cluster  # The figure of this stop and the following ones.
-          mark: deployment/web  # What the figure highlights; by default, the moment's object.
-          title: A Deployment
-          say: The **Deployment** {name} runs {replicas:#Pod}.  # The run fills in the values in braces.
-    - at: 30s
-      kubectl: delete pods -l app=web
-      stops:
-        - see: deleted pod
-          all: true  # Stops at the last such moment of the step, and {pods} lists them all.
-          title: Deletion
-          say: The user deletes {pods:?Pod|Pods} {pods}.  # `?` chooses the singular or the plural.
-          ask:  # The reader predicts the next stop.
-            question: What happens next?
-            choices:
-              - text: The Deployment stays without Pods
-                say: Deleting a Pod does not change the desired number of replicas.  # The feedback on this choice.
-              - text: New Pods are created
-                right: true
-        - see: created pod
-          all: true
-          title: Replacement
-          say: The **ReplicaSet** controller finds too few Pods, and creates {pods:?Pod|Pods} {pods}.
-          note: A Deployment manages its Pods through a ReplicaSet.  # Smaller text below the sentence.
-        - see: pod_ready pod
-          all: true
-          after: 1s  # Stops this long after the moment.
-          title: Recovery
-          say: The new Pods are scheduled and started, so {ready} of {replicas:#Pod} are ready again.
-  expect:  # `kubesim run` fails if the cluster does not behave as the lesson says.
-    - say: The Deployment is available at the end
-      inTheEnd:
-        get: deployment/web
-        where:
-          status.conditions[Available].status: "True"
-"""
 NEXT_COMMANDS = """\
 Created {file}. Edit it, and then:
 
@@ -132,6 +25,15 @@ Created {file}. Edit it, and then:
       prints a link for your students
 
 `kubesim manual writing-lessons` shows the tutorial."""
+COURSE_COMMANDS = """\
+Created {file}. Edit it, and then:
+
+  kubesim course open {directory}
+      opens the course in your browser; reload the page to see an edit
+  kubesim course check {directory}
+      runs your lessons, experiments and exercises, and reports their problems
+  kubesim site public --course {directory}
+      builds a static website for your students in the directory `public`"""
 AUTOGRADER = Path(__file__).with_name("autograder")
 AUTOGRADER_MEGABYTES = 500  # Gradescope's default container has 768 MB, and kubesim's own processes need a part.
 AUTOGRADER_STEPS = """\
@@ -145,22 +47,6 @@ With several exercises, tell the students to name each file after its exercise, 
 over-the-quota.yaml, or to submit a directory of that name.
 
 The students' scripts and programs are not sandboxed. They can read the autograder's files and forge their results.\
-"""
-LESSON = """\
-# A ReplicaSet replaces deleted Pods
-
-    kubesim run {name}
-
-## Questions
-
-1. How do you remove these Pods permanently?
-
-The answers are in [answers.md](answers.md).
-"""
-ANSWERS = """\
-# Answers: A ReplicaSet replaces deleted Pods
-
-1. Scale the Deployment to 0, or delete it.
 """
 
 
@@ -185,6 +71,23 @@ def folder_argument(command: Command) -> Command:
 
 @new.command()
 @folder_argument
+def course(folder: Path) -> None:
+    """Create a course: a lesson, an experiment and an exercise that you can edit, mixed with built-in steps.
+
+    \b
+    Example:
+      kubesim new course class-8
+    """
+    from kubesim.lessons.course.catalog import path_argument
+    from kubesim.lessons.course.schema import FILE, name_from
+
+    check_is_empty(folder)
+    write(folder, course_files(name_from(folder.resolve().name) or "my-course"))
+    click.echo(COURSE_COMMANDS.format(file=folder / FILE, directory=path_argument(folder.resolve())))
+
+
+@new.command()
+@folder_argument
 def exercise(folder: Path) -> None:
     """Create an exercise: a broken initial state, goals, hints, a solution, and alternative fixes to test the goals.
 
@@ -193,7 +96,7 @@ def exercise(folder: Path) -> None:
       kubesim new exercise broken-shop
     """
     name = name_of(folder)
-    write(folder, {**with_schema("exercise", HEAD.format(kind="Exercise", name=name) + EXERCISE), "start.yaml": START})
+    write(folder, exercise_files(name))
     click.echo(f"{folder / 'exercise.yaml'}: edit it; `kubesim exercise test {quote_path(folder)}` tests it")
 
 
@@ -207,8 +110,7 @@ def scenario(folder: Path) -> None:
       kubesim new scenario my-lesson
     """
     name = name_of(folder)
-    write(folder, {**with_schema("scenario", HEAD.format(kind="Scenario", name=name) + SCENARIO), "start.yaml": START})
-    write(folder, {"lesson.md": LESSON.format(name=name), "answers.md": ANSWERS})
+    write(folder, lesson_files(name))
     click.echo(NEXT_COMMANDS.format(file=folder / "scenario.yaml", directory=quote_path(folder), name=name))
 
 
@@ -275,10 +177,10 @@ def name_of(folder: Path) -> str:
 
 
 def write(folder: Path, files: dict[str, str]) -> None:
-    """Writes files by name."""
+    """Writes files by their relative paths."""
     try:
-        folder.mkdir(parents=True, exist_ok=True)
         for name, text in files.items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(text, encoding="utf-8", newline="\n")
     except OSError as error:
         raise click.ClickException(f"{folder} cannot be written ({error.strerror})") from None
