@@ -225,7 +225,6 @@ reference: $(VENV)/.dev  ## Regenerate the generated pages in docs/
 	$(BIN)/python -m tools.python_reference > docs/reference/python.md
 	$(BIN)/python -m tools.rule_reference > docs/reference/rules.md
 	$(BIN)/python -m tools.flag_reference > docs/reference/flags.md
-	$(BIN)/python -m tools.first_class
 	$(BIN)/python -m tools.omissions
 	$(BIN)/python -m kubesim.cli.coverage.reference > docs/reference/coverage.md
 

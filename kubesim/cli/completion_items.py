@@ -32,11 +32,14 @@ def exercise_names(_context: Any, _parameter: Any, incomplete: str) -> list[Comp
     return [CompletionItem(name) for name in names] or [CompletionItem(incomplete, type="file")]
 
 
-def course_names(_context: Any, _parameter: Any, incomplete: str) -> list[str]:
-    """The courses with this prefix."""
-    from kubesim.lessons.course import courses
+def course_names(_context: Any, _parameter: Any, incomplete: str) -> list[CompletionItem]:
+    """The built-in courses with this prefix, or else directories."""
+    from click.shell_completion import CompletionItem
 
-    return [name for name in courses() if name.startswith(incomplete)]
+    from kubesim.lessons.course import LIBRARY
+
+    names = [name for name in LIBRARY.courses() if name.startswith(incomplete)]
+    return [CompletionItem(name) for name in names] or [CompletionItem(incomplete, type="dir")]
 
 
 def profile_names(context: Any, _parameter: Any, incomplete: str) -> list[str]:

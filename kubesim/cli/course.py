@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
 from kubesim.cli import exercise
 from kubesim.cli.completion_items import course_names
-from kubesim.cli.library_list import step_line
 from kubesim.cli.main import INTERRUPTED
-from kubesim.cli.service_options import classroom_options, data_dir_option, output_option, print_json, print_table
+from kubesim.cli.service_options import classroom_options, data_dir_option, output_option
+from kubesim.cli.visible import visible
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles.home import home_of_environment, mark_step_done
+from kubesim.serve.profiles.home import home_of_environment
 from kubesim.serve.profiles.profile import Profile
 
 if TYPE_CHECKING:
@@ -38,7 +40,7 @@ class ShowsByDefault(click.Group):
 
 @click.group(
     cls=ShowsByDefault,
-    short_help="Follow a course: first class, control plane, CKAD or CKA.",
+    short_help="Follow a course: a built-in one, or your teacher's.",
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def course() -> None:
@@ -54,44 +56,27 @@ def course() -> None:
 
 
 @course.command()
-@click.argument("name", metavar="[NAME]", default="", shell_complete=course_names)
+@click.argument("name", metavar="[NAME_OR_DIRECTORY]", default="", shell_complete=course_names)
 @data_dir_option
 @output_option
 def show(name: str, home: Path, output: str) -> None:
-    """List the courses, or the chapters of one. The word `show` is optional.
+    """List the courses, or the chapters of a built-in course or a teacher's directory. The word `show` is optional.
 
     \b
     Example:
       kubesim course show ckad
+      kubesim course show ./my-course
     """
-    from kubesim.lessons.course import overview
-    from kubesim.serve.courses.progress import load_progress
+    from kubesim.cli.course_outline import print_course, print_courses
 
-    learned = load_progress(home)
-    first_open = move_to_step(learned, name).at if name else ""
-    courses = {each["name"]: each for each in overview(learned)["courses"]}
-    if output == "json":
-        print_json(courses[name] if name else list(courses.values()))
-        return
-    is_under_way = learned.course in ([name] if name else courses)
     if name:
-        print_outline(courses[name], learned.at if is_under_way else first_open)
+        print_course(home, progress_in(home, name), output)
     else:
-        rows = [
-            (key, hours(each["minutes"]), f"{each['done']}/{each['steps']}", each["title"])
-            for key, each in courses.items()
-        ]
-        print_table(("NAME", "HOURS", "DONE", "TITLE"), rows)
-    if is_under_way:
-        click.echo(f"\nYou are at {learned.at} in {learned.course}. `kubesim course next` continues.")
-    else:
-        click.echo(f"\n`kubesim course start {name or next(iter(courses))}` starts the course.")
-    if name in ("", "control-plane"):
-        click.echo("`kubesim course open` shows the courses in a browser.")
+        print_courses(home, output)
 
 
 @course.command()
-@click.argument("name", metavar="NAME", shell_complete=course_names)
+@click.argument("name", metavar="NAME_OR_DIRECTORY", shell_complete=course_names)
 @click.argument("step", metavar="[STEP]", default="")
 @click.option("--replace", is_flag=True, help="Replace an unfinished exercise or a sandbox without asking.")
 @click.option("--dashboard", "in_dashboard", is_flag=True, help="Take the course in the browser, lessons included.")
@@ -115,12 +100,12 @@ def start(
       kubesim course start first-class
       kubesim course start control-plane --dashboard
       kubesim course start cka 3
+      kubesim course start ./my-course
     """
     from kubesim.cli.bus_options import classroom_settings
     from kubesim.lessons.course import is_scenario
-    from kubesim.serve.courses.progress import load_progress
 
-    learned = move_to_step(load_progress(home), name, step)
+    learned = progress_in(home, name, step)
     if mqtt and is_scenario(learned.at):
         raise click.UsageError(f"{learned.at} has no cluster that could join a classroom; specify an exercise as STEP")
     profile = Profile(home, profile_name)
@@ -153,10 +138,9 @@ def open_(name: str, port: int | None, profile_name: str, home: Path, *, only_ur
       kubesim course open first-class --port 8080
     """
     from kubesim.cli.course_pages import open_in_foreground
-    from kubesim.serve.courses.progress import load_progress
 
     if name:
-        move_to_step(load_progress(home), name)  # Rejects an unknown course.
+        progress_in(home, name)  # Rejects an unknown course.
     profile = Profile(home, profile_name)
     exercise.refuse_other_clusters(profile)
     with suppress(KeyboardInterrupt):  # It is the regular way to stop the server, and needs no message.
@@ -176,42 +160,47 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
       kubesim course next
       kubesim course next --skip
     """
-    from kubesim.lessons.course import is_scenario, read_course
+    from kubesim.lessons.course import is_scenario
     from kubesim.serve.courses.course import mark_skipped
-    from kubesim.serve.courses.progress import load_progress, loaded_step
+    from kubesim.serve.courses.progress import current_catalog, is_loaded, load_progress
 
     profile = Profile(home, profile_name)
-    learned = load_progress(home)
-    if not learned.course:
-        raise ServiceError("no course was started; `kubesim course` lists the courses")
-    move_to_step(learned, learned.course)
-    loaded = loaded_step(profile)
-    steps = read_course(learned.course).steps
-    if not skip and loaded == learned.at and profile.pid() and profile.settings().exercise:
+    with as_service_error():
+        catalog = current_catalog(home)
+        learned = load_progress(home, catalog)
+        if not learned.course:
+            raise ServiceError("no course was started; `kubesim course` lists the courses")
+        steps = catalog.read_course(learned.course).steps
+    start_command = f"kubesim course start {catalog.argument_for(learned.course)}"
+    has_cluster = is_loaded(profile, catalog, learned.at)
+    must_finish = bool(learned.at) and not skip  # The teacher may have removed the step.
+    if must_finish and has_cluster and profile.pid() and profile.settings().exercise:
         if not finish(profile, seconds):
             return 1
-    elif not skip and is_stopped_at(profile, learned):
+    elif must_finish and is_stopped_at(profile, learned):
         restore_step(profile, learned)
         return 0
-    elif not skip and learned.at.startswith("experiment/") and learned.at not in learned.done:
-        click.echo(f"Not yet: no run has met all goals. `kubesim run {learned.at}` lists the settings.")
-        explain_experiment(profile)
+    elif must_finish and learned.at.startswith("experiment/") and learned.at not in learned.done:
+        command = shlex.join(["kubesim", "run", scenario_argument(learned)])
+        click.echo(f"Not yet: no run has met all goals. `{command}` lists the settings.")
+        explain_experiment(profile, learned)
         return 1
-    elif not skip and learned.at not in learned.done:  # It was interrupted, or its cluster was deleted.
-        learned = move_to_step(learned, "", learned.at)
-        restart = f"`kubesim course start {learned.course} {learned.at} -p {profile.name} --replace`"
+    elif must_finish and learned.at not in learned.done:  # It was interrupted, or its cluster was deleted.
+        with as_service_error():
+            learned = learned.going("", learned.at)
+        restart = f"`{start_command} {learned.at} -p {profile.name} --replace`"
         protect_work(profile, learned.at, restart if learned.at in steps else "--skip")
         start_step(profile, learned, replace=True)
         return 0
     if step := learned.next_step():
-        if not skip and (loaded != learned.at or not profile.settings().exercise):
+        if not skip and not (has_cluster and profile.settings().exercise):
             protect_work(profile, step, "--skip")
-        elif skip and loaded == learned.at and is_scenario(step):
+        elif skip and has_cluster and is_scenario(step):
             mark_skipped(profile)
         start_step(profile, learned.going("", step), replace=True)
         return 0
-    left = len(set(steps) - set(load_progress(home).done))
-    back = f" Steps left: {left}; `kubesim course start {learned.course}` opens the first one." if left else ""
+    left = len(set(steps) - set(load_progress(home, catalog).done))
+    back = f" Steps left: {left}; `{start_command}` opens the first one." if left else ""
     click.echo(f"\nThat was the last step of {learned.course}.{back or ' You have completed all steps.'}")
     return 0
 
@@ -229,9 +218,9 @@ def protect_work(profile: Profile, step: str, override: str) -> None:
 
 def is_stopped_at(profile: Profile, learned: CourseProgress) -> bool:
     """Whether the profile has the stopped cluster of the current step, with unfinished work."""
-    from kubesim.serve.courses.progress import loaded_step
+    from kubesim.serve.courses.progress import is_loaded
 
-    is_unfinished = loaded_step(profile) == learned.at and learned.at not in learned.done
+    is_unfinished = is_loaded(profile, learned.catalog, learned.at) and learned.at not in learned.done
     return is_unfinished and bool(profile.settings().exercise) and profile.pid() is None
 
 
@@ -245,43 +234,63 @@ def restore_step(profile: Profile, learned: CourseProgress) -> None:
     exercise.print_for_profile(profile, RESTORED)
 
 
-def move_to_step(learned: CourseProgress, name: str, step: str = "") -> CourseProgress:
-    """The progress after moving to another step. Raises ServiceError for an unknown course or step."""
+@contextmanager
+def as_service_error() -> Iterator[None]:
+    """Reports an invalid or unknown course or step as the other errors of these commands."""
     from kubesim.lessons.scenario import ScenarioError
 
     try:
-        return learned.going(name, step)
+        yield
     except ScenarioError as error:
         raise ServiceError(str(error)) from None
+
+
+def progress_in(home: Path, name_or_directory: str, step: str = "") -> CourseProgress:
+    """The student's progress in a course, moved to `step` or to the first unfinished one."""
+    from kubesim.lessons.course import find_course
+    from kubesim.serve.courses.progress import load_progress
+
+    with as_service_error():
+        catalog, name = find_course(name_or_directory)
+        return load_progress(home, catalog).going(name, step)
+
+
+def scenario_argument(learned: CourseProgress) -> str:
+    """How `kubesim run` names the current lesson or experiment."""
+    from kubesim.lessons.course.catalog import short_path
+
+    own = learned.catalog.own().get(learned.at)
+    return short_path(own.parent) if own else learned.at.removeprefix("lesson/")
 
 
 def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **classroom: str) -> None:
     """Runs a lesson or an experiment, or starts the cluster of an exercise."""
     from kubesim.cli.exercise_texts import print_prose
     from kubesim.cli.run import run
-    from kubesim.lessons.course import file_of, read_course
-    from kubesim.serve.courses.progress import save_position
+    from kubesim.serve.courses.progress import course_step, mark_done, save_position
 
-    for number, chapter in enumerate(read_course(learned.course).chapters, 1):
+    catalog = learned.catalog
+    for number, chapter in enumerate(catalog.read_course(learned.course).chapters, 1):
         if learned.at in chapter.steps:
             place = chapter.steps.index(learned.at)
-            click.secho(f"\n{number}. {chapter.title} (step {place + 1} of {len(chapter.steps)})", bold=True)
+            click.secho(f"\n{number}. {visible(chapter.title)} (step {place + 1} of {len(chapter.steps)})", bold=True)
             if chapter.about and not place:
                 print_prose(chapter.about)
             click.echo()
-    kind, _, name = learned.at.partition("/")
+    kind = learned.at.partition("/")[0]
     if kind == "lesson":
         save_position(profile.home, learned)
-        click.get_current_context().invoke(run, scenario=name)
-        mark_step_done(profile.home, learned.at)
+        click.get_current_context().invoke(run, scenario=scenario_argument(learned))
+        mark_done(profile.home, catalog, learned.at)
         exercise.print_for_profile(profile, "\n`kubesim course next` continues.")
         return
     if kind == "experiment":
         save_position(profile.home, learned)
-        click.get_current_context().invoke(run, scenario=learned.at)
-        explain_experiment(profile)
+        click.get_current_context().invoke(run, scenario=scenario_argument(learned))
+        explain_experiment(profile, learned)
         return
-    exercise.open_exercise(profile, exercise.exercise_named(str(file_of(learned.at))), replace=replace, **classroom)
+    found = exercise.exercise_named(str(catalog.file_of(learned.at)))
+    exercise.open_exercise(profile, found, course_step(catalog, learned.at), replace=replace, **classroom)
     save_position(profile.home, learned)
     exercise.print_for_profile(
         profile, "\n`kubesim course next` checks your work and continues; `kubesim exercise hint` gives a hint."
@@ -289,12 +298,15 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
     exercise.print_for_profile(profile, "`kubesim dashboard` shows these instructions next to the cluster.")
 
 
-def explain_experiment(profile: Profile) -> None:
+def explain_experiment(profile: Profile, learned: CourseProgress) -> None:
     """Says how to continue from an experiment."""
     click.echo()
     if profile.home != home_of_environment():
         click.echo(f"Set KUBESIM_HOME to {profile.home}, so that `kubesim run` stores your progress there.")
-    exercise.print_for_profile(profile, "`kubesim course open` shows the experiment in a browser, with charts.")
+    command = "kubesim course open"
+    if learned.catalog.directory:
+        command += f" {learned.catalog.argument_for(learned.course)}"
+    exercise.print_for_profile(profile, f"`{command}` shows the experiment in a browser, with charts.")
     exercise.print_for_profile(
         profile, "When all goals are met, `kubesim course next` continues; `--skip` does so now."
     )
@@ -303,10 +315,13 @@ def explain_experiment(profile: Profile) -> None:
 def serve_lesson(profile: Profile, learned: CourseProgress, *, replace: bool) -> None:
     """Starts a cluster that runs the current lesson or experiment live, for kubectl and `kubesim dashboard`."""
     from kubesim.cli.exercise_cluster import begin_lesson
+    from kubesim.cli.trust import load_with_consent
     from kubesim.serve.courses.progress import save_position
 
+    with as_service_error():
+        load_with_consent(scenario_argument(learned))
     exercise.confirm_replacement(profile, replace=replace)
-    begin_lesson(profile, learned.at, Path.cwd())
+    begin_lesson(profile, learned.catalog, learned.at, Path.cwd())
     save_position(profile.home, learned)
 
 
@@ -314,6 +329,7 @@ def finish(profile: Profile, seconds: float) -> bool:
     """Checks a profile's exercise. If it is solved, prints the explanation and asks its questions."""
     from kubesim.cli.exercise_texts import print_prose
     from kubesim.cli.timeline import Quiz, Timeline
+    from kubesim.cli.trust import consent_for
     from kubesim.lessons.exercise import load_exercise
 
     goals, solved = exercise.check_goals(profile, seconds)
@@ -323,7 +339,9 @@ def finish(profile: Profile, seconds: float) -> bool:
         exercise.print_for_profile(profile, f"Not yet. `kubesim exercise {way}; `kubesim course next --skip` skips it.")
         exercise.print_other_causes(profile, goals, seconds)
         return False
-    spec = load_exercise(Path(profile.settings().exercise)).spec
+    path = Path(profile.settings().exercise)
+    with as_service_error():
+        spec = load_exercise(path, consent_for(path)).spec
     click.echo()
     print_prose(spec.because)
     for question in spec.ask:
@@ -333,23 +351,3 @@ def finish(profile: Profile, seconds: float) -> bool:
             click.echo()
             print_prose(f"{question.question} {question.reply('').text}")
     return True
-
-
-def print_outline(outline: dict[str, Any], at: str) -> None:
-    """Prints the chapters of a course with their durations and steps."""
-    from kubesim.cli.exercise_texts import print_prose
-
-    click.secho(outline["title"], bold=True)
-    print_prose(" ".join([outline["about"], *outline["assumes"]]))
-    width = max(len(step["id"]) for chapter in outline["chapters"] for step in chapter["steps"])
-    minutes = 0
-    for number, chapter in enumerate(outline["chapters"], 1):
-        click.secho(f"\n{number}. {chapter['title']} ({chapter['minutes']} minutes, from {hours(minutes)})", bold=True)
-        minutes += chapter["minutes"]
-        for step in chapter["steps"]:
-            click.echo(step_line(step, f"{step['id']:<{width}}", is_at=step["id"] == at))
-
-
-def hours(minutes: int) -> str:
-    """Formats minutes as hours, such as `1:05`."""
-    return f"{minutes // 60}:{minutes % 60:02}"

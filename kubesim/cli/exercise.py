@@ -17,7 +17,7 @@ from kubesim.cli.service_options import Number, classroom_options, data_dir_opti
 from kubesim.cli.visible import visible
 from kubesim.serve.courses.hints import PROFILE, forget_hints, give_hint, with_profile_flag
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles.profile import Profile, Settings
+from kubesim.serve.profiles.profile import CourseStep, Profile, Settings
 
 if TYPE_CHECKING:
     from kubesim.cli.exercise_texts import Texts
@@ -108,18 +108,20 @@ def start(
     if isinstance(found, Task) and not allow_scripts:
         scripts = [str(script.relative_to(found.folder)) for script in found.scripts()]
         confirm_scripts(f"The exercise in {found.folder} runs scripts", scripts)
-    open_exercise(profile, found, replace=replace, **classroom_settings(mqtt, student))
+    open_exercise(profile, found, None, replace=replace, **classroom_settings(mqtt, student))
     print_for_profile(profile, "\n`kubesim exercise check` shows your progress; `kubesim exercise hint` gives a hint.")
 
 
-def open_exercise(profile: Profile, found: Exercise | Task, *, replace: bool, **classroom: str) -> None:
+def open_exercise(
+    profile: Profile, found: Exercise | Task, course: CourseStep | None, *, replace: bool, **classroom: str
+) -> None:
     """Starts the exercise's cluster in the profile, and gives the student its question and files."""
     from kubesim.cli.exercise_cluster import begin
     from kubesim.cli.exercise_texts import location_notes
     from kubesim.serve.courses.task_run import PLACE
 
     confirm_replacement(profile, replace=replace)
-    begin(profile, found, Path.cwd(), **classroom)
+    begin(profile, found, Path.cwd(), course, **classroom)
     forget_hints(profile)
     print_question(profile, 0)
     for line in location_notes(found, Path.cwd(), profile.folder / PLACE):
@@ -312,7 +314,7 @@ def reset(profile_name: str, home: Path) -> None:
         return
     from kubesim.cli.exercise_cluster import begin
 
-    begin(profile, current_exercise(profile), Path(settings.exercise_files))
+    begin(profile, current_exercise(profile), Path(settings.exercise_files), settings.course)
 
 
 @exercise.command("test")

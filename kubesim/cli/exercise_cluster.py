@@ -11,6 +11,7 @@ import msgspec
 
 from kubesim.cli.start import chosen_port, hide_progress, show_progress, write_kubeconfig
 from kubesim.cli.visible import visible
+from kubesim.lessons.course import Catalog
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.scenario.library import NUMBER
@@ -18,19 +19,21 @@ from kubesim.serve.courses.course import is_unfinished, settings_for
 from kubesim.serve.courses.exercise_cluster import renew, settings_of
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import daemon, kubeconfig
-from kubesim.serve.profiles.profile import Profile, Settings
+from kubesim.serve.profiles.profile import CourseStep, Profile, Settings
 
 SCRIPTS_SHOWN = 5
 
 
-def begin(profile: Profile, exercise: Exercise | Task, files: Path, **classroom: str) -> None:
+def begin(
+    profile: Profile, exercise: Exercise | Task, files: Path, course: CourseStep | None, **classroom: str
+) -> None:
     """Replaces the profile's cluster with the exercise's initial state, and points kubectl at it.
 
     `files` is the student's working directory.
     """
     path = kubeconfig.target(None)
     kubeconfig.check(path, profile.name)
-    settings = msgspec.structs.replace(settings_of(exercise, files), kubeconfig=str(path))
+    settings = msgspec.structs.replace(settings_of(exercise, files), kubeconfig=str(path), course=course)
     try:
         for name in write_given_files(exercise.spec.gives, files) if isinstance(exercise, Exercise) else ():
             click.echo(
@@ -48,11 +51,12 @@ def begin(profile: Profile, exercise: Exercise | Task, files: Path, **classroom:
         click.echo(f"kubectl is not installed. Type its commands in `kubesim shell -p {profile.name}`.", err=True)
 
 
-def begin_lesson(profile: Profile, step: str, files: Path) -> None:
+def begin_lesson(profile: Profile, catalog: Catalog, step: str, files: Path) -> None:
     """Replaces the profile's cluster with one that runs a course's lesson, and points kubectl at it."""
     path = kubeconfig.target(None)
     kubeconfig.check(path, profile.name)
-    replace_cluster(profile, None, settings_for(step, Settings(exercise_files=str(files), kubeconfig=str(path))))
+    settings = settings_for(step, Settings(exercise_files=str(files), kubeconfig=str(path)), catalog)
+    replace_cluster(profile, None, settings)
 
 
 def replace_cluster(profile: Profile, exercise: Exercise | Task | None, settings: Settings) -> list[str]:

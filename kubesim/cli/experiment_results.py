@@ -6,15 +6,14 @@ import shlex
 
 import click
 
+from kubesim.cli.run_progress import mark_run_done
 from kubesim.cli.timeline import Timeline
 from kubesim.cli.visible import visible
 from kubesim.lessons.scenario import Loaded, RunResult, ScenarioError
 from kubesim.lessons.scenario.experiment.measurements import goal_text
 from kubesim.lessons.scenario.experiment.outcomes import Outcome, experiment_of, run_experiment
 from kubesim.lessons.scenario.experiment.settings import settings_in
-from kubesim.lessons.scenario.library import experiments
 from kubesim.lessons.scenario.parameters import CASE
-from kubesim.serve.profiles.home import home_of_environment, mark_step_done
 from kubesim.sim import SimulationError
 
 
@@ -42,9 +41,7 @@ def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, time
         return
     timeline.paragraph("All goals are met.", "bold green")
     timeline.prose(" ".join(experiment.conclusion.split()))
-    name = loaded.scenario.metadata.name
-    if experiments().get(name) == loaded.path:
-        mark_step_done(home_of_environment(), f"experiment/{name}")
+    mark_run_done("experiment", loaded.path)
 
 
 def print_settings(loaded: Loaded) -> None:

@@ -9,6 +9,7 @@ from typing import Any
 import click
 
 from kubesim.cli.service_options import Command, data_dir_option, output_option, print_json
+from kubesim.cli.visible import visible
 from kubesim.serve.profiles.home import steps_done
 
 
@@ -72,5 +73,5 @@ def step_line(item: Mapping[str, Any], name: str, *, is_at: bool = False) -> str
     from kubesim.lessons.course import LEVELS
 
     mark = click.style("✔", fg="green") if item["done"] else " "
-    level = click.style(f"{LEVELS[item['level']]:<6}", dim=True)
-    return f"{'→' if is_at else ' '}{mark} {name}  {level}  {item['title']}"
+    level = click.style(f"{LEVELS.get(item['level'], ''):<6}", dim=True)
+    return f"{'→' if is_at else ' '}{mark} {name}  {level}  {visible(item['title'])}"

@@ -19,6 +19,7 @@ from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.output_files import check_report_path, check_trace_path, refuse_inputs
+from kubesim.cli.run_progress import mark_run_done
 from kubesim.cli.timeline import Quiz, Timeline
 from kubesim.cli.trust import load_with_consent
 from kubesim.cluster import NotReachedError, SimCluster
@@ -28,12 +29,10 @@ from kubesim.lessons.scenario import (
     RunResult,
     ScenarioError,
     Verdict,
-    library,
     run_scenario,
 )
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.staged_run import StepTimeoutError
-from kubesim.serve.profiles.home import home_of_environment, mark_step_done
 from kubesim.sim import Mode, SimLoop, SimulationError
 from kubesim.sim import run as run_on_virtual_time
 from kubesim.sim.clock import wall_seconds
@@ -180,14 +179,13 @@ def run(
         telling.sum_up(result, scenario, has_report=report_file is not None)
     if strict and telling.omits_stops and not error:
         error = "Error: with --strict, every stop must resolve; see the warnings above\n"
-    return finish(scenario, loaded, result, error, command_line(scenario, seed, overrides, strict=strict))
+    return finish(loaded, result, error, command_line(scenario, seed, overrides, strict=strict))
 
 
-def finish(scenario: str, loaded: Loaded, result: RunResult | None, error: str, command: str) -> int:
-    """Returns the exit code. Marks a built-in lesson as seen if it has passed, and prints `command` after a failure."""
+def finish(loaded: Loaded, result: RunResult | None, error: str, command: str) -> int:
+    """Returns the exit code. Marks a lesson as seen if it has passed, and prints `command` after a failure."""
     if result is not None and result.ok and not error:
-        if (name := scenario.removeprefix("lesson/")) in library() and loaded.path == library()[name]:
-            mark_step_done(home_of_environment(), f"lesson/{name}")
+        mark_run_done("lesson", loaded.path)
         return 0
     if loaded.variation.is_changed_lesson and not error:
         return 0 if loaded.variation.may_differ else FAILED

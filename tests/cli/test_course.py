@@ -27,7 +27,6 @@ from kubesim.serve.courses.hints import with_profile_flag
 from kubesim.serve.courses.progress import load_progress
 from tests.cli.conftest import Call
 from tests.serve.tiny_experiment import tiny as tiny
-from tools import first_class
 
 STORED_PROGRESS = Path(__file__).parent.parent / "golden" / "stored" / "0.3.0" / "course-progress"
 
@@ -48,11 +47,6 @@ def test_courses_and_topics_name_only_existing_steps() -> None:
     minutes = {course["name"]: course["minutes"] for course in overview(CourseProgress())["courses"]}
     assert (list(minutes), minutes["first-class"]) == (["first-class", "ckad", "cka", "control-plane"], 180)
     assert minutes["control-plane"] == 200
-
-
-def test_the_page_of_the_first_class_is_up_to_date() -> None:
-    """`make reference` regenerates the page."""
-    assert first_class.PAGE.read_text(encoding="utf-8") == first_class.page()
 
 
 def test_a_student_continues_at_the_next_unfinished_step() -> None:

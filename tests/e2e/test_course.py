@@ -15,7 +15,7 @@ from kubesim.cli.exercise_cluster import resume_cluster
 from kubesim.cli.timeline import Quiz
 from kubesim.lessons.course import CourseProgress, courses, file_of, is_scenario, read_course
 from kubesim.lessons.exercise import exercises, load_exercise
-from kubesim.lessons.exercise.schema import SHELL_BLOCK, Mistake
+from kubesim.lessons.exercise.schema import Mistake
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.experiment.settings import combinations
 from kubesim.lessons.scenario.questions import Question
@@ -28,7 +28,6 @@ from kubesim.serve.profiles.profile import Profile
 from tests.cli.conftest import Call
 from tests.cli.conftest import call as call
 from tests.e2e.conftest import Served
-from tools.first_class import PAGE
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
@@ -90,14 +89,6 @@ def questions_in(step: str) -> int:
         return file_of(step).read_text().count("question:") - 1
     steps = load_scenario(file_of(step)).scenario.spec.steps
     return sum(len(each.ask) if each.stops is None else sum(bool(stop.ask) for stop in each.stops) for each in steps)
-
-
-@pytest.mark.full("programs")
-def test_the_first_class_can_be_pasted_from_its_page(student: Served) -> None:
-    first, *others = SHELL_BLOCK.findall(PAGE.read_text(encoding="utf-8"))
-    done = student.try_("bash", "-ec", "".join([first, "kubesim speed 5\n", *others]), seconds=600)
-    assert done.code == 0, done.output
-    assert "Welcome to nginx!" in done.output
 
 
 @pytest.mark.full("programs")

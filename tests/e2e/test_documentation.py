@@ -50,7 +50,6 @@ WITHOUT_A_SERVED_CLUSTER = ("run", "scenarios", "version", "completion")
 QUESTIONS = ("trace-packet", "what-if", "exercise", "auth")
 NEEDS_A_REAL_CLUSTER = ("kubesim.interop.realcluster.session",)
 OF_THE_READER = ("WebsiteController", "my-tool")  # A snippet that uses them is only read, and its imports are tried.
-PASTED_AS_A_WHOLE = "docs/course.md"  # By test_course.py.
 # By tests/cli/test_new.py and test_tutorial_pages.py.
 FOLLOWED_IN_ORDER = ("docs/writing-lessons.md", "docs/tutorials/", "docs/running-a-cluster.md")
 ONLY_PARSED = "docs/reference/cli.md"  # Its examples do not build on each other.
@@ -227,7 +226,7 @@ def served_commands() -> dict[str, list[Shown]]:
     found: dict[str, list[Shown]] = {}
     for each in everything():
         is_command = each.text.startswith(("kubesim ", "kubectl ", "openssl ")) and each.text not in played
-        is_typed_here = each.page.endswith(".md") and each.page not in (WITH_CLUSTERS_OF_ITS_OWN, PASTED_AS_A_WHOLE)
+        is_typed_here = each.page.endswith(".md") and each.page != WITH_CLUSTERS_OF_ITS_OWN
         is_other = each.text.startswith(("kubesim run ", "kubectl uses "))  # Run elsewhere, or no command at all.
         if is_typed_here and is_command and each.is_concrete and not is_other:
             found.setdefault(each.page, []).append(each)

@@ -38,7 +38,7 @@ class Catalog:
         """How a command names one of the courses: by its name, or by the teacher's directory."""
         if self.directory is None:
             return course
-        return path_argument(self.directory)
+        return shlex.quote(short_path(self.directory))
 
     def courses(self) -> dict[str, Path]:
         """Name → course.yaml: the teacher's course, or the built-in ones in the order of their numbers."""
@@ -105,13 +105,13 @@ def course_directory(path: Path) -> Path | None:
     return directory if os.path.isfile(directory / FILE) else None
 
 
-def path_argument(path: Path) -> str:
-    """An absolute path as an argument of a suggested command. It cannot be taken for a built-in name."""
+def short_path(path: Path) -> str:
+    """An absolute path as a user would type it. It cannot be taken for a built-in name."""
     if path == Path.cwd():
         return "."
     if path.is_relative_to(Path.cwd()):
-        return shlex.quote(f"./{path.relative_to(Path.cwd()).as_posix()}")
-    return shlex.quote(path.as_posix())
+        return f"./{path.relative_to(Path.cwd()).as_posix()}"
+    return path.as_posix()
 
 
 def is_scenario(step: str) -> bool:

@@ -13,6 +13,7 @@ from kubesim.lessons.glossary import read_glossary
 from kubesim.lessons.scenario.location import library_folder
 
 LEVELS = {1: "easy", 2: "medium", 3: "hard"}
+NO_LEVEL = 0
 
 
 class Topic(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -23,7 +24,7 @@ class Topic(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     levels: dict[str, int] = {}
 
 
-OTHERS = Topic("others", "Others")  # For steps that topics.yaml does not list yet.
+OTHERS = Topic("others", "Others")  # For steps that topics.yaml does not list, such as a teacher's.
 
 
 def topics() -> list[Topic]:
@@ -41,7 +42,7 @@ def overview(learned: CourseProgress) -> dict[str, Any]:
         kind, _, name = step.partition("/")
         items[step] = {
             "id": step, "kind": kind, "name": name, **read_header(path), "topic": topic.name,
-            "level": topic.levels.get(step, 1), "done": step in learned.done,
+            "level": topic.levels.get(step, NO_LEVEL), "done": step in learned.done,
         }  # fmt: skip
     by_level = sorted(items.values(), key=lambda item: item["level"])
     grouped = [

@@ -8,18 +8,23 @@ course_directory.txt          the directory of the current course, if it is a te
 from __future__ import annotations
 
 import os
-from contextlib import suppress
 from pathlib import Path
 
 from kubesim.lessons.course import LIBRARY, Catalog, CourseProgress
 from kubesim.lessons.course.catalog import course_directory
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles.home import mark_step_done, progress_folder, steps_done, words_in
+from kubesim.serve.profiles.home import (
+    CURRENT_COURSE_FILE,
+    current_course_directory,
+    mark_step_done,
+    progress_folder,
+    steps_done,
+    words_in,
+)
 from kubesim.serve.profiles.profile import CourseStep, Profile, Settings, write_atomically
 
 POSITION_FILE = "course.txt"
-CURRENT_COURSE_FILE = "course_directory.txt"
 
 
 def load_progress(home: Path, catalog: Catalog = LIBRARY) -> CourseProgress:
@@ -47,9 +52,8 @@ def save_position(home: Path, learned: CourseProgress) -> None:
 
 def current_catalog(home: Path) -> Catalog:
     """The catalog of the course that the student opened last. Raises ScenarioError if it is gone or invalid."""
-    try:
-        directory = Path(os.fsdecode((home / CURRENT_COURSE_FILE).read_bytes()))
-    except OSError:
+    directory = current_course_directory(home)
+    if directory is None:
         return LIBRARY
     if course_directory(directory) is None:
         raise ScenarioError(
@@ -61,16 +65,6 @@ def current_catalog(home: Path) -> Catalog:
 def mark_done(home: Path, catalog: Catalog, step: str) -> None:
     """Marks a step as done in a teacher's course, or in the library."""
     mark_step_done(progress_folder(home, catalog.name), step)
-
-
-def mark_run_done(home: Path, file: Path) -> None:
-    """Marks the step of a scenario file as done: in the current course if that has it, or else in the library."""
-    with suppress(ScenarioError):  # An invalid course must not fail the run.
-        catalog = current_catalog(home)
-        if (step := catalog.step_in(file)) in catalog.listed():
-            mark_done(home, catalog, step)
-            return
-    mark_done(home, LIBRARY, LIBRARY.step_in(file))
 
 
 def course_step(catalog: Catalog, step: str) -> CourseStep | None:

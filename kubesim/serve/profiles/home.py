@@ -6,6 +6,8 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
+CURRENT_COURSE_FILE = "course_directory.txt"
+
 
 def home_folder(given: Path | None) -> Path:
     """The data directory: the given one, or the XDG state directory."""
@@ -20,6 +22,14 @@ def home_of_environment() -> Path:
     """The data directory for a command that has no --data-dir."""
     home = os.environ.get("KUBESIM_HOME")
     return home_folder(Path(home) if home else None)
+
+
+def current_course_directory(home: Path) -> Path | None:
+    """The directory of the course that the student opened last, if that is a teacher's."""
+    try:
+        return Path(os.fsdecode((home / CURRENT_COURSE_FILE).read_bytes()))
+    except OSError:
+        return None
 
 
 def progress_folder(home: Path, course: str) -> Path:
