@@ -20,9 +20,11 @@ class Catalog:
     """The built-in library, or the course in a teacher's directory.
 
     The directory's course.yaml is read once, and raises ScenarioError if it is invalid; a new Catalog sees an edit.
+    `granted` is what the user allows its steps to do (`kubesim.lessons.course.consent`).
     """
 
-    def __init__(self, directory: Path | None = None) -> None:
+    def __init__(self, directory: Path | None = None, granted: tuple[str, ...] = ()) -> None:
+        self.granted = granted
         self.directory = directory.resolve() if directory else None
         self._course: Course | None = None
         self._steps: dict[str, Path] = {}

@@ -69,12 +69,12 @@ def mark_done(home: Path, catalog: Catalog, step: str) -> None:
 
 def course_step(catalog: Catalog, step: str) -> CourseStep | None:
     """The value of `Settings.course` for a step's cluster."""
-    return CourseStep(str(catalog.directory), catalog.name, step) if catalog.directory else None
+    return CourseStep(str(catalog.directory), catalog.name, step, catalog.granted) if catalog.directory else None
 
 
 def catalog_of(settings: Settings) -> Catalog:
     """The catalog that a cluster was created for. Raises ScenarioError if it is no longer valid."""
-    return Catalog(Path(settings.course.directory)) if settings.course else LIBRARY
+    return Catalog(Path(settings.course.directory), settings.course.granted) if settings.course else LIBRARY
 
 
 def loaded_step(profile: Profile) -> str:

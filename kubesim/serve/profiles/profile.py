@@ -50,6 +50,8 @@ class CourseStep(msgspec.Struct, frozen=True):
     directory: str
     name: str  # Of the course.
     step: str  # "" for the sandbox.
+    granted: tuple[str, ...] = ()  # What the user allows the course's steps to do.
+    version: str = ""  # Of the step's files when its cluster was created. The cluster's process sets it.
 
 
 class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
