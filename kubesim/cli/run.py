@@ -116,9 +116,10 @@ class SpeedType(click.ParamType[float | None]):
 )
 @click.option(
     "--shared",
+    "--course",
     metavar="FOLDER",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
-    help="For a browser download that started from a `kubesim share` link: the directory that you shared.",
+    help="For a browser download: the directory of your course, or the one that you passed to `kubesim share`.",
 )
 def run(
     scenario: str,

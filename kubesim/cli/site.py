@@ -163,7 +163,7 @@ def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:
         ended = replay(read_journal(path, shared))
     except OpeningError as error:
         raise click.UsageError(str(error)) from None
-    click.echo(visible(f"{path}: {shared or ended.step or 'three nodes'}, {ended.seconds:.0f} s of virtual time"))
+    click.echo(visible(f"{path}: {ended.step or shared or 'three nodes'}, {ended.seconds:.0f} s of virtual time"))
     for line in [] if quiet else ESCAPE.sub("", ended.terminal).split("\n"):
         click.echo(visible(f"│ {line.rstrip().rpartition(chr(13))[2]}"))  # The shell redraws an edited line.
     if ended.sheet:

@@ -15,17 +15,20 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.grading.attempts import LOOKS_MAX, WAIT_SECONDS
+from kubesim.lessons.course.catalog import LIBRARY, course_directory, find_course
 from kubesim.lessons.exercise.files import decode_text
+from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Journal, OpeningError, Segment
-from kubesim.serve.browser.links import pack_directory
+from kubesim.serve.browser.links import MAIN_FILES, files_id, pack_directory, pack_step
 from kubesim.serve.browser.tab_cluster import TabCluster
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.simulation import collecting_rarely
 
 DAYS_MAX = 31  # In virtual time.
 OTHER_BUILD = "recorded by another build of kubesim, so the result comes from replaying its commands"
+OTHER_FILES = "recorded with another version of the step's files, so the result comes from replaying its commands"
 EDITED = "the replay's final state differs from the browser's: the download or the exercise has been edited since"
 
 
@@ -38,34 +41,59 @@ class ReplayResult(NamedTuple):
     seconds: float
     digest: str
     is_same: bool
-    is_other_build: bool
+    is_other_build: bool  # Of kubesim or of the course, which explains a different state.
     replaced_names: Mapping[str, str]
+    has_other_files: bool = False  # The teacher has edited this step of a course.
 
     def notes(self) -> list[str]:
         """What a teacher should know about a replay that was not exact."""
+        is_solved = self.sheet.get("solved", True)
         if self.is_same:
-            return []
-        notes = [OTHER_BUILD if self.is_other_build else EDITED]
+            return [OTHER_FILES] if self.has_other_files and not is_solved else []
+        reason = OTHER_FILES if self.has_other_files else OTHER_BUILD
+        notes = [reason if self.is_other_build else EDITED]
         notes += [f"{typed} is called {name} in the replay" for typed, name in self.replaced_names.items()]
-        if self.is_other_build and not self.sheet.get("solved", True):
+        if self.is_other_build and not is_solved:
             notes.append("generated names, Pod placement and timing may differ from what the student saw")
         return notes
 
 
 def read_journal(path: Path, shared: Path | None) -> Journal:
-    """Reads a downloaded journal. If it started from a share link, `shared` replaces the files that it contains."""
+    """Reads a downloaded journal. `shared` is the teacher's copy of its course or of the directory of its link."""
     try:
         journal = decode_journal(path.read_bytes(), str(path))
     except OSError as error:
         raise OpeningError(f"{path} cannot be read ({error.strerror})") from None
+    if journal.start.course:
+        return journal.starting_with(shared=_files_in_course(journal, path, shared))
+    if shared is not None and course_directory(shared):
+        raise OpeningError(f"{path} was not downloaded from the site of a teacher's course; omit --course")
     if shared is None and journal.start.shared:
         raise OpeningError(
             f"{path} was started from a `kubesim share` link; pass your copy of that directory with --shared FOLDER"
         )
     if shared is None:
         return journal
-    start = msgspec.structs.replace(journal.start, step="", shared=pack_directory(shared))
-    return msgspec.structs.replace(journal, start=start)
+    return journal.starting_with(step="", shared=pack_directory(shared))
+
+
+def _files_in_course(journal: Journal, path: Path, directory: Path | None) -> str:
+    """The teacher's files for the journal's step; "" if it is built in."""
+    step = journal.start.step
+    origin = f"{path} is a download of {step!r} in the course {journal.start.course!r}"
+    if directory is None:
+        if journal.segments[-1].files:
+            raise OpeningError(f"{origin}; pass that course with --course DIRECTORY")
+        return ""
+    if any((directory / name).is_file() for name in MAIN_FILES) and not course_directory(directory):
+        return pack_directory(directory)
+    try:
+        catalog, _ = find_course(str(directory.absolute()))
+    except ScenarioError as error:
+        raise OpeningError(str(error)) from None
+    if step not in catalog.listed():
+        raise OpeningError(f"{origin}, but {directory} does not list that step; pass its directory with --shared")
+    return pack_step(catalog.file_of(step)) if step in catalog.own() else ""
 
 
 def decode_journal(content: bytes, name: str) -> Journal:
@@ -116,6 +144,7 @@ def replay_segments(journal: Journal, exercise_file: Path | None, values: Genera
                 sheet = judge(running)
             running.close()
             shown[:] = [{"out": terminal}]
+    has_other_files = _has_other_files(journal, exercise_file)
     return ReplayResult(
         step=journal.start.step,
         terminal=terminal,
@@ -124,9 +153,23 @@ def replay_segments(journal: Journal, exercise_file: Path | None, values: Genera
         digest=digest,
         is_same=not differing,
         # A segment that differs also changes the snapshot of all later ones.
-        is_other_build=bool(differing) and differing[0].build != build_id(),
+        is_other_build=bool(differing) and (has_other_files or differing[0].build != build_id()),
         replaced_names=values.names if values is not None else {},
+        has_other_files=has_other_files,
     )
+
+
+def _has_other_files(journal: Journal, exercise_file: Path | None) -> bool:
+    """Whether a course's step is replayed with other files than the student had."""
+    if not journal.start.course:
+        return False
+    packed = journal.start.shared
+    if exercise_file is not None:
+        try:
+            packed = "" if LIBRARY.step_in(exercise_file) else pack_step(exercise_file)
+        except OpeningError:  # These files cannot have been published.
+            return True
+    return journal.segments[-1].files != files_id(packed)
 
 
 def judge(running: TabCluster) -> Object:

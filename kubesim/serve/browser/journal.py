@@ -25,11 +25,13 @@ class OpeningError(Exception):
 class Start(msgspec.Struct, frozen=True):
     """The initial cluster that a link requests. Without `step` and `shared`, it has three empty nodes."""
 
-    step: str = ""  # A step in the library: "lesson/node-failure".
+    step: str = ""  # A step in the library or in `course`: "lesson/node-failure".
     shared: str = ""  # A teacher's directory, as encoded by `links.pack_directory`.
     seconds: float = 0  # For a lesson: the time in its recording at which the user took over.
     ends_lesson: bool = msgspec.field(default=False, name="endsLesson")  # Whether its steps end at that time.
     settings: tuple[str, ...] = ()  # Of an experiment, with its case: "grace=20s", "case=power".
+    # The name of a teacher's course. `shared` then has the files of a step that is not built in, except in a download.
+    course: str = ""
 
 
 class Input(msgspec.Struct, frozen=True, array_like=True):
@@ -58,6 +60,7 @@ class Segment(msgspec.Struct):
     digest: str = ""
     build: str = ""  # The `build_id` of the kubesim that computed the digest. Older journals have none.
     skips: list[Skip] = []  # The idle time that steps have skipped.
+    files: str = ""  # The `files_id` of a course's step, unless it is built in.
 
 
 class Journal(msgspec.Struct, frozen=True):
@@ -66,6 +69,10 @@ class Journal(msgspec.Struct, frozen=True):
     format: Literal[1]
     start: Start
     segments: list[Segment] = msgspec.field(name="legs")  # The key in stored journals.
+
+    def starting_with(self, **fields: str) -> Journal:
+        """The same segments, with these fields of `start` replaced."""
+        return Journal(self.format, msgspec.structs.replace(self.start, **fields), self.segments)
 
 
 class Snapshot(msgspec.Struct, frozen=True):

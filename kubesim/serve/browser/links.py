@@ -6,11 +6,12 @@ import re
 import zlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from contextlib import suppress
+from hashlib import sha256
 from pathlib import Path
 
 import msgspec
 
-from kubesim.api.consent import RUNS_PYTHON, Consent
+from kubesim.api.consent import CALLS_URL, RUNS_PYTHON, Consent
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.serve.browser.journal import OpeningError
@@ -24,6 +25,25 @@ PATH = re.compile(r"[^./\\:\0][^/\\:\0]*(/[^./\\:\0][^/\\:\0]*)+")  # Inside a d
 
 def pack_directory(folder: Path) -> str:
     """Encodes a directory as the text for a link."""
+    return _pack(_read_directory(folder))
+
+
+def pack_step(file: Path) -> str:
+    """Encodes the directory of a course's step, without a second step that it may contain."""
+    files = _read_directory(file.parent)
+    others = set(MAIN_FILES) - {file.name}
+    return _pack({name: text for name, text in files.items() if name.partition("/")[2] not in others})
+
+
+def files_id(text: str) -> str:
+    """A hash of the files of a link, which does not depend on the name of their directory; "" without a link."""
+    if not text:
+        return ""
+    files = {name.partition("/")[2]: content for name, content in files_of(text).items()}
+    return sha256(msgspec.json.encode(files, order="sorted")).hexdigest()[:16]
+
+
+def _read_directory(folder: Path) -> dict[str, str]:
     files = {}
     folder = folder.resolve()
     for path in sorted(folder.rglob("*")):
@@ -37,11 +57,15 @@ def pack_directory(folder: Path) -> str:
             files[name] = path.read_text("utf-8")
         except (OSError, ValueError):
             raise OpeningError(
-                f"{path} is not a text file, and a link can only contain text; move it out of the directory"
+                f"{path} is not a text file, and only text can be published; move it out of the directory"
             ) from None
     if len(content := msgspec.json.encode(files)) > BYTES_MAX:
-        raise OpeningError(f"{folder} contains {len(content) / BYTES_MAX:.1f} MB; the limit for a link is 1 MB")
-    return urlsafe_b64encode(zlib.compress(content, 9)).decode().rstrip("=")
+        raise OpeningError(f"{folder} contains {len(content) / BYTES_MAX:.1f} MB; the limit is 1 MB")
+    return files
+
+
+def _pack(files: dict[str, str]) -> str:
+    return urlsafe_b64encode(zlib.compress(msgspec.json.encode(files), 9)).decode().rstrip("=")
 
 
 def files_of(text: str) -> dict[str, str]:
@@ -78,7 +102,11 @@ def unpack(text: str, place: Path) -> Path:
 
 
 def refuse(action: str, subject: str) -> None:
-    """A link may neither run Python nor read other files."""
+    """A link or a published course may not run Python, call a URL or read other files."""
     if action == RUNS_PYTHON:
-        raise OpeningError(f"it contains Python code ({subject}), which a link may not; use `kubesim run`")
+        raise OpeningError(
+            f"it contains Python code ({subject}), which the browser version does not run; use `kubesim run`"
+        )
+    if action == CALLS_URL:
+        raise OpeningError(f"it calls {subject}, which the browser version cannot reach; use `kubesim run`")
     raise OpeningError(f"it reads {subject}, which is outside its directory; copy the file into it")

@@ -9,6 +9,7 @@ from __future__ import annotations
 import gc
 from base64 import b64encode
 from collections.abc import Callable
+from copy import deepcopy
 from functools import partial
 from inspect import isawaitable
 from pathlib import Path
@@ -23,6 +24,7 @@ from kubesim.history.recording import Change
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.journal import Journal, OpeningError, Segment, Snapshot, Start, StoredState
+from kubesim.serve.browser.links import files_id
 from kubesim.serve.browser.tab_cluster import TabCluster, file_for
 from kubesim.serve.browser.terminal import CommandLine, Post, describe_error
 from kubesim.serve.checkpoint.state import encode
@@ -41,6 +43,10 @@ PASSED_SECONDS_MAX = 2.0  # Per turn: time slows in a hidden tab, and stops whil
 SHOWN_LETTERS_MAX = 200_000  # Per turn; the rest would scroll out of the terminal.
 SHEET_SECONDS = 5
 RESTARTED = "The cluster continues from its snapshot. Objects and files are unchanged; running commands have ended."
+UPDATED = (
+    "This step has been updated since you started it. Your cluster continues with the earlier version. "
+    'To get the new one, press "Reset", which deletes your work in this cluster.'
+)
 
 
 class Tab:
@@ -50,7 +56,10 @@ class Tab:
         self._folder = folder
         self._messages: list[Object] = []
         self._journal = Journal(1, start, [Segment()])
+        self.notice = ""  # The page shows it once the cluster is open.
         self.running = self._resume(kept) if kept else self._boot(None)
+        if start.course:
+            self.running.segment.files = files_id(self._journal.start.shared)
         self.running.workspace.command_line = command_line
         self._news = FeedUpdates(self.running.cluster, "tab", draws=True)
         self._place: FeedPosition | None = None  # How far the dashboard has read.
@@ -64,7 +73,7 @@ class Tab:
             "follow": self._follow,
             "do/past": lambda **body: self._news.past(body),
             "scenario.zip": self._scenario,
-            "journal": lambda: msgspec.json.encode(self.journal()).decode(),
+            "journal": self._download,
             "do/actions": lambda **body: list_actions(self.running.cluster, body),
             "do/events": lambda **body: self.running.ask("POST", "events", body),
             "do/last-attempt": lambda **body: self.running.ask("POST", "last-attempt", body),
@@ -122,15 +131,38 @@ class Tab:
             raise OpeningError(
                 'the cluster stored in this browser cannot be read; press "Reset" to start over'
             ) from None
+        published = self._journal.start
+        if published.course and files_id(published.shared) != files_id(kept.journal.start.shared):
+            if updated := self._replay_on(published.shared, kept):
+                return updated
+            self.notice = UPDATED
         self._journal = kept.journal
-        if kept.last.etcd.revision - (kept.first.etcd.revision if kept.first else 0) <= REPLAYED_REVISIONS_MAX:
-            again = self._boot(kept.first)
-            if again.digest() == again.segment.digest and again.workspace.shell.save() == kept.last.shell:
-                return again
-            again.close()
+        if again := self._replay(kept):
+            return again
         self._messages[:] = [{"out": f"{RESTARTED}\r\n"}]
         self._journal.segments.append(Segment())
         return self._boot(kept.last)
+
+    def _replay_on(self, files: str, kept: StoredState) -> TabCluster | None:
+        """Moves the student's work to the edited files of a step, if they lead to the same cluster."""
+        if kept.first is not None:  # The snapshot would hide an edit of the initial cluster.
+            return None
+        self._journal = deepcopy(kept.journal).starting_with(shared=files)
+        try:
+            return self._replay(kept)
+        except OpeningError:
+            return None
+
+    def _replay(self, kept: StoredState) -> TabCluster | None:
+        """Replays the last segment; None if that would take too long, or does not reach the stored state."""
+        if kept.last.etcd.revision - (kept.first.etcd.revision if kept.first else 0) > REPLAYED_REVISIONS_MAX:
+            return None
+        again = self._boot(kept.first)
+        if again.digest() == again.segment.digest and again.workspace.shell.save() == kept.last.shell:
+            return again
+        again.close()
+        self._messages.clear()
+        return None
 
     # -- requests -------------------------------------------------------------------------------------
 
@@ -163,6 +195,12 @@ class Tab:
     def _note_sheet(self, reply: Post, message: Object) -> None:
         self._sheet = self.running.loop.time() + SHEET_SECONDS, message
         reply(message)
+
+    def _download(self) -> str:
+        journal = self.journal()
+        if journal.start.course:  # The teacher has the files, and they include the solution.
+            journal = journal.starting_with(shared="")
+        return msgspec.json.encode(journal).decode()
 
     async def _scenario(self) -> str:
         from kubesim.serve.control.saved_scenario import zipped

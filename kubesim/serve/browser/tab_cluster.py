@@ -24,7 +24,7 @@ from kubesim.api.stored import Object
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.etcd.balancer import current_state, load_state
-from kubesim.lessons.course import file_of
+from kubesim.lessons.course import LIBRARY
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.load import load_scenario, node_names
 from kubesim.serve.browser.generated_values import GeneratedValues
@@ -257,7 +257,7 @@ def file_for(start: Start, folder: Path) -> Path | None:
     """The scenario or exercise of a link; None for three empty nodes."""
     if start.shared:
         return unpack(start.shared, folder / "shared")
-    return file_of(start.step) if start.step else None
+    return LIBRARY.file_of(start.step) if start.step else None
 
 
 def settings_for(file: Path | None, chosen: tuple[str, ...], folder: Path, first: Snapshot | None) -> Settings:

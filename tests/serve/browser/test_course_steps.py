@@ -1,0 +1,65 @@
+"""A step of a teacher's course in the browser version: its stored cluster and its download, before and after edits."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import click
+import pytest
+
+from kubesim.grading.journal_replay import EDITED, OTHER_FILES, decode_journal, replay
+from kubesim.serve.browser.links import pack_step
+from kubesim.serve.browser.tab import UPDATED
+from tests.serve.browser.page import Page
+from tests.serve.browser.test_replay import EXERCISE, Visit, call
+
+STEP = "exercise/wrong-port"
+SOLUTION = "kubectl delete service api; kubectl expose deployment api --port=80"
+OTHER_CLUSTER = ("spec:\n", "spec:\n  seed: 2\n")
+
+
+@pytest.fixture
+def file(tmp_path: Path) -> Path:
+    directory = shutil.copytree(EXERCISE, tmp_path / "class" / "01-wrong-port")
+    course = f"title: A\nabout: B\nchapters: [{{title: C, minutes: 5, steps: [{STEP}]}}]"
+    (directory.parent / "course.yaml").write_text(course)
+    return directory / "exercise.yaml"
+
+
+def open_step(visit: Visit, file: Path, kept: bytes = b"") -> Page:
+    return visit(STEP, kept, course="class", shared=pack_step(file))
+
+
+def edit(file: Path, old: str, new: str) -> None:
+    file.write_text(file.read_text().replace(old, new, 1))
+
+
+def test_a_download_is_replayed_on_the_teachers_files_and_an_edit_is_not_tampering(visit: Visit, file: Path) -> None:
+    page = open_step(visit, file)
+    page.type(SOLUTION)
+    download = file.parents[2] / "ana.tab.json"
+    download.write_text(page.ask("journal"))
+    journal = decode_journal(download.read_bytes(), "")
+    assert (journal.start.course, journal.start.step, journal.start.shared) == ("class", STEP, "")
+    with pytest.raises(click.UsageError, match="pass that course with --course DIRECTORY"):
+        call("run", download)
+    journal.segments[0].digest = "forged"
+    file = file.parent.rename(file.parent.with_name("02-wrong-port")) / file.name
+    assert replay(journal, file).notes() == [EDITED]
+    edit(file, *OTHER_CLUSTER)
+    code, printed = call("run", download, "--course", file.parents[1])
+    assert (code, OTHER_FILES in printed) == (0, True)
+
+
+def test_a_stored_cluster_gets_an_edit_only_if_it_leads_to_the_same_state(visit: Visit, file: Path) -> None:
+    page = open_step(visit, file)
+    page.type("kubectl create configmap mine")
+    edit(file, "title: ", "title: Second ")
+    page = open_step(visit, file, page.tab.kept())
+    assert (page.ask("about")["title"].split()[0], page.tab.notice) == ("Second", "")
+    edit(file, "title: ", "title: Third ")
+    edit(file, *OTHER_CLUSTER)
+    page = open_step(visit, file, page.tab.kept())
+    assert (page.ask("about")["title"].split()[0], page.tab.notice) == ("Second", UPDATED)
+    assert page.type("kubectl get configmap mine -o name") == "configmap/mine"
