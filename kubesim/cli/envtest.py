@@ -15,7 +15,7 @@ def envtest(folder: Path) -> None:
     """Write the binaries that controller-runtime's envtest starts, and print their directory.
 
     They start a simulated cluster instead of a real etcd and kube-apiserver. With KUBESIM_NODES=3, the cluster also has
-    nodes, a scheduler and controllers, which envtest lacks (see `kubesim manual testing`).
+    nodes, a scheduler and controllers, which envtest lacks (see `kubesim manual pytest#envtest`).
 
     \b
     Example:

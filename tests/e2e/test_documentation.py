@@ -50,8 +50,13 @@ WITHOUT_A_SERVED_CLUSTER = ("run", "scenarios", "version", "completion")
 QUESTIONS = ("trace-packet", "what-if", "exercise", "auth")
 NEEDS_A_REAL_CLUSTER = ("kubesim.interop.realcluster.session",)
 OF_THE_READER = ("WebsiteController", "my-tool")  # A snippet that uses them is only read, and its imports are tried.
-# By tests/cli/test_new.py and test_tutorial_pages.py.
-FOLLOWED_IN_ORDER = ("docs/writing-lessons.md", "docs/tutorials/", "docs/running-a-cluster.md")
+# By tests/cli/test_new.py, test_go_operators.py and test_tutorial_pages.py.
+FOLLOWED_IN_ORDER = (
+    "docs/writing-lessons.md",
+    "docs/tutorials/",
+    "docs/running-a-cluster.md",
+    "docs/testing-operators.md",
+)
 ONLY_PARSED = "docs/reference/cli.md"  # Its examples do not build on each other.
 WITH_CLUSTERS_OF_ITS_OWN = "docs/reference/etcd.md"
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import socket
 import subprocess
 import time
@@ -100,6 +101,17 @@ def test_the_command_finds_each_bug_and_no_single_fault_breaks_the_fixed_operato
     repaired = invoke(*command, "--repaired", name)
     assert repaired.exit_code == 0, repaired.stdout
     assert "tried every single fault" in repaired.stdout
+
+
+def test_the_example_of_the_guide_prints_what_the_page_shows(binaries: Path) -> None:
+    page = (EXAMPLES.parents[1] / "docs" / "testing-operators.md").read_text(encoding="utf-8")
+    block = page.partition("$ go build\n$ kubesim ")[2]
+    command, _, shown = block.partition("last events:")[0].partition("\n")
+    for file in (binaries / "operators", *EXAMPLES.glob("*.yaml")):
+        Path(file.name).symlink_to(file)
+    result = invoke(*shlex.split(command, comments=True))
+    assert result.exit_code == 1
+    assert shown in result.stdout
 
 
 def test_a_finding_of_the_command_can_be_replayed(binaries: Path) -> None:

@@ -464,7 +464,7 @@ EXPECTATIONS = ("eventually", "always", "never", "stays", "inTheEnd")
 
 
 class Counterexample(Model):
-    """The state in which [a property test](../testing.md#counterexamples) failed. A run that ends in it fails."""
+    """The state in which [a property test](property-tests.md#counterexamples) failed. A run that ends in it fails."""
 
     property: str = Field(min_length=1, description="The name of the broken property.")
     message: str = Field("", description="What the test reported.")
