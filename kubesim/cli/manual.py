@@ -12,6 +12,7 @@ import click
 
 if TYPE_CHECKING:
     from kubesim.serve.manual import Page
+    from kubesim.serve.search.documents import Result
 
 
 @click.command(short_help="Read or search the manual.")
@@ -19,8 +20,8 @@ if TYPE_CHECKING:
 def manual(words: tuple[str, ...]) -> None:
     """Show a page of the manual, or one of its sections. Without an argument, show the contents.
 
-    For words that do not name a page, list the sections that contain them. A terminal shows formatted text in
-    a pager, and a pipe gets Markdown.
+    For words that do not name a page, search the manual, the lessons, the experiments and the exercises. A
+    terminal shows formatted text in a pager, and a pipe gets Markdown.
 
     \b
     Example:
@@ -38,6 +39,9 @@ def manual(words: tuple[str, ...]) -> None:
     if page is None:
         click.echo("\n".join(search_results(pages, wanted)))
         return
+    if moved := page.moved.get(anchor.lower()):
+        page = pages[moved.page]
+        anchor = moved.anchor
     text = section_text(page, anchor) if anchor else page.text
     if sys.stdout.isatty():
         from kubesim.cli.manual_terminal import show
@@ -65,16 +69,29 @@ def section_text(page: Page, anchor: str) -> str:
 
 
 def search_results(pages: Mapping[str, Page], wanted: str) -> list[str]:
-    """The glossary's definition, and one line for each of the best sections."""
-    from kubesim.serve.manual_search import definitions, search
+    """The best results. A misspelt page name is an error, as is a search without results."""
+    from kubesim.lessons.course.catalog import LIBRARY
+    from kubesim.serve.search.index import build_index
+    from kubesim.serve.search.ranking import search
+    from kubesim.serve.search.words import stems_of
 
-    results = search(pages, wanted)
-    if results is None:
-        near = difflib.get_close_matches(wanted.partition("#")[0], pages, n=1)
+    index = build_index(pages, LIBRARY.listed())
+    results = search(index, wanted)
+    near = difflib.get_close_matches(wanted.partition("#")[0], pages, n=1, cutoff=0.85 if results else 0.6)
+    has_known_word = any(stem in index.weights for stem in stems_of(wanted))
+    if not results or (near and not has_known_word):
         hint = f'did you mean "{near[0]}"?' if near else "`kubesim manual` lists the pages"
         raise click.UsageError(f'the manual has no page or text "{wanted}"; {hint}')
-    lines = [f"{click.wrap_text(definition)}\n" for definition in definitions(wanted)]
-    lines += [results.heading, *(f"  kubesim manual {match.reference}" for match in results.matches)]
-    if results.remark:
-        lines.append(f"  {results.remark}")
-    return lines
+    return [f'Results for "{wanted}":', *map(describe, results)]
+
+
+def describe(result: Result) -> str:
+    """The kind and the title, and below them a term's definition or the command that opens the result."""
+    from kubesim.lessons.scenario.library import STEP_COMMANDS
+
+    indent = " " * 14
+    if result.kind == "glossary":
+        detail = click.wrap_text(result.summary, initial_indent=indent, subsequent_indent=indent)
+    else:
+        detail = f"{indent}{STEP_COMMANDS.get(result.kind, 'kubesim manual')} {result.target}"
+    return f"{result.kind:<12}{click.style(result.title, bold=True)}\n{detail}"

@@ -8,7 +8,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from functools import cached_property
 from itertools import pairwise
 from pathlib import Path
@@ -16,14 +16,13 @@ from typing import NamedTuple
 
 from markdown_it.token import Token
 
-from kubesim.lessons.scenario.library import NUMBER
+from kubesim.lessons.scenario.library import NUMBER, library
 from kubesim.lessons.scenario.location import library_folder
 from kubesim.web.markdown import PARSER, SAFE_LINK
 
 CONTENTS = "README"
 DECISIONS = "adr/"
-# Their many short sections would outrank the guides.
-UNSEARCHED_PAGES = (DECISIONS, "reference/rules", "reference/coverage")
+MOVED = "moved.txt"
 COMMENT = re.compile(r"^<!--.*?-->$\n?", re.DOTALL | re.MULTILINE)
 LESSON = re.compile(r"\.\./scenarios/([^/]+)(?:/lesson)?")
 LESSON_LIST = "../scenarios/README"
@@ -57,6 +56,7 @@ class Page:
 
     def __init__(self, name: str, text: str) -> None:
         self.name = name
+        self.moved: dict[str, Target] = {}  # The new places of its former sections, by anchor.
         self.text = COMMENT.sub("", text)
 
     @cached_property
@@ -106,7 +106,18 @@ def read_pages(directory: Path | None = None) -> dict[str, Page]:
     """Every page by its name."""
     directory = directory or library_folder("docs")
     paths = {path.relative_to(directory).with_suffix("").as_posix(): path for path in sorted(directory.rglob("*.md"))}
-    return {name: Page(name, path.read_text("utf-8")) for name, path in paths.items()}
+    pages = {name: Page(name, path.read_text("utf-8")) for name, path in paths.items()}
+    lines = (directory / MOVED).read_text("utf-8").splitlines() if (directory / MOVED).is_file() else []
+    for line in lines:
+        if line and not line.startswith("#"):
+            old, new = map(pages[CONTENTS].target, line.split())
+            pages[old.page].moved[old.anchor] = new
+    return pages
+
+
+def absent_lessons(steps: Mapping[str, Path]) -> set[str]:
+    """The built-in lessons that a site with these steps lacks. Its manual does not link to them."""
+    return {name for name, path in library().items() if steps.get(f"lesson/{name}") != path}
 
 
 def table_of_contents(contents: Page) -> dict[str, dict[str, str]]:

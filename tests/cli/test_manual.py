@@ -60,31 +60,16 @@ def test_a_pipe_gets_the_markdown_of_the_contents_of_a_page_or_of_a_section() ->
     ]  # fmt: skip
 
 
-def test_words_that_name_no_page_list_the_sections_that_contain_them() -> None:
-    assert manual("Snapshot", "restore").stdout.splitlines()[:2] == [
-        'Sections that contain "Snapshot restore":',
-        "  kubesim manual reference/cli#kubesim-etcd-snapshot-restore",
-    ]
+def test_a_search_shows_a_terms_definition_and_the_command_of_each_other_result() -> None:
+    output = manual("CrashLoopBackOff").stdout
+    assert re.search(r"\nglossary +CrashLoopBackOff\n +The state of a container", output)
+    assert re.search(r"\nlesson .*\n +kubesim run crash-loop\n", output)
+    assert re.search(r"\nexercise .*\n +kubesim exercise start crash-loop-after-a-move\n", output)
+    assert re.search(r"\n(guide|reference) .*\n +kubesim manual \S+\n", output)
 
 
-def test_a_question_finds_its_section_whatever_the_form_of_its_words() -> None:
-    assert manual("how do I put a figure on slides?").stdout.splitlines()[1].endswith("#put-a-stop-on-a-slide")
-    assert manual("write", "my", "own", "exercise").stdout.splitlines()[1].endswith("exercises#writing-an-exercise")
+def test_a_page_is_also_found_by_its_name_in_the_singular() -> None:
     assert manual("writing-lesson").stdout.startswith("# Writing a lesson")
-
-
-def test_a_word_that_the_manual_lacks_does_not_hide_the_sections_with_the_other_words() -> None:
-    assert manual("Gradescope", "xyzzy").stdout.splitlines()[:2] == [
-        'Sections that contain some words of "Gradescope xyzzy":',
-        "  kubesim manual reference/grading#gradescope",
-    ]
-
-
-def test_a_term_gets_its_definition_before_a_short_list_of_sections() -> None:
-    output = manual("pod").stdout
-    assert output.startswith("Pod: ")
-    assert output.count("kubesim manual ") == 12
-    assert "more; add a word" in output
 
 
 def test_an_unknown_page_or_section_is_an_error_that_says_what_exists() -> None:

@@ -140,7 +140,7 @@ def test_a_last_stop_leads_on_and_the_manual_has_a_search(address: str, unstarte
     browser.open(f"{root}?manual")
     student.sees("Search")
     browser.press("Tab")
-    browser.strike("quorum\r")
+    browser.strike("etcd members\r")
     student.click("Members")
     student.until(f"location.href === '{root}?manual=reference/etcd#members'")
     assert browser.complaints == []

@@ -251,18 +251,14 @@ def test_the_manual_is_searchable_shows_live_figures_and_links_back(address: str
     browser = student.browser
     browser.open(f"{address}?manual=reference/cli#kubesim-start")
     student.until(f"location.href === '{address}manual/reference/cli.html#kubesim-start'")
-    results = "[...document.body.children].flatMap((each) => [...(each.shadowRoot?.querySelectorAll('a') ?? [])])"
-    field = "[...document.body.children].find((each) => each.shadowRoot?.activeElement?.matches('input'))"
-    student.until(f"Boolean({field}) || document.querySelector('.md-search__button').click()")
-    browser.type("how do I keep quorums?")
-    found = student.until(f"{results}.map((link) => link.pathname).join(' ')")
-    assert "/class/manual/reference/etcd.html" in found
-    assert "/adr/" not in found
+    student.until("document.readyState === 'complete'")
+    browser.run("document.querySelector('[type=search]').focus()")
+    browser.strike("what happens when a node dies?\r")
+    student.click("Node failure: Pods are evicted and replaced")
+    student.until(f"location.href.startsWith('{address}?lesson=node-failure')")
     browser.open(f"{address}manual/reference/etcd.html")
     browser.run("document.querySelector('.live').scrollIntoView()")
     lesson = "document.querySelector('.live iframe').contentDocument.querySelector('iframe').contentDocument"
     student.until(f"{lesson}.querySelector('#figure').childElementCount")
     student.click("kubesim")
     student.sees("Start the course")
-    # Chromium notes that the URL's fragment took precedence over the search field's autofocus.
-    browser.complaints = [each for each in browser.complaints if "Autofocus processing was blocked" not in each]

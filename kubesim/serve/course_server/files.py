@@ -9,6 +9,7 @@ from threading import Lock
 
 import msgspec
 
+from kubesim.lessons.course.catalog import LIBRARY
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.library import experiments, library
 from kubesim.serve.browser.site.experiments import combinations_of, page_data
@@ -46,7 +47,7 @@ class PageFiles:
         if name.startswith("runs/"):
             return self._runs.get(name)
         if name.startswith("manual/"):
-            return self._manual.get(name.removeprefix("manual/"))
+            return self._manual.get(name.removeprefix("manual/"), LIBRARY.listed())
         if (found := LESSON_FILE.fullmatch(name)) and found[1] in library():
             return self._lesson(found[1]).result().get(name)
         if (found := EXPERIMENT_FILE.fullmatch(name)) and found[1] in experiments():

@@ -3,64 +3,46 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterator
-from urllib.parse import unquote
+from collections.abc import Collection, Mapping
+from pathlib import Path
 
+import msgspec
 from markdown_it.tree import SyntaxTreeNode
 
-from kubesim.serve.manual import DECISIONS, Page, read_pages
-from kubesim.serve.manual_search import Match, definitions, search
-from kubesim.web.markdown import PARSER, Node, render_inline
-
-SEARCH = "search/"
+from kubesim.serve.manual import DECISIONS, Page, Target, absent_lessons, read_pages
+from kubesim.serve.search.index import build_index
+from kubesim.web.markdown import PARSER, Node
 
 
 class LocalManual:
-    """Every page but the decision records, and the results of a search as another page."""
+    """Every page but the decision records, and the search index."""
 
     def __init__(self) -> None:
         self._pages = {name: page for name, page in read_pages().items() if not name.startswith(DECISIONS)}
 
-    def get(self, path: str) -> bytes | None:
-        """The JSON for `PAGE.json` or `search/WORDS.json`, which web/page/site/manual.js requests."""
-        name = path.removesuffix(".json")
-        if name.startswith(SEARCH):
-            wanted = unquote(name.removeprefix(SEARCH))
-            return json.dumps({"title": f"Search: {wanted}", "blocks": list(self._results(wanted))}).encode()
-        page = self._pages.get(name)
-        return PageRenderer(page, self._pages).render() if page else None
-
-    def _results(self, wanted: str) -> Iterator[Node]:
-        yield ["h1", {}, "Search results"]
-        for definition in definitions(wanted):
-            yield ["p", {}, *render_inline(definition)]
-        results = search(self._pages, wanted)
-        if results is None:
-            yield ["p", {}, f'The manual has no text "{wanted}".']
-            return
-        yield ["p", {}, results.heading]
-        yield ["ul", {}, *map(_list_item, results.matches)]
-        if results.remark:
-            yield ["p", {}, f"… {results.remark}."]
-
-
-def _list_item(match: Match) -> Node:
-    place = "" if match.title == match.page_title else f" · {match.page_title}"
-    return ["li", {}, ["a", {"href": f"?manual={match.reference}"}, match.title], place]
+    def get(self, path: str, steps: Mapping[str, Path]) -> bytes | None:
+        """`PAGE.json` or `search.json`, for pages that show these steps. It sees a teacher's latest edit."""
+        if path == "search.json":
+            return msgspec.json.encode(build_index(self._pages, steps))
+        page = self._pages.get(path.removesuffix(".json"))
+        return PageRenderer(page, self._pages, absent_lessons(steps)).render() if page else None
 
 
 class PageRenderer:
     """A link to a file that is neither one of the `pages` nor a lesson, such as source code, becomes plain text."""
 
-    def __init__(self, page: Page, pages: Collection[str]) -> None:
+    def __init__(self, page: Page, pages: Collection[str], absent_lessons: Collection[str] = ()) -> None:
         self._page = page
         self._pages = pages
+        self._absent_lessons = absent_lessons
         self._anchors = {section.line: section.anchor for section in page.sections}
 
     def render(self) -> bytes:
-        """The page's title and blocks, as JSON."""
+        """The page's title, its blocks and the addresses of its moved sections, as JSON."""
         root = SyntaxTreeNode(PARSER.parse(self._page.text))
-        return json.dumps({"title": self._page.sections[0].title, "blocks": self._children(root)}).encode()
+        title = self._page.sections[0].title
+        moved = {anchor: self._address_of(target) for anchor, target in self._page.moved.items()}
+        return json.dumps({"title": title, "blocks": self._children(root), "moved": moved}).encode()
 
     def _children(self, parent: SyntaxTreeNode) -> list[Node]:
         return [node for child in parent.children for node in self._convert(child) if node]
@@ -89,7 +71,11 @@ class PageRenderer:
     def _address(self, href: str, title: str) -> str:
         if href.startswith("#"):
             return href
-        target = self._page.target(href, title)
+        return self._address_of(self._page.target(href, title))
+
+    def _address_of(self, target: Target) -> str:
+        if target.lesson in self._absent_lessons:
+            return ""
         if target.page in self._pages:
             return f"?manual={target.page}#{target.anchor}".removesuffix("#")
         return f"?{target.query}" if target.query else target.url

@@ -7,10 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.scenario.library import library_folder
+from kubesim.lessons.scenario.library import library, library_folder
 from kubesim.serve.browser.site.bundle import write
 from kubesim.serve.browser.site.manual import THEME, build_manual, project_files
-from kubesim.serve.manual import CONTENTS, DECISIONS, read_pages, table_of_contents
+from kubesim.serve.course_server.manual import PageRenderer
+from kubesim.serve.manual import CONTENTS, DECISIONS, Page, absent_lessons, read_pages, table_of_contents
 from kubesim.serve.pinned_packages import SiteError
 
 LESSON = "../../scenarios/01-node-failure/lesson.md"
@@ -22,9 +23,6 @@ def converted(directory: Path, text: str) -> str:
     return project_files(directory / "docs")["docs/reference/a.md"].decode()
 
 
-TABLES = {"docs/reference/rules.md", "docs/reference/coverage.md"}
-
-
 def test_the_contents_list_every_page_in_four_sections() -> None:
     pages = read_pages()
     contents = table_of_contents(pages[CONTENTS])
@@ -33,10 +31,27 @@ def test_the_contents_list_every_page_in_four_sections() -> None:
     assert listed == sorted(name for name in pages if name != CONTENTS and not name.startswith(DECISIONS))
 
 
-def test_the_manual_has_no_broken_link_and_its_decision_records_are_not_searched() -> None:
-    files = project_files(library_folder("docs"))
-    excluded = {path for path, content in files.items() if content.startswith(b"---\nsearch:\n  exclude: true")}
-    assert excluded == {path for path in files if path.startswith("docs/adr/")} | TABLES
+def test_every_link_and_every_moved_section_of_the_manual_has_its_target() -> None:
+    assert "docs/README.md" in project_files(library_folder("docs"))
+
+
+def test_a_moved_section_leads_to_its_new_place_which_must_exist(tmp_path: Path) -> None:
+    write(tmp_path, {"docs/moved.txt": b"# Comment\nreference/a.md#old README.md#tutorials\n"})
+    assert '{"#old": "../index.html#tutorials"}[location.hash]' in converted(tmp_path, "# A")
+    pages = read_pages(tmp_path / "docs")
+    assert b'"moved": {"old": "?manual=README#tutorials"}' in PageRenderer(pages["reference/a"], pages).render()
+    write(tmp_path, {"docs/moved.txt": b"reference/a.md#old README.md#missing"})
+    with pytest.raises(SiteError, match="has no section #missing"):
+        converted(tmp_path, "# A")
+
+
+def test_the_manual_does_not_link_to_a_lesson_that_a_course_lacks_or_replaces(tmp_path: Path) -> None:
+    absent = absent_lessons({"lesson/drain": library()["drain"], "lesson/node-failure": tmp_path})
+    assert absent == set(library()) - {"drain"}
+    text = f'# A\n[a]({LESSON})\n\n[B]({LESSON} "figure: stop 4")'
+    assert "?lesson" in converted(tmp_path, text)
+    assert b"?lesson" not in project_files(tmp_path / "docs", absent)["docs/reference/a.md"]
+    assert b"?lesson" not in PageRenderer(Page("reference/a", text), [], absent).render()
 
 
 def test_links_lead_to_pages_and_lessons_and_source_files_become_text(tmp_path: Path) -> None:
@@ -78,7 +93,7 @@ def test_every_broken_link_and_figure_fails_the_build(tmp_path: Path) -> None:
 def test_the_manual_is_not_written_over_another_directory(tmp_path: Path) -> None:
     write(tmp_path, {"manual/index.html": b"mine"})
     with pytest.raises(SiteError, match="is not kubesim's manual"):
-        build_manual(tmp_path)
+        build_manual(tmp_path, {})
     assert (tmp_path / "manual/index.html").read_text() == "mine"
 
 

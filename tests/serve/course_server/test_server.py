@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -15,7 +14,6 @@ from typing import NamedTuple
 import pytest
 
 from kubesim.cli.exercise import confirm_replacement
-from kubesim.cli.manual import search_results
 from kubesim.lessons.course import CourseProgress, courses, read_course
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles
@@ -23,7 +21,7 @@ from kubesim.serve.course_server.manual import PageRenderer
 from kubesim.serve.course_server.server import CourseServer
 from kubesim.serve.courses.progress import load_progress
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.manual import Page, read_pages
+from kubesim.serve.manual import Page
 from kubesim.serve.profiles.profile import Profile, Settings
 from tests.serve.tiny_experiment import SCENARIO
 from tests.serve.tiny_experiment import tiny as tiny
@@ -155,6 +153,7 @@ def test_the_manual_links_its_pages_and_leaves_other_files_as_text() -> None:
     page = PageRenderer(Page("reference/cli", text), ["labs"]).render()
     assert json.loads(page) == {
         "title": "why it is",
+        "moved": {},
         "blocks": [
             ["h1", {"id": "section-why-it-is"}, ["code", {}, "why"], " it is"],
             ["p", {}, ["a", {"href": "?manual=labs#b"}, "a"], " ", "c"],
@@ -192,11 +191,3 @@ def test_an_outcome_is_computed_on_request_and_an_error_is_text(
     assert (failed.status, failed.text.partition(":")[0]) == (400, "the experiment cannot run with --set replicas=3")
     for name in ("experiment-missing", "outcome-missing.0", "outcome-tiny.3", "outcome-tiny.0-0"):
         assert client.send(f"/files/{name}.json").status == 404
-
-
-def test_the_search_of_the_manual_lists_the_same_sections_as_the_command(client: Client) -> None:
-    page = client.send("/files/manual/search/Gradescope%20labs%3F.json").text
-    listed = re.findall(r"kubesim manual (\S+)", "\n".join(search_results(read_pages(), "Gradescope labs?")))
-    assert re.findall(r'"\?manual=([^"]+)', page) == listed != []
-    nothing = json.loads(client.send("/files/manual/search/%3Cb%3E%2F*x*.json").text)
-    assert nothing["blocks"][-1] == ["p", {}, 'The manual has no text "<b>/*x*".']

@@ -34,6 +34,7 @@ from pathlib import Path
 
 import msgspec
 
+from kubesim.lessons.course.catalog import LIBRARY
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.library import experiments, library
 from kubesim.serve.browser.build import own_files
@@ -104,7 +105,7 @@ def build_site(
         if index.exists() and not FOLDER.search(index.read_text("utf-8", "replace")):
             raise SiteError(f"{index} is not a kubesim site and was not overwritten; choose another directory")
         folder.mkdir(parents=True, exist_ok=True)
-        manual_size = build_manual(folder, progress)
+        manual_size = build_manual(folder, LIBRARY.listed(), progress)
         slow = build_artifacts(visit, progress, lessons)
         site = site_files(slow, experiment_files(progress) if with_experiments else {}, cdn)
         write(folder, site)

@@ -1,60 +1,74 @@
-"""Builds the manual as a static site with search, with Zensical. It expects the browser version one directory above.
+"""Builds the manual as a static site, with Zensical. Its figures and search need the browser version above it.
 
 python -m kubesim.serve.browser.site.manual SITE    # writes only SITE/manual/
 """
 
 from __future__ import annotations
 
-import fnmatch
 import json
 import shutil
 import sys
+from collections.abc import Collection, Mapping
+from hashlib import sha256
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+import msgspec
+
+from kubesim.lessons.course.catalog import LIBRARY
 from kubesim.lessons.scenario.location import library_folder
 from kubesim.serve.browser.site.bundle import write
 from kubesim.serve.browser.site.manual_sources import PageSource
 from kubesim.serve.browser.site.notices import own_text
-from kubesim.serve.manual import CONTENTS, read_pages, table_of_contents
+from kubesim.serve.manual import CONTENTS, MOVED, absent_lessons, read_pages, table_of_contents
 from kubesim.serve.pinned_packages import Files, Progress, SiteError, call, installed
-from kubesim.serve.search_words import ENDING, FILLER_WORDS
+from kubesim.serve.search.index import build_index
 
 THEME = Path(__file__).with_name("manual_theme")
 STYLES = "kubesim.css"  # It also identifies a directory that a build may replace.
 ZENSICAL = "import sys; sys.path.insert(0, sys.argv.pop(1)); from zensical.main import cli; cli()"
-SEARCH_WORKER = "assets/javascripts/workers/search.*.js"
+DIGEST = "sources.sha256"  # Of Zensical's input, so that an unchanged manual is not built again.
 # They need the site's URL, which a build does not know.
 UNUSED = ("404.html", "sitemap.xml", "objects.inv")
 
 
-def build_manual(site: Path, progress: Progress = lambda _: None) -> int:
-    """Writes the directory `manual` of a site, replacing an earlier one, and returns its size in bytes."""
+def build_manual(site: Path, steps: Mapping[str, Path], progress: Progress = lambda _: None) -> int:
+    """Writes or replaces the directory `manual` of a site that has these steps, and returns its size in bytes."""
     directory = site / "manual"
     if directory.exists() and not (directory / STYLES).is_file():
         raise SiteError(f"{directory} is not kubesim's manual and was not overwritten; choose another directory")
-    project = project_files(library_folder("docs"))
+    project = project_files(library_folder("docs"), absent_lessons(steps))
     packages = installed("Zensical", THEME / "requirements.txt", progress)
-    progress("building the manual")
+    digest = sha256(msgspec.msgpack.encode([packages.name, project])).hexdigest().encode()
+    files = read_files(directory)
+    if files.get(DIGEST) != digest:
+        progress("building the manual")
+        files = run_zensical(project, packages) | {DIGEST: digest}
+        shutil.rmtree(directory, ignore_errors=True)
+        write(directory, files)
+    added = {
+        "search.json": msgspec.json.encode(build_index(read_pages(), steps)),
+        "licenses.txt": license_notices(packages),
+    }
+    write(directory, added)
+    return sum(map(len, (files | added).values()))
+
+
+def run_zensical(project: Files, packages: Path) -> Files:
+    """The pages and the theme's files."""
     with TemporaryDirectory() as name:
         write(Path(name), project)
         command = [sys.executable, "-I", "-S", "-c", ZENSICAL, str(packages), "build", "--strict"]
         call(command, Path(name), "the manual cannot be built")
         files = read_files(Path(name, "site"))
-    files = {path: content for path, content in files.items() if path not in UNUSED}
-    (worker,) = fnmatch.filter(files, SEARCH_WORKER)
-    files[worker] = search_preamble() + files[worker]
-    files["licenses.txt"] = license_notices(packages)
-    shutil.rmtree(directory, ignore_errors=True)
-    write(directory, files)
-    return sum(map(len, files.values()))
+    return {path: content for path, content in files.items() if path not in UNUSED}
 
 
-def project_files(docs: Path) -> Files:
+def project_files(docs: Path, absent: Collection[str] = ()) -> Files:
     """A Zensical project for the pages in `docs`. Raises SiteError if a link or a figure is broken."""
     pages = read_pages(docs)
-    images = {path: content for path, content in read_files(docs).items() if not path.endswith(".md")}
-    sources = {f"{name}.md": PageSource(page, pages, docs) for name, page in pages.items()}
+    images = {path: content for path, content in read_files(docs).items() if not path.endswith((".md", MOVED))}
+    sources = {f"{name}.md": PageSource(page, pages, docs, absent) for name, page in pages.items()}
     files = images | {path: source.markdown().encode() for path, source in sources.items()}
     if problems := [problem for source in sources.values() for problem in source.problems]:
         raise SiteError("\n  ".join(["the manual has broken links:", *problems]))
@@ -67,13 +81,6 @@ def project_files(docs: Path) -> Files:
     project = {f"docs/{path}": content for path, content in files.items()}
     project |= {f"overrides/{path}": content for path, content in read_files(THEME / "overrides").items()}
     return project | {"mkdocs.yml": (THEME / "mkdocs.yml").read_bytes() + f"nav: {nav}\n".encode()}
-
-
-def search_preamble() -> bytes:
-    """The script that lets the site's search understand questions and word forms."""
-    invocation = f"searchForStems({json.dumps(FILLER_WORDS)}, {json.dumps(ENDING)});\n"
-    strict = b'"use strict";\n'  # The worker's own directive has no effect after the preamble.
-    return strict + (THEME / "search_words.js").read_bytes() + invocation.encode()
 
 
 def license_notices(packages: Path) -> bytes:
@@ -93,6 +100,6 @@ def read_files(directory: Path) -> Files:
 
 if __name__ == "__main__":
     try:
-        build_manual(Path(sys.argv[1]), print)
+        build_manual(Path(sys.argv[1]), LIBRARY.listed(), print)
     except SiteError as error:
         sys.exit(f"Error: {error}")

@@ -6,8 +6,9 @@ and code blocks as Markdown, and the other blocks as HTML.
 
 from __future__ import annotations
 
+import json
 import posixpath
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from html import escape
 from pathlib import Path
 
@@ -16,26 +17,28 @@ from markdown_it.tree import SyntaxTreeNode
 
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.library import library
-from kubesim.serve.manual import CONTENTS, FIGURE, UNSEARCHED_PAGES, Page, Target, plain_text
+from kubesim.serve.manual import CONTENTS, FIGURE, Page, Target, plain_text
 from kubesim.web.markdown import PARSER
 
-NOT_SEARCHED = "---\nsearch:\n  exclude: true\n---"
+FOLLOW_MOVED = "<script>{ const moved = %s[location.hash]; if (moved) location.replace(moved); }</script>"
 
 
 class PageSource:
     """One of the `pages` in the directory `docs`. Converting it fills `problems`."""
 
-    def __init__(self, page: Page, pages: Mapping[str, Page], docs: Path) -> None:
+    def __init__(self, page: Page, pages: Mapping[str, Page], docs: Path, absent_lessons: Collection[str]) -> None:
         self._page = page
         self._pages = pages
         self._docs = docs
+        self._absent_lessons = absent_lessons
         self.problems: list[str] = []
 
     def markdown(self) -> str:
         """The page as Zensical reads it."""
         blocks = [self._block(node) for node in SyntaxTreeNode(PARSER.parse(self._page.text)).children]
-        front_matter = [NOT_SEARCHED] if self._page.name.startswith(UNSEARCHED_PAGES) else []
-        return "\n\n".join([*front_matter, *blocks]) + "\n"
+        if moved := {f"#{anchor}": self._address(target) for anchor, target in self._page.moved.items()}:
+            blocks.append(FOLLOW_MOVED % json.dumps(moved))
+        return "\n\n".join(blocks) + "\n"
 
     def _block(self, node: SyntaxTreeNode) -> str:
         tokens = node.to_tokens()
@@ -74,6 +77,9 @@ class PageSource:
     def _figure(self, link: SyntaxTreeNode) -> str:
         title = str(link.attrs["title"])
         target = self._page.target(str(link.attrs["href"]), title)
+        caption = escape(plain_text(link.to_tokens()))
+        if target.lesson in self._absent_lessons:
+            return f"<p>{caption} (<code>kubesim run {target.lesson}</code>)</p>"
         if not (target.lesson and FIGURE.fullmatch(title)):
             self._report('a figure is a link to a lesson.md with the title "figure: stop N" or "figure: lesson"')
         elif target.lesson in library() and title != "figure: lesson":
@@ -82,13 +88,14 @@ class PageSource:
                 self._report(f"the lesson {target.lesson} has no stop {target.stop}")
         address = self._address(target)
         source = f"{address}&embed=stop" if target.stop else f"{address}&embed"
-        caption = escape(plain_text(link.to_tokens()))
         return (
             f'<figure class="live"><iframe src="{escape(source)}" title="{caption}" loading="lazy"></iframe>'
             f'<figcaption><a href="{escape(address)}">{caption}</a></figcaption></figure>'
         )
 
     def _address(self, target: Target) -> str:
+        if target.lesson in self._absent_lessons:
+            return ""
         if target.lesson and target.lesson not in library():
             self._report(f"there is no lesson {target.lesson}")
         is_checkout = (self._docs.parent / "pyproject.toml").is_file()

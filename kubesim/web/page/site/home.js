@@ -18,6 +18,7 @@ const LINKS = {
   Sandbox: "sandbox",
   Exercises: "exercises",
   Manual: "manual",
+  Search: "manual&search",
 };
 
 export async function showHome() {

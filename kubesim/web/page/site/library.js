@@ -2,7 +2,7 @@
 
 import { $ } from "../shared/dom.js";
 import { showChapters } from "./chapters.js";
-import { addressOf, fetched, link, stepAddress } from "./link.js";
+import { addressOf, fetched, link, searchAddress, stepAddress } from "./link.js";
 import { onwardInTopic } from "./onward.js";
 import { entitle, offer } from "../workspace/panels.js";
 import { doneSteps, markDone } from "./progress.js";
@@ -64,7 +64,7 @@ export async function showLibrary() {
   entitle("Courses, lessons and exercises");
   Object.assign($("library"), { href: addressOf("sandbox"), textContent: "Sandbox" });
   offer(["text"]);
-  await showPath($("sheet"), async (path, body) => (path === "do/course/go" ? go(body) : look()), link.page === "exercises" ? "Exercises" : "");
+  await showPath($("sheet"), async (path, body) => (path === "do/course/go" ? go(body) : look()), link.page === "exercises" ? "Exercises" : "", searchAddress);
 }
 
 if (named(link.course)) $("library").href = addressOf(`course=${link.course}`);

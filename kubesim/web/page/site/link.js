@@ -21,6 +21,7 @@ export const LOCAL = JSON.parse(document.documentElement.dataset.local || "null"
 
 // A link within the site, which keeps the theme.
 export const addressOf = (search) => `./${[search, link.theme && `theme=${encodeURIComponent(link.theme)}`].filter(Boolean).join("&").replace(/^./, "?$&")}`;
+export const searchAddress = (words) => addressOf(`manual&search=${encodeURIComponent(words)}`);
 export const stepAddress = (step, course, stop) => addressOf(`${step.replace("/", "=")}${course ? `&course=${encodeURIComponent(course)}` : ""}${stop ? `&stop=${stop}` : ""}`);
 
 // Several sites may share a host, as on GitHub Pages, and so its storage.

@@ -12,8 +12,8 @@ async function goTo(ask, target) {
   if (address) location.assign(address);
 }
 
-// Fills `place`, and opens the view with this title.
-export async function showPath(place, ask, firstTitle = "") {
+// Fills `place`, and opens the view with this title. On a site, `searchAddress` gives the URL of the full search.
+export async function showPath(place, ask, firstTitle = "", searchAddress = undefined) {
   const { courses, topics, glossary, prose, course } = await ask("do/course", {});
   const note = make("p", { role: "status", class: "note" }), list = make("div", { class: "chapters" });
   const rendered = (text = "") => proseElements(prose[text] ?? text);
@@ -28,6 +28,7 @@ export async function showPath(place, ask, firstTitle = "") {
   const open = (view) => {
     tabs.forEach((tab, number) => tab.setAttribute("aria-pressed", views[number] === view));
     note.replaceChildren(...rendered(view.about));
+    if (view.search && searchAddress) note.append(" ", make("a", { href: searchAddress(view.search) }, "Search the full text and the manual"));
     if (view.name) note.append(" ", make("button", { type: "button", class: "act-on", onclick: () => goTo(ask, { course: view.name, page: "start" }) }, "Introduction"));
     list.replaceChildren(...view.chapters.map(({ title, minutes, about, steps = [], terms = [] }) => make("section", {},
       make("h3", {}, title, minutes ? make("small", {}, ` ${minutes} min`) : ""), about ? make("small", {}, ...rendered(about)) : "", make("ul", {}, ...steps.map((step) => item(view.name, step))),

@@ -45,8 +45,8 @@ export function searchView(search, topics, glossary) {
     ...(terms.length ? [{ title: "Glossary", terms }] : []),
     ...matchingTopics.filter(({ steps }) => steps.length),
   ];
-  const about = chapters.length ? "" : "Nothing matches. Try a Kubernetes term, such as CrashLoopBackOff.";
-  return { name: "", about, chapters };
+  const about = chapters.length ? "" : "No title or tag matches.";
+  return { name: "", about, chapters, search };
 }
 
 /**

@@ -1,0 +1,95 @@
+"""Weighs each term of each document with BM25F, so that a search only has to add up weights."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter, defaultdict
+from collections.abc import Mapping
+from pathlib import Path
+from statistics import fmean
+
+import msgspec
+
+from kubesim.serve.manual import Page
+from kubesim.serve.search.documents import ROW_LABEL, Document, Result, manual_documents, step_documents
+from kubesim.serve.search.words import ENDINGS, FILLER_WORDS, NEGATION, pairs_of, part_stems_of, stems_of, whole_title
+
+SATURATION = 3  # BM25's k1.
+LENGTH_EFFECT = 0.5  # BM25's b.
+PART_WEIGHT = 0.4
+REPETITION_EXPONENT = 0.65  # A word that a text repeats ten times counts less than five times.
+KIND_WEIGHTS = {"lesson": 1.15, "experiment": 1.1, "practice": 1.1, "reference": 0.75}
+# Everyday words, and the terms that Kubernetes and the manual use for them. A search tries both.
+SYNONYMS = {
+    "accurate": "fidelity", "app": "application", "architecture": "component", "assignment": "exercise",
+    "autograder": "grade", "beginner": "first", "broken": "fail", "build": "write", "create": "write new",
+    "dead": "failure", "debug": "troubleshoot", "denied": "forbidden", "die": "failure", "dies": "failure",
+    "disk": "volume", "down": "failure", "env": "environment", "expose": "service ingress", "firewall": "networkpolicy",
+    "hang": "stuck", "homework": "exercise", "host": "publish", "instructor": "teach", "internet": "outside",
+    "lecture": "teach slide", "machine": "node", "make": "write", "mark": "grade", "password": "secret",
+    "permission": "rbac", "pick": "choose", "presentation": "slide", "quiz": "question", "ram": "memory",
+    "reachable": "connection", "realistic": "fidelity", "reconciliation": "reconcile", "remove": "delete",
+    "revert": "rollback", "setup": "install", "storage": "volume", "talk": "connection", "task": "job",
+    "undo": "rollback", "website": "site",
+}  # fmt: skip
+# A command, a flag, or a field such as maxSurge or spec.nodeName.
+IDENTIFIER = r"^kube(?:sim|ctl) [a-z-]+(?: [a-z-]+)?$|(?:^| )--?[a-z]|^[a-z]+[A-Z]\w*$|^\w+[._]\S+$"
+
+
+class Index(msgspec.Struct, frozen=True, rename="camel"):
+    """The data and the settings of a search. As JSON, it is the input of web/page/site/search_ranking.js."""
+
+    results: list[Result]
+    weights: dict[str, dict[int, int]]  # Term → position in `results` → weight.
+    synonyms: dict[str, list[str]]
+    filler_words: tuple[str, ...] = FILLER_WORDS
+    negation: str = NEGATION
+    endings: tuple[str, ...] = ENDINGS
+    identifier: str = IDENTIFIER
+    identifier_factor: float = 1.8  # For the reference, if the query is an identifier.
+    alternative_factor: float = 0.7  # For a synonym, a completion or a corrected spelling.
+    pair_factor: float = 0.5
+    repetition_factor: float = 0.85  # For each better result of the same page, or the same kind of step.
+    results_max: int = 12
+
+
+def build_index(pages: Mapping[str, Page], steps: Mapping[str, Path]) -> Index:
+    """A term weighs more the rarer it is, and the more prominent in the document."""
+    documents = [*manual_documents(pages), *step_documents(steps)]
+    average_length = fmean(len(document.body) for document in documents)
+    frequencies: dict[str, dict[int, float]] = defaultdict(dict)
+    for position, document in enumerate(documents):
+        for term, frequency in term_frequencies(document, average_length).items():
+            frequencies[term][position] = frequency
+    kind_weights = [KIND_WEIGHTS.get(document.result.kind, 1) for document in documents]
+    weights = {}
+    for term, found in frequencies.items():
+        # The offset keeps an everyday word that happens to be rare here from outweighing the subject.
+        rarity = math.log(1 + len(documents) / (len(found) + 20))
+        weights[term] = {
+            position: math.ceil(30 * kind_weights[position] * rarity * frequency / (frequency + SATURATION))
+            for position, frequency in found.items()
+        }
+    synonyms = {stems_of(word)[0]: stems_of(terms) for word, terms in SYNONYMS.items()}
+    return Index([document.result for document in documents], weights, synonyms)
+
+
+def term_frequencies(document: Document, average_length: float) -> dict[str, float]:
+    """How often each term occurs, where a title or a tag counts several times, and a long body counts less."""
+    result = document.result
+    body_weight = 1 / (1 - LENGTH_EFFECT + LENGTH_EFFECT * max(len(document.body) / average_length, 1))
+    title_weight = 3 + 4 / max(len(stems_of(result.title)), 1)
+    phrases = [(result.title, title_weight), *((tag, 3.0) for tag in document.tags.split(", "))]
+    phrases.append((" ".join(ROW_LABEL.findall(document.body)), 0.7))
+    others = [(result.kind, 2), (result.page_title, 1), (result.summary, 1), (document.body, body_weight)]
+    frequencies: dict[str, float] = defaultdict(float)
+    for text, weight in [*phrases, *others]:
+        for stem, count in Counter(stems_of(text)).items():
+            frequencies[stem] += weight * count**REPETITION_EXPONENT
+        for stem in dict.fromkeys(part_stems_of(text)):
+            frequencies[stem] += weight * PART_WEIGHT
+    for text, weight in phrases:
+        for pair in dict.fromkeys(pairs_of(stems_of(text)) + pairs_of(part_stems_of(text))):
+            frequencies[pair] += weight
+    frequencies[whole_title(stems_of(result.title.partition(" (")[0]))] = 2
+    return frequencies
