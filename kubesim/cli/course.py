@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
+import msgspec
 
 from kubesim.cli import exercise
 from kubesim.cli.completion_items import course_names
@@ -105,7 +106,7 @@ def start(
     from kubesim.cli.bus_options import classroom_settings
     from kubesim.lessons.course import is_scenario
 
-    learned = progress_in(home, name, step)
+    learned = with_consent(progress_in(home, name, step))
     if mqtt and is_scenario(learned.at):
         raise click.UsageError(f"{learned.at} has no cluster that could join a classroom; specify an exercise as STEP")
     profile = Profile(home, profile_name)
@@ -122,29 +123,34 @@ def start(
 
 
 @course.command("open")
-@click.argument("name", metavar="[NAME]", default="", shell_complete=course_names)
+@click.argument("name", metavar="[NAME_OR_DIRECTORY]", default="", shell_complete=course_names)
 @click.option("--url", "only_url", is_flag=True, help="Print the URL instead of opening a browser.")
 @click.option("--port", type=click.IntRange(1024, 65535), help="The port on 127.0.0.1 [default: a free one].")
+@click.option("--untrusted", is_flag=True, help="Reject a course that uses Python or files outside its directory.")
 @exercise.exercise_options
-def open_(name: str, port: int | None, profile_name: str, home: Path, *, only_url: bool) -> int:
-    """Open the home page, or the course NAME, in a browser. The pages are served on this machine until Ctrl-C.
+def open_(name: str, port: int | None, profile_name: str, home: Path, *, only_url: bool, untrusted: bool) -> int:
+    """Open the home page, or a course, in a browser. The pages are served on this machine until Ctrl-C.
 
     Practices, exercises and the sandbox run in the profile's cluster. As with `kubesim course start`, kubectl is then
     pointed at it, and an exercise's files are written to the current directory.
+
+    For a course in a directory, reloading a page shows your edits, or their errors with the file and line.
 
     \b
     Example:
       kubesim course open
       kubesim course open first-class --port 8080
+      kubesim course open ./my-course
     """
     from kubesim.cli.course_pages import open_in_foreground
+    from kubesim.lessons.course import CourseProgress
 
-    if name:
-        progress_in(home, name)  # Rejects an unknown course.
+    learned = with_consent(progress_in(home, name), refuses=untrusted) if name else CourseProgress()
+    query = f"course={learned.course}&start" if name else ""
     profile = Profile(home, profile_name)
     exercise.refuse_other_clusters(profile)
     with suppress(KeyboardInterrupt):  # It is the regular way to stop the server, and needs no message.
-        open_in_foreground(profile, f"course={name}&start" if name else "", only_url=only_url, port=port or 0)
+        open_in_foreground(profile, learned.catalog, query, only_url=only_url, port=port or 0)
     return INTERRUPTED
 
 
@@ -171,6 +177,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
         if not learned.course:
             raise ServiceError("no course was started; `kubesim course` lists the courses")
         steps = catalog.read_course(learned.course).steps
+    learned = with_consent(learned)
     start_command = f"kubesim course start {catalog.argument_for(learned.course)}"
     has_cluster = is_loaded(profile, catalog, learned.at)
     must_finish = bool(learned.at) and not skip  # The teacher may have removed the step.
@@ -228,7 +235,9 @@ def restore_step(profile: Profile, learned: CourseProgress) -> None:
     """Starts the current step's stopped cluster again."""
     from kubesim.cli.exercise_cluster import resume_cluster
     from kubesim.serve.courses.progress import save_position
+    from kubesim.serve.courses.step_files import update_consent
 
+    update_consent(profile, learned.catalog)
     resume_cluster(profile)
     save_position(profile.home, learned)
     exercise.print_for_profile(profile, RESTORED)
@@ -253,6 +262,14 @@ def progress_in(home: Path, name_or_directory: str, step: str = "") -> CoursePro
     with as_service_error():
         catalog, name = find_course(name_or_directory)
         return load_progress(home, catalog).going(name, step)
+
+
+def with_consent(learned: CourseProgress, *, refuses: bool = False) -> CourseProgress:
+    """Asks once about a teacher's course, because its pages and its clusters cannot ask."""
+    from kubesim.cli.trust import with_course_consent
+
+    with as_service_error():
+        return msgspec.structs.replace(learned, catalog=with_course_consent(learned.catalog, refuses=refuses))
 
 
 def scenario_argument(learned: CourseProgress) -> str:

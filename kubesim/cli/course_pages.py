@@ -17,7 +17,7 @@ import click
 import msgspec
 
 from kubesim.cli.exercise_cluster import replace_cluster, resume_cluster
-from kubesim.lessons.course import CourseProgress
+from kubesim.lessons.course import LIBRARY, Catalog, CourseProgress
 from kubesim.serve.course_server.cluster import CourseCluster
 from kubesim.serve.course_server.files import PageFiles
 from kubesim.serve.course_server.server import CourseServer, step_query
@@ -33,13 +33,14 @@ STOPPED_POLLS_MAX = 3  # A cluster is also briefly absent while it is replaced.
 
 
 @contextmanager
-def course_server(profile: Profile, port: int = 0) -> Iterator[CourseServer]:
+def course_server(profile: Profile, catalog: Catalog, port: int = 0) -> Iterator[CourseServer]:
     """A server for this profile that is listening, but not yet serving."""
     pool = process_pool(1)
     try:
-        pool.submit(signal.signal, signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the pool's process, too.
+        # Ctrl-C reaches the pool's process, too. This also starts that process, before the server has any threads.
+        pool.submit(signal.signal, signal.SIGINT, signal.SIG_IGN)
         cluster = CourseCluster(profile, partial(start_cluster, profile), resume_cluster, Path.cwd())
-        with closing(PageFiles(pool)) as files, CourseServer(files, cluster, port) as server:
+        with closing(PageFiles(pool, catalog)) as files, CourseServer(files, cluster, port) as server:
             yield server
     finally:
         pool.shutdown(cancel_futures=True)
@@ -52,14 +53,16 @@ def start_cluster(profile: Profile, settings: Settings) -> None:
     replace_cluster(profile, None, msgspec.structs.replace(settings, kubeconfig=str(path)))
 
 
-def open_in_foreground(profile: Profile, query: str, *, only_url: bool, port: int = 0) -> None:
+def open_in_foreground(profile: Profile, catalog: Catalog, query: str, *, only_url: bool, port: int = 0) -> None:
     """Serves the pages until Ctrl-C."""
-    with course_server(profile, port) as server:
+    with course_server(profile, catalog, port) as server:
         address = server.address(query)
         if only_url:
             click.echo(address)
         else:
             Thread(target=show_in_browser, args=(address,), daemon=True).start()  # Some browsers block until they exit.
+        if catalog.directory:
+            click.echo("After you edit a file of the course, reload the page.", err=True)
         click.echo("Ctrl-C stops the server. Your progress is saved.", err=True)
         try:
             server.serve_forever()
@@ -71,6 +74,8 @@ def open_in_foreground(profile: Profile, query: str, *, only_url: bool, port: in
 def open_in_background(profile: Profile, learned: CourseProgress) -> None:
     """Opens the current step. Its pages are served for as long as the profile's cluster runs."""
     arguments = [str(profile.home), profile.name, step_query(learned.at, learned.course)]
+    if learned.catalog.directory:
+        arguments += [str(learned.catalog.directory), *learned.catalog.granted]
     with profile.log_file.open("ab") as log:
         process = subprocess.Popen(
             [sys.executable, "-P", "-m", __name__, *arguments],
@@ -96,12 +101,12 @@ def show_in_browser(address: str) -> None:
         click.echo(f"No browser was found. Open this single-use URL:\n{address}")
 
 
-def serve_while_cluster_runs(profile: Profile, query: str) -> None:
+def serve_while_cluster_runs(profile: Profile, catalog: Catalog, query: str) -> None:
     """Prints a URL, and serves until the cluster is stopped or a later process serves the profile's pages."""
     owner_file = profile.folder / "pages.pid"
     own_id = str(os.getpid())
     write_atomically(owner_file, own_id.encode())
-    with course_server(profile) as server:
+    with course_server(profile, catalog) as server:
         click.echo(server.address(query))
         Thread(target=server.serve_forever, daemon=True).start()
         stopped_polls = 0
@@ -111,5 +116,11 @@ def serve_while_cluster_runs(profile: Profile, query: str) -> None:
         server.shutdown()
 
 
+def main(home: str, profile_name: str, query: str, directory: str = "", *granted: str) -> None:
+    """The entry point of the background process."""
+    catalog = Catalog(Path(directory), granted) if directory else LIBRARY
+    serve_while_cluster_runs(Profile(Path(home), profile_name), catalog, query)
+
+
 if __name__ == "__main__":
-    serve_while_cluster_runs(Profile(Path(sys.argv[1]), sys.argv[2]), sys.argv[3])
+    main(*sys.argv[1:])

@@ -10,6 +10,7 @@ from threading import Event
 from typing import TYPE_CHECKING, Any
 
 import click
+import msgspec
 
 from kubesim.cli.completion_items import exercise_names, profile_names
 from kubesim.cli.library_list import list_options, print_library
@@ -306,6 +307,8 @@ def reset(profile_name: str, home: Path) -> None:
     settings = exercise_settings(profile)
     from kubesim.serve.profiles import daemon
 
+    if settings.course:
+        current_exercise(profile)  # An invalid edit must not cost the running cluster.
     if not settings.exercise_scripts and daemon.reset_exercise_cluster(profile):
         from kubesim.cli.start import write_kubeconfig
 
@@ -314,7 +317,8 @@ def reset(profile_name: str, home: Path) -> None:
         return
     from kubesim.cli.exercise_cluster import begin
 
-    begin(profile, current_exercise(profile), Path(settings.exercise_files), settings.course)
+    course = settings.course and msgspec.structs.replace(settings.course, version="")
+    begin(profile, current_exercise(profile), Path(settings.exercise_files), course)
 
 
 @exercise.command("test")
@@ -386,8 +390,9 @@ def exercise_settings(profile: Profile) -> Settings:
 def current_exercise(profile: Profile) -> Exercise | Task:
     """A profile's exercise. Raises ServiceError if it has none."""
     from kubesim.serve.courses.exercise import read_exercise
+    from kubesim.serve.courses.step_files import checked_settings
 
-    return read_exercise(Path(exercise_settings(profile).exercise))
+    return read_exercise(Path(checked_settings(exercise_settings(profile)).exercise))
 
 
 def exercise_named(name: str) -> Exercise | Task:

@@ -82,6 +82,7 @@ PROGRAMS = {
     "test_view_scheduler": ("chromium",),
     "test_view_nodes": ("chromium",),
     "test_break_and_rewind": ("node", "npm", "chromium"),
+    "test_course_edits": ("chromium", "npm"),
     "test_course_pages": ("chromium", "npm"),
     "test_experiment_page": ("chromium",),
     "test_course": ("kubectl", "bash"),

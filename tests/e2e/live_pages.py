@@ -27,10 +27,10 @@ def share_packages(served: Served) -> None:
 
 
 @contextmanager
-def local_course(served: Served) -> Iterator[str]:
+def local_course(served: Served, *arguments: str) -> Iterator[str]:
     """Runs `kubesim course open`, and yields the URL that it prints."""
     share_packages(served)
-    command = (sys.executable, "-c", "from kubesim.cli.main import main; main()", "course", "open", "--url")
+    command = (sys.executable, "-c", "from kubesim.cli.main import main; main()", "course", "open", "--url", *arguments)
     with subprocess.Popen(command, stdout=subprocess.PIPE, env=served.environment, cwd=served.home) as server:
         try:
             yield server.stdout.readline().decode().strip()

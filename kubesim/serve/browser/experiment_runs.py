@@ -8,6 +8,7 @@ from pathlib import Path
 import msgspec
 
 from kubesim.api import json_codec
+from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.stored import Object
 from kubesim.cluster import NotReachedError
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario, run_scenario
@@ -24,19 +25,19 @@ Progress = Callable[[float], object]  # Receives the share of the run that has b
 PROGRESS_STEP = 0.02
 
 
-def load_run(path: Path, settings: Sequence[str]) -> Loaded:
+def load_run(path: Path, settings: Sequence[str], consent: Consent = TRUSTED) -> Loaded:
     """Loads an experiment with settings such as `grace=20s` and `case=power`. Raises ScenarioError.
 
     They come from a URL, so only the values that the page offers are accepted, and no other field of `--set`.
     """
-    loaded = load_scenario(path)
+    loaded = load_scenario(path, consent=consent)
     if loaded.experiment is None:
         raise ScenarioError(f"{loaded.scenario.metadata.name} is not an experiment")
     offered = [f"{name}={as_text(value)}" for name, each in loaded.parameters.items() for value in each.values]
     for setting in settings:
         if setting not in offered:
             raise ScenarioError(f'the experiment has no setting "{setting}"; choose from {", ".join(offered)}')
-    return load_scenario(path, settings)
+    return load_scenario(path, settings, consent=consent) if settings else loaded
 
 
 class Rows:
@@ -58,10 +59,12 @@ class Rows:
             self._progress(share)
 
 
-def record_run(path: Path, settings: Sequence[str], progress: Progress = lambda _: None) -> bytes:
+def record_run(
+    path: Path, settings: Sequence[str], progress: Progress = lambda _: None, consent: Consent = TRUSTED
+) -> bytes:
     """Returns all data of the lesson player as JSON. The last stop has the results. Raises ScenarioError."""
     try:
-        loaded = load_run(path, settings)
+        loaded = load_run(path, settings, consent)
         recording = Rows(loaded.scenario.spec.until, progress)
         result = run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording))
     except RejectedError as error:

@@ -7,12 +7,12 @@ from hashlib import sha256
 from http.client import HTTPConnection, HTTPResponse
 from pathlib import Path
 from threading import Lock
-from typing import Annotated
+from typing import Annotated, Literal
 from urllib.parse import urlsplit
 
 import msgspec
 
-from kubesim.lessons.course import file_of, title_in
+from kubesim.lessons.course import LIBRARY, Catalog, title_in
 from kubesim.lessons.scenario.load import node_names
 from kubesim.lessons.scenario.parameters import CASE
 from kubesim.serve.browser.experiment_runs import load_run
@@ -20,7 +20,8 @@ from kubesim.serve.browser.tab_cluster import PLAIN
 from kubesim.serve.control.client import ask
 from kubesim.serve.courses.course import is_unfinished, settings_for
 from kubesim.serve.courses.hints import forget_hints
-from kubesim.serve.courses.progress import loaded_step
+from kubesim.serve.courses.progress import course_step, loaded_course, loaded_step
+from kubesim.serve.courses.step_files import current_version, step_consent, update_consent
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, Settings
 
@@ -33,10 +34,18 @@ class ClusterRequest(msgspec.Struct, frozen=True, rename="camel"):
     is_new: bool = False
     replace: bool = False
     settings: tuple[str, ...] = ()  # Of an experiment, with its case.
+    keep: bool = False  # The student keeps the cluster although its step was edited.
 
 
 class WorkInProgressError(ServiceError):
-    """The cluster contains work that its replacement would lose."""
+    """The cluster contains work that its replacement would lose.
+
+    It is that of an "other" step, of a step "elsewhere" that these pages do not have, or of this step, now "edited".
+    """
+
+    def __init__(self, message: str, conflict: Literal["other", "elsewhere", "edited"]) -> None:
+        super().__init__(message)
+        self.conflict = conflict
 
 
 class CourseCluster:
@@ -51,13 +60,14 @@ class CourseCluster:
         self._files = files
         self._lock = Lock()
         self._left = ""  # The identifier of the cluster that the student has left for the next step.
+        self._declined_version: str | None = None  # The edit for which the student did not want a new cluster.
         self._session: tuple[str, str] | None = None  # The dashboard's host, and the cookie for it.
 
     def identifier(self) -> str:
         """Part of the dashboard's URL, so that the page of an earlier step cannot act on a later step's cluster."""
         settings = self.profile.settings()
         origin = (settings.exercise, settings.scenario, settings.scenario_seconds, settings.scenario_overrides)
-        return sha256(repr(origin).encode()).hexdigest()[:12]
+        return sha256(repr((loaded_course(self.profile), origin)).encode()).hexdigest()[:12]
 
     def start_query(self) -> dict[str, object]:
         """The parameters with which the page of this cluster's step shows the cluster."""
@@ -70,9 +80,10 @@ class CourseCluster:
         case = chosen.pop(CASE, "")
         return {**{f"set.{name}": value for name, value in chosen.items()}, "try": case, "t": settings.scenario_seconds}
 
-    def open(self, request: ClusterRequest) -> None:
-        """Starts or restores the requested cluster. Raises WorkInProgressError or ServiceError."""
+    def open(self, request: ClusterRequest, catalog: Catalog = LIBRARY) -> None:
+        """Starts or restores the requested cluster. Raises WorkInProgressError, ServiceError or ScenarioError."""
         seconds = request.seconds if request.step.startswith(("lesson/", "experiment/")) else None
+        version = current_version(catalog, request.step) if request.step else ""
         with self._lock:
             before = self.profile.settings()
             if self.profile.exists() and not before.exercise and not self.profile.exercise_file.exists():
@@ -80,17 +91,29 @@ class CourseCluster:
             is_running = self.profile.pid() is not None
             is_requested = (loaded_step(self.profile), before.scenario_seconds) == (request.step, seconds)
             is_requested &= before.scenario_overrides == request.settings
-            is_own_exercise = bool(before.exercise) and not loaded_step(self.profile)
             has_state = is_running or self.profile.has_state()
-            if request.is_new or not has_state or not is_requested or is_own_exercise:
+            if request.is_new or not has_state or not is_requested or not self.has_page_in(catalog):
                 if has_state and not request.replace:
-                    self._check_no_work_is_lost(before)
-                self._start(self._settings(request.step, request.settings, seconds))
+                    self._check_no_work_is_lost(before, catalog)
+                self._start(self._settings(catalog, request.step, request.settings, seconds))
                 forget_hints(self.profile)
-            elif not is_running:
-                self._resume(self.profile)
+                self._declined_version = None
+            else:
+                self._check_not_edited(before, version, keep=request.keep)
+                if not is_running:
+                    update_consent(self.profile, catalog)
+                    self._resume(self.profile)
             self._left = ""
             self._session = self._log_in()
+
+    def has_page_in(self, catalog: Catalog) -> bool:
+        """Whether the cluster is the sandbox or a step of this catalog."""
+        settings = self.profile.settings()
+        directory = Path(settings.course.directory) if settings.course else None
+        if directory != catalog.directory or loaded_course(self.profile) != catalog.name:
+            return False
+        step = loaded_step(self.profile)
+        return step in catalog.listed() if step else not settings.exercise
 
     def leave(self) -> None:
         """Notes that the student has finished with this cluster."""
@@ -106,23 +129,37 @@ class CourseCluster:
         connection.request(method, f"/{path}", body or None, headers)
         return connection.getresponse()
 
-    def _settings(self, step: str, chosen: tuple[str, ...], seconds: float | None) -> Settings:
+    def _settings(self, catalog: Catalog, step: str, chosen: tuple[str, ...], seconds: float | None) -> Settings:
+        common = {"exercise_files": str(self._files), "course": course_step(catalog, step)}
         if not step:
-            return msgspec.structs.replace(PLAIN, exercise_files=str(self._files))
+            return msgspec.structs.replace(PLAIN, **common)
         if chosen or step.startswith("experiment/"):
-            settings = experiment_settings(file_of(step), chosen)
+            settings = experiment_settings(catalog, step, chosen)
         else:
-            settings = settings_for(step, Settings(exercise_files=str(self._files)))
-        return msgspec.structs.replace(settings, exercise_files=str(self._files), scenario_seconds=seconds, speed=1)
+            settings = settings_for(step, Settings(exercise_files=str(self._files)), catalog)
+        return msgspec.structs.replace(settings, **common, scenario_seconds=seconds, speed=1)
 
-    def _check_no_work_is_lost(self, current: Settings) -> None:
+    def _check_not_edited(self, current: Settings, version: str, *, keep: bool) -> None:
+        if keep:
+            self._declined_version = version
+        if current.course and version not in (current.course.version, self._declined_version):
+            raise WorkInProgressError(
+                "This step was edited after its cluster was created. "
+                "A new cluster shows the edit, and your changes to the current one are lost.",
+                "edited",
+            )
+
+    def _check_no_work_is_lost(self, current: Settings, catalog: Catalog) -> None:
         if self._left == self.identifier() or not is_unfinished(self.profile):
             return
-        step = loaded_step(self.profile)
-        unnamed = "another exercise" if current.exercise else "the sandbox"
-        name = f"“{title_in(file_of(step))}”" if step else unnamed
+        name = "another exercise" if current.exercise else "the sandbox"
+        if loaded_step(self.profile):
+            name = f"“{title_in(Path(current.exercise or current.scenario))}”"
+        if (course := loaded_course(self.profile)) != catalog.name:
+            name += f" in the course {course}" if course else " in the built-in library"
         raise WorkInProgressError(
-            f"The cluster of {name} still exists. A new cluster replaces it, and your changes to it are lost."
+            f"The cluster of {name} still exists. A new cluster replaces it, and your changes to it are lost.",
+            "other" if self.has_page_in(catalog) else "elsewhere",
         )
 
     def _log_in(self) -> tuple[str, str]:
@@ -135,9 +172,10 @@ class CourseCluster:
             connection.close()
 
 
-def experiment_settings(path: Path, chosen: tuple[str, ...]) -> Settings:
+def experiment_settings(catalog: Catalog, step: str, chosen: tuple[str, ...]) -> Settings:
     """The settings of an experiment's cluster. Raises ScenarioError unless its page offers the `chosen` values."""
-    scenario = load_run(path, chosen).scenario
+    path = catalog.file_of(step)
+    scenario = load_run(path, chosen, step_consent(catalog, step)).scenario
     return Settings(
         nodes=tuple(node_names(scenario)), scenario=str(path), scenario_overrides=chosen, seed=scenario.spec.seed
     )

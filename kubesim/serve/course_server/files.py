@@ -3,66 +3,107 @@
 from __future__ import annotations
 
 import re
-from concurrent.futures import Executor, Future
+from collections.abc import Iterable
+from concurrent.futures import Executor
 from functools import cached_property
-from threading import Lock
+from pathlib import Path
 
 import msgspec
 
-from kubesim.lessons.course.catalog import LIBRARY
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.library import experiments, library
+from kubesim.api.stored import Object
+from kubesim.lessons.course import LIBRARY, Catalog
+from kubesim.lessons.course.consent import validate_step
+from kubesim.lessons.scenario import Loaded, ScenarioError
+from kubesim.serve.browser.experiment_runs import load_run
 from kubesim.serve.browser.site.experiments import combinations_of, page_data
-from kubesim.serve.browser.site.pages import HOME_LESSON, home_figure, lesson_files, page_files, record_lesson
+from kubesim.serve.browser.site.pages import (
+    HOME_LESSON,
+    list_files,
+    page_files,
+)
 from kubesim.serve.course_server.experiment_recordings import ExperimentRecordings
+from kubesim.serve.course_server.lesson_recordings import LessonRecordings
 from kubesim.serve.course_server.manual import LocalManual
 from kubesim.serve.course_server.outcomes import OutcomeWorkers, neighbours_of
-from kubesim.serve.pinned_packages import Files
+from kubesim.serve.course_server.problems import problems_in
+from kubesim.serve.courses.step_files import step_consent
 
+HOME_STEP = f"lesson/{HOME_LESSON}"
 LESSON_FILE = re.compile(r"(?:lesson|film|details|manifests)-([\w-]+)\.(?:json|html)")
 EXPERIMENT_FILE = re.compile(r"experiment-([\w-]+)\.json")
 OUTCOME_FILE = re.compile(r"outcome-([\w-]+)\.([\d-]+)\.json")
 
 
 class PageFiles:
-    """Creates each file once, for any thread. `pool` records the lessons."""
+    """Creates each version of a file once, for any thread. `pool` records the lessons."""
 
-    def __init__(self, pool: Executor) -> None:
-        self._pool = pool
+    def __init__(self, pool: Executor, catalog: Catalog = LIBRARY) -> None:
+        self.catalog = catalog  # The last valid one, so that open pages keep working during an edit.
         self._runs = ExperimentRecordings(pool)
-        self._lock = Lock()
-        self._lessons: dict[str, Future[Files]] = {}
-        self._lesson(HOME_LESSON)  # This also starts the pool's processes, before the server has any threads.
-        self._pages = page_files()
+        self._lessons = LessonRecordings(pool)
+        if catalog.directory is None:
+            self._lessons.current(LIBRARY, HOME_STEP)
+        self._pages = page_files(catalog)
         self._outcomes = OutcomeWorkers()
 
     def close(self) -> None:
         """Ends the runs of experiments."""
         self._outcomes.close()
 
+    def reload(self) -> None:
+        """Reads a teacher's course again. Raises ScenarioError if its course.yaml is invalid."""
+        if self.catalog.directory:
+            catalog = Catalog(self.catalog.directory, self.catalog.granted)
+            self._pages |= list_files(catalog)
+            self._lessons.forget_removed(catalog)
+            self.catalog = catalog
+
+    def problems(self, step: str) -> Object:
+        """Applies the edits of a teacher's course and of one step, and returns their errors and warnings."""
+        directory = self.catalog.directory or Path()
+        answer: Object = {"errors": [], "warnings": [], "isCourseValid": False}
+        try:
+            self.reload()
+            answer["isCourseValid"] = True
+            answer["warnings"] = [each for text in self._load(step) for each in problems_in(text, directory)]
+        except ScenarioError as error:
+            answer["errors"] = problems_in(str(error), directory)
+        return answer
+
+    def _load(self, step: str) -> Iterable[str]:
+        """Returns the warnings about a teacher's step. Raises ScenarioError."""
+        catalog = self.catalog
+        if step not in catalog.own():
+            return ()
+        if step.startswith("lesson/"):
+            return self._lessons.current(catalog, step).result().warnings
+        warnings: list[str] = []
+        validate_step(catalog.file_of(step), step_consent(catalog, step)._replace(warn=warnings.append))
+        return dict.fromkeys(warnings)
+
     def get(self, name: str) -> bytes | None:
         """The content of a file; None if there is no such file. Raises ScenarioError if its run fails."""
         if name == "home-figure.json":
-            return self._lesson(HOME_LESSON).result()[name]
+            return self._lessons.latest(LIBRARY, HOME_STEP).result().files[name]
         if name.startswith("runs/"):
-            return self._runs.get(name)
+            return self._runs.get(self.catalog, name)
         if name.startswith("manual/"):
             return self._manual.get(name.removeprefix("manual/"), LIBRARY.listed())
-        if (found := LESSON_FILE.fullmatch(name)) and found[1] in library():
-            return self._lesson(found[1]).result().get(name)
-        if (found := EXPERIMENT_FILE.fullmatch(name)) and found[1] in experiments():
+        if (found := LESSON_FILE.fullmatch(name)) and f"lesson/{found[1]}" in self.catalog.files():
+            return self._lessons.latest(self.catalog, f"lesson/{found[1]}").result().files.get(name)
+        if (found := EXPERIMENT_FILE.fullmatch(name)) and f"experiment/{found[1]}" in self.catalog.files():
             return self._experiment(found[1])
-        if (found := OUTCOME_FILE.fullmatch(name)) and found[1] in experiments():
+        if (found := OUTCOME_FILE.fullmatch(name)) and f"experiment/{found[1]}" in self.catalog.files():
             return self._outcome(found[1], found[2])
         return self._pages.get(name)
 
     def _experiment(self, name: str) -> bytes:
         """The data of its page, with the outcomes that are known so far."""
-        loaded = load_scenario(experiments()[name])
+        loaded = self._load_experiment(name)
         return msgspec.json.encode(page_data(loaded, self._outcomes.known(combinations_of(loaded).values())))
 
     def _outcome(self, name: str, key: str) -> bytes | None:
-        every = combinations_of(load_scenario(experiments()[name]))
+        every = combinations_of(self._load_experiment(name))
         if key not in every:
             return None
         known = self._outcomes.known(every.values())
@@ -74,14 +115,6 @@ class PageFiles:
     def _manual(self) -> LocalManual:
         return LocalManual()
 
-    def _lesson(self, name: str) -> Future[Files]:
-        with self._lock:
-            if name not in self._lessons:
-                self._lessons[name] = self._pool.submit(record_files, name)
-            return self._lessons[name]
-
-
-def record_files(name: str) -> Files:
-    """Runs a lesson, and returns the files that are created from its recording."""
-    data, _ = record_lesson(library()[name])
-    return lesson_files(name, data) | ({"home-figure.json": home_figure(data)} if name == HOME_LESSON else {})
+    def _load_experiment(self, name: str) -> Loaded:
+        step = f"experiment/{name}"
+        return load_run(self.catalog.file_of(step), (), step_consent(self.catalog, step))

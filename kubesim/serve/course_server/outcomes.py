@@ -80,7 +80,7 @@ class OutcomeWorkers:
 
     def known(self, wanted: Collection[Combination]) -> dict[str, Outcome]:
         """The outcomes of an experiment that need no run, by their keys."""
-        computed = {each.key: self._computed[each] for each in wanted if each in self._computed}
+        computed = {each.key: outcome for each in wanted if (outcome := self._computed.get(each))}
         return computed | cached_outcomes(wanted)
 
     def request(self, combination: Combination) -> Future[Outcome]:
@@ -127,8 +127,16 @@ class OutcomeWorkers:
                 except (ScenarioError, OSError) as error:
                     self._finish(combination).set_exception(error)
                 else:
-                    self._computed[combination] = outcome
+                    self._store(combination, outcome)
                     self._finish(combination).set_result(outcome)
+
+    def _store(self, combination: Combination, outcome: Outcome) -> None:
+        """Keeps an outcome, and drops those of the experiment's other versions."""
+        with self._changed:
+            for other in list(self._computed):
+                if other.path == combination.path and other.version != combination.version:
+                    del self._computed[other]
+            self._computed[combination] = outcome
 
     def _wait_for_task(self) -> Combination | None:
         with self._changed:

@@ -2,6 +2,7 @@
 
 GET  /?token=…         the URL that the command opens: sets a cookie and redirects
 GET  /, /files/…       the page, and the files of a site
+GET  /problems?step=…  applies the edits of a teacher's course; returns its errors, and those of the step
 POST /done, /position  the student's progress
 POST /cluster          starts the cluster of a step, or the sandbox
 GET  /cluster          redirects to the page of the running cluster
@@ -16,21 +17,19 @@ from contextlib import suppress
 from http import HTTPStatus
 from http.client import HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from urllib.parse import urlencode
+from urllib.parse import parse_qsl, urlencode
 
 import msgspec
 
-from kubesim.lessons.course import file_of
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.browser.site.pages import index_page
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles
-from kubesim.serve.courses.course import course_overview
-from kubesim.serve.courses.progress import load_progress, loaded_step, save_position
+from kubesim.serve.courses.course import overview_in
+from kubesim.serve.courses.progress import load_progress, loaded_step, mark_done, mark_loaded_step_done, save_position
 from kubesim.serve.dashboard.guard import Guard
 from kubesim.serve.dashboard.server import FRAMED_HEADERS, TYPED_BYTES_MAX
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles.home import mark_step_done
 
 GUARDED_HEADERS = ("Host", "Origin", "Sec-Fetch-Site", "Cookie")
 FORWARDED_HEADERS = ("Content-Type", "Content-Disposition", "Content-Encoding")
@@ -122,7 +121,7 @@ class Handler(BaseHTTPRequestHandler):
             else:
                 self._get(self.path.partition("?")[0])
         except WorkInProgressError as error:
-            self._send(HTTPStatus.CONFLICT, str(error).encode())
+            self._send(HTTPStatus.CONFLICT, str(error).encode(), headers={"Kubesim-Conflict": error.conflict})
         except ConnectionError:
             raise
         except (ServiceError, ScenarioError, msgspec.MsgspecError, ValueError, OSError) as error:
@@ -130,11 +129,13 @@ class Handler(BaseHTTPRequestHandler):
 
     def _get(self, path: str) -> None:
         profile = self.server.cluster.profile
-        progress = load_progress(profile.home)
         if path == "/":
-            local = {"done": progress.done, "position": {"course": progress.course, "step": progress.at}}
-            self._send(HTTPStatus.OK, index_page("files", local), "html")
+            self._send(HTTPStatus.OK, self._index_page(), "html")
+        elif path == "/problems":
+            step = dict(parse_qsl(self.path.partition("?")[2])).get("step", "")
+            self._send_json(self.server.files.problems(step))
         elif path == "/cluster":
+            progress = load_progress(profile.home, self.server.files.catalog)
             step = loaded_step(profile)
             query = step_query(step, progress.course) if step else "sandbox"
             if start := self.server.cluster.start_query():
@@ -145,20 +146,30 @@ class Handler(BaseHTTPRequestHandler):
         else:
             self._send(HTTPStatus.NOT_FOUND, b"There is no such page.")
 
+    def _index_page(self) -> bytes:
+        with suppress(ScenarioError):  # The page requests /problems, and shows the error.
+            self.server.files.reload()
+        catalog = self.server.files.catalog
+        progress = load_progress(self.server.cluster.profile.home, catalog)
+        position = {"course": progress.course, "step": progress.at}
+        local = {"done": progress.done, "position": position, "isEditable": catalog.directory is not None}
+        return index_page("files", local, catalog)
+
     def _post(self, body: bytes) -> None:
         cluster = self.server.cluster
         home = cluster.profile.home
+        catalog = self.server.files.catalog
         if self.path == "/cluster":
-            cluster.open(msgspec.json.decode(body, type=ClusterRequest))
+            cluster.open(msgspec.json.decode(body, type=ClusterRequest), catalog)
             self._send_json({"address": f"cluster/{cluster.identifier()}/"})
         elif self.path == "/done":
             step = msgspec.json.decode(body, type=Target).step
-            file_of(step)  # Rejects an unknown step.
-            mark_step_done(home, step)
+            catalog.file_of(step)  # Rejects an unknown step.
+            mark_done(home, catalog, step)
             self._send_json({})
         elif self.path == "/position":
             target = msgspec.json.decode(body, type=Target)
-            save_position(home, load_progress(home).going(target.course, target.step))
+            save_position(home, load_progress(home, catalog).going(target.course, target.step))
             self._send_json({})
         else:
             self._send(HTTPStatus.NOT_FOUND, b"There is no such command.")
@@ -168,7 +179,7 @@ class Handler(BaseHTTPRequestHandler):
         if identifier != cluster.identifier():
             self._send(HTTPStatus.UNAUTHORIZED, b"Another page has replaced this cluster. Reload to start it again.")
         elif (self.command, path) == ("POST", "do/course"):
-            self._send_json(course_overview(cluster.profile, {}) | {"hasPages": True})
+            self._send_json(overview_in(self.server.files.catalog, cluster.profile) | {"hasPages": True})
         elif (self.command, path) == ("POST", "do/course/go"):
             self._send_json({"address": f"/?{self._leave_for(msgspec.json.decode(body, type=Target))}"})
         else:
@@ -179,8 +190,8 @@ class Handler(BaseHTTPRequestHandler):
         cluster = self.server.cluster
         if target.leaves:
             cluster.leave()
-            if (left := loaded_step(cluster.profile)).startswith("lesson/"):
-                mark_step_done(cluster.profile.home, left)
+            if loaded_step(cluster.profile).startswith("lesson/"):
+                mark_loaded_step_done(cluster.profile)
         if target.page:
             return urlencode({"course": target.course, target.page: ""})
         return step_query(target.step, target.course)

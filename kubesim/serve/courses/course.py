@@ -31,6 +31,7 @@ from kubesim.serve.courses.progress import (
     mark_loaded_step_done,
     save_position,
 )
+from kubesim.serve.courses.step_files import step_consent
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import words_in
 from kubesim.serve.profiles.profile import Profile, Settings, write_atomically
@@ -76,6 +77,11 @@ def course_overview(profile: Profile, _: Object) -> Object:
         catalog = catalog_of(profile.settings())
     except ScenarioError as error:
         raise BadRequestError(str(error)) from None
+    return overview_in(catalog, profile)
+
+
+def overview_in(catalog: Catalog, profile: Profile) -> Object:
+    """`course_overview` for a catalog that is already loaded."""
     found = render_overview(overview(load_progress(profile.home, catalog)))
     return {**found, "loaded": loaded_step(profile), "canGo": profile.exercise_file.exists()}
 
@@ -104,13 +110,14 @@ def go_to_step(profile: Profile, body: Object) -> Object:
 def settings_for(step: str, before: Settings, catalog: Catalog = LIBRARY) -> Settings:
     """The settings for a step's cluster. The student's directory, kubeconfig and classroom are kept."""
     path = catalog.file_of(step)
+    consent = step_consent(catalog, step)
     if is_scenario(step):
-        scenario = load_scenario(path).scenario
+        scenario = load_scenario(path, consent=consent).scenario
         nodes = tuple(node.name for node in nodes_of(scenario))
         speed = max(1, round(scenario.spec.until / LESSON_SECONDS))
         made = Settings(nodes=nodes, scenario=str(path), seed=scenario.spec.seed, speed=speed)
     else:
-        exercise = load_exercise(path)
+        exercise = load_exercise(path, consent)
         write_given_files(exercise.spec.gives, Path(before.exercise_files))
         made = settings_of(exercise, Path(before.exercise_files))
     return msgspec.structs.replace(

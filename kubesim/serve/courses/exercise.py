@@ -47,8 +47,8 @@ def read_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise | Task:
 class ServedExercise:
     """The exercise that a profile's cluster runs."""
 
-    def __init__(self, file: Path, profile: Profile) -> None:
-        self._exercise = read_exercise(file)
+    def __init__(self, file: Path, profile: Profile, consent: Consent = TRUSTED) -> None:
+        self._exercise = read_exercise(file, consent)
         self._profile = profile
         self._progress: Progress | None = None
         self._durability: DurabilityCheck | None = None

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.etcd.balancer import Balancer
@@ -30,10 +31,10 @@ TAKE_OVER_SECONDS = 30  # After a restart: the time until the old Leases expire 
 class Description:
     """The loaded files of a profile. It builds the cluster for the background process or the browser version."""
 
-    def __init__(self, settings: Settings, profile: Profile) -> None:
+    def __init__(self, settings: Settings, profile: Profile, consent: Consent = TRUSTED) -> None:
         self.settings = settings
-        self.exercise = served_exercise(settings.exercise, profile)
-        self.scenario = self.exercise.start if self.exercise else loaded_scenario(settings)
+        self.exercise = served_exercise(settings.exercise, profile, consent)
+        self.scenario = self.exercise.start if self.exercise else loaded_scenario(settings, consent)
         self.nodes = described_nodes(self.scenario)
         self.flags = flags_of(settings, self.scenario)
         self.control_plane = control_plane_pods(settings, self.flags)
@@ -47,7 +48,7 @@ class Description:
         if self.scenario is None:
             return {}
         folder = self.scenario.folder
-        paths = [path for path in sorted(folder.rglob("*.y*ml")) if path != self.scenario.path]
+        paths = [path for path in sorted(folder.rglob("*.y*ml")) if path != self.scenario.path and path.is_file()]
         return {path.relative_to(folder).as_posix(): self.scenario.expand(path.read_text("utf-8")) for path in paths}
 
     def cluster(self, seed: int, **chosen: Any) -> SimCluster:
@@ -122,7 +123,7 @@ def control_plane_pods(settings: Settings, flags: ExtraConfig) -> ControlPlanePo
     return ControlPlanePods(default_node(settings, first), flags, needs_node=first == settings.minikube_node)
 
 
-def loaded_scenario(settings: Settings) -> Loaded | None:
+def loaded_scenario(settings: Settings, consent: Consent = TRUSTED) -> Loaded | None:
     """The scenario that a cluster was created for. `--extra-config` changes it as `--set` does."""
     if not settings.scenario:
         return None
@@ -131,15 +132,15 @@ def loaded_scenario(settings: Settings) -> Loaded | None:
 
     overrides = [*settings.scenario_overrides, *flag_overrides(settings.extra_config)]
     try:
-        return load_scenario(find_scenario(settings.scenario), overrides)
+        return load_scenario(find_scenario(settings.scenario), overrides, consent=consent)
     except ScenarioError as error:
         raise ServiceError(str(error)) from None
 
 
-def served_exercise(file: str, profile: Profile) -> ServedExercise | None:
+def served_exercise(file: str, profile: Profile, consent: Consent) -> ServedExercise | None:
     """The exercise that a cluster was created for."""
     if not file:
         return None
     from kubesim.serve.courses.exercise import ServedExercise
 
-    return ServedExercise(Path(file), profile)
+    return ServedExercise(Path(file), profile, consent)

@@ -34,6 +34,7 @@ import msgspec
 
 from kubesim.addons import Addons
 from kubesim.addons.dns.manifests import SERVICE_WITHOUT_COREDNS
+from kubesim.api.consent import TRUSTED
 from kubesim.api.session import Session
 from kubesim.api.wire import KubeletCall
 from kubesim.apiserver import ApiServer
@@ -83,13 +84,19 @@ class Service:
     """One run of a profile's cluster. `tell` receives {"progress": text} and, once it is serving, {"ready": …}."""
 
     def __init__(self, profile: Profile, settings: Settings, tell: Tell, out: TextIO) -> None:
+        consent = TRUSTED  # The command has asked, but a course's steps can be edited and opened later.
+        if settings.course:
+            from kubesim.serve.courses.step_files import checked_settings, cluster_consent
+
+            settings = checked_settings(settings)
+            consent = cluster_consent(settings)
         self._profile = profile
         self._settings = settings
         self._tell = tell
         self._log = Log(out)
         self._ending: asyncio.Future[int] | None = None  # The signal that ends the run.
         self._booting: asyncio.Task[None] | None = None
-        self._described = Description(settings, profile)
+        self._described = Description(settings, profile, consent)
         self._exercise = self._described.exercise
         self._scenario = self._described.scenario
         self._control_plane = self._described.control_plane

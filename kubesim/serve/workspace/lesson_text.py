@@ -34,7 +34,7 @@ def lesson_text(folder: Path) -> list[Node]:
 
 def _read(path: Path) -> list[Node]:
     with suppress(OSError):
-        blocks = render(path.read_text("utf-8"))
+        blocks = render(path.read_text("utf-8-sig", errors="replace"))
         return blocks[1:] if blocks and blocks[0][0] == "h4" else blocks
     return []
 

@@ -5,24 +5,25 @@ import { $, make } from "../shared/dom.js";
 import { httpConnection } from "../workspace/http_connection.js";
 import { offer, tell } from "../workspace/panels.js";
 import { Workspace } from "../workspace/workspace.js";
-import { FIRST_PANEL, link } from "./link.js";
+import { addressOf, FIRST_PANEL, link } from "./link.js";
 
 const CONFLICT = 409;
 
+/** @typedef {{seconds: number, figure?: string, subject?: string, settings?: string[]}} Start */
+
 /**
  * Shows the link's cluster. It is started unless it is already running, or in any case with `isNew`.
- * @param {{seconds: number, figure?: string, subject?: string, settings?: string[]}} start @param {boolean} isNew
- * @param {boolean} replace The student has agreed to lose the cluster that is running.
+ * @param {Start} start @param {boolean} isNew
+ * @param {{replace?: boolean, keep?: boolean}} answer What the student has decided about the existing cluster.
  * @returns {Promise<void>}
  */
-export async function showLocalCluster(start, isNew, replace = false) {
+export async function showLocalCluster(start, isNew, answer = {}) {
   if (link.shared)
     throw new Error("the cluster of a shared link needs the browser version, which `kubesim site --serve` builds");
   tell("Starting the cluster …", Number.NaN);
-  const body = JSON.stringify({ step: link.step, seconds: start.seconds, settings: start.settings, isNew, replace });
+  const body = JSON.stringify({ step: link.step, seconds: start.seconds, settings: start.settings, isNew, ...answer });
   const response = await fetch("cluster", { method: "POST", body });
-  if (response.status === CONFLICT)
-    return askToReplace(await response.text(), () => showLocalCluster(start, true, true));
+  if (response.status === CONFLICT) return askToReplace(response, start);
   if (!response.ok) throw new Error(await response.text());
   const { address } = await response.json();
   if (!$("again").hidden) return location.reload(); // After Reset, the page still has the previous workspace.
@@ -31,21 +32,27 @@ export async function showLocalCluster(start, isNew, replace = false) {
   await new Workspace(httpConnection(address)).show(`${fragment}`, FIRST_PANEL);
   tell("");
   const reset = () =>
-    confirm("Delete this cluster and start over?") && showLocalCluster(start, true, true).catch(report);
+    confirm("Delete this cluster and start over?") && showLocalCluster(start, true, { replace: true }).catch(report);
   Object.assign($("again"), { hidden: false, onclick: reset });
 }
 
 /** @param {Error} error */
 const report = (error) => tell(`The cluster could not be started: ${error.message}`);
 
-/** @param {string} reason @param {() => Promise<void>} replace */
-function askToReplace(reason, replace) {
-  const button = make(
-    "button",
-    { type: "button", class: "main-button", onclick: () => replace().catch(report) },
-    "Replace it",
-  );
-  const keep = make("a", { href: "cluster" }, "Return to that cluster");
+/** The way to keep the existing cluster. @param {string | null} conflict @param {Start} start */
+function keepControl(conflict, start) {
+  if (conflict === "elsewhere") return make("a", { href: addressOf("") }, "Keep it");
+  if (conflict !== "edited") return make("a", { href: "cluster" }, "Return to that cluster");
+  const onclick = () => showLocalCluster(start, false, { keep: true }).catch(report);
+  return make("button", { type: "button", onclick }, "Keep my cluster");
+}
+
+/** @param {Response} response @param {Start} start */
+async function askToReplace(response, start) {
+  const reason = await response.text();
+  const onclick = () => showLocalCluster(start, true, { replace: true }).catch(report);
+  const button = make("button", { type: "button", class: "main-button", onclick }, "Replace it");
+  const keep = keepControl(response.headers.get("Kubesim-Conflict"), start);
   tell("");
   offer(["cluster"], "cluster");
   $("cluster-panel").replaceChildren(

@@ -251,6 +251,7 @@ async function showLibrary() {
 async function begin() {
   if (link.manual !== null) return (await import("./manual.js")).showManual();
   addEventListener("hashchange", () => location.reload()); // Another shared link.
+  if (LOCAL?.isEditable && !(await (await import("./problems.js")).checkFiles())) return;
   if (isExperiment) return showExperiment();
   if (link.step) return showStep();
   if (link.shared) return showShared();

@@ -1,0 +1,92 @@
+"""The recordings of lessons. Each is created in another process when it is first requested, and after an edit."""
+
+from __future__ import annotations
+
+from concurrent.futures import Executor, Future
+from io import BytesIO
+from pathlib import Path
+from threading import Lock
+from typing import NamedTuple
+
+import msgspec
+
+from kubesim.cluster import NotReachedError
+from kubesim.history.recording import decode_lines
+from kubesim.lessons.course import Catalog
+from kubesim.lessons.scenario import ScenarioError, load_scenario, run_scenario
+from kubesim.lessons.scenario.live_stops import describe_omission
+from kubesim.presentation.stops.storyboard import storyboard_of
+from kubesim.serve.browser.site.pages import HOME_LESSON, home_figure, lesson_files, record_lesson
+from kubesim.serve.courses.step_files import current_version, step_consent
+from kubesim.serve.pinned_packages import Files
+from kubesim.sim import SimulationError, run
+from kubesim.web import data_of
+
+
+class Recording(NamedTuple):
+    """The files of a lesson's page, and the warnings for its author."""
+
+    files: Files
+    warnings: tuple[str, ...] = ()
+
+
+class Entry(NamedTuple):
+    """The recording of one version of a lesson."""
+
+    version: str
+    recording: Future[Recording]
+
+
+class LessonRecordings:
+    """Keeps the latest recording of each lesson, for any thread."""
+
+    def __init__(self, pool: Executor) -> None:
+        self._pool = pool
+        self._lock = Lock()
+        self._entries: dict[tuple[str, Path], Entry] = {}
+
+    def current(self, catalog: Catalog, step: str) -> Future[Recording]:
+        """The recording of the lesson's files as they are now. Raises ScenarioError if they are invalid."""
+        key = (step, catalog.file_of(step))
+        version = current_version(catalog, step)
+        with self._lock:
+            if key not in self._entries or self._entries[key].version != version:
+                self._entries[key] = Entry(version, self._pool.submit(record, catalog, step))
+            return self._entries[key].recording
+
+    def latest(self, catalog: Catalog, step: str) -> Future[Recording]:
+        """The recording that an open page shows, so that its Details match its stops after an edit."""
+        entry = self._entries.get((step, catalog.file_of(step)))
+        return entry.recording if entry else self.current(catalog, step)
+
+    def forget_removed(self, catalog: Catalog) -> None:
+        """Drops the recordings of lessons that the course no longer has."""
+        existing = catalog.files().items()
+        with self._lock:
+            self._entries = {key: entry for key, entry in self._entries.items() if key in existing}
+
+
+def record(catalog: Catalog, step: str) -> Recording:
+    """Runs a lesson in a worker. Raises ScenarioError if the run fails."""
+    if step in catalog.own():
+        return _record_with_warnings(catalog, step)
+    name = step.removeprefix("lesson/")
+    data, _ = record_lesson(catalog.file_of(step))
+    home = {"home-figure.json": home_figure(data)} if name == HOME_LESSON else {}
+    return Recording(lesson_files(name, data, catalog) | home)
+
+
+def _record_with_warnings(catalog: Catalog, step: str) -> Recording:
+    warnings: list[str] = []
+    loaded = load_scenario(catalog.file_of(step), consent=step_consent(catalog, step)._replace(warn=warnings.append))
+    trace = BytesIO()
+    try:
+        run(lambda: run_scenario(loaded, lambda _: None, trace_to=trace))
+    except (NotReachedError, SimulationError) as error:
+        raise ScenarioError(f"{loaded.path}: {error}") from None
+    rows = list(decode_lines(trace.getvalue().splitlines()))
+    storyboard = storyboard_of(rows, draws=False)
+    storyboard.take(is_complete=True)
+    warnings += [describe_omission(loaded, omission) for omission in storyboard.omissions]
+    files = lesson_files(step.removeprefix("lesson/"), msgspec.json.encode(data_of(rows)), catalog)
+    return Recording(files, tuple(dict.fromkeys(warnings)))

@@ -1,0 +1,56 @@
+"""Loads the files of a course's step in a process that cannot ask for consent. They may have changed at any time."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from msgspec.structs import replace
+
+from kubesim.api.consent import Consent
+from kubesim.lessons.course import Catalog
+from kubesim.lessons.course.consent import granted_consent
+from kubesim.lessons.course.versions import step_version
+from kubesim.lessons.scenario import ScenarioError
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile, Settings
+
+
+def step_consent(catalog: Catalog, step: str) -> Consent:
+    """What the user has allowed a step to do. Raises ScenarioError for an unknown step or a refused link."""
+    return granted_consent(catalog.file_of(step), catalog.directory, catalog.granted)
+
+
+def current_version(catalog: Catalog, step: str) -> str:
+    """The version of a step's files. Raises ScenarioError if it cannot be loaded."""
+    return step_version(catalog.file_of(step), step_consent(catalog, step))
+
+
+def cluster_consent(settings: Settings) -> Consent:
+    """`step_consent` for the step of a cluster, which course.yaml may no longer list."""
+    assert settings.course is not None, "the cluster belongs to a teacher's course"
+    file = Path(settings.exercise or settings.scenario)
+    return granted_consent(file, Path(settings.course.directory), settings.course.granted)
+
+
+def checked_settings(settings: Settings) -> Settings:
+    """Raises ServiceError if a cluster's step can no longer be loaded. A new cluster gets the step's version."""
+    course = settings.course
+    if course is None or not course.step:
+        return settings
+    file = Path(settings.exercise or settings.scenario)
+    subject = f"{course.step} of the course {course.name}"
+    if not file.exists():
+        advice = "restore it, or continue with `kubesim course start DIRECTORY --replace`"
+        raise ServiceError(f"{subject} cannot be loaded: {file} no longer exists; {advice}")
+    try:
+        version = step_version(file, cluster_consent(settings))
+    except ScenarioError as error:
+        raise ServiceError(f"{subject} cannot be loaded:\n{error}") from None
+    return replace(settings, course=replace(course, version=course.version or version))
+
+
+def update_consent(profile: Profile, catalog: Catalog) -> None:
+    """Replaces what was granted to a stopped cluster's course, before that cluster is restored."""
+    settings = profile.settings()
+    if settings.course and Path(settings.course.directory) == catalog.directory:
+        profile.save(replace(settings, course=replace(settings.course, granted=catalog.granted)))

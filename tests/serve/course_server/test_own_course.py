@@ -1,0 +1,207 @@
+"""The pages of a teacher's course: edits, errors and consent, without a browser or a running cluster."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from kubesim.api.errors import BadRequestError
+from kubesim.cli import trust
+from kubesim.lessons.course import LIBRARY, Catalog
+from kubesim.lessons.scenario import ScenarioError
+from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
+from kubesim.serve.course_server.files import PageFiles
+from kubesim.serve.courses.course import go_to_step
+from kubesim.serve.courses.step_files import checked_settings, current_version
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile, Settings
+from tests.cli.test_trust import PLUGIN, SCHEDULER
+from tests.serve.tiny_experiment import SCENARIO as EXPERIMENT
+
+COURSE = """\
+title: Class
+about: Pods.
+chapters:
+  - {title: One, minutes: 5, steps: [lesson/one, lesson/two, experiment/tiny, practice/pod]}
+"""
+LESSON = """\
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata: {name: any}
+spec:
+  title: A Pod
+  cluster: {nodes: 1}
+  until: 5s
+  steps:
+    - at: 0s
+      kubectl: apply -f ../pod.yaml
+      stops:
+        - {see: pod_ready pod, title: Ready, say: "Pod {pod} is ready."}
+"""
+POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: first}\nspec: {containers: [{name: a, image: nginx}]}\n"
+NO_PROBLEMS = {"errors": [], "warnings": [], "isCourseValid": True}
+
+
+def edit(path: Path, old: str, new: str) -> None:
+    assert old in path.read_text()
+    path.write_text(path.read_text().replace(old, new))
+
+
+def add_python(step: Path) -> None:
+    (step / "scheduler.yaml").write_text(SCHEDULER)
+    (step / "mine.py").write_text(PLUGIN)
+    edit(step / "scenario.yaml", "nodes: 1", "nodes: 1, schedulerConfig: scheduler.yaml")
+
+
+@pytest.fixture
+def course(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    directory = tmp_path / "class"
+    for name, text in {"one": LESSON, "two": LESSON, "tiny": EXPERIMENT}.items():
+        (directory / name).mkdir(parents=True)
+        (directory / name / "scenario.yaml").write_text(text)
+    (directory / "course.yaml").write_text(COURSE)
+    (directory / "pod.yaml").write_text(POD)
+    return directory
+
+
+@pytest.fixture
+def pages(course: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[PageFiles]:
+    monkeypatch.setattr("kubesim.serve.course_server.files.page_files", lambda _: {})  # The scripts are slow to build.
+    with ThreadPoolExecutor(1) as pool, closing(PageFiles(pool, Catalog(course))) as files:
+        yield files
+
+
+@pytest.fixture
+def cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> CourseCluster:
+    """Each of its clusters is stopped at once."""
+    profile = Profile(tmp_path / "home", "exercise")
+
+    def start(settings: Settings) -> None:
+        profile.save_exercise(settings)
+        profile.save(checked_settings(settings))
+        profile.state_file.touch()
+
+    monkeypatch.setattr(CourseCluster, "_log_in", lambda _: None)
+    return CourseCluster(profile, start, lambda _: None, tmp_path)
+
+
+def test_a_lesson_is_recorded_again_only_after_an_edit_of_its_files(course: Path, pages: PageFiles) -> None:
+    before = pages.get("details-one.json")
+    edit(course / "two/scenario.yaml", "until", "untl")
+    (course / "one/.scenario.yaml.swp").touch()
+    assert pages.problems("lesson/one") == NO_PROBLEMS
+    assert pages.get("details-one.json") is before
+    edit(course / "pod.yaml", "first", "renamed")
+    assert pages.problems("lesson/one") == NO_PROBLEMS
+    assert b"renamed" in pages.get("details-one.json")
+
+
+def test_an_error_names_the_file_and_line_to_edit(course: Path, pages: PageFiles) -> None:
+    edit(course / "pod.yaml", "kind: Pod", "kind: Pod: a")
+    (error,) = pages.problems("lesson/one")["errors"]
+    assert (error.file, error.line, error.excerpt[1]) == ("one/../pod.yaml", 2, (2, "kind: Pod: a"))
+
+
+def test_an_unknown_placeholder_is_a_warning_with_its_line(course: Path, pages: PageFiles) -> None:
+    edit(course / "one/scenario.yaml", "{pod}", "{pdo}")
+    (warning,) = pages.problems("lesson/one")["warnings"]
+    assert (warning.file, warning.line, "pdo" in warning.message) == ("one/scenario.yaml", 12, True)
+
+
+def test_a_new_step_is_an_error_until_its_directory_exists(course: Path, pages: PageFiles) -> None:
+    edit(course / "course.yaml", "lesson/two", "lesson/three")
+    (error,) = pages.problems("")["errors"]
+    assert (error.file, error.line) == ("course.yaml", 4)
+    shutil.copytree(course / "two", course / "three")
+    assert pages.problems("") == NO_PROBLEMS
+    assert b"lesson/three" in pages.get("library.json")
+
+
+def test_python_that_is_added_later_never_runs(course: Path, pages: PageFiles, cluster: CourseCluster, capsys) -> None:
+    cluster.open(ClusterRequest("lesson/one"), pages.catalog)
+    add_python(course / "one")
+    add_python(course / "tiny")
+    assert "not allowed" in pages.problems("lesson/one")["errors"][0].message
+    for name in ("film-one.html", "experiment-tiny.json", "outcome-tiny.0.json", "runs/tiny/replicas=2.json"):
+        with pytest.raises(ScenarioError, match="not allowed"):
+            pages.get(name)
+    with pytest.raises(ScenarioError, match="not allowed"):
+        cluster.open(ClusterRequest("lesson/one", replace=True), pages.catalog)
+    with pytest.raises(BadRequestError, match="not allowed"):
+        go_to_step(cluster.profile, {"step": "lesson/one"})
+    with pytest.raises(ServiceError, match="not allowed"):
+        checked_settings(cluster.profile.settings())
+    assert "I run" not in capsys.readouterr().out
+
+
+@pytest.mark.full("programs")
+def test_each_combination_needs_consent(course: Path, pages: PageFiles, cluster: CourseCluster) -> None:
+    (course / "tiny/pod.yaml").write_text(POD)
+    (course.parent / "pod.yaml").write_text(POD)
+    edit(course / "tiny/scenario.yaml", "[1, 2, 3], default: 1", "[pod.yaml, ../../pod.yaml], default: pod.yaml")
+    edit(course / "tiny/scenario.yaml", "create deployment web --image=nginx --replicas=", "apply -f ")
+    assert json.loads(pages.get("outcome-tiny.0.json"))["results"][0]["value"] == 1
+    for name in ("outcome-tiny.1.json", "runs/tiny/replicas=../../pod.yaml.json"):
+        with pytest.raises(ScenarioError, match="outside"):
+            pages.get(name)
+    with pytest.raises(ScenarioError, match="outside"):
+        cluster.open(ClusterRequest("experiment/tiny", settings=("replicas=../../pod.yaml",)), pages.catalog)
+
+
+@pytest.mark.parametrize("name", ["one", "one/scenario.yaml", "one/lesson.md", "pod.yaml"])
+def test_a_link_that_leaves_the_course_needs_consent(course: Path, name: str) -> None:
+    (course / "one/lesson.md").touch()
+    (course / name).symlink_to((course / name).rename(course.parent / "moved"))
+    with pytest.raises(ScenarioError, match="--untrusted forbids"):
+        trust.with_course_consent(Catalog(course), refuses=True)
+    with pytest.raises(ScenarioError, match="--untrusted forbids"):
+        trust.load_with_consent(str(course / "one"), refuses=True)
+    with pytest.raises(ScenarioError, match="not allowed"):
+        current_version(Catalog(course), "lesson/one")
+
+
+def test_one_answer_covers_the_course_and_a_warning_only_what_it_names(course: Path, monkeypatch) -> None:
+    add_python(course / "one")
+    warned = trust.with_course_consent(Catalog(course))
+    add_python(course / "two")
+    assert current_version(warned, "lesson/one")
+    with pytest.raises(ScenarioError, match="not allowed"):
+        current_version(warned, "lesson/two")
+    questions = []
+    monkeypatch.setattr(trust, "has_terminal", lambda: True)
+    monkeypatch.setattr("click.confirm", lambda text, **_: questions.append(text.splitlines()[-1]) or True)
+    assert current_version(trust.with_course_consent(Catalog(course)), "lesson/two")
+    trust.load_with_consent(str(course / "two"))
+    assert questions == [f"Do you trust {course}?"]
+
+
+def test_the_same_step_in_the_library_is_another_cluster(course: Path, cluster: CourseCluster) -> None:
+    cluster.open(ClusterRequest("practice/pod"), Catalog(course))
+    identifier = cluster.identifier()
+    with pytest.raises(WorkInProgressError, match="in the course class"):
+        cluster.open(ClusterRequest("practice/pod"), LIBRARY)
+    cluster.open(ClusterRequest("practice/pod", replace=True), LIBRARY)
+    assert cluster.identifier() != identifier
+
+
+def test_the_cluster_of_an_edited_or_removed_step_is_not_replaced_unasked(course: Path, cluster: CourseCluster) -> None:
+    cluster.open(ClusterRequest("lesson/one"), Catalog(course))
+    (course / "one/lesson.md").write_text("New notes.")
+    with pytest.raises(WorkInProgressError, match="was edited"):
+        cluster.open(ClusterRequest("lesson/one"), Catalog(course))
+    cluster.open(ClusterRequest("lesson/one", keep=True), Catalog(course))
+    cluster.open(ClusterRequest("lesson/one"), Catalog(course))
+    shutil.rmtree(course / "one")
+    edit(course / "course.yaml", "lesson/one, ", "")
+    with pytest.raises(WorkInProgressError, match="still exists"):
+        cluster.open(ClusterRequest("lesson/two"), Catalog(course))
+    with pytest.raises(ServiceError, match="no longer exists; restore it"):
+        checked_settings(cluster.profile.settings())
