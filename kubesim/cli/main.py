@@ -33,7 +33,7 @@ GROUPS = {
         "lab": ("kubesim.cli.lab:lab", "Write a scheduler, a controller or a kubelet."),
     },
     "Teach": {
-        "new": ("kubesim.cli.new:new", "Create a scenario, an exercise or an autograder."),
+        "new": ("kubesim.cli.new:new", "Create a course, a lesson, an exercise or an autograder."),
         "schema": ("kubesim.cli.schema:schema", "Print a JSON schema for your editor."),
         "share": ("kubesim.cli.site:share", "Print a link to your scenario or exercise."),
         "site": ("kubesim.cli.site:site", "Build or serve the browser version."),

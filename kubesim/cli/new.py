@@ -1,20 +1,22 @@
-"""`kubesim new`: creates a working scenario, exercise or Gradescope autograder from a template."""
+"""`kubesim new`: creates a working course, lesson, experiment, exercise or Gradescope autograder."""
 
 from __future__ import annotations
 
 import re
 import shlex
 import shutil
+from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 import click
 
-from kubesim.cli.new_templates import course_files, exercise_files, lesson_files
+from kubesim.cli.new_templates import course_files, exercise_files, experiment_files, lesson_files
 from kubesim.cli.service_options import Command
 from kubesim.system.processes import quote_path
 
 NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
-NEXT_COMMANDS = """\
+LESSON_COMMANDS = """\
 Created {file}. Edit it, and then:
 
   kubesim run {directory} --report {name}.html
@@ -25,6 +27,16 @@ Created {file}. Edit it, and then:
       prints a link for your students
 
 `kubesim manual writing-lessons` shows the tutorial."""
+EXPERIMENT_COMMANDS = """\
+Created {file}. Edit it, and then:
+
+  kubesim run {directory}
+      runs the experiment with its default settings
+  kubesim sweep {directory} --again
+      lists the results of all settings, from which you choose the goals
+
+`kubesim manual experiments` shows the guide."""
+EXERCISE_COMMANDS = "{file}: edit it; `kubesim exercise test {directory}` tests it"
 COURSE_COMMANDS = """\
 Created {file}. Edit it, and then:
 
@@ -51,11 +63,11 @@ The students' scripts and programs are not sandboxed. They can read the autograd
 
 
 @click.group(
-    short_help="Create a scenario, an exercise or an autograder.",
+    short_help="Create a course, a lesson, an exercise or an autograder.",
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def new() -> None:
-    """Create a directory with a small working scenario, exercise or autograder that you can edit.
+    """Create a directory with a small working course, lesson, experiment, exercise or autograder that you can edit.
 
     \b
     Example:
@@ -69,49 +81,112 @@ def folder_argument(command: Command) -> Command:
     return click.argument("folder", metavar="FOLDER", type=click.Path(path_type=Path))(command)
 
 
+def from_option(kinds: str) -> Callable[[Command], Command]:
+    """Adds --from."""
+    return click.option("--from", "source", metavar="NAME", help=f"Start from a copy of this built-in {kinds}.")
+
+
 @new.command()
 @folder_argument
-def course(folder: Path) -> None:
+@from_option("course")
+def course(folder: Path, source: str | None) -> None:
     """Create a course: a lesson, an experiment and an exercise that you can edit, mixed with built-in steps.
 
     \b
     Example:
       kubesim new course class-8
+      kubesim new course class-9 --from first-class
     """
+    from kubesim.cli.new_copies import copy_of_course
     from kubesim.lessons.course.catalog import path_argument
     from kubesim.lessons.course.schema import FILE, name_from
 
     check_is_empty(folder)
-    write(folder, course_files(name_from(folder.resolve().name) or "my-course"))
+    name = name_from(folder.resolve().name) or "my-course"
+    write(folder, course_files(name) if source is None else copy_of_course(source, name))
     click.echo(COURSE_COMMANDS.format(file=folder / FILE, directory=path_argument(folder.resolve())))
 
 
 @new.command()
 @folder_argument
-def exercise(folder: Path) -> None:
+@from_option("exercise or practice")
+def exercise(folder: Path, source: str | None) -> None:
     """Create an exercise: a broken initial state, goals, hints, a solution, and alternative fixes to test the goals.
 
     \b
     Example:
       kubesim new exercise broken-shop
+      kubesim new exercise stuck-shop --from rollout-that-hangs
     """
-    name = name_of(folder)
-    write(folder, exercise_files(name))
-    click.echo(f"{folder / 'exercise.yaml'}: edit it; `kubesim exercise test {quote_path(folder)}` tests it")
+    create_step(folder, "exercise", source, exercise_files, EXERCISE_COMMANDS)
 
 
 @new.command()
 @folder_argument
-def scenario(folder: Path) -> None:
+@from_option("lesson")
+def scenario(folder: Path, source: str | None) -> None:
     """Create a lesson: timed steps, stops that explain them, a question and an expectation.
 
     \b
     Example:
       kubesim new scenario my-lesson
+      kubesim new scenario power-cut --from node-failure
     """
+    create_step(folder, "lesson", source, lesson_files, LESSON_COMMANDS)
+
+
+@new.command()
+@folder_argument
+@from_option("experiment")
+def experiment(folder: Path, source: str | None) -> None:
+    """Create an experiment: settings that a student changes until the measurements meet their goals.
+
+    \b
+    Example:
+      kubesim new experiment drain-budget
+      kubesim new experiment my-timers --from failure-timers
+    """
+    create_step(folder, "experiment", source, experiment_files, EXPERIMENT_COMMANDS)
+
+
+def create_step(
+    folder: Path, kind: str, source: str | None, template: Callable[[str], dict[str, str]], next_commands: str
+) -> None:
+    """Writes the template or a copy of the built-in step `source`, and prints what to do next."""
+    from kubesim.cli.new_copies import COMMANDS, built_in_step, copy_of_step
+    from kubesim.lessons.course import LIBRARY
+    from kubesim.lessons.course.load import STEP_FILES
+
     name = name_of(folder)
-    write(folder, lesson_files(name))
-    click.echo(NEXT_COMMANDS.format(file=folder / "scenario.yaml", directory=quote_path(folder), name=name))
+    if source is None:
+        write(folder, template(name))
+    else:
+        step = built_in_step(source, COMMANDS[kind])
+        kind = step.partition("/")[0]
+        write(folder, copy_of_step(step, name, folder))
+    is_built_in_name = any(each.partition("/")[2] == str(folder) for each in LIBRARY.files())
+    directory = f"./{folder}" if is_built_in_name else quote_path(folder)
+    click.echo(next_commands.format(file=folder / STEP_FILES[kind], directory=directory, name=name))
+    print_course_line(folder.resolve(), kind)
+
+
+def print_course_line(folder: Path, kind: str) -> None:
+    """If the new step is in the directory of a course, says how to add it to the course."""
+    from kubesim.lessons.course import Catalog
+    from kubesim.lessons.course.catalog import path_argument
+    from kubesim.lessons.course.schema import FILE
+    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.lessons.scenario.library import NUMBER
+
+    if not (folder.parent / FILE).is_file():
+        return
+    file = path_argument(folder.parent / FILE)
+    step = f"{kind}/{NUMBER.sub('', folder.name)}"
+    with suppress(ScenarioError):  # The teacher may be editing it.
+        if step in Catalog(folder.parent).own():
+            click.echo(f"\n{file} already lists {step}, so the course now uses this directory.")
+            return
+    click.echo(f"\nTo add it to the course, put this line in the `steps` of a chapter in {file}:\n\n      - {step}")
 
 
 @new.command()
@@ -120,7 +195,7 @@ def scenario(folder: Path) -> None:
 def autograder(folder: Path, names: tuple[str, ...]) -> None:
     """Create the setup.sh and run_autograder of a Gradescope autograder for labs, or for exercises.
 
-    A NAME is a built-in lab, exercise or course, or the directory of your own lab or exercise, which is copied.
+    A NAME is a built-in lab, exercise or course, or the directory of your own, which is copied.
 
     \b
     Example:
