@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import click
 import msgspec
 
-from kubesim.cli import exercise
+from kubesim.cli import course_check, exercise
 from kubesim.cli.completion_items import course_names
 from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.service_options import classroom_options, data_dir_option, output_option
@@ -54,6 +54,9 @@ def course() -> None:
       kubesim course start first-class
       kubesim course next
     """
+
+
+course.add_command(course_check.check)
 
 
 @course.command()

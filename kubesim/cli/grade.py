@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from kubesim.grading.attempts import Grade
     from kubesim.grading.jobs import Job
     from kubesim.grading.submissions.grading import Submission
+    from kubesim.lessons.course import Catalog
     from kubesim.lessons.exercise import Exercise, Task
 
 STUDENT_SECONDS = 60
@@ -123,8 +124,8 @@ def grade(
 ) -> int:
     """Grade exercises or labs. Every attempt gets a new cluster with different names and addresses.
 
-    A course name selects all exercises and practices of that course. A lab runs the students' code, which is not
-    sandboxed.
+    A course's name or directory selects all of its exercises and practices. A lab runs the students' code, which is
+    not sandboxed.
 
     The exit code is 1 if any attempt does not reach all goals.
 
@@ -132,6 +133,7 @@ def grade(
     Example:
       kubesim grade impatient-probe over-the-quota --students handed-in/
       kubesim grade first-class --students moodle-export.zip --output csv
+      kubesim grade ./class-8 --students handed-in/
       kubesim grade scheduler store --students handed-in/ --gradescope results/
       kubesim grade tasks/* --agent "./my-agent --quiet" --parallel 4 --output json
     """
@@ -178,11 +180,11 @@ def labs_named(names: Sequence[str]) -> list[Path]:
 
 
 def lab_file(name: str, built_in: Mapping[str, Path]) -> Path | None:
-    """The lab.py of a built-in lab or a directory. An exercise in a directory with a lab's name stays an exercise."""
+    """The lab.py of a built-in lab or a directory. An exercise or a course may have the name of a lab."""
     from kubesim.lessons.exercise.formats import READERS
     from kubesim.lessons.exercise.library import FILE
 
-    if any(os.path.isfile(Path(name, file)) for file in (FILE, *READERS)):
+    if any(os.path.isfile(Path(name, file)) for file in (FILE, *READERS, "course.yaml")):
         return None
     own = Path(name, "lab.py")
     return built_in.get(name) or (own if os.path.isfile(own) else None)
@@ -216,7 +218,9 @@ def grade_exercises(
         if path is None:
             jobs = agent_jobs(exercises, work.agents, work.times, limit or AGENT_SECONDS)
         else:
-            jobs = student_jobs(read_class(exercises, path, Path(scratch), is_one_student=not work.students), limit)
+            courses = course_names(names)
+            submissions = read_class(exercises, courses, path, Path(scratch), is_one_student=not work.students)
+            jobs = student_jobs(submissions, limit)
         if not allow_scripts:
             ask_before_scripts(exercises, jobs)
         grades = run(jobs, parallel, output)
@@ -228,18 +232,62 @@ def grade_exercises(
 def exercises_named(names: Sequence[str]) -> list[Exercise | Task]:
     """The exercises, practices and courses with these names or paths, each exercise once."""
     from kubesim.cli.exercise import exercise_named
-    from kubesim.lessons.course import courses, files, is_scenario, read_course
+    from kubesim.lessons.course import LIBRARY, is_scenario
 
-    library = files()
-    found = []
+    library = LIBRARY.files()
+    found: list[Exercise | Task] = []
     for name in names:
-        if Path(name).exists() or f"exercise/{name}" in library:
+        if catalog := own_course(name):
+            found += exercises_of_course(catalog)
+        elif (Path(name).exists() and not Path(name, "course.yaml").exists()) or f"exercise/{name}" in library:
             found.append(exercise_named(name))
-            continue
-        steps = read_course(name).steps if name in courses() else [name, f"practice/{name}"]
-        paths = [str(library[step]) for step in steps if step in library and not is_scenario(step)]
-        found += map(exercise_named, paths or [name])
-    return list({path_of(each): each for each in found}.values())
+        else:
+            steps = LIBRARY.read_course(name).steps if name in LIBRARY.courses() else [name, f"practice/{name}"]
+            paths = [str(library[step]) for step in steps if step in library and not is_scenario(step)]
+            found += map(exercise_named, paths or [name])
+    exercises = list({path_of(each): each for each in found}.values())
+    for name in course_names(names):
+        files = [str(path_of(each)) for each in exercises if each.name == name]
+        if len(files) > 1:
+            raise ServiceError(f'{" and ".join(files)} are both named "{name}"; grade them separately')
+    return exercises
+
+
+def own_course(name: str) -> Catalog | None:
+    """The teacher's course that an argument names, if any. Raises ServiceError if it is invalid."""
+    from kubesim.lessons.course.catalog import LIBRARY, Catalog, course_directory
+    from kubesim.lessons.scenario import ScenarioError
+
+    directory = course_directory(Path(name))
+    if directory is None or name in LIBRARY.courses():
+        return None
+    try:
+        return Catalog(directory)
+    except ScenarioError as error:
+        raise ServiceError(str(error)) from None
+
+
+def exercises_of_course(catalog: Catalog) -> list[Exercise | Task]:
+    """Its exercises and practices, in order. Each gets the name of its step, which is the one that students see."""
+    from kubesim.cli.exercise import exercise_named
+
+    steps = graded_steps(catalog)
+    if not steps:
+        raise ServiceError(f"the course {catalog.name} has no exercises or practices to grade")
+    return [exercise_named(str(file))._replace(name=name) for name, file in steps]
+
+
+def graded_steps(catalog: Catalog) -> list[tuple[str, Path]]:
+    """The name and the file of each exercise and practice."""
+    from kubesim.lessons.course import is_scenario
+
+    return [(step.partition("/")[2], file) for step, file in catalog.listed().items() if not is_scenario(step)]
+
+
+def course_names(names: Sequence[str]) -> dict[str, str]:
+    """Exercise → the name of its course, for the teacher's courses among the arguments."""
+    catalogs = filter(None, map(own_course, names))
+    return {name: catalog.name for catalog in catalogs for name, _ in graded_steps(catalog)}
 
 
 def path_of(exercise: Exercise | Task) -> Path:
@@ -250,12 +298,12 @@ def path_of(exercise: Exercise | Task) -> Path:
 
 
 def read_class(
-    exercises: Sequence[Exercise | Task], path: Path, scratch: Path, *, is_one_student: bool
+    exercises: Sequence[Exercise | Task], courses: Mapping[str, str], path: Path, scratch: Path, *, is_one_student: bool
 ) -> list[Submission]:
     """A submission for each student and exercise. Reports the files that belong to no student."""
     from kubesim.grading.submissions.grading import read_submissions
 
-    submissions, ignored = read_submissions(path, exercises, scratch, is_one_student=is_one_student)
+    submissions, ignored = read_submissions(path, exercises, scratch, is_one_student=is_one_student, courses=courses)
     for remark in ignored_remarks([each._asdict() for each in ignored]):
         click.echo(visible(remark), err=True)
     if not submissions:

@@ -13,26 +13,15 @@ import sys
 from pathlib import Path
 
 import msgspec
-import yaml
 
-from kubesim.api import go_yaml
 from kubesim.api.stored import Object
 from kubesim.grading.submissions.names import DOWNLOAD_SUFFIX
 from kubesim.lessons.exercise.files import decode_text
-from kubesim.serve.browser.journal import OpeningError, Start
-from kubesim.serve.browser.links import files_of
+from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.errors import ServiceError
 
 JOURNAL_FIELD = re.compile(r'\A\s*\{\s*"format"\s*:\s*\d+\s*,\s*"start"\s*:')
 HEAD_BYTES = 400
-# What a damaged file or link raises. The replay reports the damage.
-UNIDENTIFIABLE = (OpeningError, yaml.YAMLError, StopIteration, LookupError, TypeError, ValueError, RecursionError)
-
-
-class Header(msgspec.Struct):
-    """The part of a journal that says where it began."""
-
-    start: Start
 
 
 class Outcome(msgspec.Struct):
@@ -47,20 +36,6 @@ class Outcome(msgspec.Struct):
 def is_download(name: str, content: bytes) -> bool:
     """Recognises it by its content, whatever it was renamed to, and a damaged one by its name."""
     return bool(DOWNLOAD_SUFFIX.search(name) or JOURNAL_FIELD.match(decode_text(content[:HEAD_BYTES])))
-
-
-def exercise_of_download(content: bytes) -> str | None:
-    """The name of the exercise or lesson that was open; None if the file does not say."""
-    try:
-        start = msgspec.json.decode(decode_text(content), type=Header).start
-        if not start.shared:
-            return start.step.rpartition("/")[2] or None
-        files = files_of(start.shared)
-        text = next(files[path] for path in sorted(files) if re.fullmatch(r"[^/]+/exercise\.yaml", path))
-        name = go_yaml.load(text, go_yaml.StrictLoader)["metadata"]["name"]
-    except UNIDENTIFIABLE:
-        return None
-    return name if isinstance(name, str) else None
 
 
 def replay_download(download: Path, exercise_file: Path, seconds_max: float) -> Outcome:

@@ -6,12 +6,11 @@ from collections.abc import Sequence
 from pathlib import PurePosixPath
 from typing import NamedTuple
 
-from kubesim.grading.submissions.downloads import exercise_of_download, is_download
+from kubesim.grading.submissions.downloads import is_download
 from kubesim.grading.submissions.entries import Ignored, StudentFiles, SubmittedFile
 from kubesim.grading.submissions.names import ExerciseNames, stem_of
+from kubesim.grading.submissions.origins import NOT_GRADED, DownloadMatcher
 from kubesim.grading.submissions.students import Student
-
-NOT_GRADED = "belongs to another exercise"
 
 
 class Assigned(NamedTuple):
@@ -21,24 +20,28 @@ class Assigned(NamedTuple):
     ignored: list[Ignored]
 
 
-def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames) -> Assigned:
+def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames, downloads: DownloadMatcher) -> Assigned:
     """Reads the student's files. If only one exercise is graded, no file has to name it."""
     reader = StudentFiles()
     names = ExerciseNames(graded)
     assigned = Assigned({name: [] for name in graded}, list(student.ignored))
     unnamed: list[tuple[SubmittedFile, str | None]] = []
+    identified: list[SubmittedFile] = []
     for part in student.parts:
         read_before = len(reader.files)
         reader.add(part.entry, part.path)
         default = graded[0] if len(graded) == 1 else next(filter(None, map(names.found_in, part.assignment)), None)
         for file in reader.files[read_before:]:
-            exercise = exercise_of(file, names, known)
+            match = downloads.match(file.content) if is_download(file.path.name, file.content) else None
+            if match:
+                identified.append(file)
+            exercise = match.exercise if match else exercise_of(file, names, known)
             if exercise is None:
                 unnamed.append((file, default))
             elif exercise in assigned.files:
                 assigned.files[exercise].append(file)
             else:
-                assigned.ignored.append(Ignored(str(file.path), NOT_GRADED))
+                assigned.ignored.append(Ignored(str(file.path), match.reason if match else NOT_GRADED))
     with_directory = {name for name, files in assigned.files.items() if has_own_directory(files, names)}
     for file, default in unnamed:
         if default is None:
@@ -47,17 +50,16 @@ def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames) 
             assigned.ignored.append(Ignored(str(file.path), f"outside of the directory {default}"))
         else:
             assigned.files[default].append(file)
+    others = [file for file in reader.files if file not in identified]
     for name, files in assigned.files.items():
         if not files:  # A directory such as `manifests` can have the name of another exercise by accident.
-            files.extend(file for file in reader.files if names.equal_to(stem_of(file.path.name)) == name)
+            files.extend(file for file in others if names.equal_to(stem_of(file.path.name)) == name)
     assigned.ignored.extend(reader.ignored)
     return assigned
 
 
 def exercise_of(file: SubmittedFile, graded: ExerciseNames, known: ExerciseNames) -> str | None:
-    """The exercise that a file says it is for: a download by its content, any other file by its path."""
-    if is_download(file.path.name, file.content) and (name := exercise_of_download(file.content)):
-        return name
+    """The exercise that the path of a file names."""
     return exercise_of_directory(file.path, graded, known) or graded.found_in(stem_of(file.path.name))
 
 

@@ -16,6 +16,7 @@ from kubesim.grading.submissions.downloads import is_download, replay_download
 from kubesim.grading.submissions.entries import DiskEntry, Entry, Ignored, SubmittedFile, UnreadableError
 from kubesim.grading.submissions.exercises import assign_files
 from kubesim.grading.submissions.names import ExerciseNames
+from kubesim.grading.submissions.origins import DownloadMatcher
 from kubesim.grading.submissions.solutions import SCRIPT, plan_solutions
 from kubesim.grading.submissions.students import Roster, read_student
 from kubesim.lessons.exercise import Exercise, Task
@@ -48,9 +49,18 @@ class Submissions(NamedTuple):
 
 
 def read_submissions(
-    path: Path, exercises: Sequence[Exercise | Task], scratch: Path, *, is_one_student: bool = False
+    path: Path,
+    exercises: Sequence[Exercise | Task],
+    scratch: Path,
+    *,
+    is_one_student: bool = False,
+    courses: Mapping[str, str] | None = None,
 ) -> Submissions:
-    """Reads a directory or a zip archive, and copies what is graded into `scratch`."""
+    """Reads a directory or a zip archive, and copies what is graded into `scratch`.
+
+    `courses` has the name of the teacher's course for each exercise that is graded as one of its steps.
+    """
+    downloads = DownloadMatcher(exercises, courses or {})
     names = [each.name for each in exercises]
     known = ExerciseNames([*names, *library_exercises()])
     root: Entry
@@ -68,7 +78,7 @@ def read_submissions(
         ignored = roster.ignored
     submissions: list[Submission] = []
     for name, student in sorted(students.items()):
-        assigned = assign_files(student, names, known)
+        assigned = assign_files(student, names, known, downloads)
         for exercise in exercises:
             submission = prepare(name, exercise, assigned.files[exercise.name], scratch / str(len(submissions)))
             submission.ignored.extend(assigned.ignored)

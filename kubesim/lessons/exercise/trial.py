@@ -29,6 +29,7 @@ COMMAND_SECONDS = 40  # The pause between two commands, so that each can take ef
 # Seconds between evaluations of the goals. The first are short, because most changes happen early.
 LOOKS_AT_A_MISTAKE = (1, 4, 15, 30, 40)
 LOOKS_AT_A_REPAIR = (10, 30, 30, 30, 60, 60, 80, 30)
+ALREADY_SOLVED = "the initial state already satisfies its goals, at least for a moment"
 
 
 async def play_start(cluster: SimCluster, exercise: Exercise) -> None:
@@ -126,7 +127,7 @@ async def trial(exercise: Exercise, *, seed: int | None = None, untouched: list[
         if untouched is not None:
             untouched += results
         if await attempt.was_solved():
-            return ["the initial state already satisfies its goals, at least for a moment"]
+            return [ALREADY_SOLVED]
         if exercise.spec.needs:
             return []
         problems = await solve(attempt.cluster, exercise)

@@ -1,0 +1,126 @@
+"""Runs one step of a teacher's course for `kubesim course check`, and collects its errors and warnings."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from kubesim.cli.trust import consent_for
+from kubesim.cluster import NotReachedError
+from kubesim.flags.extra_config import notices_for
+from kubesim.lessons.course import is_scenario
+from kubesim.lessons.exercise import Exercise, load_exercise
+from kubesim.lessons.exercise.trial import ALREADY_SOLVED, trial, try_repair
+from kubesim.lessons.scenario import Loaded, ScenarioError, Verdict, load_scenario, run_scenario
+from kubesim.lessons.scenario.expectations import TrackedExpectation
+from kubesim.lessons.scenario.experiment.outcomes import Outcome, experiment_of, load_case, run_experiment
+from kubesim.lessons.scenario.experiment.settings import combinations
+from kubesim.lessons.scenario.live_stops import LiveStops, describe_omission
+from kubesim.lessons.scenario.placeholders import unfilled_placeholders
+from kubesim.serve.browser.journal import OpeningError
+from kubesim.serve.browser.links import pack_step, unpack
+from kubesim.serve.browser.site.experiments import all_outcomes, warning_about
+from kubesim.sim import SimulationError, run
+
+
+class StepCheck:
+    """The check of one step. Each of its `errors` and `warnings` is one line."""
+
+    def __init__(self, step: str, file: Path, progress: Callable[[str], None]) -> None:
+        self.errors: list[str] = []
+        self.warnings: list[str] = []
+        self._step = step
+        self._file = file
+        self._progress = progress
+        self._is_publishable = True
+
+    def run(self, *, untrusted: bool) -> None:
+        """Loads and runs the step."""
+        try:
+            consent = consent_for(self._file, refuses=untrusted)._replace(warn=self.warnings.append)
+            self._check_for_site()
+            if not is_scenario(self._step):
+                self._check_exercise(load_exercise(self._file, consent))
+            elif (loaded := load_scenario(self._file, consent=consent)).experiment:
+                self._check_experiment(loaded)
+            else:
+                self._check_lesson(loaded)
+        except (ScenarioError, NotReachedError, SimulationError) as error:
+            self.errors += str(error).splitlines()
+
+    def _check_for_site(self) -> None:
+        with TemporaryDirectory() as directory:
+            try:
+                unpack(pack_step(self._file), Path(directory))
+            except OpeningError as error:
+                reason = str(error).replace(directory, str(self._file.parent.parent))
+                self.warnings.append(f"`kubesim site` cannot publish this step: {reason}")
+                self._is_publishable = False
+
+    def _check_flags(self, loaded: Loaded) -> None:
+        cluster = loaded.scenario.spec.cluster
+        where = loaded.locate("spec", "cluster", "extraConfig")
+        self.warnings += [f"{where}: {each}" for each in notices_for(cluster.extra_config, cluster.etcd_members)]
+
+    def _check_lesson(self, loaded: Loaded) -> None:
+        self._check_flags(loaded)
+        self.errors += unfilled_placeholders(loaded)
+        self.errors += _errors_of_run(loaded)
+
+    def _check_experiment(self, loaded: Loaded) -> None:
+        self._check_flags(loaded)
+        for name in experiment_of(loaded).cases or [""]:
+            case = load_case(loaded, name)
+            self.errors += unfilled_placeholders(case)
+            if case.scenario.spec.has_stops:
+                self.errors += _errors_of_run(case)
+        outcomes = self._outcomes_of(loaded)
+        where = loaded.locate("spec", "experiment", "measurements")
+        self.warnings += [f"{where}: {text}" for each in outcomes.values() for text in each.warnings]
+        rejections = [each.rejection for each in outcomes.values()]
+        problem = warning_about(loaded, outcomes)
+        if all(rejections):
+            self.errors.append(f"{loaded.locate('spec', 'steps')}: every combination is rejected: {rejections[0]}")
+        elif not any(each.is_solution for each in outcomes.values()):
+            self.errors.append(f"{where}: {problem}")
+        elif problem:
+            self.warnings.append(f"{where}: {problem}")
+
+    def _outcomes_of(self, loaded: Loaded) -> dict[str, Outcome]:
+        """The cache and its workers take only an experiment that can be published."""
+        if self._is_publishable:
+            return all_outcomes(self._file, self._progress)
+        return {key: run_experiment(loaded, settings) for key, settings in combinations(loaded.parameters).items()}
+
+    def _check_exercise(self, exercise: Exercise) -> None:
+        self._check_flags(exercise.start)
+        spec = exercise.spec
+        locate = partial(exercise.start.locate, "spec")
+        solution = next((field for field in ("solution", "script", "files") if getattr(spec, field)), "question")
+        for problem in run(partial(trial, exercise)):
+            field = "expect" if problem == ALREADY_SOLVED else solution
+            self.errors.append(f"{locate(field)}: {field}: {problem}")
+        if spec.needs:
+            self.warnings.append(f"{locate('needs')}: the solutions need {', '.join(spec.needs)}, and are not tested")
+            return
+        for field, repairs in (("otherSolutions", spec.other_solutions), ("mistakes", spec.mistakes)):
+            for index, repair in enumerate(repairs):
+                problems = run(partial(try_repair, exercise, repair))
+                self.errors += [f"{locate(field, index)}: {field}.{index}: {each}" for each in problems]
+
+
+def _errors_of_run(loaded: Loaded) -> Iterator[str]:
+    """What fails `kubesim run --strict`: omitted stops and unmet expectations."""
+    stops = LiveStops(loaded)
+    result = run(partial(run_scenario, loaded, lambda _: None, viewer=stops))
+    stops.storyboard.take(is_complete=True)
+    for omission in stops.storyboard.omissions:
+        yield describe_omission(loaded, omission)
+    for entry in result.judged:
+        if entry.verdict is Verdict.MET:
+            continue
+        field = ("expect", str(entry.index)) if isinstance(entry, TrackedExpectation) else ("traffic",)
+        where = f"{loaded.locate('spec', *field)}: {'.'.join(field)}"
+        yield f"{where}: expected: {entry.wanted}, {entry.limits}; seen: {entry.seen}"
