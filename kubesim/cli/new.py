@@ -98,13 +98,13 @@ def course(folder: Path, source: str | None) -> None:
       kubesim new course class-9 --from first-class
     """
     from kubesim.cli.new_copies import copy_of_course
-    from kubesim.lessons.course.catalog import path_argument
+    from kubesim.lessons.course.catalog import short_path
     from kubesim.lessons.course.schema import FILE, name_from
 
     check_is_empty(folder)
     name = name_from(folder.resolve().name) or "my-course"
     write(folder, course_files(name) if source is None else copy_of_course(source, name))
-    click.echo(COURSE_COMMANDS.format(file=folder / FILE, directory=path_argument(folder.resolve())))
+    click.echo(COURSE_COMMANDS.format(file=folder / FILE, directory=shlex.quote(short_path(folder.resolve()))))
 
 
 @new.command()
@@ -173,14 +173,14 @@ def create_step(
 def print_course_line(folder: Path, kind: str) -> None:
     """If the new step is in the directory of a course, says how to add it to the course."""
     from kubesim.lessons.course import Catalog
-    from kubesim.lessons.course.catalog import path_argument
+    from kubesim.lessons.course.catalog import short_path
     from kubesim.lessons.course.schema import FILE
     from kubesim.lessons.scenario import ScenarioError
     from kubesim.lessons.scenario.library import NUMBER
 
     if not (folder.parent / FILE).is_file():
         return
-    file = path_argument(folder.parent / FILE)
+    file = short_path(folder.parent / FILE)
     step = f"{kind}/{NUMBER.sub('', folder.name)}"
     with suppress(ScenarioError):  # The teacher may be editing it.
         if step in Catalog(folder.parent).own():
