@@ -1,4 +1,4 @@
-"""Writes the table of omissions into docs/fidelity.md, between its two markers: python -m tools.omissions."""
+"""Writes the table of omissions into docs/reference/differences.md, between its markers: python -m tools.omissions."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from pathlib import Path
 
 from kubesim.apiserver.omissions.table import OMISSIONS, Omission
 
-PAGE = Path(__file__).parents[1] / "docs" / "fidelity.md"
+PAGE = Path(__file__).parents[1] / "docs" / "reference" / "differences.md"
 MARK = "<!-- From kubesim/apiserver/omissions/table.py by `make reference` -->"
 
 

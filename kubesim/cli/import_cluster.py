@@ -50,7 +50,7 @@ def import_cluster(
 
     \b
     Example:
-      kubectl get nodes,pods,deploy,rs,sts,ds,svc,pdb,pvc,pv -A -o yaml > cluster.yaml
+      kubectl get nodes,pods,deploy,rs,sts,ds,svc,cm,pdb,pvc,pv -A -o yaml > cluster.yaml
       kubesim import cluster.yaml -o my-cluster
       kubesim import --context prod -o my-cluster && kubesim what-if drain node-3 --on my-cluster
     """

@@ -14,7 +14,7 @@ from kubesim.history.compare.runs import Report
 from kubesim.interop.comparison.recordings import shipped_recordings
 from tests.cli.conftest import Call
 
-DOCS = Path(__file__).parents[2] / "docs" / "comparing.md"
+DOCS = Path(__file__).parents[2] / "docs" / "reference" / "comparisons.md"
 
 
 @pytest.mark.parametrize(

@@ -153,7 +153,7 @@ def until(holds: Callable[[], object]) -> None:
 def laptop(unstarted: Served) -> Iterator[Laptop]:
     """A machine on which containerd runs."""
     assert os.environ.get("KUBESIM_OWN_NODE"), "a kubelet changes its machine: run `make kubelet`"
-    assert [name for name in PROGRAMS if shutil.which(name) is None] == [], "docs/real-clusters.md lists the packages"
+    assert [name for name in PROGRAMS if shutil.which(name) is None] == [], "CONTRIBUTING.md lists the packages"
     laptop = Laptop(unstarted)
     try:
         laptop.start_containerd()

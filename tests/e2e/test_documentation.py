@@ -244,6 +244,8 @@ def served_commands() -> dict[str, list[Shown]]:
 def test_the_commands_for_a_served_cluster_work_in_order(served: Any, tmp_path: Path) -> None:
     for folder in ("scenarios", "examples"):
         (tmp_path / folder).symlink_to(ROOT / folder)
+    behavior = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/containers.md").read_text(encoding="utf-8"), re.DOTALL)[0]
+    (tmp_path / "shop.yaml").write_text(behavior, encoding="utf-8")
     place = f"cd {tmp_path} && export PATH={Path(sys.executable).parent}:$PATH"
     served.kubesim("speed", "30")  # Pods that ignore SIGTERM take half a minute to go.
     failed = []

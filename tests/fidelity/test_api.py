@@ -16,7 +16,7 @@ from kubesim_fidelity.api.recording import Case, Outcome, RecordedRequest, read_
 from kubesim_fidelity.command import fidelity
 
 GOLDEN = Path(__file__).parents[1] / "golden" / "api" / "cases.jsonl.gz"
-# The seeds of the cases that are known to differ; docs/fidelity.md gives the reasons.
+# The seeds of the cases that are known to differ; tests/golden/README.md gives the reasons.
 KNOWN = {551, 1057, 1809, 3422, 3460, 3840, 3917, 3920, 4125, 4391, 4517, 4625, 5582, 5628, 5688, 5852, 5971}
 ACCEPTED = Outcome(201, object={"spec": {"replicas": 1}}, owners={"me Update": {"f:spec": {}}})
 REJECTED = Outcome(

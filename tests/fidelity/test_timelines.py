@@ -13,7 +13,7 @@ from kubesim_fidelity.timeline import play_timeline, read_timeline
 GOLDEN = Path(__file__).parent.parent / "golden" / "timelines"
 NAMES = sorted(path.name.removesuffix(".jsonl.gz") for path in GOLDEN.glob("*.jsonl.gz"))
 SHORT = ("first-pod", "deployment-of-3", "self-heal", "scale-3-10-2", "rolling-update-default")
-# What still differs, and why: see docs/fidelity.md.
+# What still differs, and why: see tests/golden/README.md.
 KNOWN: dict[str, tuple[str, ...]] = {
     # kubectl took a moment from one object of a file to the next, so the real budget was never without its Pods;
     # the emulated one takes none.

@@ -1,4 +1,4 @@
-"""The omissions that a user can trigger through the API: one table for warnings, `why` and docs/fidelity.md.
+"""The omissions that a user can trigger through the API: one table for warnings, `why` and the manual.
 
 A row belongs here only if it changes a result that a user can observe, and if an ordinary manifest does not match it.
 Upstream has no counterpart.

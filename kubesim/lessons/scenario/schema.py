@@ -333,7 +333,7 @@ class Expectation(Model):
     from_: Seconds = Field(0, alias="from", description="The start of the time window.")
     by: Seconds | None = Field(None, description="The end of the time window; default: the end of the run.")
     say: str = Field("", description="A description of the expectation.")
-    timing: Timing | None = Field(None, description="For a [comparison](../comparing.md#times) with a real cluster.")
+    timing: Timing | None = Field(None, description="For a [comparison](comparisons.md#times) with a real cluster.")
 
     @model_validator(mode="after")
     def _one_kind(self) -> Self:
