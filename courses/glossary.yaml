@@ -61,7 +61,7 @@ Kubernetes:
   Work queue: A controller's queue of the objects to reconcile. It merges duplicates and retries failures with back-off.
 kubesim:
   Behaviour: What a simulated container does, described as data. kubesim does not run real images.
-  Course: A sequence of lessons, practices and exercises, grouped into chapters.
+  Course: A sequence of lessons, practices, experiments and exercises, grouped into chapters.
   Exercise: A broken or unfinished cluster, with goals that check your solution.
   Figure: The diagram that a stop shows, such as the cluster or the stages of a request.
   Healthy, hollow and plausible: The three built-in container behaviours. Plausible containers pull images and take time; healthy ones have their images, and their programs always work; hollow ones start at once.
