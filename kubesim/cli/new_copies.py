@@ -43,10 +43,13 @@ def copy_of_step(step: str, name: str, directory: Path) -> dict[str, str]:
     for path in sorted(main.parent.rglob("*")):
         if path.is_file() and path != main and path.name != NARRATION:
             files[path.relative_to(main.parent).as_posix()] = path.read_text(encoding="utf-8")
+    is_in_library = is_inside(directory, library_folder())
     # Without "./", a built-in name takes precedence over a directory.
-    argument = name if is_inside(directory, library_folder()) else f"./{directory.resolve().name}"
-    command = re.compile(rf"(kubesim\s+(?:run|replay|start --scenario)\s+){original}(?![\w-])")
-    return {path: command.sub(rf"\g<1>{argument}", text) for path, text in files.items()}
+    location = f"{'scenarios' if is_in_library else '.'}/{directory.resolve().name}"
+    argument = name if is_in_library else location
+    command = re.compile(rf"((?:kubesim (?:run|replay|scheduler compare)|--scenario) ){original}(?![\w-])")
+    files = {path: command.sub(rf"\g<1>{argument}", text) for path, text in files.items()}
+    return {path: text.replace(f"scenarios/{main.parent.name}/", f"{location}/") for path, text in files.items()}
 
 
 def copy_of_course(source: str, name: str) -> dict[str, str]:

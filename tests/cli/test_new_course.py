@@ -66,7 +66,7 @@ def test_the_copy_of_a_built_in_step_needs_nothing_outside_its_directory(call: C
     assert not (directory / "narration.txt").exists()
     text = "\n".join(page.read_text("utf-8") for page in directory.glob("*.md"))
     assert all((directory / target).is_file() for target in re.findall(r"\]\((?!http)(.*?)\)", text))
-    assert not re.findall(rf"(?:kubesim \w+|--scenario|show) {name}(?![\w-])|scenarios/\d", text)
+    assert not re.findall(rf"(?:kubesim \w+|--scenario|show|compare) {name}(?![\w-])|scenarios/\d", text)
     for command in re.findall(r"^    kubesim run \./01-mine (.*)", text, re.MULTILINE):
         words = shlex.split(command, comments=True)
         load_scenario(file, [value for option, value in pairwise(words) if option == "--set"], consent=consent)

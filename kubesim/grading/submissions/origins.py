@@ -74,15 +74,18 @@ class DownloadMatcher:
         course = header.start.course
         name = step.rpartition("/")[2]
         is_own = any(each.files for each in header.segments[-1:])
-        found = [each.name for each in self._exercises if each.name == name]
-        if is_own:  # Outside its course, an exercise has its metadata.name.
-            found += [each.name for each in self._exercises if _has_directory(each, name)]
+        found = [each.name for each in self._exercises if self._is_named(each, name, is_own=is_own)]
         if not found or is_scenario(step):
             return Match(reason=NOT_GRADED)
         if self._accepts(found[0], course, is_own=is_own):
             return Match(found[0])
         origin = f"of the course {course}" if is_own else "that is built in"
         return Match(reason=f"belongs to the {step} {origin}, not to the one that is graded")
+
+    def _is_named(self, exercise: Exercise, step_name: str, *, is_own: bool) -> bool:
+        if is_own and exercise.name not in (*self._courses, *self._built_in):  # Its name is then its metadata.name.
+            return _has_directory(exercise, step_name)
+        return exercise.name == step_name
 
     def _accepts(self, exercise: str, course: str, *, is_own: bool) -> bool:
         if self._courses.get(exercise) == course:  # Also if the teacher has since replaced a built-in step by a copy.

@@ -1,0 +1,111 @@
+"""`kubesim course check` reports every problem of a course with its file and line."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario.placeholders import unfilled_placeholders
+from kubesim.serve.profiles.home import home_of_environment
+from tests.cli.conftest import Call, Files
+
+LESSON = "deleted-pods/scenario.yaml"
+EXERCISE = "too-few-replicas/exercise.yaml"
+EXPERIMENT = "drain-budget/scenario.yaml"
+
+
+@pytest.fixture
+def course(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Files:
+    call("new", "course", str(tmp_path / "mine"))
+    monkeypatch.chdir(tmp_path / "mine")
+    return Files(Path())
+
+
+def list_only(steps: str) -> None:
+    Path("course.yaml").write_text(f"title: A\nabout: B\nchapters:\n  - {{title: C, minutes: 5, steps: [{steps}]}}\n")
+
+
+def place_of(file: str, text: str) -> str:
+    lines = Path(file).read_text("utf-8").splitlines()
+    return next(f"{file}, line {number}" for number, line in enumerate(lines, 1) if text in line)
+
+
+@pytest.mark.full("library")
+def test_a_new_course_passes_and_no_step_is_marked_as_done(call: Call, course: Files) -> None:
+    outcome = call("course", "check")
+    assert (outcome.code, outcome.err) == (0, "")
+    assert [line[:1] for line in outcome.out.splitlines()[:6]] == list("✔-✔✔-✔")
+    assert outcome.out.endswith("Errors: 0. Warnings: 0.\n")
+    assert not list(home_of_environment().rglob("done.txt"))
+
+
+def test_all_problems_are_reported_also_if_the_course_is_invalid(call: Call, course: Files) -> None:
+    course.change("course.yaml", "lesson/rolling-update", "lesson/rolling-updat")
+    course.change(LESSON, "{ready}", "{redy}")
+    course.change(LESSON, "its number of", "${count}")
+    course.change(LESSON, '"True"', '"False"')
+    course.change(EXERCISE, "  solution:", "  # solution:")
+    course.change(EXPERIMENT, "nodes: 2", "nodez: 2")
+    outcome = call("course", "check", "-o", "json")
+    report = json.loads(outcome.out)
+    errors = [error for each in (report["course"], *report["steps"]) for error in each["errors"]]
+    assert (outcome.code, report["passed"]) == (1, False)
+    assert [f"{each['file']}, line {each['line']}" for each in errors] == [
+        place_of("course.yaml", "rolling-updat"),
+        place_of(LESSON, "${count}"),
+        place_of(LESSON, "see: pod_ready"),
+        place_of(LESSON, "available at the end"),
+        place_of(EXPERIMENT, "nodez"),
+        place_of(EXERCISE, "spec:"),
+    ]
+
+
+def test_unlisted_and_unpublishable_steps_are_only_warnings(call: Call, course: Files) -> None:
+    list_only("lesson/deleted-pods")
+    Path("deleted-pods/start.yaml").rename("../start.yaml")
+    course.change(LESSON, "start.yaml", "../../start.yaml")
+    outcome = call("course", "check")
+    assert outcome.code == 0
+    assert "Warning: course.yaml: drain-budget/ is not listed; its step is experiment/drain-budget" in outcome.out
+    assert "`kubesim site`" in outcome.out
+    refused = call("course", "check", "--untrusted")
+    assert refused.code == 1
+    assert "--untrusted forbids that" in refused.out
+
+
+def test_a_directory_without_a_course_is_a_usage_error(call: Call, tmp_path: Path) -> None:
+    assert call("course", "check", str(tmp_path)).code == 2
+
+
+def test_placeholders_are_found_in_prose_but_not_in_code(course: Files) -> None:
+    course.change(EXPERIMENT, "How many Pods can", "`{a}` `${HOME}` `${budgte}` {budget}")
+    Path("drain-budget/lesson.md").write_text("```\n${A}\n```\n\n    {b}\n\n{app: web} has {pods}.\n")
+    hint = f"{place_of(EXPERIMENT, 'hint:')}: experiment.hint"
+    *in_hint, in_page = unfilled_placeholders(load_scenario(Path(EXPERIMENT)))
+    assert in_hint == [
+        f'{hint}: unknown parameter ${{budgte}}; did you mean "budget"?',
+        f"{hint}: {{budget}} is filled in only in a stop; the parameter is ${{budget}}",
+    ]
+    assert in_page.startswith("drain-budget/lesson.md, line 7: {pods} is not filled in")
+
+
+@pytest.mark.full("library")
+@pytest.mark.parametrize(
+    ("file", "old", "new", "field", "message"),
+    [
+        (EXERCISE, "=4\n  because", "=3\n  because", "  solution:", "solution: not solved: Four web Pods"),
+        (EXERCISE, "availableReplicas: 4", "availableReplicas: 2", "expect:", "expect: the initial state already"),
+        (EXPERIMENT, "atLeast: 4", "atLeast: 9", "measurements:", "no combination meets all goals"),
+    ],
+)
+def test_a_step_that_cannot_be_solved_as_written_fails(
+    call: Call, course: Files, file: str, old: str, new: str, field: str, message: str
+) -> None:
+    list_only("exercise/too-few-replicas" if file == EXERCISE else "experiment/drain-budget")
+    course.change(file, old, new)
+    outcome = call("course", "check")
+    assert outcome.code == 1
+    assert f"Error: {place_of(file, field)}: {message}" in outcome.out
