@@ -27,6 +27,7 @@ Created {file}. Edit it, and then:
       prints a link for your students
 
 `kubesim manual writing-lessons` shows the tutorial."""
+COPIED_LESSON = "Unlike the built-in lesson, a copy checks its expectations with --set too, so such a run can fail."
 EXPERIMENT_COMMANDS = """\
 Created {file}. Edit it, and then:
 
@@ -167,6 +168,8 @@ def create_step(
     is_built_in_name = any(each.partition("/")[2] == str(folder) for each in LIBRARY.files())
     directory = f"./{folder}" if is_built_in_name else quote_path(folder)
     click.echo(next_commands.format(file=folder / STEP_FILES[kind], directory=directory, name=name))
+    if source and kind == "lesson":
+        click.echo(COPIED_LESSON)
     print_course_line(folder.resolve(), kind)
 
 

@@ -81,7 +81,7 @@ def test_a_directory_without_a_course_is_a_usage_error(call: Call, tmp_path: Pat
 
 
 def test_placeholders_are_found_in_prose_but_not_in_code(course: Files) -> None:
-    course.change(EXPERIMENT, "How many Pods can", "`{a}` `${HOME}` `${budgte}` {budget}")
+    course.change(EXPERIMENT, "How many Pods can", "See `{a}` `${HOME}` `${budgte}` {budget}")
     Path("drain-budget/lesson.md").write_text("```\n${A}\n```\n\n    {b}\n\n{app: web} has {pods}.\n")
     hint = f"{place_of(EXPERIMENT, 'hint:')}: experiment.hint"
     *in_hint, in_page = unfilled_placeholders(load_scenario(Path(EXPERIMENT)))
