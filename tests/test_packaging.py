@@ -55,7 +55,7 @@ def test_the_wheel_contains_data_files_but_no_tests_or_caches(wheel: Path) -> No
     assert "kubesim/_scenarios/01-node-failure/manifests/web.yaml" in names
     assert "kubesim/_scenarios/01-node-failure/lesson.md" in names
     assert "kubesim/_exercises/02-service-without-an-answer/start.yaml" in names
-    assert {"kubesim/_courses/topics.yaml", "kubesim/_docs/labs.md"} <= set(names)
+    assert {"kubesim/_courses/topics.yaml", "kubesim/_docs/labs.md", "kubesim/_docs/pictures/panel.png"} <= set(names)
     assert {"kubesim/_labs/01-scheduler/starter/scheduler.py", "kubesim/labs/hints/crash.md"} <= set(names)
     assert {
         "kubesim/web/page/shared/index.html",

@@ -1,28 +1,30 @@
-"""Records the README's animations from the pages of the lesson node-failure and the experiment failure-timers.
+"""Records the README's animations, and takes the manual's pictures in docs/pictures/.
 
-`make screenshot`, or `python -m tools.screenshot [NAME...]`; needs chromium.
+`make screenshot`, or `python -m tools.screenshot [NAME...]`; needs chromium. A NAME is a key of ANIMATIONS or PICTURES.
 """
 
 from __future__ import annotations
 
-import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
-from contextlib import closing
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from functools import partial
 from io import BytesIO
 from pathlib import Path
 
 import msgspec
-from PIL import Image
+from PIL import Image, ImageChops, ImageOps
 
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.library import experiments
 from kubesim.serve.browser.site.experiments import all_outcomes, page_data
 from kubesim.serve.browser.site.pages import page_files
 from tests.e2e.browser import Browser
+from tests.e2e.conftest import Served
 from tests.e2e.experiment_pages import choose, open_experiment, served_pages
-from tests.e2e.lesson_pages import open_lesson
+from tests.e2e.lesson_pages import MOVING, open_lesson, visit_stops
+from tests.e2e.live_pages import open_figure
 
 DOCS = Path(__file__).parents[1] / "docs"
 LESSON = "node-failure"
@@ -30,6 +32,24 @@ EXPERIMENT = "failure-timers"
 BYTES_MAX = 1_000_000
 LESSON_SIZE = (960, 690)
 EXPERIMENT_SIZE = (1366, 700)
+PAGE_SIZE = (1200, 640)
+MARGIN = 16
+# For each figure: a lesson, and the title of a stop that shows it.
+FIGURE_STOPS = {
+    "cluster": ("scheduler-down", "Pending"),
+    "chart": ("memory-leak", "A restart"),
+    "dependencies": ("image-pull-failure", "The delay doubles"),
+    "control-loop": ("desired-and-actual-state", "Compare"),
+    "request": ("admission-policy", "Denied"),
+    "list-and-watch": ("informer-cache", "More events"),
+    "rolling-update": ("rolling-update", "A Pod is ready"),
+    "scheduler": ("bin-packing-or-spreading", "Score"),
+    "kubelet": ("crash-loop", "The delay doubles"),
+    "node-failure": ("node-failure", "The grace period"),
+    "request-path": ("service-without-endpoints", "A typo in a label"),
+    "service": ("path-of-a-packet", "More connections"),
+    "raft": ("etcd-leader-dies", "Election timers"),
+}
 COLOURS = {LESSON: 96, EXPERIMENT: 255}
 SHOWN_STOPS = ("The node fails", "Ready=Unknown", "The toleration", "Eviction", "Scheduling", "Recovery")
 SHOWN_CHANGES = (("toleration", "0"), ("grace", "20s"), ("toleration", "300"))  # They do not reveal the solution.
@@ -74,13 +94,17 @@ def screenshot(browser: Browser) -> Image.Image:
     return Image.open(BytesIO(browser.picture())).convert("RGB")
 
 
+def report_of(lesson: str, directory: Path) -> Path:
+    """Runs a lesson, and returns its report."""
+    page = directory / "run.html"
+    Served(directory).kubesim("run", lesson, "--quiet", "--no-ask", "--report", str(page))
+    return page
+
+
 def frames_of_lesson(browser: Browser, directory: Path) -> Iterator[Frame]:
     """Runs the lesson, presses Next in its report, and records SHOWN_STOPS."""
-    page = directory / "run.html"
-    kubesim = (sys.executable, "-m", "kubesim.cli.main", "run", LESSON, "--quiet", "--no-ask")
-    subprocess.run((*kubesim, "--report", str(page)), check=True, stdout=subprocess.DEVNULL)
     browser.resize(*LESSON_SIZE)
-    open_lesson(browser, page, "embed=stop&theme=light")
+    open_lesson(browser, report_of(LESSON, directory), "embed=stop&theme=light")
     for title in SHOWN_STOPS:
         while browser.run(TITLE) != title:
             if browser.run("'isLast' in document.documentElement.dataset"):
@@ -89,8 +113,8 @@ def frames_of_lesson(browser: Browser, directory: Path) -> Iterator[Frame]:
         yield from frames_of_movement(browser)
 
 
-def frames_of_experiment(browser: Browser, _directory: Path) -> Iterator[Frame]:
-    """Records the initial settings and SHOWN_CHANGES."""
+def show_experiment(browser: Browser) -> None:
+    """Opens EXPERIMENT with its initial settings."""
     path = experiments()[EXPERIMENT]
     data = page_data(load_scenario(path), all_outcomes(path))
     files = page_files() | {f"experiment-{EXPERIMENT}.json": msgspec.json.encode(data)}
@@ -98,6 +122,11 @@ def frames_of_experiment(browser: Browser, _directory: Path) -> Iterator[Frame]:
     with served_pages(files.get) as site:
         open_experiment(browser, f"{site}?experiment={EXPERIMENT}&embed&theme=light")
     browser.run("document.querySelector('#bar').hidden = true")
+
+
+def frames_of_experiment(browser: Browser, _directory: Path) -> Iterator[Frame]:
+    """Records the initial settings and SHOWN_CHANGES."""
+    show_experiment(browser)
     yield list(frames_of_movement(browser))[-1]
     for setting, value in SHOWN_CHANGES:
         choose(browser, setting, value)
@@ -105,6 +134,60 @@ def frames_of_experiment(browser: Browser, _directory: Path) -> Iterator[Frame]:
 
 
 ANIMATIONS = {LESSON: frames_of_lesson, EXPERIMENT: frames_of_experiment}
+
+
+def picture_of_figure(lesson: str, title: str, browser: Browser, directory: Path) -> Image.Image:
+    """The figure of a stop, without the rest of the page."""
+    stops = visit_stops(browser, report_of(lesson, directory), "theme=light&ask=0")
+    if not any(browser.run(TITLE) == title for _ in stops):
+        raise SystemExit(f'the lesson {lesson} has no stop "{title}"; update FIGURE_STOPS')
+    browser.until(f"!{MOVING}")
+    box = browser.run("document.querySelector('#figure').getBoundingClientRect().toJSON()")
+    figure = screenshot(browser).crop((box["left"], box["top"], box["right"], box["bottom"]))
+    return ImageOps.expand(figure.crop(ImageChops.invert(figure).getbbox()), MARGIN, "white")
+
+
+def picture_of_report(lesson: str, fragment: str, browser: Browser, directory: Path) -> Image.Image:
+    """A lesson's page with a URL fragment."""
+    open_lesson(browser, report_of(lesson, directory), f"theme=light&{fragment}")
+    browser.until(f"!{MOVING}")
+    return screenshot(browser)
+
+
+def picture_of_template(browser: Browser, directory: Path) -> Image.Image:
+    """The question of the lesson that `kubesim new scenario` creates."""
+    lesson = str(directory / "my-lesson")
+    Served(directory).kubesim("new", "scenario", lesson)
+    return picture_of_report(lesson, "stop=2", browser, directory)
+
+
+def picture_of_experiment(browser: Browser, _directory: Path) -> Image.Image:
+    """EXPERIMENT with its initial settings."""
+    show_experiment(browser)
+    return screenshot(browser)
+
+
+def picture_of_dashboard(browser: Browser, directory: Path) -> Image.Image:
+    """A running cluster with a Deployment, and the panel of a node."""
+    served = Served(directory)
+    served.kubesim("start", "--nodes", "3")
+    try:
+        served.kubesim("kubectl", "--", "create", "deployment", "web", "--image=nginx", "--replicas=4")
+        served.kubesim("kubectl", "--", "rollout", "status", "deployment/web")
+        open_figure(browser, served, fragment="#theme=light&show=Node node-2")
+        browser.until(f"['4/4', 'Power off'].every((text) => document.body.textContent.includes(text)) && !{MOVING}")
+        return screenshot(browser)
+    finally:
+        served.kubesim("delete")
+
+
+PICTURES: dict[str, Callable[[Browser, Path], Image.Image]] = {
+    **{f"figure-{name}": partial(picture_of_figure, *stop) for name, stop in FIGURE_STOPS.items()},
+    "lesson": picture_of_template,
+    "panel": partial(picture_of_report, "rolling-update", "stop=5&open=controller-manager"),
+    "experiment": picture_of_experiment,
+    "dashboard": picture_of_dashboard,
+}
 
 
 def gif_of(frames: list[Frame], colours: int) -> bytes:
@@ -121,14 +204,32 @@ def gif_of(frames: list[Frame], colours: int) -> bytes:
     return content.getvalue()
 
 
-def save_animation(name: str) -> None:
-    """Records one of ANIMATIONS, and saves it in docs/."""
+@contextmanager
+def new_browser() -> Iterator[tuple[Browser, Path]]:
+    """A browser and a temporary directory."""
     with (
         tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory,
         closing(Browser(Path(directory) / "browser")) as browser,
     ):
+        yield browser, Path(directory)
+
+
+def save_picture(name: str) -> None:
+    """Takes one of PICTURES, and saves it in docs/pictures/."""
+    with new_browser() as (browser, directory):
+        browser.resize(*PAGE_SIZE)
+        browser.prefer_reduced_motion()
+        picture = PICTURES[name](browser, directory)
+    path = DOCS / "pictures" / f"{name}.png"
+    picture.quantize(255, Image.Quantize.MAXCOVERAGE).save(path, optimize=True)
+    print(f"{path} was updated ({path.stat().st_size // 1000} kB)")
+
+
+def save_animation(name: str) -> None:
+    """Records one of ANIMATIONS, and saves it in docs/."""
+    with new_browser() as (browser, directory):
         browser.before_every_page(MANUAL_CLOCK)
-        content = gif_of(list(ANIMATIONS[name](browser, Path(directory))), COLOURS[name])
+        content = gif_of(list(ANIMATIONS[name](browser, directory)), COLOURS[name])
     if len(content) > BYTES_MAX:
         raise SystemExit(f"the animation has {len(content):,} bytes, and the limit is {BYTES_MAX:,}; shorten it")
     picture = DOCS / f"{name}.gif"
@@ -137,5 +238,6 @@ def save_animation(name: str) -> None:
 
 
 if __name__ == "__main__":
-    for each in sys.argv[1:] or ANIMATIONS:
-        save_animation(each)
+    for each in sys.argv[1:] or [*ANIMATIONS, *PICTURES]:
+        save = save_animation if each in ANIMATIONS else save_picture
+        save(each)

@@ -39,11 +39,13 @@ class PageMarkdown(Markdown):
 
 
 def without_links(page: Page, tokens: list[Token]) -> Iterator[Token]:
-    """Replaces each link by its text and its destination."""
+    """Replaces each link by its text and its destination, and each picture by its description."""
     destination = ""
     for token in tokens:
         if token.type == "link_open":
             destination = destination_of(page.target(str(token.attrs["href"])))
+        elif token.type == "image":
+            yield Token("text", "", 0, content=f"[Picture: {token.content}]")
         elif token.type != "link_close":
             yield token
         elif destination:

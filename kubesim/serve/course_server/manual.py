@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import json
+from base64 import b64encode
 from collections.abc import Collection, Mapping
 from pathlib import Path
 
 import msgspec
 from markdown_it.tree import SyntaxTreeNode
 
+from kubesim.lessons.scenario.location import library_folder
 from kubesim.serve.manual import DECISIONS, Page, Target, absent_lessons, read_pages
 from kubesim.serve.search.index import build_index
 from kubesim.web.markdown import PARSER, Node
+
+PICTURE_TYPES = {".png": "image/png", ".gif": "image/gif", ".svg": "image/svg+xml"}
 
 
 class LocalManual:
@@ -63,10 +67,19 @@ class PageRenderer:
             case "link":
                 address = self._address(str(parsed.attrs["href"]), str(parsed.attrs.get("title", "")))
                 return [["a", {"href": address}, *children]] if address else children
+            case "image" if source := self._picture(str(parsed.attrs["src"])):
+                return [["img", {"src": source, "alt": parsed.content}]]
             case _ if parsed.type in ("inline", "image") or parsed.hidden:
                 return children
             case _:
                 return [[parsed.tag, {}, *children]]
+
+    def _picture(self, source: str) -> str:
+        """A picture of the manual as a data URL, the only kind that the page's Content Security Policy allows."""
+        path = library_folder("docs") / self._page.target(source).page
+        if path.suffix not in PICTURE_TYPES or not path.is_file():
+            return ""
+        return f"data:{PICTURE_TYPES[path.suffix]};base64,{b64encode(path.read_bytes()).decode()}"
 
     def _address(self, href: str, title: str) -> str:
         if href.startswith("#"):

@@ -162,6 +162,13 @@ def test_the_manual_links_its_pages_and_leaves_other_files_as_text() -> None:
     }
 
 
+def test_the_manual_embeds_its_pictures_and_describes_any_other() -> None:
+    text = "# a\n![b](../pictures/panel.png)![c](missing.png)![d](https://example.com/d.png)"
+    *_, (_, picture), missing, remote = json.loads(PageRenderer(Page("reference/cli", text), []).render())["blocks"][1]
+    assert picture["src"].startswith("data:image/png;base64,iVBOR")
+    assert (picture["alt"], missing, remote) == ("b", "c", "d")
+
+
 def test_a_stopped_sandbox_is_resumed_and_never_replaced_without_asking(tmp_path: Path, monkeypatch) -> None:
     profile = Profile(tmp_path, "exercise")
     profile.save_exercise(Settings())
