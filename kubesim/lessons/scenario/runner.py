@@ -91,12 +91,13 @@ class ScenarioRun(StagedRun):
             self._meter = Meter(self.loaded.experiment, self.cluster.observer, lambda: self.now)
         return await super().play()
 
-    async def _take(self, number: int, step: Step, tasks: Tasks) -> None:
+    async def _take(self, number: int, step: Step, tasks: Tasks) -> str:
         """Resolves the fault's target first, because a recording has its faults in its steps."""
         fault = with_current_target(self.cluster, step.fault) if step.fault else None
-        await super()._take(number, step.model_copy(update={"fault": fault}), tasks)
+        error = await super()._take(number, step.model_copy(update={"fault": fault}), tasks)
         if step.fault and fault is None:
             self.narrator.say("", "etcd has no leader, so this step crashes no member", "warning")
+        return error
 
     def _write_appendix(self, writer: RecordingWriter) -> None:
         if self._trace_to is not None:

@@ -49,6 +49,7 @@ if TYPE_CHECKING:
 
 LAST_EVENTS = 5
 COMMAND_SECONDS_MIN = 90  # Longer than the API server's request timeout.
+OVERRUN_SECONDS_MAX = 900  # How long a command may outlast the run. Longer than a rollout's progress deadline.
 HEARTBEAT_RUN_SECONDS_MAX = 3600  # The recording of a longer run has only the gaps between heartbeats.
 WAITING_COMMANDS = ("wait", "rollout", "drain", "exec")  # They fail because of what happens in the cluster.
 NO_SEED = -1  # The seed of a run on a real cluster, whose randomness kubesim does not control.
@@ -72,7 +73,7 @@ class RunResult(msgspec.Struct):
 
 
 class StepTimeoutError(NotReachedError):
-    """A step waited for its `when` until the end of the run. `result` still has the verdicts."""
+    """A step's `when` was never met, or its command never finished. `result` still has the verdicts."""
 
     def __init__(self, message: str, result: RunResult) -> None:
         super().__init__(message)
@@ -233,7 +234,7 @@ class StagedRun:
     # -- steps ----------------------------------------------------------------------------------------
 
     async def _take_steps(self, tasks: Tasks) -> str:
-        """Runs each step at its time, then waits for the end. Returns an error if a `when` was never met, else ""."""
+        """Runs each step at its time, then waits for the end. Returns an error if a step never ended, else ""."""
         started = 0.0
         for number, step in enumerate(self.scenario.spec.steps):
             until = self.scenario.spec.until + self._delay_seconds
@@ -255,7 +256,8 @@ class StagedRun:
                 return f"{self.loaded.locate('spec', 'steps', number, 'when')}: steps.{number}.when: {in_vain}"
             started = self.now
             async with self.step_lock:
-                await self._take(number, step, tasks)
+                if unfinished := await self._take(number, step, tasks):
+                    return unfinished
         await self._wait_until(self.scenario.spec.until + self._delay_seconds, len(self.scenario.spec.steps))
         return ""
 
@@ -287,7 +289,8 @@ class StagedRun:
         if self.wait_for_answer is not None:
             await self.wait_for_answer(question)
 
-    async def _take(self, number: int, step: Step, tasks: Tasks) -> None:
+    async def _take(self, number: int, step: Step, tasks: Tasks) -> str:
+        """Runs one step. Returns an error if one of its commands never finished, else ""."""
         if self._writer is not None:
             shown = step.model_dump(
                 exclude_defaults=True, by_alias=True, exclude={"ask", "open", "hide", "stops", "figure"}
@@ -313,7 +316,8 @@ class StagedRun:
         for line in step.kubectl:
             self.narrator.say("you", f"kubectl {line}", "step")
             with because(f"kubectl {line}"), lenient_syntax(self.loaded.consent.warn):
-                await self._command_within_run(number, step, line)
+                if unfinished := await self._command_within_run(number, step, line):
+                    return unfinished
         for action in step.registry:
             self.narrator.say("registry", self._act_on_registry(action), "fault")
         if step.fault is not None:
@@ -322,6 +326,7 @@ class StagedRun:
             await self._act_on_etcd(step.etcd)
         if step.packet is not None:
             self.narrator.say("packet", await self._send(number, step.packet), "output")
+        return ""
 
     def _act_on_registry(self, action: RegistryAction) -> str:
         """Skips the action: only a simulated cluster has simulated registries."""
@@ -335,18 +340,13 @@ class StagedRun:
         """Skips the step: the proxy rules and routes of a real cluster cannot be read."""
         return f"{packet.from_} → {packet.to}: skipped on a real cluster"
 
-    async def _command_within_run(self, number: int, step: Step, line: str) -> None:
-        """Interrupts a command such as `drain` that waits forever in a changed lesson, experiment or counterexample.
-
-        That happens at the next step, or at the end of the run if the expectations decide the exit code.
-        """
-        variation = self.loaded.variation
-        spec = self.scenario.spec
-        later = (each.at for each in spec.steps[number + 1 :] if each.at is not None and each.at > self.now)
-        end = next(later, spec.until) if variation.may_differ else spec.until
-        limit = step.interrupt_after
-        if limit is None and (variation.is_changed_lesson or spec.counterexample or self.loaded.experiment):
-            limit = max(end - self.now, COMMAND_SECONDS_MIN)
+    async def _command_within_run(self, number: int, step: Step, line: str) -> str:
+        """Interrupts a command such as `drain` that waits forever. Returns an error if that fails the run, else ""."""
+        limit = self._interruption_of(number, step)
+        may_be_interrupted = limit is not None or step.may_fail
+        if limit is None:
+            remaining = self.scenario.spec.until + self._delay_seconds - self.now
+            limit = max(remaining, timeout_of(line)) + OVERRUN_SECONDS_MAX
         try:
             async with asyncio.timeout(limit) as timeout:
                 await self._command(number, step, line)
@@ -354,6 +354,26 @@ class StagedRun:
             if not timeout.expired():
                 raise
             self.narrator.say("", f"the command has not finished after {limit:.0f} s, and is interrupted", "warning")
+            if not may_be_interrupted:
+                where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))
+                advice = "If it is meant to be blocked, add `interruptAfter: 30s` to the step."
+                return f'{where}: steps.{number}.kubectl: "kubectl {line}" did not finish. {advice}'
+        return ""
+
+    def _interruption_of(self, number: int, step: Step) -> float | None:
+        """How long a step's command may wait before the run continues without it; None if it has to finish.
+
+        A changed lesson, an experiment or a counterexample continues at the next step, or at the end of the run if the
+        expectations decide the exit code.
+        """
+        variation = self.loaded.variation
+        spec = self.scenario.spec
+        may_block = variation.is_changed_lesson or spec.counterexample or self.loaded.experiment
+        if step.interrupt_after is not None or not may_block:
+            return step.interrupt_after
+        later = (each.at for each in spec.steps[number + 1 :] if each.at is not None and each.at > self.now)
+        end = next(later, spec.until) if variation.may_differ else spec.until
+        return max(end - self.now, COMMAND_SECONDS_MIN)
 
     async def _command(self, number: int, step: Step, line: str) -> None:
         where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))
@@ -509,6 +529,13 @@ class StagedRun:
 
     def _since(self, time_ns: int) -> int:
         return time_ns - self.origin_ns
+
+
+def timeout_of(line: str) -> float:
+    """The seconds for which a command waits at most, or 0 if it sets no limit."""
+    command = parse_command(line)
+    flag = command.verb.flags.get("timeout")
+    return command.seconds("timeout") if flag is not None and flag.type == "duration" else 0
 
 
 def is_rejection(line: str, error: Exception) -> bool:

@@ -11,6 +11,7 @@ import pytest
 from kubesim.api.consent import TRUSTED
 from kubesim.history.compare.recorded_run import read_run
 from kubesim.lessons.scenario import Line, RunResult, ScenarioError, load_scenario, run_scenario
+from kubesim.lessons.scenario.staged_run import StepTimeoutError
 from kubesim.sim import run as run_on_virtual_time
 
 HEAD = """\
@@ -40,6 +41,24 @@ def test_steps_run_at_their_times(tmp_path: Path) -> None:
     """`at` counts from the start, and `after` from the previous step."""
     _, lines = played(tmp_path, "  steps: [{at: 10s, say: one}, {after: 5s, say: two}, {at: 20s, say: three}]\n")
     assert times(lines, "say") == [(10.0, "one"), (15.0, "two"), (20.0, "three")]
+
+
+def test_a_blocked_drain_fails_the_run_unless_its_step_interrupts_it(tmp_path: Path) -> None:
+    steps = """\
+  steps:
+    - kubectl: [create deployment web --image=nginx, create pdb web --selector=app=web --min-available=1]
+    - at: 10s
+      kubectl: drain node-1 node-2 --ignore-daemonsets
+"""
+    with pytest.raises(StepTimeoutError, match=r"line 11: .* did not finish.*interruptAfter") as raised:
+        played(tmp_path, steps)
+    assert raised.value.result.seconds == 60 + 900
+    assert played(tmp_path, f"{steps}      interruptAfter: 30s\n")[0].seconds == 60
+
+
+def test_a_command_may_outlast_the_run_until_its_timeout(tmp_path: Path) -> None:
+    steps = "  steps: [{kubectl: wait node/node-1 --for=delete --timeout=17m, refused: timed out}]\n"
+    assert played(tmp_path, steps)[0].seconds == 17 * 60
 
 
 def test_a_step_can_wait_for_a_condition(tmp_path: Path) -> None:
@@ -160,7 +179,7 @@ def test_loops_parameters_and_fault_lists_are_expanded(tmp_path: Path) -> None:
     ("right", "wrong", "told"),
     [
         ("crash: kube-proxy", "crahs: kube-proxy", r'line 16: .*no such field; did you mean "crash"\?'),
-        ("say: ${NODE} of ${HOME}", "say: [x]", "line 13: .*expected text"),
+        ("say: ${NODE} of ${HOME}", "say: [x]", "line 13: .*expected text, found a list.*"),
         ("after: ${PAUSE}", "after:\xa05s", "line 12: .*no-break space.*"),
         ("  steps:\n    -", "```\n    -", "line 9: .*Markdown.*"),
         ("{PAUSE: 5s}", "{a[Ready].status: 5s}", "line 8: .*needs quotes"),
