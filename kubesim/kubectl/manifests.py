@@ -72,6 +72,8 @@ class Manifest(NamedTuple):
             if isinstance(node, yaml.SequenceNode) and len(node.value) == 1 and not part.isdigit():
                 node = node.value[0]  # Some messages omit the list index; here only one item is possible.
             child = _child(node, part)
+            if child is None and part == "0":
+                continue  # A single item is written in place of a list.
             if child is None:
                 break
             line, node = child

@@ -56,7 +56,7 @@ class Exercise(NamedTuple):
 
 def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
     """Loads and validates an exercise. Raises ScenarioError if it is invalid."""
-    document = written_out(read_document(path, "exercise"))
+    document = written_out(read_document(path, "exercise", warn=consent.warn))
     file = validated(ExerciseFile, document.object, document)
     spec = file.spec
     played = Spec(

@@ -37,6 +37,7 @@ from kubesim.lessons.scenario.overrides import FLAGS, SPEC_FIELDS, OverrideError
 from kubesim.lessons.scenario.parameters import CASE, Parameter, as_text, expand_manifest, is_declaration
 from kubesim.lessons.scenario.paths import problem_with
 from kubesim.lessons.scenario.problems import problems_of, words_of
+from kubesim.lessons.scenario.quoting import explain_syntax_error, truncated_sentences
 from kubesim.lessons.scenario.schema import ETCD_LEADER, Check, ClusterSpec, Expectation, Metadata, Scenario, Spec, Step
 from kubesim.lessons.scenario.stops import Stop, problem_with_figure, problem_with_stop
 from kubesim.lessons.scenario.variation import Variation, variation_of, with_time_for_steps, with_true_texts
@@ -105,7 +106,7 @@ def load_scenario(
     Without `runs_code`, the scenario's Python code is neither run nor checked. `consent` is asked before Python is
     imported or a file outside the scenario's directory is read.
     """
-    written = read_document(path, "scenario")
+    written = read_document(path, "scenario", warn=consent.warn)
     declared = _declared_parameters(written)
     try:
         changes = [parse_override(each, list(_parameters_in(written) | declared), declared) for each in overrides]
@@ -278,16 +279,27 @@ def written_out(document: Manifest) -> Manifest:
     return document
 
 
-def read_document(path: Path, what: str, fields: str = "apiVersion and kind") -> Manifest:
-    """Reads a file's single YAML document with its line numbers. `what` and `fields` describe it in errors."""
+def read_document(
+    path: Path, what: str, fields: str = "apiVersion and kind", *, warn: Callable[[str], None] | None = None
+) -> Manifest:
+    """Reads a file's single YAML document with its line numbers. `what` and `fields` describe it in errors.
+
+    `warn` is called for each sentence whose end YAML reads as a comment.
+    """
+    text = ""
     try:
-        nodes, contents = compose(read_text(path), str(path))
+        text = read_text(path)
+        nodes, contents = compose(text, str(path))
     except ManifestError as error:
-        raise ScenarioError(str(error)) from None
+        raise ScenarioError(explain_syntax_error(text, str(path), str(error))) from None
     if len(contents) != 1 or not isinstance(contents[0], dict) or not isinstance(nodes[0], yaml.MappingNode):
         one = f"an {what}" if what[0] in "aeiou" else f"a {what}"
         raise ScenarioError(f"{path}: {one} file must contain one YAML document, a mapping with {fields}")
-    return Manifest(contents[0], str(path), nodes[0])
+    document = Manifest(contents[0], str(path), nodes[0])
+    if warn is not None:
+        for warning in truncated_sentences(text, document):
+            warn(warning)
+    return document
 
 
 def validated(model: type[AnyModel], data: Any, document: Manifest) -> AnyModel:

@@ -52,6 +52,10 @@ def words_of(problem: ErrorDetails) -> str:
     found = problem.get("input")
     if isinstance(found, bool) and kind == "string_type":
         return f"{words}, but YAML reads yes, no, on, off, true and false as booleans; put the word in quotes"
+    if isinstance(found, dict) and kind == "string_type":
+        return f'{words}, found a mapping; put a text in quotes if it begins with {{ or contains ": "'
+    if isinstance(found, list) and kind == "string_type":
+        return f"{words}, found a list; put a text in quotes if it begins with ["
     if isinstance(found, str | int | float | bool) and kind not in WITHOUT_VALUE:
         words += f", found {found!r}"
     return words
@@ -68,7 +72,9 @@ def problems_of(error: ValidationError, document: Manifest, model: type[BaseMode
     for problem in found:
         field = ".".join(filter(None, (below, field_of(problem))))
         if not any(known == field or known.startswith(f"{field}.") for known in told):
-            near = _near(problem, model) if problem["type"] == "extra_forbidden" else ""
+            near = ""
+            if problem["type"] == "extra_forbidden":
+                near = _split_sentence(problem) + _near(problem, model)
             where = document.locate(field)
             told[field] = f"{where}: {field or 'the document'}: {words_of(problem)}{near}"
     return list(told.values())
@@ -92,6 +98,15 @@ def _near(problem: ErrorDetails, model: type[BaseModel]) -> str:
         models = [inner for field in fields for inner in _models(field.annotation)] or models
     near = difflib.get_close_matches(str(name), [key for each in models for key, _ in _fields(each)], 1, ALIKE)
     return f'; did you mean "{near[0]}"?' if near else ""
+
+
+def _split_sentence(problem: ErrorDetails) -> str:
+    """Suggests quotes if an unknown field looks like a part of a sentence."""
+    name = str(problem["loc"][-1])
+    if problem.get("input") is None:
+        return "; inside { }, put a text in quotes if it has a comma"
+    is_prose = " " in name or not name[:1].islower() or name in ("true", "false")
+    return '; put a text in quotes if it contains ": "' if is_prose else ""
 
 
 def _fields(model: type[BaseModel]) -> Iterator[tuple[str, Any]]:

@@ -32,7 +32,11 @@ spec:
             "spec.cluster.behavior: expected 'plausible', 'healthy' or 'hollow', found 'odd'",
         ),
         ("3", "{at: 1s, say: a}", "line 7: spec.cluster: expected a mapping, found 3"),
-        ("{}", "{at: 1s, say: [a]}", "line 8: spec.steps.0.say: expected text"),
+        (
+            "{}",
+            "{at: 1s, say: [a]}",
+            "line 8: spec.steps.0.say: expected text, found a list; put a text in quotes if it begins with [",
+        ),
         (
             "{}",
             "{at: 1s, say: Yes}",
