@@ -145,7 +145,7 @@ def test_markdown_becomes_styles():
 
 
 def test_the_listed_moments_can_be_pasted_and_all_resolve(call, scenario):
-    listing = call("narrate", str(scenario()), "--moments").out
+    listing = call("narrate", str(scenario()), "--moments", "--step=0").out
     assert re.search(r'- see: pod_bound pod .*\n.*\n.*\n +# values: .*\{node\}="node-1".*(\n.*)?\{pod\}="A"', listing)
     assert "# figure: {nodes}=1" in listing
     done = call("run", str(scenario(textwrap.indent(listing, " " * 6))))
@@ -153,10 +153,31 @@ def test_the_listed_moments_can_be_pasted_and_all_resolve(call, scenario):
     assert done.out.count("Your sentence.") == listing.count("- see:")
 
 
+def test_the_overview_of_five_steps_is_short_and_names_every_type_of_moment(call, scenario):
+    commands = (
+        "create deploy b --image=nginx",
+        "expose deploy b --port=80",
+        "scale deploy b --replicas=4",
+        "delete pod a",
+    )
+    path = str(scenario("".join(f"    - {{after: 5s, kubectl: {each}}}\n" for each in commands)))
+    overview = call("narrate", path, "--moments").out
+    assert len(overview.splitlines()) <= 50
+    assert "pod_ready pod (3 times)" in overview
+    complete = call("narrate", path, "--moments", "--figure=cluster", "--tell=everything").out
+    assert {"remark", "heartbeat"} < set(re.findall(r"- see: (\S+)", complete)) <= set(re.split(r"[\s,]", overview))
+
+
+def test_one_moment_is_printed_as_a_stop_even_if_it_is_routine(call, scenario):
+    listing = call("narrate", str(scenario()), "--moments", "--see", "heartbeat node/node-1").out
+    assert re.findall("- see: (.*)  #", listing) == ["heartbeat node/node-1"]
+    assert call("run", str(scenario(textwrap.indent(listing, " " * 6))), "--strict").code == 0
+
+
 def test_the_moments_of_system_objects_are_listed_with_their_names(call, scenario):
     step = "    - at: 5s\n      kubectl: create deployment dns -n kube-system --image=nginx\n"
     path = str(scenario(step))
-    assert "pod/dns-*" not in call("narrate", path, "--moments").out
+    assert "pod_ready pod/dns-*" in call("narrate", path, "--moments").out.partition("Routine")[0]
     listing = call("narrate", path, "--moments", "--step=1", "--tell=everything").out
     assert "see: pod_bound pod/dns-*" in listing
     done = call("run", str(scenario(step + textwrap.indent(listing, " " * 6))))
@@ -182,7 +203,16 @@ def test_a_recording_lists_the_same_moments_as_its_scenario(call, scenario, tmp_
 
 
 @pytest.mark.parametrize(
-    "options", ["--moments --figure x", "--moments -o json", "--figure cluster", "--step 0", "--moments --step 1"]
+    "options",
+    [
+        "--moments --figure x",
+        "--moments -o json",
+        "--figure cluster",
+        "--step 0",
+        "--see fault",
+        "--moments --see fault",
+        "--moments --step 1",
+    ],
 )
 def test_options_that_do_not_fit_moments_are_rejected(call, scenario, options):
     assert call("narrate", str(scenario()), *options.split()).code == 2

@@ -1,9 +1,11 @@
-"""Lists what an author can select in each step of a recording, as YAML to paste into a scenario."""
+"""Lists what an author can select in each step of a recording: as an overview, or as YAML to paste into a scenario."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import groupby
 from typing import Any
 
 from kubesim.api import json_codec
@@ -26,13 +28,15 @@ from kubesim.presentation.stops.storyboard import values_of
 from kubesim.runtime.cri import CONTAINER_MEMORY, NODE_MEMORY
 from kubesim.sim import DecisionRecord, Effect
 
-HIDDEN_TYPES = (What.REMARK, What.QUESTION, What.VERDICT)
+AUTHORED_TYPES = (What.REMARK, What.QUESTION, What.VERDICT)  # They repeat the scenario's texts.
 # Among the routine moments: what happens all the time, and a component's bookkeeping.
 ROUTINE_TYPES = (
     "heartbeat", "workqueue.", "root-ca.", "serviceaccount.", "controller-revision.", "node.pod.", "node-ttl.",
     "replicaset.availability.", "kubelet.pod.start",
 )  # fmt: skip
 SETTLED_RESULTS = (*OUTCOME_RULES, "replicaset.in-sync", "endpoints.")  # Other settled decisions change nothing.
+# Not routine, although the narration treats every change of a system Pod as quiet.
+SYSTEM_POD_TYPES = (What.POD_READY, What.POD_UNREADY, What.POD_RESTARTED, What.POD_ENDED)
 WATCH_TYPES = ListAndWatchFigure.events
 WATCHED_KINDS = ("Pod", "Node", "ReplicaSet", *WORKLOAD_KINDS)
 DISTINCTIONS = ("type", "status", "phase", "reason", "effect", "verb", "code")  # They become `where`.
@@ -57,12 +61,51 @@ class _Step:
     figure: str
     events: set[str]  # The trace records that its figures draw.
     entries: dict[tuple[str, str], _Entry] = field(default_factory=dict)  # By `see` and `where`.
+    routine: set[str] = field(default_factory=set)  # The `see` of the moments that have no entry.
+
+
+def summarize_moments(rows: Iterable[Mapping[str, Any]], *, lists_all: bool = False) -> Iterator[str]:
+    """Yields the lines of the overview. Routine moments are named once at the end, unless it `lists_all`."""
+    routine: set[str] = set()
+    for step in _steps_of(rows, "", lists_all=lists_all):
+        counts = Counter[str]()
+        times: dict[str, float] = {}
+        for (see, _), entry in step.entries.items():
+            counts[see] += entry.count
+            times.setdefault(see, entry.seconds)
+        yield f"steps.{step.number}: {step.heading}"
+        for second, group in groupby(times.items(), key=lambda item: int(item[1])):
+            names = [see if counts[see] == 1 else f"{see} ({counts[see]} times)" for see, _ in group]
+            yield from _enumeration(f"{second // 60:3}:{second % 60:02} ", names)
+        yield ""
+        routine |= step.routine - set(counts)
+    if routine:
+        yield "Routine moments (--tell everything lists them in their steps):"
+        yield from _enumeration(" ", _by_type(routine))
+        yield ""
 
 
 def list_moments(
-    rows: Iterable[Mapping[str, Any]], figure: str = "", *, lists_all: bool = False, only_step: int | None = None
+    rows: Iterable[Mapping[str, Any]],
+    figure: str = "",
+    *,
+    lists_all: bool = False,
+    only_step: int | None = None,
+    see: str = "",
 ) -> Iterator[str]:
-    """Yields the lines of the listing. `figure` defaults to that of each step. `lists_all` includes routine ones."""
+    """Yields stops as lines of YAML. `figure` defaults to that of each step. `lists_all` includes routine moments.
+
+    With `see`, it lists only what that selects, routine or not. Raises CheckError if `see` is invalid.
+    """
+    steps = _steps_of(rows, figure, lists_all=lists_all or bool(see), see=see)
+    shown = [step for step in steps if only_step in (None, step.number) and (step.entries or not see)]
+    for number, step in enumerate(shown):
+        yield from ("---",) if number else ()
+        yield from _lines_of(step)
+
+
+def _steps_of(rows: Iterable[Mapping[str, Any]], figure: str, *, lists_all: bool, see: str = "") -> list[_Step]:
+    selector = Selector(see, {}) if see else None
     rows = list(rows)
     order = MomentOrder()
     for row in with_typed_lines(rows):
@@ -81,36 +124,40 @@ def list_moments(
             shown = named[0] if named else DEFAULT_FIGURE if start.stops is None else shown
             events = {event for name in ([figure] if figure else [shown, *named]) for event in FIGURES[name].events}
             steps.append(_Step(start.number, _summary(start.step), figure or shown, events))
-        for occurrence in _listed(moment, steps[-1], lists_all) if steps else ():
+        for occurrence in _selectable(moment, selector) if steps else ():
             entries = steps[-1].entries
             key = _selector_of(occurrence)
+            if not lists_all and _is_routine(occurrence, moment, steps[-1]):
+                steps[-1].routine.add(key[0])
+                continue
+            if see:
+                key = see, key[1]
             if key not in entries:
                 values = values_of(Cue(StopSpec(), 0, moment.seconds, [occurrence]), None, Focus())
                 of_figure = figures[steps[-1].figure].values(Focus(tuple(filter(None, [occurrence.key]))))
                 entries[key] = _Entry(moment.seconds, _with_letters(values, cluster), _with_letters(of_figure, cluster))
             entries[key].count += 1
-    for number, step in enumerate(each for each in steps if only_step in (None, each.number)):
-        yield from ("---",) if number else ()
-        yield from _lines_of(step)
+    return steps
 
 
 def _summary(step: Mapping[str, Any]) -> str:
-    text = step.get("say") or _shown({name: value for name, value in step.items() if name not in ("at", "after")})
-    return " ".join(text.split())[:WIDTH]
+    commands = "; ".join(f"kubectl {line}" for line in step.get("kubectl", ()))
+    actions = {name: value for name, value in step.items() if name not in ("at", "after")}
+    return " ".join((step.get("say") or commands or _shown(actions)).split())[:WIDTH]
 
 
-def _listed(moment: Moment, step: _Step, lists_all: bool) -> Iterator[Occurrence]:
+def _selectable(moment: Moment, selector: Selector | None) -> Iterator[Occurrence]:
     for each in occurrences_of(moment):
-        is_selectable = is_known_type(each.type) and each.type not in HIDDEN_TYPES
-        if each.namespace.startswith("kube-") and not each.key:
-            continue
-        if is_selectable and (lists_all or not _is_routine(each, moment, step)):
+        lacks_name = each.namespace.startswith("kube-") and not each.key
+        if is_known_type(each.type) and not lacks_name and (selector is None or selector.matches(each)):
             yield each
 
 
 def _is_routine(occurrence: Occurrence, moment: Moment, step: _Step) -> bool:
     type_, values = occurrence.type, occurrence.values
-    if occurrence.is_quiet or type_.startswith(ROUTINE_TYPES) or occurrence.namespace.startswith("kube-"):
+    if occurrence.namespace.startswith("kube-") and type_ in SYSTEM_POD_TYPES:
+        return False
+    if occurrence.is_quiet or type_.startswith(ROUTINE_TYPES) or type_ in AUTHORED_TYPES:
         return True
     if isinstance(moment.source, DecisionRecord):
         return moment.source.rule.effect is Effect.SETTLED and not type_.startswith(SETTLED_RESULTS)
@@ -177,12 +224,26 @@ def _assignments(values: Mapping[str, Any]) -> list[str]:
     return [f"{{{name}}}={_shown(value)}" for name, value in values.items()]
 
 
+def _by_type(selectors: Iterable[str]) -> list[str]:
+    """Joins `created pod` and `created node` as `created node|pod`."""
+    parts = sorted(see.partition(" ") for see in selectors)
+    groups = groupby(parts, key=lambda each: each[0] + each[1])
+    return [type_ + "|".join(target for _, _, target in group) for type_, group in groups]
+
+
+def _enumeration(label: str, names: list[str]) -> Iterator[str]:
+    return _wrapped(label, [*(f"{name}," for name in names[:-1]), names[-1]], " " * len(label))
+
+
 def _comment(label: str, words: list[str], indent: str = "    ") -> Iterator[str]:
-    line = f"{indent}# {label}"
+    return _wrapped(f"{indent}# {label}", words, f"{indent}#  ")
+
+
+def _wrapped(line: str, words: list[str], continuation: str) -> Iterator[str]:
     for word in words:
         if len(line) + len(word) >= WIDTH:
             yield line
-            line = f"{indent}#  "
+            line = continuation
         line += f" {word}"
     yield from [line] if words else ()
 
