@@ -70,7 +70,7 @@ def test_the_tutorial_leads_to_a_link_with_five_stops(
         if language == "yaml":
             Files(tmp_path / "my-lesson").change("scenario.yaml", "  expect:", f"{block}  expect:")
         else:
-            outcomes += [call(*line.split()[2:]) for line in block.splitlines()]
+            outcomes += [call(*shlex.split(line)[2:]) for line in block.splitlines()]
     assert {(each.code, each.err) for each in outcomes} == {(0, "")}
     *_, moments, link = outcomes
     assert "see: pod_ready pod" in moments.out

@@ -43,26 +43,30 @@ This page is generated: `make reference`.
 
 ## Questions and stops
 
-```yaml
-- at: 1m
-  fault: {crash: node-2}
-  stops:
-    - see: fault
-      title: The node fails
-      say: node-2 is powered off.
-      ask:
-        question: When are its Pods replaced?
-        choices:
-          - {text: Within seconds, say: A node without power cannot report its failure.}
-          - {text: After about six minutes, right: true}
-        answer: The node is marked Ready=Unknown after 50 s, and its Pods tolerate the taint for another 300 s.
-```
+[Stops](../stops.md) shows how to write a step's sentences and questions. Their fields are under [Stop](#stop) and
+[Question](#question).
 
-In a terminal and on a page the run pauses at a question. Without a terminal, or with `--no-ask`, questions are
-skipped. Answers change neither the run nor its exit code.
+## Quotes in YAML
 
-`kubesim run` and the page show a lesson as [stops](../stops.md). A step without `stops` gets automatic ones.
-`--tell story` prints every change between the written stops.
+In a scenario, an exercise or a course, put a sentence in quotes in these cases:
+
+| the sentence | write |
+|---|---|
+| begins with `{`, `[`, `*` or a backtick | `say: "{pods} are ready."` |
+| begins with a quote | `say: '"Ready" is a condition.'` |
+| has a colon before a space, or at its end | `say: "Note: the Pod waits."` |
+| has `#` after a space, which starts a comment | `say: "Pod #2 waits."` |
+| is inside `{ }` or `[ ]`, and has a comma or a bracket | `choices: ["Yes, at once", Never]` |
+
+An error names the line, and a sentence that a `#` cuts short gets a warning. A comma inside `[ ]` gets neither: it
+starts another item. The indented lines below `say: >-` never need quotes.
+
+## Commands that never finish
+
+A step waits for its commands, also beyond `until`. If a command is meant to be blocked, such as a `drain` by a
+PodDisruptionBudget, add `interruptAfter: 30s` to the step. Otherwise it is interrupted 15 minutes after `until`, unless
+its own `--timeout` ends it, and the run exits with 1.
+An experiment, a changed lesson and a step with `mayFail` continue.
 
 ## Parameters and loops
 

@@ -257,7 +257,7 @@ class Step(Model):
     )
     figure: str = Field(
         "",
-        description="The [figure](../stops.md#figures) that a live cluster shows from this step on. Default: that of "
+        description="The [figure](figures.md) that a live cluster shows from this step on. Default: that of "
         "the step's first stop, or of the previous step.",
     )
     open: OpenComponent | None = Field(
@@ -265,7 +265,9 @@ class Step(Model):
         description="The component whose tables Details opens from this step on: `controller-manager`, "
         "`scheduler`, `apiserver`, `etcd`, `node/NAME` or `none`. Default: that of the previous step.",
     )
-    hide: list[HiddenComponent] | None = Field(None, description="Accepted for older scenarios. It has no effect.")
+    hide: list[HiddenComponent] | None = Field(
+        None, description="Accepted for older scenarios. It has no effect.", json_schema_extra=DEPRECATED
+    )
 
     @model_validator(mode="after")
     def _one_time(self) -> Self:

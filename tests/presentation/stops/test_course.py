@@ -41,9 +41,9 @@ def test_a_lesson_has_no_second_text_that_describes_its_run(name):
     assert "What to look for" not in find_scenario(name).with_name("lesson.md").read_text(encoding="utf-8")
 
 
-def test_the_manual_lists_every_figure_with_its_marks():
-    manual = (Path(__file__).parents[3] / "docs" / "stops.md").read_text()
-    rows = re.findall(r"^\| `([a-z-]+)` \| .+ \| (`.+`) \|$", manual, re.MULTILINE)
+def test_the_manual_lists_every_figure_with_its_picture_and_marks():
+    manual = (Path(__file__).parents[3] / "docs" / "reference" / "figures.md").read_text("utf-8")
+    rows = re.findall(r"^## ([a-z-]+)\n\n!\[.+/figure-\1\.png\)\n\nMarks: (.+)$", manual, re.MULTILINE)
     listed = {name: tuple(re.findall("[a-z-]+", marks)) for name, marks in rows}
     assert listed == {name: figure.marks for name, figure in FIGURES.items()}
 
