@@ -60,6 +60,7 @@ def check_course(directory: Path, *, untrusted: bool) -> Iterator[Report]:
     from kubesim.lessons.course.load import own_files, step_of
     from kubesim.lessons.course.schema import FILE
     from kubesim.lessons.scenario import ScenarioError
+    from kubesim.lessons.scenario.load import read_document
 
     own = own_files(directory)
     try:
@@ -72,6 +73,7 @@ def check_course(directory: Path, *, untrusted: bool) -> Iterator[Report]:
             ask_once(catalog)
         unlisted = [file for file in own if file not in catalog.own().values()]
         warnings = [f"{file.parent.name}/ is not listed; its step is {step_of(file)}" for file in unlisted]
+        read_document(directory / FILE, "course", warn=warnings.append)
         yield report_of(FILE, directory / FILE, [], warnings)
         steps = list(catalog.listed().items())
     for number, (step, file) in enumerate(steps, 1):

@@ -257,7 +257,7 @@ class Step(Model):
     )
     figure: str = Field(
         "",
-        description="The [figure](figures.md) that a live cluster shows from this step on. Default: that of "
+        description="The [figure](../stops.md#figures) that a live cluster shows from this step on. Default: that of "
         "the step's first stop, or of the previous step.",
     )
     open: OpenComponent | None = Field(

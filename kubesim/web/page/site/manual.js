@@ -33,6 +33,7 @@ async function showRenderedPage(name) {
   const anchor = location.hash.slice(1);
   if (Object.hasOwn(moved, anchor)) location.replace(moved[anchor]);
   showPage(title, "manual prose", navigation(wanted && name !== CONTENTS), ...proseElements(blocks));
+  await Promise.allSettled([...document.images].map((image) => image.decode())); // They move the sections below them.
   document.getElementById(`section-${location.hash.slice(1)}`)?.scrollIntoView();
   addEventListener("hashchange", () => document.getElementById(`section-${location.hash.slice(1)}`)?.scrollIntoView());
 }
