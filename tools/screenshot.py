@@ -5,10 +5,11 @@
 
 from __future__ import annotations
 
+import re
 import sys
 import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import chdir, closing, contextmanager
 from functools import partial
 from io import BytesIO
 from pathlib import Path
@@ -25,6 +26,7 @@ from tests.e2e.conftest import Served
 from tests.e2e.experiment_pages import choose, open_experiment, served_pages
 from tests.e2e.lesson_pages import MOVING, open_lesson, visit_stops
 from tests.e2e.live_pages import open_figure
+from tests.seeding import SEEDED_PROFILE
 
 DOCS = Path(__file__).parents[1] / "docs"
 LESSON = "node-failure"
@@ -161,6 +163,20 @@ def picture_of_template(browser: Browser, directory: Path) -> Image.Image:
     return picture_of_report(lesson, "stop=2", browser, directory)
 
 
+def picture_of_counterexample(browser: Browser, directory: Path) -> Image.Image:
+    """The last stop of the counterexample that the tutorial on property tests finds."""
+    tutorial = (DOCS / "tutorials" / "first-property-test.md").read_text("utf-8")
+    for name, text in re.findall(r'title="(.*?)"\n(.*?)```', tutorial, re.DOTALL):
+        (directory / name).write_text(text, "utf-8")
+    run_module = partial(Served(directory).try_, sys.executable, "-m")  # Both commands exit with 1.
+    with chdir(directory):
+        run_module("pytest", SEEDED_PROFILE, "test_web.py")
+        run_module("kubesim.cli.main", "run", ".kubesim/test_web/spread", "--report", "run.html")
+    for _ in visit_stops(browser, directory / "run.html", "theme=light"):
+        browser.until(f"!{MOVING}")
+    return screenshot(browser)
+
+
 def picture_of_experiment(browser: Browser, _directory: Path) -> Image.Image:
     """EXPERIMENT with its initial settings."""
     show_experiment(browser)
@@ -185,6 +201,7 @@ PICTURES: dict[str, Callable[[Browser, Path], Image.Image]] = {
     **{f"figure-{name}": partial(picture_of_figure, *stop) for name, stop in FIGURE_STOPS.items()},
     "lesson": picture_of_template,
     "panel": partial(picture_of_report, "rolling-update", "stop=5&open=controller-manager"),
+    "counterexample": picture_of_counterexample,
     "experiment": picture_of_experiment,
     "dashboard": picture_of_dashboard,
 }
