@@ -197,6 +197,16 @@ def picture_of_dashboard(browser: Browser, directory: Path) -> Image.Image:
         served.kubesim("delete")
 
 
+def picture_of_comparison(browser: Browser, directory: Path) -> Image.Image:
+    """The timelines in the report that compares LESSON with its recording of a real minikube."""
+    page = directory / "report.html"
+    Served(directory).kubesim("compare", "scenario", LESSON, "--recorded", "--report", str(page))
+    browser.open(page.as_uri())
+    browser.until("document.body.innerText.includes('agree')")
+    browser.run("scrollBy(0, document.querySelector('table').getBoundingClientRect().bottom + 1)")
+    return screenshot(browser)
+
+
 PICTURES: dict[str, Callable[[Browser, Path], Image.Image]] = {
     **{f"figure-{name}": partial(picture_of_figure, *stop) for name, stop in FIGURE_STOPS.items()},
     "lesson": picture_of_template,
@@ -204,6 +214,7 @@ PICTURES: dict[str, Callable[[Browser, Path], Image.Image]] = {
     "counterexample": picture_of_counterexample,
     "experiment": picture_of_experiment,
     "dashboard": picture_of_dashboard,
+    "comparison": picture_of_comparison,
 }
 
 
