@@ -23,13 +23,20 @@ class LocalManual:
 
     def __init__(self) -> None:
         self._pages = {name: page for name, page in read_pages().items() if not name.startswith(DECISIONS)}
+        self._indexed: tuple[dict[str, bytes], bytes] | None = None  # The steps' files, and their index.
 
     def get(self, path: str, steps: Mapping[str, Path]) -> bytes | None:
         """`PAGE.json` or `search.json`, for pages that show these steps. It sees a teacher's latest edit."""
         if path == "search.json":
-            return msgspec.json.encode(build_index(self._pages, steps))
+            return self._index(steps)
         page = self._pages.get(path.removesuffix(".json"))
         return PageRenderer(page, self._pages, absent_lessons(steps)).render() if page else None
+
+    def _index(self, steps: Mapping[str, Path]) -> bytes:
+        sources = {step: path.read_bytes() for step, path in steps.items()}
+        if self._indexed is None or self._indexed[0] != sources:
+            self._indexed = (sources, msgspec.json.encode(build_index(self._pages, steps)))
+        return self._indexed[1]
 
 
 class PageRenderer:

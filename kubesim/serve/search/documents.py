@@ -20,6 +20,7 @@ UNSEARCHED_PAGES = (CONTENTS, DECISIONS, GLOSSARY, "reference/rules")
 SUMMARY_LENGTH_MAX = 180
 NARRATION_FIELDS = ("title", "say", "note")
 LINK = re.compile(r"!?\[([^\[\]]*)\]\([^()]*\)")
+MARK = re.compile(r"`|\*\*|\*\b|\b\*")
 CODE_BLOCK = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
 # The first cell of a table's row, such as a field, a flag or a symptom.
 ROW_LABEL = re.compile(r"^\| ([^|\n]+) \|.*$(?!\n\|-)", re.MULTILINE)
@@ -86,7 +87,7 @@ def step_document(step: str, path: Path) -> Document:
     kind, _, name = step.partition("/")
     written = read_document(path, kind).object.get("spec", {})
     spec = msgspec.convert(written, PublicSpec)
-    text = spec.about or spec.question
+    text = spec.about or spec.question.replace('"', "")  # A summary would cut off the closing quotation mark.
     result = Result(kind, name, spec.title, summary_of(text))
     tags = ", ".join(spec.tags)
     if kind in ("exercise", "practice"):
@@ -113,5 +114,5 @@ def summary_of(markdown: str) -> str:
 
 
 def without_markup(markdown: str) -> str:
-    """Removes the addresses of links, and the marks of code and bold text."""
-    return LINK.sub(r"\1", markdown).replace("`", "").replace("**", "")
+    """Removes the addresses of links, and the marks of code and emphasis."""
+    return MARK.sub("", LINK.sub(r"\1", markdown))

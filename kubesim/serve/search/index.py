@@ -12,26 +12,15 @@ import msgspec
 
 from kubesim.serve.manual import Page
 from kubesim.serve.search.documents import ROW_LABEL, Document, Result, manual_documents, step_documents
+from kubesim.serve.search.vocabulary import WEAK_WORDS, synonyms_by_stem
 from kubesim.serve.search.words import ENDINGS, FILLER_WORDS, NEGATION, pairs_of, part_stems_of, stems_of, whole_title
 
-SATURATION = 3  # BM25's k1.
+SATURATION = 2.5  # BM25's k1.
 LENGTH_EFFECT = 0.5  # BM25's b.
 PART_WEIGHT = 0.4
 REPETITION_EXPONENT = 0.65  # A word that a text repeats ten times counts less than five times.
-KIND_WEIGHTS = {"lesson": 1.15, "experiment": 1.1, "practice": 1.1, "reference": 0.75}
-# Everyday words, and the terms that Kubernetes and the manual use for them. A search tries both.
-SYNONYMS = {
-    "accurate": "fidelity", "app": "application", "architecture": "component", "assignment": "exercise",
-    "autograder": "grade", "beginner": "first", "broken": "fail", "build": "write", "create": "write new",
-    "dead": "failure", "debug": "troubleshoot", "denied": "forbidden", "die": "failure", "dies": "failure",
-    "disk": "volume", "down": "failure", "env": "environment", "expose": "service ingress", "firewall": "networkpolicy",
-    "hang": "stuck", "homework": "exercise", "host": "publish", "instructor": "teach", "internet": "outside",
-    "lecture": "teach slide", "machine": "node", "make": "write", "mark": "grade", "password": "secret",
-    "permission": "rbac", "pick": "choose", "presentation": "slide", "quiz": "question", "ram": "memory",
-    "reachable": "connection", "realistic": "fidelity", "reconciliation": "reconcile", "remove": "delete",
-    "revert": "rollback", "setup": "install", "storage": "volume", "talk": "connection", "task": "job",
-    "undo": "rollback", "website": "site",
-}  # fmt: skip
+KIND_WEIGHTS = {"lesson": 1.15, "experiment": 1.1, "practice": 1.1, "reference": 0.7}
+WEAK_WORD_WEIGHT = 0.35
 # A command, a flag, or a field such as maxSurge or spec.nodeName.
 IDENTIFIER = r"^kube(?:sim|ctl) [a-z-]+(?: [a-z-]+)?$|(?:^| )--?[a-z]|^[a-z]+[A-Z]\w*$|^\w+[._]\S+$"
 
@@ -46,8 +35,8 @@ class Index(msgspec.Struct, frozen=True, rename="camel"):
     negation: str = NEGATION
     endings: tuple[str, ...] = ENDINGS
     identifier: str = IDENTIFIER
-    identifier_factor: float = 1.8  # For the reference, if the query is an identifier.
-    alternative_factor: float = 0.7  # For a synonym, a completion or a corrected spelling.
+    identifier_factor: float = 2  # For the reference, if the query is an identifier.
+    alternative_factor: float = 0.8  # For a synonym, a completion or a corrected spelling.
     pair_factor: float = 0.5
     repetition_factor: float = 0.85  # For each better result of the same page, or the same kind of step.
     results_max: int = 12
@@ -62,16 +51,18 @@ def build_index(pages: Mapping[str, Page], steps: Mapping[str, Path]) -> Index:
         for term, frequency in term_frequencies(document, average_length).items():
             frequencies[term][position] = frequency
     kind_weights = [KIND_WEIGHTS.get(document.result.kind, 1) for document in documents]
+    weak_stems = set(stems_of(WEAK_WORDS))
     weights = {}
     for term, found in frequencies.items():
         # The offset keeps an everyday word that happens to be rare here from outweighing the subject.
-        rarity = math.log(1 + len(documents) / (len(found) + 20))
+        rarity = math.log(1 + len(documents) / (len(found) + 10))
+        if term in weak_stems:
+            rarity *= WEAK_WORD_WEIGHT
         weights[term] = {
             position: math.ceil(30 * kind_weights[position] * rarity * frequency / (frequency + SATURATION))
             for position, frequency in found.items()
         }
-    synonyms = {stems_of(word)[0]: stems_of(terms) for word, terms in SYNONYMS.items()}
-    return Index([document.result for document in documents], weights, synonyms)
+    return Index([document.result for document in documents], weights, synonyms_by_stem())
 
 
 def term_frequencies(document: Document, average_length: float) -> dict[str, float]:

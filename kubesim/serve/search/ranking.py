@@ -44,7 +44,7 @@ def scores_of(index: Index, query: str) -> dict[int, float]:
             scores[position] += paired * index.pair_factor
     is_identifier = re.search(index.identifier, query.strip())
     for position in scores:
-        scores[position] *= 2 + matched[position]
+        scores[position] *= 4 + matched[position]
         if is_identifier and index.results[position].kind == "reference":
             scores[position] *= index.identifier_factor
     return scores

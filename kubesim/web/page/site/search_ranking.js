@@ -49,7 +49,7 @@ function scoresOf(index, query) {
     let score = 0;
     for (const weights of matched) score += weights[position];
     for (const weights of pairs) score += (weights[position] ?? 0) * index.pairFactor;
-    score *= 2 + matched.length;
+    score *= 4 + matched.length;
     return isIdentifier && kind === "reference" ? score * index.identifierFactor : score;
   });
 }
