@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import json
+import re
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Iterator
 
@@ -144,3 +145,20 @@ def test_a_last_stop_leads_on_and_the_manual_has_a_search(address: str, unstarte
     student.click("Members")
     student.until(f"location.href === '{root}?manual=reference/etcd#members'")
     assert browser.complaints == []
+
+
+@pytest.mark.full("browser")
+def test_a_teachers_manual_follows_old_links_and_finds_an_edited_step(unstarted: Served, browser: Browser) -> None:
+    student = Student(browser)
+    directory = unstarted.home / "mine"
+    unstarted.kubesim("new", "course", str(directory))
+    with local_course(unstarted, str(directory)) as address:
+        root = address.partition("?")[0]
+        browser.open(f"{address}&manual=comparing#times")
+        student.until(f"location.href === '{root}?manual=reference/comparisons#times'")
+        browser.open(f"{root}?manual&search=zebra")
+        student.sees("Nothing matches")
+        file = next(directory.glob("*/exercise.yaml"))
+        file.write_text(re.sub(r"(?m)^  title: .*", "  title: A <b>zebra</b>", file.read_text()))
+        browser.open(f"{root}?manual&search=zebras")
+        student.sees("A <b>zebra</b>")

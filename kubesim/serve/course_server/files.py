@@ -88,7 +88,7 @@ class PageFiles:
         if name.startswith("runs/"):
             return self._runs.get(self.catalog, name)
         if name.startswith("manual/"):
-            return self._manual.get(name.removeprefix("manual/"), LIBRARY.listed())
+            return self._manual.get(name.removeprefix("manual/"), self.catalog.listed())
         if (found := LESSON_FILE.fullmatch(name)) and f"lesson/{found[1]}" in self.catalog.files():
             return self._lessons.latest(self.catalog, f"lesson/{found[1]}").result().files.get(name)
         if (found := EXPERIMENT_FILE.fullmatch(name)) and f"experiment/{found[1]}" in self.catalog.files():
