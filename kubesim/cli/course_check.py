@@ -23,7 +23,7 @@ SIGNS = {"passed": "✔", "failed": "✘", "built-in": "-"}
 
 @click.command()
 @click.argument("directory", metavar="[DIRECTORY]", default=".", type=click.Path(path_type=Path))
-@click.option("--untrusted", is_flag=True, help="Fail a step that uses Python or files outside the course.")
+@click.option("--untrusted", is_flag=True, help="Fail a step that runs Python or kubesim, or reads outside the course.")
 @output_option
 def check(directory: Path, output: str, *, untrusted: bool) -> int:
     """Check your course: run its lessons, experiments and exercises, except the built-in ones.
@@ -128,6 +128,7 @@ def located(problems: Iterable[str], file: Path) -> Iterator[dict[str, Any]]:
     for problem in dict.fromkeys(problems):
         found = location.fullmatch(problem)
         path, line, message = found.groups() if found else (str(file), "", problem.removeprefix(f"{file} "))
+        message = " ".join(message.splitlines())
         yield {"file": relative(path), "line": int(line) if line else None, "message": relative(message)}
 
 

@@ -7,6 +7,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from kubesim.cli.solution_shell import shell_for
 from kubesim.cli.trust import consent_for
 from kubesim.cluster import NotReachedError
 from kubesim.flags.extra_config import notices_for
@@ -24,9 +25,11 @@ from kubesim.serve.browser.links import pack_step, unpack
 from kubesim.serve.browser.site.experiments import all_outcomes, warning_about
 from kubesim.sim import SimulationError, run
 
+SOLUTION_FIELDS = ("solution", "script", "files")
+
 
 class StepCheck:
-    """The check of one step. Each of its `errors` and `warnings` is one line."""
+    """The check of one step. Its `errors` and `warnings` begin with the file and the line, if these are known."""
 
     def __init__(self, step: str, file: Path, progress: Callable[[str], None]) -> None:
         self.errors: list[str] = []
@@ -98,8 +101,9 @@ class StepCheck:
         self._check_flags(exercise.start)
         spec = exercise.spec
         locate = partial(exercise.start.locate, "spec")
-        solution = next((field for field in ("solution", "script", "files") if getattr(spec, field)), "question")
-        for problem in run(partial(trial, exercise)):
+        shell = shell_for(exercise)
+        solution = "question" if spec.guided else next(field for field in SOLUTION_FIELDS if getattr(spec, field))
+        for problem in run(partial(trial, exercise, shell=shell)):
             field = "expect" if problem == ALREADY_SOLVED else solution
             self.errors.append(f"{locate(field)}: {field}: {problem}")
         if spec.needs:
@@ -107,7 +111,7 @@ class StepCheck:
             return
         for field, repairs in (("otherSolutions", spec.other_solutions), ("mistakes", spec.mistakes)):
             for index, repair in enumerate(repairs):
-                problems = run(partial(try_repair, exercise, repair))
+                problems = run(partial(try_repair, exercise, repair, shell=shell))
                 self.errors += [f"{locate(field, index)}: {field}.{index}: {each}" for each in problems]
 
 

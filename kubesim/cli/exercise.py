@@ -349,6 +349,7 @@ def test_(name: str) -> int:
 
 def try_solutions(found: Exercise) -> bool:
     """Runs the solution, the alternatives and the mistakes, and prints each result."""
+    from kubesim.cli.solution_shell import shell_for
     from kubesim.cli.trust import print_flag_notices
     from kubesim.lessons.exercise import Result
     from kubesim.lessons.exercise.progress import points_of
@@ -357,8 +358,9 @@ def try_solutions(found: Exercise) -> bool:
 
     spec = found.spec
     print_flag_notices(found.start.scenario.spec.cluster)
+    shell = shell_for(found)
     untouched = list[Result]()
-    problems = run(lambda: trial(found, untouched=untouched))
+    problems = run(lambda: trial(found, untouched=untouched, shell=shell))
     ending = (
         f". The solutions need {', '.join(spec.needs)}, so they are not tested"
         if spec.needs
@@ -367,7 +369,7 @@ def try_solutions(found: Exercise) -> bool:
     click.echo(visible("\n".join(f"✘ {each}" for each in problems) or f"✔ The initial state is broken{ending}."))
     for verdict, repairs in () if spec.needs else (("accepted", spec.other_solutions), ("rejected", spec.mistakes)):
         for repair in repairs:
-            wrong = run(partial(try_repair, found, repair))
+            wrong = run(partial(try_repair, found, repair, shell=shell))
             problems += wrong
             click.echo(visible("\n".join(f"✘ {repair.say}: {each}" for each in wrong) or f"✔ {verdict}: {repair.say}"))
     for goal in untouched:

@@ -76,6 +76,12 @@ def test_unlisted_and_unpublishable_steps_are_only_warnings(call: Call, course: 
     assert "--untrusted forbids that" in refused.out
 
 
+def test_the_kubesim_commands_of_a_solution_need_consent(call: Call, course: Files) -> None:
+    list_only("exercise/too-few-replicas")
+    course.change(EXERCISE, "  because:", "  script: kubesim pause\n  because:")
+    assert "(kubesim pause); --untrusted forbids that" in call("course", "check", "--untrusted").out
+
+
 def test_a_directory_without_a_course_is_a_usage_error(call: Call, tmp_path: Path) -> None:
     assert call("course", "check", str(tmp_path)).code == 2
 

@@ -61,6 +61,7 @@ def test_the_copy_of_a_built_in_step_needs_nothing_outside_its_directory(call: C
     consent = consent_for(file, refuses=True)
     if not is_scenario(step):
         assert load_exercise(file, consent).name == "mine"
+        assert kind == "exercise" or call("exercise", "test", "01-mine").code == 0
         return
     assert not list(unfilled_placeholders(load_scenario(file, consent=consent)))
     assert not (directory / "narration.txt").exists()

@@ -6,8 +6,9 @@ count as solved, even briefly, because a student who sees "Solved" stops working
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING
 
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.yaml_nodes import lenient_syntax
@@ -24,6 +25,11 @@ from kubesim.lessons.scenario.nodes import cluster_of, nodes_of
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import because
 
+if TYPE_CHECKING:
+    from kubesim.kubectl.shell import StudentShell
+
+# Creates a shell with these files, in place of the default one, whose only kubesim command is `ssh`.
+ShellFactory = Callable[[SimCluster, Mapping[str, str], ControlPlanePods | None], "StudentShell"]
 PATIENCE_SECONDS = 300  # How long the initial state is observed, and how long the last command may need to take effect.
 COMMAND_SECONDS = 40  # The pause between two commands, so that each can take effect.
 # Seconds between evaluations of the goals. The first are short, because most changes happen early.
@@ -45,11 +51,13 @@ async def play_start(cluster: SimCluster, exercise: Exercise) -> None:
 class Attempt:
     """A simulated student: a shell whose home has `files`, and the goal checks."""
 
-    def __init__(self, cluster: SimCluster, exercise: Exercise, files: Mapping[str, str]) -> None:
+    def __init__(
+        self, cluster: SimCluster, exercise: Exercise, files: Mapping[str, str], shell: StudentShell | None = None
+    ) -> None:
         from kubesim.lessons.exercise.goal_shell import shell_on  # Most exercises start without a shell.
 
         self.cluster = cluster
-        self.shell = shell_on(cluster, files)
+        self.shell = shell or shell_on(cluster, files)
         self.progress = Progress(cluster, exercise, self.shell.read)
         self._durability = DurabilityCheck(cluster, exercise)
         self._candidates: list[Candidate] = []
@@ -99,7 +107,9 @@ class Attempt:
 
 
 @asynccontextmanager
-async def attempt_at(exercise: Exercise, seed: int | None, files: Mapping[str, str]) -> AsyncIterator[Attempt]:
+async def attempt_at(
+    exercise: Exercise, seed: int | None, files: Mapping[str, str], shell: ShellFactory | None = None
+) -> AsyncIterator[Attempt]:
     """The exercise's cluster as a student gets it."""
     start = exercise.start
     nodes = nodes_of(start.scenario, start.folder)
@@ -113,14 +123,21 @@ async def attempt_at(exercise: Exercise, seed: int | None, files: Mapping[str, s
         pods.follow(cluster)
     async with cluster:
         await play_start(cluster, exercise)
-        attempt = Attempt(cluster, exercise, {**files, **exercise.spec.gives})
+        home = {**files, **exercise.spec.gives}
+        attempt = Attempt(cluster, exercise, home, shell(cluster, home, pods) if shell else None)
         await attempt.progress.begin()
         yield attempt
 
 
-async def trial(exercise: Exercise, *, seed: int | None = None, untouched: list[Result] | None = None) -> list[str]:
+async def trial(
+    exercise: Exercise,
+    *,
+    seed: int | None = None,
+    untouched: list[Result] | None = None,
+    shell: ShellFactory | None = None,
+) -> list[str]:
     """The problems with the initial state and the solution. `untouched` receives the results of an empty answer."""
-    async with attempt_at(exercise, seed, {}) as attempt:
+    async with attempt_at(exercise, seed, {}, shell) as attempt:
         for _ in range(PATIENCE_SECONDS // COMMAND_SECONDS):
             results = await attempt.progress.results()
             await attempt.cluster.run_for(COMMAND_SECONDS)
@@ -137,9 +154,11 @@ async def trial(exercise: Exercise, *, seed: int | None = None, untouched: list[
         return [*problems, *await attempt.type(exercise.spec.scripts), *await attempt.unsolved(looks)]
 
 
-async def try_repair(exercise: Exercise, repair: Repair, *, seed: int | None = None) -> list[str]:
+async def try_repair(
+    exercise: Exercise, repair: Repair, *, seed: int | None = None, shell: ShellFactory | None = None
+) -> list[str]:
     """Tests an alternative solution or a mistake. Returns the problems if it is wrongly rejected or accepted."""
-    async with attempt_at(exercise, seed, exercise.manifests()) as attempt:
+    async with attempt_at(exercise, seed, exercise.manifests(), shell) as attempt:
         problems = await attempt.type(repair.run)
         if not isinstance(repair, Mistake):
             return [*problems, *await attempt.unsolved(LOOKS_AT_A_REPAIR)]

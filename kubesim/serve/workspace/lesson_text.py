@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
+from kubesim.lessons.scenario.library import NUMBER
 from kubesim.web.markdown import Node, render
 
 RUN = "kubesim run "
@@ -45,5 +46,6 @@ def _link_lessons(node: Node) -> Node:
         return node
     tag, attributes, *children = node
     if tag == "code" and children[0].startswith(RUN) and (words := children[0].split()[2:]):
-        return ["a", {"href": f"?lesson={words[0]}"}, f"lesson {words[0]}"]
+        name = NUMBER.sub("", Path(words[0]).name)  # A teacher's lesson is named by its directory.
+        return ["a", {"href": f"?lesson={name}"}, f"lesson {name}"]
     return [tag, attributes, *map(_link_lessons, children)]
