@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 # Creates a shell with these files, in place of the default one, whose only kubesim command is `ssh`.
 ShellFactory = Callable[[SimCluster, Mapping[str, str], ControlPlanePods | None], "StudentShell"]
 PATIENCE_SECONDS = 300  # How long the initial state is observed, and how long the last command may need to take effect.
+STEPPING_SECONDS = 1800  # The time limit of a script that can advance the clock with `kubesim step`.
 COMMAND_SECONDS = 40  # The pause between two commands, so that each can take effect.
 # Seconds between evaluations of the goals. The first are short, because most changes happen early.
 LOOKS_AT_A_MISTAKE = (1, 4, 15, 30, 40)
@@ -58,6 +59,7 @@ class Attempt:
 
         self.cluster = cluster
         self.shell = shell or shell_on(cluster, files)
+        self._script_seconds = STEPPING_SECONDS if shell else PATIENCE_SECONDS
         self.progress = Progress(cluster, exercise, self.shell.read)
         self._durability = DurabilityCheck(cluster, exercise)
         self._candidates: list[Candidate] = []
@@ -71,7 +73,7 @@ class Attempt:
         problems = []
         for number, script in enumerate(scripts):
             await self.cluster.run_for(COMMAND_SECONDS if number else 0)
-            ended = await run_within(self.shell, script, PATIENCE_SECONDS)
+            ended = await run_within(self.shell, script, self._script_seconds)
             if ended.code:
                 problems.append(f'"{script.strip().splitlines()[0]}" failed: {ended.stderr.strip()}')
         return problems
