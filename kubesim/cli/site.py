@@ -8,11 +8,15 @@ from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING
 
 import click
 
 from kubesim.cli.main import FAILED
 from kubesim.cli.visible import visible
+
+if TYPE_CHECKING:
+    from kubesim.lessons.course import Catalog
 
 PORT = 8036  # Fixed, because a browser stores its clusters per origin.
 LINK_LETTERS_SAFE = 8000
@@ -32,6 +36,12 @@ VISIT = Path(__file__).with_name("site_compiling.py")
 
 @click.command(short_help="Build or serve the browser version.")
 @click.argument("folder", required=False, type=click.Path(file_okay=False, path_type=Path))
+@click.option(
+    "--course",
+    metavar="DIRECTORY",
+    type=click.Path(path_type=Path),
+    help="Publish your course instead of the built-in ones; FOLDER then defaults to DIRECTORY/public.",
+)
 @click.option("--serve", is_flag=True, help="Serve the site locally until Ctrl-C; FOLDER is then optional.")
 @click.option(
     "--port",
@@ -41,40 +51,85 @@ VISIT = Path(__file__).with_name("site_compiling.py")
     help="The port to serve on; 0 picks a free port.",
 )
 @click.option("--cdn", is_flag=True, help="Load Pyodide from its public CDN instead of including it.")
-def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
+def site(folder: Path | None, course: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
     """Build the browser version: a static site with all lessons, experiments, exercises and courses, and the manual.
 
     The clusters run in the visitor's browser, so any web server can host it and no data is sent anywhere. The first
-    build needs Node.js, npm, pip and network access, and takes a few minutes. See `kubesim manual browser` for links,
-    embedding and GitHub Pages.
+    build needs Node.js, npm, pip and network access, and takes a few minutes. See `kubesim manual browser` for GitHub
+    Pages.
+
+    With --course, or if FOLDER has a course.yaml, the site has only that course. Its steps follow the rules of
+    `kubesim share`, and a rebuild runs only those that have changed.
 
     \b
     Example:
       kubesim site --serve
       kubesim site public/
+      kubesim site public/ --course my-course/
     """
     from kubesim.serve.browser.site.files import CDN, build_site, server_of
     from kubesim.serve.pinned_packages import SiteError, cache_folder
 
-    if folder is None and not serve:
-        raise click.UsageError("specify a FOLDER for the site, or use --serve")
+    folder, course = choose_directories(folder, course, serve=serve)
+    catalog = catalog_of(course)
+    content = f'the site of the course "{catalog.name}"' if course else "the site"
     try:
         folder = folder or cache_folder() / "served"
         with server_of(folder, port) if serve else nullcontext() as server:  # Fails early if the port is taken.
             try:
-                size = build_site(folder, VISIT, show_progress, CDN if cdn else "")
+                size = build_site(folder, VISIT, show_progress, CDN if cdn else "", catalog=catalog, warn=warn)
             finally:
                 show_progress("")
             if server is None:
                 click.echo(
-                    f"{folder} contains the site ({size / 1000000.0:.1f} MB); use --serve or any web server to "
+                    f"{folder} contains {content} ({size / 1000000.0:.1f} MB); use --serve or any web server to "
                     "serve it."
                 )
                 return
             click.echo(f"Open http://127.0.0.1:{server.server_port}/ (Ctrl-C stops the server).")
             server.serve_forever()
     except SiteError as error:
-        raise click.ClickException(str(error)) from None
+        raise click.ClickException("\n".join(map(visible, str(error).splitlines()))) from None
+
+
+def choose_directories(folder: Path | None, course: Path | None, *, serve: bool) -> tuple[Path | None, Path | None]:
+    """The site's directory, or None for the cache, and the course. A site is never written among a course's files."""
+    from kubesim.lessons.course.catalog import course_directory
+    from kubesim.serve.browser.site.files import is_site
+
+    if course is not None:
+        course = course_directory(course) or course
+    if folder is not None and course_directory(folder) and not is_site(folder):
+        if course is not None and course.resolve() != folder.resolve():
+            raise click.UsageError(f"{folder} contains a course; the order is `kubesim site FOLDER --course DIRECTORY`")
+        course = folder
+        folder = None
+    if folder is not None or serve:
+        return folder, course
+    if course is None:
+        raise click.UsageError("specify a FOLDER for the site, or use --serve")
+    return course / "public", course
+
+
+def catalog_of(course: Path | None) -> Catalog:
+    """The course in a directory, or the built-in library."""
+    from kubesim.lessons.course import LIBRARY, find_course
+    from kubesim.lessons.scenario import ScenarioError
+
+    if course is None:
+        return LIBRARY
+    if not course.exists() and str(course) in LIBRARY.courses():
+        raise click.UsageError(f"{course} is built in: omit --course, and link to ?course={course}&start")
+    try:
+        return find_course(str(course.absolute()))[0]
+    except ScenarioError as error:
+        raise click.UsageError(str(error)) from None
+
+
+def warn(message: str) -> None:
+    """Prints a warning in place of the progress line."""
+    show_progress("")
+    click.echo(visible(f"Warning: {message}"), err=True)
 
 
 def show_progress(text: str) -> None:
@@ -134,22 +189,17 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
 
 def shared_results(path: Path) -> str:
     """Runs every combination of an experiment, and encodes the data of its page for a link."""
-    from kubesim.lessons.scenario import ScenarioError, load_scenario
-    from kubesim.serve.browser.site.experiments import all_outcomes, page_data, warning_about
+    from kubesim.lessons.scenario import load_scenario
+    from kubesim.serve.browser.site.experiments import all_outcomes, page_data, review_outcomes
     from kubesim.serve.browser.site.pages import pack_for_link
 
     try:
         outcomes = all_outcomes(path, show_progress if sys.stderr.isatty() else partial(click.echo, err=True))
     finally:
         show_progress("")
-    rejections = [each.rejection for each in outcomes.values()]
-    if all(rejections):
-        raise ScenarioError(f"Kubernetes rejects every combination of the settings: {rejections[0]}")
-    for mistake in sorted({text for each in outcomes.values() for text in each.warnings}):
-        click.echo(visible(f"Warning: {mistake}"), err=True)
     loaded = load_scenario(path)
-    if warning := warning_about(loaded, outcomes):
-        click.echo(f"Warning: {warning}.", err=True)
+    for warning in review_outcomes(loaded, outcomes):
+        warn(warning)
     return pack_for_link(page_data(loaded, outcomes))
 
 

@@ -10,18 +10,27 @@ from pathlib import Path
 import pytest
 
 from kubesim.cli.site import VISIT
-from kubesim.serve.browser.site.files import BuildArtifacts, build_artifacts, build_site
+from kubesim.lessons.scenario.library import library
+from kubesim.serve.browser.site.artifacts import Recording, large_files, record_lessons
+from kubesim.serve.browser.site.files import build_site
+from kubesim.serve.browser.site.steps import PublishedStep
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import locked, require
 from tests.e2e.visitor import Student, serving
 
 
 @cache
-def artifacts() -> BuildArtifacts:
-    """The first worker builds them, and the others then find them in kubesim's cache."""
+def recordings() -> dict[str, Recording]:
+    """Of all lessons. The first worker records them, and the others then find them in kubesim's cache."""
+    lessons = [PublishedStep(f"lesson/{name}", file, file) for name, file in library().items()]
+    with locked(VISIT):
+        return record_lessons(lessons, lambda _: None, pytest.fail)
+
+
+def packed_bundle() -> bytes:
     require("node", "npm")
     with locked(VISIT):
-        return build_artifacts(VISIT)
+        return large_files(VISIT)["kubesim.xz"][0]
 
 
 @pytest.fixture
@@ -37,7 +46,7 @@ def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
     root = (own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / name
     with locked(VISIT):
         if not (root / "class" / "index.html").exists():
-            build_site(root / "class", VISIT, lessons=lessons, with_experiments=not lessons)
+            build_site(root / "class", VISIT, lessons=lessons)
     return root
 
 

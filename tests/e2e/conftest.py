@@ -89,6 +89,7 @@ PROGRAMS = {
     "test_signals": ("kubectl", "bash"),
     "test_site": ("node", "npm", "chromium", "firefox-esr"),
     "test_site_course": ("node", "npm", "chromium"),
+    "test_site_own_course": ("node", "npm", "chromium"),
     "test_site_preload": ("node", "npm", "chromium"),
     "test_start": ("kubectl",),
     "test_streams": ("kubectl", "curl"),

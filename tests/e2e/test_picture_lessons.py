@@ -15,7 +15,7 @@ from kubesim.web import live_page
 from kubesim.web.assets import bundle_modules, bundle_styles
 from kubesim.web.report import file_of
 from tests.e2e.browser import Browser
-from tests.e2e.built_site import artifacts
+from tests.e2e.built_site import recordings
 from tests.e2e.picture_pages import open_picture
 from tests.presentation.stops.lessons import COURSE
 
@@ -43,14 +43,14 @@ def gzipped_bytes(text: str) -> int:
 
 @pytest.mark.parametrize("name", library())
 def test_the_page_of_a_lesson_is_small(script_and_style_bytes: int, name: str) -> None:
-    data = json.loads(artifacts().player_data[name])
+    data = json.loads(recordings()[name].player_data)
     page_bytes = gzipped_bytes(live_page(name, module="film.js", data=first_page_data(name, data)))
     assert page_bytes + script_and_style_bytes < FIRST_PICTURE_BYTES_MAX
 
 
 @pytest.mark.parametrize("name", COURSE)
 def test_the_tables_are_readable_and_count_correctly(window: Browser, name: str, tmp_path: Path) -> None:
-    data = json.loads(artifacts().player_data[name])
+    data = json.loads(recordings()[name].player_data)
     page = tmp_path / "lesson.html"
     page.write_text(file_of("shared/index.html", "lesson/main.js", data, title=name), encoding="utf-8")
     window.complaints.clear()

@@ -10,15 +10,15 @@ import pytest
 
 from kubesim.lessons.course import files
 from kubesim.serve.browser.site.bundle import in_node
-from tests.e2e.built_site import artifacts
+from tests.e2e.built_site import packed_bundle, recordings
 from tests.e2e.programs import recording_hashes
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800), pytest.mark.full("browser")]
 
 
 def test_pyodide_records_every_lesson_and_exercise_setup_as_native_python_does() -> None:
-    native = {f"lesson/{name}": digest for name, digest in artifacts().recordings.items()}
+    native = {f"lesson/{name}": each.digest for name, each in recordings().items()}
     native |= {step: recording_hashes.hash_of(path) for step, path in files().items() if step not in native}
     assert {len(digest) for digest in native.values()} == {64}
-    bundle = lzma.decompress(artifacts().packed["kubesim.xz"][0])
+    bundle = lzma.decompress(packed_bundle())
     assert json.loads(in_node(bundle, Path(recording_hashes.__file__).read_text())["hashes"]) == native

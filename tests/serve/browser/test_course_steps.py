@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from pathlib import Path
 
 import click
@@ -11,8 +10,9 @@ import pytest
 from kubesim.grading.journal_replay import EDITED, OTHER_FILES, decode_journal, replay
 from kubesim.serve.browser.links import pack_step
 from kubesim.serve.browser.tab import UPDATED
+from tests.serve.browser.own_course import edit, write_course
 from tests.serve.browser.page import Page
-from tests.serve.browser.test_replay import EXERCISE, Visit, call
+from tests.serve.browser.test_replay import Visit, call
 
 STEP = "exercise/wrong-port"
 SOLUTION = "kubectl delete service api; kubectl expose deployment api --port=80"
@@ -21,18 +21,11 @@ OTHER_CLUSTER = ("spec:\n", "spec:\n  seed: 2\n")
 
 @pytest.fixture
 def file(tmp_path: Path) -> Path:
-    directory = shutil.copytree(EXERCISE, tmp_path / "class" / "01-wrong-port")
-    course = f"title: A\nabout: B\nchapters: [{{title: C, minutes: 5, steps: [{STEP}]}}]"
-    (directory.parent / "course.yaml").write_text(course)
-    return directory / "exercise.yaml"
+    return write_course(tmp_path / "class") / "01-wrong-port" / "exercise.yaml"
 
 
 def open_step(visit: Visit, file: Path, kept: bytes = b"") -> Page:
     return visit(STEP, kept, course="class", shared=pack_step(file))
-
-
-def edit(file: Path, old: str, new: str) -> None:
-    file.write_text(file.read_text().replace(old, new, 1))
 
 
 def test_a_download_is_replayed_on_the_teachers_files_and_an_edit_is_not_tampering(visit: Visit, file: Path) -> None:

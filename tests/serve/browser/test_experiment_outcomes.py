@@ -24,6 +24,7 @@ from kubesim.serve.browser.site.experiments import (
     warning_about,
 )
 from kubesim.serve.browser.site.outcome_cache import load_outcome, store_outcome, version_of
+from kubesim.serve.browser.site.steps import PublishedStep
 from tests.serve.tiny_experiment import SCENARIO
 from tests.serve.tiny_experiment import tiny as tiny
 
@@ -40,8 +41,7 @@ def test_a_link_has_all_outcomes_and_a_site_gets_the_same_bytes_from_the_cache(
     data = json.loads(content)
     assert {key: each["results"][0]["value"] for key, each in data["outcomes"].items()} == {"0": 1, "1": 2, "2": 3}
     assert "strong" in str(data["experiment"]["conclusion"])
-    monkeypatch.setattr(files, "experiments", lambda: {"tiny": tiny})
-    assert files.experiment_files(pytest.fail) == {"experiment-tiny.json": content}
+    assert files.experiment_file(PublishedStep("experiment/tiny", tiny, tiny), pytest.fail, pytest.fail) == content
 
 
 def test_share_prints_the_error_if_every_combination_is_rejected(tiny: Path) -> None:

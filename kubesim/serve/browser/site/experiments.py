@@ -134,6 +134,17 @@ def page_data(loaded: Loaded, outcomes: Mapping[str, Outcome]) -> Object:
     return {"experiment": described | prose, "outcomes": msgspec.to_builtins(outcomes)}
 
 
+def review_outcomes(loaded: Loaded, outcomes: Mapping[str, Outcome]) -> list[str]:
+    """The warnings for an author who publishes an experiment. Raises ScenarioError if it has no results to show."""
+    rejections = [each.rejection for each in outcomes.values()]
+    if all(rejections):
+        raise ScenarioError(f"Kubernetes rejects every combination of the settings: {rejections[0]}")
+    warnings = sorted({text for each in outcomes.values() for text in each.warnings})
+    if warning := warning_about(loaded, outcomes):
+        warnings.append(f"{warning}.")
+    return warnings
+
+
 def warning_about(loaded: Loaded, outcomes: Mapping[str, Outcome]) -> str:
     """Why the reader of this experiment has nothing to find; "" if there is something."""
     settings = settings_in(loaded.parameters).items()

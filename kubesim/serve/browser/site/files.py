@@ -11,6 +11,7 @@
         details-NAME.json       the rest of its recording, loaded when the reader selects Details or an object
         manifests-NAME.json     the YAML of its objects, loaded when one is opened
         experiment-NAME.json    an experiment, with the outcomes of all its combinations
+        steps/KIND/NAME.json    the files of a teacher's step, encoded as in a shared link
         home*.json              the data of the home page
         others/                 Pyodide, xterm.js, CodeMirror, and the decoder of xz
 
@@ -21,8 +22,6 @@ from __future__ import annotations
 
 import gzip
 import json
-import lzma
-import os
 import re
 import shutil
 from collections.abc import Sequence
@@ -31,16 +30,17 @@ from functools import partial
 from hashlib import sha256
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
 import msgspec
 
-from kubesim.lessons.course.catalog import LIBRARY
-from kubesim.lessons.scenario import ScenarioError, load_scenario
-from kubesim.lessons.scenario.library import experiments, library
-from kubesim.serve.browser.build import own_files
-from kubesim.serve.browser.site.bundle import bundle, empty_zip, write
-from kubesim.serve.browser.site.experiments import all_outcomes, page_data
-from kubesim.serve.browser.site.manual import build_manual
+from kubesim.api.consent import is_inside
+from kubesim.lessons.course import LIBRARY, Catalog
+from kubesim.serve.browser.site.artifacts import LargeFiles, large_files, record_lessons
+from kubesim.serve.browser.site.bundle import empty_zip, write
+from kubesim.serve.browser.site.experiments import all_outcomes, page_data, review_outcomes
+from kubesim.serve.browser.site.manual import build_manual, check_replaceable
 from kubesim.serve.browser.site.notices import license_notices
 from kubesim.serve.browser.site.pages import (
     HOME_LESSON,
@@ -48,8 +48,8 @@ from kubesim.serve.browser.site.pages import (
     index_page,
     lesson_files,
     page_files,
-    record_lesson,
 )
+from kubesim.serve.browser.site.steps import PublishedStep, Warn, published_steps
 from kubesim.serve.dashboard.editor_library import editor_files, terminal_files
 from kubesim.serve.pinned_packages import (
     NPM,
@@ -58,17 +58,13 @@ from kubesim.serve.pinned_packages import (
     Files,
     Progress,
     SiteError,
-    cache_folder,
     npm_package,
     wheel,
 )
-from kubesim.sim.blocking_work import process_pool
 from kubesim.web import live_page
 
 CDN = f"https://cdn.jsdelivr.net/pyodide/v{PYODIDE}/full/"
 FOLDER = re.compile(r"kubesim-[0-9a-f]{12}")
-BUILDS_KEPT = 3
-WORKERS_MAX = 8
 # Keyed by file name in others/. Some servers do not serve .mjs as JavaScript.
 OTHERS = {
     "xz.js": ("xz-decompress", "dist/package/xz-decompress.js"),
@@ -77,12 +73,11 @@ OTHERS = {
 }
 
 
-class BuildArtifacts(msgspec.Struct, frozen=True):
-    """The artifacts that take a minute to build: the large files with their unpacked sizes, and each lesson's data."""
+class StepFiles(NamedTuple):
+    """The files of a site's steps: those that a browser stores for offline use, and those that it loads on demand."""
 
-    packed: dict[str, tuple[bytes, int]]
-    player_data: dict[str, bytes]
-    recordings: dict[str, str]  # The SHA-256 of each lesson's recording.
+    offline: Files
+    on_demand: Files
 
 
 def build_site(
@@ -92,22 +87,26 @@ def build_site(
     cdn: str = "",
     lessons: Sequence[str] = (),
     *,
-    with_experiments: bool = True,
+    catalog: Catalog = LIBRARY,
+    warn: Warn = lambda _: None,
 ) -> int:
-    """Writes a site, replacing an earlier one, and returns its size in bytes.
+    """Writes a site, replacing an earlier one, and returns its size in bytes. An invalid step changes nothing.
 
     `visit` is the program that selects the modules to compile; see `bundle`. `cdn` is the URL of an external Pyodide.
-    `lessons` limits the recordings to these lessons and that of the home page; by default, all are recorded.
-    Without `with_experiments`, the site lacks the data of their pages, which take minutes to compute.
+    With `lessons`, only these and that of the home page are recorded, and no experiment is computed.
     """
-    index = folder / "index.html"
     try:
-        if index.exists() and not FOLDER.search(index.read_text("utf-8", "replace")):
-            raise SiteError(f"{index} is not a kubesim site and was not overwritten; choose another directory")
-        folder.mkdir(parents=True, exist_ok=True)
-        manual_size = build_manual(folder, LIBRARY.listed(), progress)
-        slow = build_artifacts(visit, progress, lessons)
-        site = site_files(slow, experiment_files(progress) if with_experiments else {}, cdn)
+        check_destination(folder, catalog)
+        with TemporaryDirectory() as scratch:
+            steps = published_steps(catalog, Path(scratch).resolve(), warn)
+            if lessons:
+                steps = [each for each in steps if each.id.removeprefix("lesson/") in (HOME_LESSON, *lessons)]
+            folder.mkdir(parents=True, exist_ok=True)
+            for name in NPM:  # Reports a missing npm before the slow part.
+                npm_package(name, progress)
+            of_steps = step_files(catalog, steps, progress, warn)
+        site = site_files(catalog, large_files(visit, progress), of_steps, cdn)
+        manual_size = build_manual(folder, catalog.listed(), progress)
         write(folder, site)
         for old in folder.iterdir():
             if FOLDER.fullmatch(old.name) and f"{old.name}/site.json" not in site:
@@ -117,79 +116,78 @@ def build_site(
     return manual_size + sum(map(len, site.values()))
 
 
-def build_artifacts(visit: Path, progress: Progress = lambda _: None, lessons: Sequence[str] = ()) -> BuildArtifacts:
-    """Builds the slow artifacts, or loads them from the cache if kubesim and its library are unchanged."""
-    for name in NPM:
-        npm_package(name, progress)
-    sources = {name: content for name, content in own_files().items() if "/page/" not in name}
-    paths = {name: library()[name] for name in (HOME_LESSON, *lessons)} if lessons else library()
-    sources["recorded lessons"] = " ".join(paths).encode()
-    kept = cache_folder() / f"made-{hash_of(sources)}"
-    with suppress(OSError, msgspec.MsgspecError):
-        return msgspec.msgpack.decode(kept.read_bytes(), type=BuildArtifacts)
-    wasm = npm_package("pyodide")["pyodide.asm.wasm"]
-    large = {"kubesim.xz": bundle(visit, progress), "others/pyodide.wasm.xz": wasm}
-    found = BuildArtifacts({}, {}, {})
-    with process_pool(min(os.cpu_count() or 1, WORKERS_MAX)) as pool:
-        packing = {name: pool.submit(compressed, each) for name, each in large.items()}
-        progress("compressing")
-        for name, recorded in zip(paths, pool.map(record_lesson, paths.values()), strict=True):
-            found.player_data[name], found.recordings[name] = recorded
-            progress(f"recording the lessons: {len(found.player_data)} of {len(paths)}")
-        found.packed.update({name: (each.result(), len(large[name])) for name, each in packing.items()})
-    with suppress(OSError):  # The next build is only slower.
-        kept.write_bytes(msgspec.msgpack.encode(found))
-        for old in sorted(kept.parent.glob("made-*"), key=os.path.getmtime)[:-BUILDS_KEPT]:
-            old.unlink(missing_ok=True)
-    return found
+def is_site(folder: Path) -> bool:
+    """Whether an earlier build has written this directory."""
+    try:
+        return bool(FOLDER.search((folder / "index.html").read_text("utf-8", "replace")))
+    except OSError:
+        return False
 
 
-def experiment_files(progress: Progress) -> Files:
-    """The complete data of each built-in experiment."""
-    found = {}
-    for name, path in experiments().items():
-        try:
-            data = page_data(load_scenario(path), all_outcomes(path, progress))
-        except ScenarioError as error:
-            raise SiteError(f"{name}: {error}") from None
-        found[f"experiment-{name}.json"] = msgspec.json.encode(data)
-    return found
+def check_destination(folder: Path, catalog: Catalog) -> None:
+    """Raises SiteError if a site would overwrite other files, or become part of a step."""
+    index = folder / "index.html"
+    if index.exists() and not is_site(folder):
+        raise SiteError(f"{index} is not a kubesim site and was not overwritten; choose another directory")
+    check_replaceable(folder / "manual")
+    for step, file in catalog.own().items():
+        if is_inside(folder, file.parent):
+            raise SiteError(f"{folder} is in the directory of {step}; choose another directory")
 
 
-def compressed(content: bytes) -> bytes:
-    """Compresses with xz, using a checksum that the page's decoder supports.
+def step_files(catalog: Catalog, steps: Sequence[PublishedStep], progress: Progress, warn: Warn) -> StepFiles:
+    """Records the lessons, and computes the experiments."""
+    files = StepFiles({}, {})
+    lessons = [step for step in steps if step.id.startswith("lesson/")]
+    for name, recording in record_lessons(lessons, progress, warn).items():
+        files.on_demand.update(lesson_files(name, recording.player_data, catalog))
+        if name == HOME_LESSON and catalog.directory is None:
+            files.offline["home-figure.json"] = home_figure(recording.player_data)
+    for step in steps:
+        if step.id.startswith("experiment/"):
+            files.offline[f"experiment-{step.name}.json"] = experiment_file(step, progress, warn)
+        if step.packed:
+            files.offline[f"steps/{step.id}.json"] = msgspec.json.encode(step.packed)
+    return files
 
-    `pb` is 0 as the code is not word-aligned.
-    """
-    return lzma.compress(
-        content, check=lzma.CHECK_CRC32, filters=[{"id": lzma.FILTER_LZMA2, "preset": 6, "pb": 0, "lc": 4}]
-    )
+
+def experiment_file(step: PublishedStep, progress: Progress, warn: Warn) -> bytes:
+    """The complete data of an experiment's page."""
+    with step.reporting_errors():
+        loaded = step.load()
+        outcomes = all_outcomes(step.file, progress)
+        for warning in review_outcomes(loaded, outcomes) if step.packed else ():
+            warn(step.locate(warning))
+    return msgspec.json.encode(page_data(loaded, outcomes))
 
 
-def site_files(slow: BuildArtifacts, experiment_data: Files, cdn: str) -> Files:
-    """Every file by its path."""
+def site_files(catalog: Catalog, large: LargeFiles, steps: StepFiles, cdn: str) -> Files:
+    """Every file by its path. index.html is the last, so that it never names files that are not written yet."""
     packages = {name: npm_package(name) for name in NPM}
-    page = page_files() | {f"others/{name}": packages[package][path] for name, (package, path) in OTHERS.items()}
-    page |= terminal_files()
+    page = page_files(catalog) | terminal_files() | steps.offline
+    page |= {f"others/{name}": packages[package][path] for name, (package, path) in OTHERS.items()}
     offline = page.pop("site/offline.js")
-    page |= experiment_data  # It is small enough to be stored for offline use.
     page |= {
         "live/server.js": b'export * from "../site/server.js";\n',
         "dashboard.html": live_page("Cluster").encode(),
-        "home-figure.json": home_figure(slow.player_data[HOME_LESSON]),
         "others/empty.zip": empty_zip(),
     }
-    packed = dict(slow.packed)
+    packed = {name: content for name, (content, _) in large.items()}
     if cdn:
         del page["others/pyodide.js"], page["others/pyodide.asm.js"], packed["others/pyodide.wasm.xz"]
-    large = [{"name": name, "bytes": len(content), "length": length} for name, (content, length) in packed.items()]
-    page["site.json"] = json.dumps({"cdn": cdn, "large": large, "offline": [*page, "site.json"]}).encode()
-    page |= {name: content for name, (content, _) in packed.items()} | editor_files()
-    for name, data in slow.player_data.items():
-        page |= lesson_files(name, data)
+    description = {
+        "cdn": cdn,
+        "large": [{"name": name, "bytes": len(content), "length": large[name][1]} for name, content in packed.items()],
+        # A browser keeps its stored Python until this changes, so an edit of a course costs no large download.
+        "python": hash_of(packed | {name: page[name] for name in ("site/python.js", "site/loading.js")}),
+        "course": catalog.name,
+        "offline": [*page, "site.json"],
+    }
+    page["site.json"] = json.dumps(description).encode()
+    page |= packed | editor_files() | steps.on_demand
     page["others/licences.txt"] = license_notices(packages | {name: wheel(name) for name in WHEELS})
     folder = f"kubesim-{hash_of(page)}"
-    top = {".nojekyll": b"", "offline.js": offline, "index.html": index_page(folder)}
+    top = {".nojekyll": b"", "offline.js": offline, "index.html": index_page(folder, catalog=catalog)}
     return {f"{folder}/{name}": content for name, content in page.items()} | top
 
 
@@ -217,6 +215,12 @@ class SiteHandler(SimpleHTTPRequestHandler):
             self.send_header("Cache-Control", "max-age=31536000, immutable")
             self.end_headers()
             self.wfile.write(content)
+
+    def end_headers(self) -> None:
+        """Lets browsers revalidate the files that the next build may change."""
+        if not FOLDER.search(self.requestline):
+            self.send_header("Cache-Control", "no-cache")
+        super().end_headers()
 
     def log_message(self, *_: object, **__: object) -> None:
         """Suppresses the request log."""

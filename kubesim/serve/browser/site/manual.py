@@ -32,11 +32,16 @@ DIGEST = "sources.sha256"  # Of Zensical's input, so that an unchanged manual is
 UNUSED = ("404.html", "sitemap.xml", "objects.inv")
 
 
+def check_replaceable(directory: Path) -> None:
+    """Raises SiteError if the directory exists and is not a manual."""
+    if directory.exists() and not (directory / STYLES).is_file():
+        raise SiteError(f"{directory} is not kubesim's manual and was not overwritten; choose another directory")
+
+
 def build_manual(site: Path, steps: Mapping[str, Path], progress: Progress = lambda _: None) -> int:
     """Writes or replaces the directory `manual` of a site that has these steps, and returns its size in bytes."""
     directory = site / "manual"
-    if directory.exists() and not (directory / STYLES).is_file():
-        raise SiteError(f"{directory} is not kubesim's manual and was not overwritten; choose another directory")
+    check_replaceable(directory)
     project = project_files(library_folder("docs"), absent_lessons(steps))
     packages = installed("Zensical", THEME / "requirements.txt", progress)
     digest = sha256(msgspec.msgpack.encode([packages.name, project])).hexdigest().encode()

@@ -14,7 +14,7 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.course import LIBRARY, Catalog, CourseProgress, overview, title_in
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.lessons.scenario import Loaded, load_scenario, run_scenario
 from kubesim.serve.pinned_packages import Files
 from kubesim.sim import run
 from kubesim.web import data_of, live_page
@@ -67,11 +67,15 @@ def course_summary(course: Object) -> Object:
 
 def record_lesson(path: Path) -> tuple[bytes, str]:
     """Runs a lesson like `kubesim run --report`, and returns its page data and the hash of its recording."""
-    loaded = load_scenario(path)
+    recording = run_lesson(load_scenario(path))
+    return msgspec.json.encode(data_of(decode_lines(recording.splitlines()))), sha256(recording).hexdigest()
+
+
+def run_lesson(loaded: Loaded) -> bytes:
+    """Runs a lesson, and returns its recording."""
     recording = BytesIO()
     run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording))
-    data = data_of(decode_lines(recording.getvalue().splitlines()))
-    return msgspec.json.encode(data), sha256(recording.getvalue()).hexdigest()
+    return recording.getvalue()
 
 
 def lesson_files(name: str, player_data: bytes, catalog: Catalog = LIBRARY) -> Files:

@@ -1,11 +1,14 @@
 // @ts-check
-// The header of a course's pages: its title, "Chapter 3 of 8", and a link to each chapter.
+// The header of a course's pages: its title, "Chapter 3 of 8", and a link to each chapter; and the button
+// that continues a course.
 
 import { $, make } from "../shared/dom.js";
 import { addressOf, stepAddress } from "./link.js";
+import { mainButton } from "./page.js";
+import { lastPosition } from "./progress.js";
 
 /** @typedef {{id: string, kind: string, title: string, done: boolean}} Step */
-/** @typedef {{title: string, subtitle: string, minutes: number, steps: Step[]}} Chapter A break has no steps. */
+/** @typedef {{title: string, subtitle: string, about: string, minutes: number, steps: Step[]}} Chapter A break has no steps. */
 /** @typedef {{name: string, title: string, about: string, minutes: number, assumes: string[], outcomes: string[], chapters: Chapter[]}} Course */
 
 /** @param {Chapter} chapter */
@@ -13,7 +16,29 @@ export const isComplete = ({ steps }) => steps.length > 0 && steps.every((step) 
 
 /** @param {Course} course */
 export function durationOf({ chapters, minutes }) {
-  return `${chapters.length} chapters, about ${Math.round(minutes / 60)} hours`;
+  const count = chapters.length === 1 ? "1 chapter" : `${chapters.length} chapters`;
+  const time = minutes <= 100 ? `${minutes} minutes` : `${Math.round(minutes / 60)} hours`;
+  return minutes > 1 ? `${count}, about ${time}` : count;
+}
+
+/** @param {Course} course */
+export const stepsOf = (course) => course.chapters.flatMap((chapter) => chapter.steps);
+
+/**
+ * Continues at the last step that was opened, or after it if it is done.
+ * @param {Course} course @param {string} [prefix] It precedes the name of the chapter.
+ */
+export function continueButton(course, prefix = "") {
+  const position = lastPosition();
+  const steps = stepsOf(course);
+  const last = steps.findIndex(({ id }) => id === position?.step);
+  const next = [...steps.slice(Math.max(0, last)), ...steps].find((step) => !step.done);
+  const end = addressOf(`course=${course.name}&end`);
+  if (!next) return mainButton(end, "See what is next", `You have completed “${course.title}”.`);
+  const index = course.chapters.findIndex((chapter) => chapter.steps.includes(next));
+  const remark = `${prefix}Chapter ${index + 1} of ${course.chapters.length}: ${course.chapters[index].title}`;
+  const address = stepAddress(next.id, course.name, next === steps[last] && position?.stop);
+  return mainButton(address, "Continue the course", remark);
 }
 
 /** @param {Course} course @param {number} [current] The index of the chapter that is shown. */

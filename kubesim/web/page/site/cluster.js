@@ -47,8 +47,8 @@ export function ask(path, body = {}) {
 export async function open({ figure = "", subject = "", ...start }) {
   const key = link.embed === null ? KEY : undefined;
   keeps = Boolean(key) && await isOnlyTab();
-  await ask("open", { start, key, keeps, isReset: listed("reset").includes(KEY) });
-  tell(key && !keeps ? "This cluster is also open in another tab. Changes in this tab are not saved." : "");
+  const notice = await ask("open", { start, key, keeps, isReset: listed("reset").includes(KEY) });
+  tell(key && !keeps ? "This cluster is also open in another tab. Changes in this tab are not saved." : notice);
   return figure ? { figure, subject } : {};
 }
 

@@ -1,14 +1,16 @@
 // @ts-check
-// The first page of a course, with a map of the cluster's components, and its last page.
+// The first page of a course, with a map of the cluster's components, and its last page. A teacher's course has
+// its chapters in place of the map, and its first page is the site's home page.
 
 /** @import { Course } from "./chapters.js" */
 
 import { make, mark } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
-import { durationOf, isComplete, showChapters } from "./chapters.js";
+import { continueButton, durationOf, isComplete, showChapters, stepsOf } from "./chapters.js";
 import { currentCourse, look } from "./library.js";
-import { addressOf, link, stepAddress } from "./link.js";
+import { addressOf, fileOf, LOCAL, link, OWN_COURSE, stepAddress } from "./link.js";
 import { mainButton, showPage } from "./page.js";
+import { lastPosition } from "./progress.js";
 
 const COMPONENTS = {
   scheduler: "Chooses a node for each new Pod.",
@@ -30,6 +32,32 @@ export function showCoursePage() {
   return true;
 }
 
+/** Shows the first or the last page of a teacher's course. */
+export function showOwnCourse() {
+  /** @type {Course} */
+  const course = look().courses[0];
+  const links = [
+    make("a", { href: addressOf("sandbox") }, "Sandbox"),
+    make("a", { href: addressOf("manual") }, "Manual"),
+    make("a", { href: addressOf("manual&search") }, "Search"),
+    LOCAL ? "" : make("a", { href: fileOf("others/licences.txt"), rel: "license" }, "Licenses"),
+  ];
+  const text = link.page === "end" ? [...summary(course), ...ownNextSteps()] : introduction(course, ownButton(course));
+  const more = make("nav", { "aria-label": "More" }, ...links);
+  showPage(course.title, "course-page own-course", make("section", {}, ...text, more), outline(course));
+}
+
+/** @param {Course} course */
+function ownButton(course) {
+  const hasStarted = lastPosition()?.step || stepsOf(course).some((step) => step.done);
+  return hasStarted ? continueButton(course) : startButton(course, "Start the course");
+}
+
+const ownNextSteps = () => [
+  make("h2", {}, "Next: experiment on your own"),
+  mainButton(addressOf("sandbox"), "Open the sandbox", "An empty cluster with three nodes."),
+];
+
 /** @param {string} text */
 const prose = (text) => proseElements(look().prose[text] ?? text);
 
@@ -44,14 +72,22 @@ function list(title, items) {
 
 /** @param {Course} course */
 function start(course) {
-  const first = course.chapters.flatMap((chapter) => chapter.steps)[0];
-  const introduction = [
+  const text = introduction(course, startButton(course, "Start chapter 1"));
+  return [make("section", {}, ...text), clusterMap(), outline(course)];
+}
+
+/** @param {Course} course @param {string} label */
+const startButton = (course, label) =>
+  mainButton(stepAddress(stepsOf(course)[0].id, course.name), label, `${durationOf(course)}.`);
+
+/** @param {Course} course @param {Element} button */
+function introduction(course, button) {
+  return [
     make("h1", {}, course.title),
     make("p", { class: "lead" }, ...prose(course.about)),
     ...list("What this course assumes", course.assumes),
-    mainButton(stepAddress(first.id, course.name), "Start chapter 1", `${durationOf(course)}.`),
+    button,
   ];
-  return [make("section", {}, ...introduction), clusterMap(), outline(course)];
 }
 
 function clusterMap() {
@@ -97,25 +133,30 @@ function outline(course) {
       return make("li", {}, mark(done ? "met" : "open"), make("span", {}, name, " ", make("small", {}, kind)));
     });
     const length = make("small", {}, isComplete(chapter) ? "done" : `${chapter.minutes} min`);
-    return make("li", {}, make("h3", {}, `${index + 1}. ${chapter.title} `, length), make("ul", {}, ...steps));
+    const about = OWN_COURSE && make("p", {}, ...prose(chapter.about || chapter.subtitle));
+    return make("li", {}, make("h3", {}, `${index + 1}. ${chapter.title} `, length), about, make("ul", {}, ...steps));
   });
   return make("section", { class: "outline" }, make("h2", {}, "Chapters"), make("ol", {}, ...chapters));
 }
 
 /** @param {Course} course */
-function end(course) {
-  const open = course.chapters.flatMap((chapter) => chapter.steps).filter((step) => !step.done);
+function summary(course) {
+  const open = stepsOf(course).filter((step) => !step.done);
   const resume = open.length ? make("a", { href: stepAddress(open[0].id, course.name) }, open[0].title) : "";
   const status = resume
     ? [`Steps that are still open: ${open.length}. The first is `, resume, "."]
     : ["You have completed every step."];
-  /** @type {Course[]} */
-  const others = look().courses.filter((/** @type {Course} */ other) => other !== course);
-  const summary = [
+  return [
     make("h1", {}, `End of “${course.title}”`),
     make("p", { class: "lead" }, ...status),
     ...list("What you have learned", course.outcomes),
   ];
+}
+
+/** @param {Course} course */
+function end(course) {
+  /** @type {Course[]} */
+  const others = look().courses.filter((/** @type {Course} */ other) => other !== course);
   const next = [
     make("h2", {}, "Next: write the components yourself"),
     make(
@@ -131,5 +172,5 @@ function end(course) {
       ...others.map(({ name, title }) => make("li", {}, make("a", { href: addressOf(`course=${name}&start`) }, title))),
     ),
   ];
-  return [make("section", {}, ...summary), make("section", { class: "next-steps" }, ...next), outline(course)];
+  return [make("section", {}, ...summary(course)), make("section", { class: "next-steps" }, ...next), outline(course)];
 }

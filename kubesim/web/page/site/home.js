@@ -4,7 +4,7 @@
 /** @import { Chapter, Course } from "./chapters.js" */
 
 import { make, mark } from "../shared/dom.js";
-import { durationOf, isComplete } from "./chapters.js";
+import { continueButton, durationOf, isComplete, stepsOf } from "./chapters.js";
 import { chapterPicture, movingFigure } from "./home_figures.js";
 import { addressOf, fetched, fileOf, LOCAL, stepAddress } from "./link.js";
 import { mainButton, showPage } from "./page.js";
@@ -67,31 +67,16 @@ function experimentSection() {
   return make("section", {}, make("h2", {}, "Change a setting, and see what it costs"), place);
 }
 
-/** @param {Course} course */
-const stepsOf = (course) => course.chapters.flatMap((chapter) => chapter.steps);
-
-/** Continues at the last step that was opened, or after it if it is done. @param {Course[]} courses @param {Course} featured */
+/** @param {Course[]} courses @param {Course} featured */
 function startButton(courses, featured) {
   const position = lastPosition();
   const course = courses.find(({ name }) => name === position?.course) ?? featured;
-  const steps = stepsOf(course);
-  const last = steps.findIndex(({ id }) => id === position?.step);
   // A lesson that was run outside the course, as by `make demo`, does not start it.
-  if (course.name !== position?.course && !steps[0].done) {
+  if (course.name !== position?.course && !stepsOf(course)[0].done) {
     const remark = `${durationOf(course)}.${LOCAL ? "" : " Nothing to install."}`;
     return mainButton(addressOf(`course=${course.name}&start`), "Start the course", remark);
   }
-  const next = [...steps.slice(Math.max(0, last)), ...steps].find((step) => !step.done);
-  if (!next)
-    return mainButton(
-      addressOf(`course=${course.name}&end`),
-      "See what is next",
-      `You have completed “${course.title}”.`,
-    );
-  const index = course.chapters.findIndex((chapter) => chapter.steps.includes(next));
-  const remark = `Chapter ${index + 1} of ${course.chapters.length}: ${course.chapters[index].title}`;
-  const address = stepAddress(next.id, course.name, next === steps[last] && position?.stop);
-  return mainButton(address, "Continue the course", course === featured ? remark : `${course.title}. ${remark}`);
+  return continueButton(course, course === featured ? "" : `${course.title}. `);
 }
 
 /** @param {Course} course @param {Chapter} chapter @param {number} index */

@@ -2,7 +2,7 @@
 
 import { $ } from "../shared/dom.js";
 import { showChapters } from "./chapters.js";
-import { addressOf, fetched, link, searchAddress, stepAddress } from "./link.js";
+import { OWN_COURSE, addressOf, fetched, link, searchAddress, stepAddress } from "./link.js";
 import { onwardInTopic } from "./onward.js";
 import { entitle, offer } from "../workspace/panels.js";
 import { doneSteps, markDone } from "./progress.js";
@@ -59,9 +59,17 @@ export function leadOnInTopic() {
   return { label, action: () => location.assign(address) };
 }
 
+// A lesson's notes may mention lessons that a teacher's course does not have.
+export function unlinkAbsentLessons() {
+  const ids = all.topics.flatMap((topic) => topic.items).map(({ id }) => id);
+  for (const anchor of document.querySelectorAll('a[href^="?lesson="]')) {
+    if (!ids.includes(`lesson/${new URL(anchor.href).searchParams.get("lesson")}`)) anchor.replaceWith(anchor.textContent);
+  }
+}
+
 export async function showLibrary() {
   const { showPath } = await import("../workspace/course.js");
-  entitle("Courses, lessons and exercises");
+  entitle(OWN_COURSE ? "Library" : "Courses, lessons and exercises");
   Object.assign($("library"), { href: addressOf("sandbox"), textContent: "Sandbox" });
   offer(["text"]);
   await showPath($("sheet"), async (path, body) => (path === "do/course/go" ? go(body) : look()), link.page === "exercises" ? "Exercises" : "", searchAddress);

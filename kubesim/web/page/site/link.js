@@ -4,9 +4,13 @@ const query = new URLSearchParams(location.search), behind = new URLSearchParams
 const shared = behind.get("shared") ?? "";
 const kind = shared ? undefined : ["lesson", "experiment", "exercise", "practice"].find((each) => query.has(each));
 
+// The name of the teacher's course if the site has only that one; every step is then part of it.
+export const OWN_COURSE = document.documentElement.dataset.course ?? "";
+const isInOwnCourse = OWN_COURSE && (kind || query.has("course"));
+
 export const link = {
   kind, shared, sharedStops: shared && (behind.get("stops") ?? ""), name: query.get(kind) ?? "", step: kind ? `${kind}/${query.get(kind)}` : "",
-  course: query.get("course"), embed: query.get("embed"), seconds: Number(query.get("t")) || 0, stop: Number(query.get("stop")) || 0, theme: query.get("theme"),
+  course: isInOwnCourse ? OWN_COURSE : query.get("course"), embed: query.get("embed"), seconds: Number(query.get("t")) || 0, stop: Number(query.get("stop")) || 0, theme: query.get("theme"),
   cluster: query.get("cluster"), manual: query.get("manual"), page: ["sandbox", "exercises", "start", "end"].find((each) => query.has(each)),
   // Of an experiment: each `set.NAME=VALUE` as {NAME: VALUE}, which is not validated, and the case to watch or try, or null.
   settings: Object.fromEntries([...query].filter(([name]) => name.startsWith("set.")).map(([name, value]) => [name.slice(4), value])),
@@ -25,7 +29,9 @@ export const searchAddress = (words) => addressOf(`manual&search=${encodeURIComp
 export const stepAddress = (step, course, stop) => addressOf(`${step.replace("/", "=")}${course ? `&course=${encodeURIComponent(course)}` : ""}${stop ? `&stop=${stop}` : ""}`);
 
 // Several sites may share a host, as on GitHub Pages, and so its storage.
-export const SITE = `kubesim ${new URL(".", location).pathname}`;
+export const CACHE = `kubesim ${new URL(".", location).pathname}`;
+// Progress and clusters are separate for each course, even if one replaces another at the same URL.
+export const SITE = OWN_COURSE ? `${CACHE} course/${OWN_COURSE}` : CACHE;
 // Each link has a cluster of its own. The end of a shared one is a checksum of its files.
 export let KEY = shared ? `shared/${shared.length}-${shared.slice(-32)}` : link.step || "plain";
 // A lesson has one for each press of "Try it yourself".

@@ -4,13 +4,29 @@
 import { startPython } from "./python.js";
 
 const fileOf = (name) => new URL(`../${name}`, import.meta.url).href;
-const BUILD = fileOf("");
+
+async function fetched(name) {
+  const response = await fetch(fileOf(name));
+  if (!response.ok) throw new Error(`${name} cannot be loaded. The site may have been updated; reload the page.`);
+  return response.json();
+}
+
+let description;
+const describeSite = async () => (description ??= await fetched("site.json"));
+
+// Adds the site's course to the start of one of its steps, and the step's files unless it is built in.
+export async function withCourse(start) {
+  const { course, offline } = await describeSite();
+  if (!course || !start.step) return start;
+  const files = `steps/${start.step}.json`;
+  return { ...start, course, shared: offline.includes(files) ? await fetched(files) : "" };
+}
 
 // `progress(text, share)` hears what is being done. `remember` of the result stores all for the next visit.
 export async function loadKubesim(store, progress) {
-  const { cdn, large } = await (await fetch(fileOf("site.json"))).json();
+  const { cdn, large, python: build } = await describeSite();
   const scripts = Promise.all(["pyodide", "pyodide.asm"].map((name) => import(cdn ? `${cdn}${name}.mjs` : fileOf(`others/${name}.js`))));
-  const { bundle, wasm, memory } = await remembered(store).catch(() => undefined) ?? await downloaded(large, progress);
+  const { bundle, wasm, memory } = await remembered(store, build).catch(() => undefined) ?? await downloaded(large, progress);
   const [{ loadPyodide }, { default: createModule }] = await scripts;
   const indexURL = cdn || fileOf("others/");
   if (wasm) answerOnce(`${indexURL}pyodide.asm.wasm`, new Response(wasm, { headers: { "Content-Type": "application/wasm" } }));
@@ -19,7 +35,7 @@ export async function loadKubesim(store, progress) {
   progress("Importing kubesim …");
   python.runPython("import gc; gc.disable(); from kubesim.cli.in_tab import open_tab, record_link");
   const snapshot = memory ?? python.makeMemorySnapshot();
-  let record = !memory && { build: BUILD, wasm, bundle: new Blob([bundle]), memory: new Blob([snapshot]) };
+  let record = !memory && { build, wasm, bundle: new Blob([bundle]), memory: new Blob([snapshot]) };
   snapshot.buffer.transfer?.(0); // Frees 50 MB now, and not at some later collection.
   let storing;
   async function remember() {
@@ -30,11 +46,11 @@ export async function loadKubesim(store, progress) {
   return { openTab: python.globals.get("open_tab"), recordLink: python.globals.get("record_link"), remember };
 }
 
-export const isRemembered = async (store) => (await store.get("python"))?.build === BUILD;
+export const isRemembered = async (store) => (await store.get("python"))?.build === (await describeSite()).python;
 
-async function remembered(store) {
+async function remembered(store, build) {
   const record = await store.get("python");
-  if (record?.build !== BUILD) return undefined;
+  if (record?.build !== build) return undefined;
   const [bundle, memory] = await Promise.all([record.bundle.arrayBuffer(), record.memory.arrayBuffer()]);
   return { bundle: new Uint8Array(bundle), memory: new Uint8Array(memory), wasm: record.wasm };
 }

@@ -5,6 +5,7 @@ import { $, make } from "../shared/dom.js";
 import { httpConnection } from "../workspace/http_connection.js";
 import { offer, tell } from "../workspace/panels.js";
 import { Workspace } from "../workspace/workspace.js";
+import { unlinkAbsentLessons } from "./library.js";
 import { addressOf, FIRST_PANEL, link } from "./link.js";
 
 const CONFLICT = 409;
@@ -30,6 +31,7 @@ export async function showLocalCluster(start, isNew, answer = {}) {
   const { figure, subject = "" } = start;
   const fragment = new URLSearchParams(figure ? { figure, subject } : {});
   await new Workspace(httpConnection(address)).show(`${fragment}`, FIRST_PANEL);
+  unlinkAbsentLessons();
   tell("");
   const reset = () =>
     confirm("Delete this cluster and start over?") && showLocalCluster(start, true, { replace: true }).catch(report);

@@ -2,7 +2,7 @@
 // and the start of a course preload Python in the background.
 
 import { $, make, unpackedText } from "../shared/dom.js";
-import { KEY, LOCAL, SITE, addressOf, chooseCluster, fetched, fileOf, link, listed } from "./link.js";
+import { KEY, LOCAL, OWN_COURSE, SITE, addressOf, chooseCluster, fetched, fileOf, link, listed } from "./link.js";
 import { entitle, frame, offer, read, showOnePanel, tell } from "../workspace/panels.js";
 import { markDone, savePosition } from "./progress.js";
 
@@ -248,19 +248,29 @@ async function showLibrary() {
   preload("download");
 }
 
+async function showOwnCourse() {
+  (await import("./course_pages.js")).showOwnCourse();
+  preload("download");
+}
+
 async function begin() {
   if (link.manual !== null) return (await import("./manual.js")).showManual();
   addEventListener("hashchange", () => location.reload()); // Another shared link.
   if (LOCAL?.isEditable && !(await (await import("./problems.js")).checkFiles())) return;
+  if (OWN_COURSE && link.step && !(await import("./library.js")).item) {
+    tell(`This course has no ${link.kind} "${link.name}". It may have been renamed or removed. Choose a step below.`);
+    return showOwnCourse();
+  }
   if (isExperiment) return showExperiment();
   if (link.step) return showStep();
   if (link.shared) return showShared();
+  if (OWN_COURSE && ["start", "end"].includes(link.page)) return showOwnCourse();
   if (link.course && ["start", "end"].includes(link.page) && await (await import("./course_pages.js")).showCoursePage()) {
     return link.page === "start" && preload("download");
   }
   if (link.course !== null || link.page === "exercises") return showLibrary();
   if (link.page === "sandbox" || isEmbedded) return showCluster("Sandbox", { seconds: 0 });
-  return (await import("./home.js")).showHome();
+  return OWN_COURSE ? showOwnCourse() : (await import("./home.js")).showHome();
 }
 
 if (["light", "dark"].includes(link.theme)) document.documentElement.dataset.theme = link.theme;

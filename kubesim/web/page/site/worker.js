@@ -1,6 +1,6 @@
 // The cluster's thread: gives Python (browser/tab.py) a turn when the page asks or a timer is due, and keeps its state.
 
-import { isRemembered, loadKubesim } from "./loading.js";
+import { isRemembered, loadKubesim, withCourse } from "./loading.js";
 import { storage } from "./storage.js";
 
 const KEEP_SECONDS = 5, KEEP_AFTER_INPUT_SECONDS = 0.15;
@@ -9,7 +9,7 @@ const INPUT = /^(keys|run|write|edited|do\/(?!(exercise|lesson|yaml)$).*)$/;
 
 const say = (...messages) => postMessage(messages);
 const clusters = storage(self.name);
-const pythons = storage(`${self.name} python`);
+const pythons = storage(`kubesim ${new URL("../..", import.meta.url).pathname} python`); // Courses at one URL share it.
 const waiting = [], timers = {};
 let loading, tab, key, before;
 
@@ -30,17 +30,18 @@ async function open(wanted) {
   const { openTab, remember } = await loadOnce();
   const kept = wanted.key && !wanted.isReset ? await clusters.get(wanted.key).catch(() => undefined) : undefined;
   say({ progress: { text: kept ? "Restoring your cluster …" : "Booting the cluster …" } });
-  const opened = openTab(JSON.stringify(wanted.start), kept ?? new Uint8Array());
+  const opened = openTab(JSON.stringify(await withCourse(wanted.start)), kept ?? new Uint8Array());
   remember().then(() => say({ remembered: true }), () => {}); // Without room it is loaded again next time.
   if (typeof opened === "string") throw new Error(opened);
   [tab, key, before] = [opened, wanted.keeps && wanted.key, performance.now()];
   turn();
   keepIn(KEEP_AFTER_INPUT_SECONDS);
+  return opened.notice;
 }
 
 // Records a run of an experiment. The latest recording is stored, for a reload and for the return from its cluster.
 async function record(wanted) {
-  const start = JSON.stringify(wanted), latest = await pythons.get("recording").catch(() => undefined);
+  const start = JSON.stringify(await withCourse(wanted)), latest = await pythons.get("recording").catch(() => undefined);
   if (latest?.start === start && latest.build === import.meta.url) return latest.recording;
   await load();
   const report = (share) => say({ progress: share < 1 ? { text: "Recording this run …", share } : { text: "Drawing its stops …" } });

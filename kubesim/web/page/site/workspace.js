@@ -4,8 +4,8 @@ import { $, make } from "../shared/dom.js";
 import { tell } from "../workspace/panels.js";
 import { Workspace } from "../workspace/workspace.js";
 import { ask as askCluster, hearers } from "./cluster.js";
-import { go, look } from "./library.js";
-import { FIRST_PANEL, SITE, fetched, fileOf, link, note } from "./link.js";
+import { go, look, unlinkAbsentLessons } from "./library.js";
+import { CACHE, FIRST_PANEL, fetched, fileOf, link, note } from "./link.js";
 
 // The page answers the requests about courses, and the worker all others.
 async function ask(path, body) {
@@ -23,6 +23,7 @@ export async function furnish(opening) {
   const [figure] = await Promise.all([opening, workspace.terminal.load()]);
   $("onward").hidden = true;
   const { about } = await workspace.show(`${new URLSearchParams(figure)}`, FIRST_PANEL);
+  unlinkAbsentLessons();
   Object.assign($("download"), { hidden: false, onclick: () => download(about.name ?? "cluster") });
   if (about.needs?.length) tell(`This needs ${about.needs.join(" and ")}, which the browser version does not have. With kubesim installed, run: kubesim exercise start ${about.name}`);
 }
@@ -36,11 +37,16 @@ async function download(name) {
 
 // Gives the service worker this build's small files, then the page, and only then takes an older build's away.
 async function keepOffline() {
-  const cache = await caches.open(SITE), have = (await cache.keys()).map((request) => request.url);
+  const cache = await caches.open(CACHE), have = (await cache.keys()).map((request) => request.url);
   const home = new URL(".", location).href, lessonFiles = link.kind === "lesson" ? [`film-${link.name}.html`, `lesson-${link.name}.json`, `details-${link.name}.json`] : [];
   const missing = [...(await fetched("site.json")).offline, ...lessonFiles].map(fileOf).filter((address) => !have.includes(address));
   const old = have.filter((address) => address !== home && !address.startsWith(fileOf("")));
-  if (missing.length || old.length) await cache.addAll([...missing, home]);
+  if (missing.length || old.length) {
+    const page = await fetch(home, { cache: "no-cache" });
+    if (!(await page.clone().text()).includes(fileOf("").slice(home.length))) return; // The server has another build.
+    await cache.addAll(missing);
+    await cache.put(home, page);
+  }
   await Promise.all(old.map((address) => cache.delete(address)));
   await navigator.serviceWorker.register("offline.js");
 }

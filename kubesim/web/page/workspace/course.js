@@ -16,15 +16,17 @@ async function goTo(ask, target) {
 export async function showPath(place, ask, firstTitle = "", searchAddress = undefined) {
   const { courses, topics, glossary, prose, course } = await ask("do/course", {});
   const note = make("p", { role: "status", class: "note" }), list = make("div", { class: "chapters" });
+  const hasTopics = courses.length > 1; // The steps of a teacher's course have neither a topic nor a level.
   const rendered = (text = "") => proseElements(prose[text] ?? text);
   const item = (name, step) => make("li", {}, make("button", { type: "button", onclick: () => goTo(ask, { course: name, step: step.id }) },
-    mark(step.done ? "met" : "open"), make("span", {}, step.done ? make("span", { class: "heard" }, "Done: ") : "", step.title), make("small", {}, [step.kind, LEVELS[step.level], ...step.matchedTags ?? []].filter(Boolean).join(", "))));
+    mark(step.done ? "met" : "open"), make("span", {}, step.done ? make("span", { class: "heard" }, "Done: ") : "", step.title), make("small", {}, [step.kind, hasTopics && LEVELS[step.level], ...step.matchedTags ?? []].filter(Boolean).join(", "))));
   const byTopic = (isShown) => topics.map(({ title, items }) => ({ title, steps: items.filter(isShown) })).filter(({ steps }) => steps.length);
-  const views = [
-    ...courses, { name: "", title: "By topic", chapters: byTopic(() => true) },
+  const topicViews = [
+    { name: "", title: "By topic", chapters: byTopic(() => true) },
     { name: "", title: "Experiments", chapters: byTopic((step) => step.kind === "experiment") },
-    { name: "", title: "Exercises", chapters: byTopic((step) => step.kind === "exercise") }, glossaryView(glossary),
+    { name: "", title: "Exercises", chapters: byTopic((step) => step.kind === "exercise") },
   ];
+  const views = [...courses, ...(hasTopics ? topicViews : []), glossaryView(glossary)];
   const open = (view) => {
     tabs.forEach((tab, number) => tab.setAttribute("aria-pressed", views[number] === view));
     note.replaceChildren(...rendered(view.about));

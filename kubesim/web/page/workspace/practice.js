@@ -27,6 +27,10 @@ export class Practice {
   constructor(parts, saved, onChange) {
     const fits = saved.current <= saved.reached && saved.reached < parts.length; // The text may have been edited.
     this.#progress = fits ? saved : { current: 0, reached: 0, answers: {} };
+    const { answers } = this.#progress;
+    for (const part of Object.keys(answers).map(Number)) {
+      if (!parts[part]?.prediction?.choices[answers[part]]) delete answers[part];
+    }
     this.#parts = parts;
     this.#onChange = onChange;
     this.#draw();

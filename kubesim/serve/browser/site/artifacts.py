@@ -1,0 +1,127 @@
+"""The parts of a site that are slow to build: the Python bundle and the recordings. Each is cached separately.
+
+made-BUILD          the compressed bundle and Pyodide, which contain nothing of a teacher's course
+recorded-HASH       one lesson; HASH covers the build of kubesim and the published files of a teacher's lesson
+"""
+
+from __future__ import annotations
+
+import lzma
+import os
+import zlib
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from hashlib import sha256
+from pathlib import Path
+from typing import TypeVar
+
+import msgspec
+
+from kubesim.history.recording import decode_lines
+from kubesim.lessons.scenario.live_stops import LiveStops, describe_omission
+from kubesim.presentation.stops.selection import Omission
+from kubesim.serve.browser.build import build_id
+from kubesim.serve.browser.site.bundle import bundle
+from kubesim.serve.browser.site.pages import run_lesson
+from kubesim.serve.browser.site.steps import PublishedStep, Warn
+from kubesim.serve.pinned_packages import Progress, cache_folder, npm_package
+from kubesim.serve.profiles.profile import write_atomically
+from kubesim.sim.blocking_work import process_pool
+from kubesim.web import data_of
+
+Cached = TypeVar("Cached")
+LargeFiles = dict[str, tuple[bytes, int]]  # By name: the compressed content, and its unpacked size.
+ENTRIES_KEPT = {"made": 3, "recorded": 300}
+WORKERS_MAX = 8
+
+
+class Recording(msgspec.Struct, frozen=True):
+    """The data of a lesson's player, the SHA-256 of its recording, and what its author should fix."""
+
+    player_data: bytes
+    digest: str
+    failures: list[str]
+    omissions: list[Omission]
+
+
+def large_files(visit: Path, progress: Progress = lambda _: None) -> LargeFiles:
+    """The bundle and Pyodide. `visit` is the program that selects the modules to compile."""
+    if cached := _load("made", build_id(), LargeFiles):
+        return cached
+    wasm = npm_package("pyodide", progress)["pyodide.asm.wasm"]
+    with ThreadPoolExecutor(1) as pool:
+        packing = pool.submit(compressed, wasm)
+        python = bundle(visit, progress)
+        progress("compressing")
+        files = {
+            "kubesim.xz": (compressed(python), len(python)),
+            "others/pyodide.wasm.xz": (packing.result(), len(wasm)),
+        }
+    _store("made", build_id(), files)
+    return files
+
+
+def compressed(content: bytes) -> bytes:
+    """Compresses with xz, using a checksum that the page's decoder supports.
+
+    `pb` is 0 as the code is not word-aligned.
+    """
+    return lzma.compress(
+        content, check=lzma.CHECK_CRC32, filters=[{"id": lzma.FILTER_LZMA2, "preset": 6, "pb": 0, "lc": 4}]
+    )
+
+
+def record_lessons(lessons: Sequence[PublishedStep], progress: Progress, warn: Warn) -> dict[str, Recording]:
+    """The recording of each lesson, by name. Raises SiteError if one cannot run."""
+    found = {each.name: cached for each in lessons if (cached := _load("recorded", _key_of(each), Recording))}
+    if missing := [each for each in lessons if each.name not in found]:
+        progress(f"recording the lessons: {len(found)} of {len(lessons)}")
+        with process_pool(min(os.cpu_count() or 1, WORKERS_MAX, len(missing))) as pool:
+            for lesson, recording in zip(missing, pool.map(_record, missing), strict=True):
+                found[lesson.name] = recording
+                _store("recorded", _key_of(lesson), recording)
+                progress(f"recording the lessons: {len(found)} of {len(lessons)}")
+    for lesson in (each for each in lessons if each.packed):
+        for omission in found[lesson.name].omissions:
+            warn(lesson.locate(describe_omission(lesson.load(), omission)))
+        for failure in found[lesson.name].failures:
+            warn(lesson.locate(f"an expectation fails: {failure}"))
+    return found
+
+
+def _record(lesson: PublishedStep) -> Recording:
+    with lesson.reporting_errors():
+        loaded = lesson.load()
+        recording = run_lesson(loaded)
+    stops = LiveStops(loaded)
+    if lesson.packed:
+        for row in decode_lines(recording.splitlines()):
+            stops.add(row)
+        stops.storyboard.take(is_complete=True)
+    data = data_of(decode_lines(recording.splitlines()))
+    digest = sha256(recording).hexdigest()
+    return Recording(msgspec.json.encode(data), digest, data["failures"], stops.storyboard.omissions)
+
+
+def _key_of(lesson: PublishedStep) -> str:
+    return sha256(f"{build_id()} {lesson.id} {lesson.packed}".encode()).hexdigest()[:32]
+
+
+def _load(kind: str, key: str, schema: type[Cached]) -> Cached | None:
+    """None if the entry is missing, or if zlib's checksum shows that it is damaged."""
+    path = cache_folder() / f"{kind}-{key}"
+    with suppress(OSError):
+        os.utime(path)
+    try:
+        return msgspec.msgpack.decode(zlib.decompress(path.read_bytes()), type=schema)
+    except (OSError, zlib.error, msgspec.MsgspecError):
+        return None
+
+
+def _store(kind: str, key: str, entry: object) -> None:
+    """Stores an entry, and deletes those of its kind that were least recently used."""
+    with suppress(OSError):  # The next build is only slower.
+        write_atomically(cache_folder() / f"{kind}-{key}", zlib.compress(msgspec.msgpack.encode(entry), 1))
+        for old in sorted(cache_folder().glob(f"{kind}-*"), key=os.path.getmtime)[: -ENTRIES_KEPT[kind]]:
+            old.unlink(missing_ok=True)

@@ -1,0 +1,96 @@
+"""The steps that a site publishes. Those of a teacher follow the rules of `kubesim share`.
+
+They are validated and run as a copy of the published files, so the build sees exactly what a student's browser gets.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import NamedTuple
+
+from kubesim.api.consent import TRUSTED, Consent, is_inside
+from kubesim.cluster import NotReachedError
+from kubesim.lessons.course import Catalog, is_scenario
+from kubesim.lessons.exercise import load_exercise
+from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.serve.browser.journal import OpeningError
+from kubesim.serve.browser.links import pack_step, refuse, unpack
+from kubesim.serve.pinned_packages import SiteError
+from kubesim.sim import SimulationError
+
+Warn = Callable[[str], None]
+
+
+class PublishedStep(NamedTuple):
+    """A step of a site. For a teacher's step, `file` is in the copy, and `packed` has the published files."""
+
+    id: str
+    original: Path
+    file: Path
+    packed: str = ""
+
+    @property
+    def name(self) -> str:
+        """The id without the kind."""
+        return self.id.partition("/")[2]
+
+    def load(self) -> Loaded:
+        """Loads a lesson or an experiment."""
+        return load_scenario(self.file, consent=Consent(self.file.parent, refuse) if self.packed else TRUSTED)
+
+    def locate(self, message: object) -> str:
+        """Makes a message name the original file."""
+        text = str(message).replace(str(self.file.parent), str(self.original.parent))
+        return text if str(self.original.parent) in text else f"{self.original}: {text}"
+
+    @contextmanager
+    def reporting_errors(self) -> Iterator[None]:
+        """Converts an error in loading or running the step into a SiteError."""
+        try:
+            yield
+        except (OpeningError, ScenarioError, SimulationError, NotReachedError) as error:
+            raise SiteError(self.locate(error)) from None
+
+
+def published_steps(catalog: Catalog, scratch: Path, warn: Warn) -> list[PublishedStep]:
+    """The listed steps, with the teacher's first. Raises SiteError with the errors of all of them."""
+    steps = []
+    errors = []
+    own = catalog.own()
+    for step, file in own.items():
+        try:
+            steps.append(_copy(step, file, scratch / step, warn))
+        except SiteError as error:
+            errors.append(str(error))
+    if errors:
+        raise SiteError("\n".join(errors))
+    return steps + [PublishedStep(step, file, file) for step, file in catalog.listed().items() if step not in own]
+
+
+def _copy(step_id: str, file: Path, place: Path, warn: Warn) -> PublishedStep:
+    directory = file.parent
+    if not is_inside(directory, directory.parent):
+        raise SiteError(f"{directory} points outside the course; replace it with a copy")
+    load = load_scenario if is_scenario(step_id) else load_exercise
+    step = PublishedStep(step_id, file, place / directory.resolve().name / file.name)
+    with step.reporting_errors():
+        load(file, consent=Consent(directory, lambda action, subject: _refuse_in(file, action, subject), warn))
+        packed = pack_step(file)
+        copy = unpack(packed, place)
+        try:
+            load(copy, consent=Consent(copy.parent, refuse))
+        except ScenarioError as error:
+            raise ScenarioError(f"{error}\nHidden files and linked directories are not published.") from None
+    return step._replace(packed=packed)
+
+
+def _refuse_in(file: Path, action: str, subject: str) -> None:
+    """Like `refuse`, with the first line of the file that mentions the subject."""
+    lines = file.read_text("utf-8", "replace").splitlines()
+    line = next((f", line {number}" for number, text in enumerate(lines, 1) if subject in text), "")
+    try:
+        refuse(action, subject)
+    except OpeningError as error:
+        raise OpeningError(f"{file}{line}: {error}") from None

@@ -1,0 +1,114 @@
+"""The site of a teacher's course in a browser, before and after the teacher's edits."""
+
+from __future__ import annotations
+
+import time
+from http.server import SimpleHTTPRequestHandler
+from pathlib import Path
+from threading import Event
+
+import pytest
+
+from kubesim.cli.site import VISIT
+from kubesim.grading.journal_replay import decode_journal, replay
+from kubesim.lessons.course import Catalog
+from kubesim.serve.browser.site.files import build_site
+from tests.e2e.browser import Browser
+from tests.e2e.built_site import packed_bundle
+from tests.e2e.built_site import student as student
+from tests.e2e.picture_pages import serious_violations
+from tests.e2e.visitor import FRAME, READY, Student, serving
+from tests.serve.browser.own_course import edit, write_course
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800), pytest.mark.full("browser")]
+
+LESSON_LINKS = "[...document.querySelectorAll('a[href^=\"?lesson=\"]')].map((each) => each.search)"
+
+
+@pytest.fixture
+def course(tmp_path: Path) -> Path:
+    packed_bundle()
+    directory = write_course(tmp_path / "class-8")
+    publish(directory)
+    return directory
+
+
+def publish(course: Path) -> None:
+    build_site(course / "public", VISIT, catalog=Catalog(course))
+
+
+def test_every_kind_of_step_works_also_offline(course: Path, student: Student, browser: Browser) -> None:
+    assert [path.name for path in course.glob("public/*/film-*")] == ["film-drain.html"]
+    with serving(course / "public") as (home, _):
+        browser.open(home)
+        student.sees("Klasse 8 <script>alert(1)</script> Skalierung und Ausfälle.")
+        student.sees("3 chapters, about 45 minutes")
+        assert serious_violations(browser) == []
+        student.click("Start the course")
+        student.sees("The Pod exists.", FRAME)
+        assert browser.run("location.search").startswith("?lesson=drain&course=class-8")
+        student.click("Details", FRAME)
+        student.sees("ours-", FRAME)
+        student.click("Try it yourself")
+        student.until(READY)
+        student.type("kubectl get deployments -o name", "deployment.apps/ours")
+        assert browser.run(LESSON_LINKS) == ["?lesson=drain"]
+        student.leave()
+    browser.open(f"{home}?experiment=small-experiment")
+    student.click("Watch this run")
+    student.sees("Replicas: 1", FRAME)
+    student.open(f"{home}?experiment=small-experiment&set.replicas=2&try=calm")
+    student.type("kubectl get deployment web", "/2")
+    for practice in ("pod", "service"):
+        student.open(f"{home}?practice={practice}")
+    student.open(f"{home}?exercise=wrong-port")
+    student.type("kubectl delete service api; kubectl expose deployment api --port=80", "exposed")
+    student.sees("Solved.")
+    journal = decode_journal(browser.run("kubesim.ask('journal')").encode(), "")
+    replayed = replay(journal, course / "01-wrong-port" / "exercise.yaml")
+    assert (replayed.is_same, replayed.has_other_files, replayed.sheet["solved"]) == (True, False, True)
+
+
+def test_progress_survives_edits_and_is_separate_for_each_course(
+    course: Path, student: Student, browser: Browser
+) -> None:
+    is_slow = Event()
+
+    class Network(SimpleHTTPRequestHandler):
+        def do_GET(self) -> None:
+            if is_slow.is_set() and self.path == "/":
+                time.sleep(3)  # Longer than the service worker waits.
+            super().do_GET()
+
+    with serving(course / "public", Network) as (home, sent):
+        student.open(f"{home}?exercise=wrong-port")
+        student.type("kubectl create configmap mine", "mine created")
+        student.leave()
+        browser.open(f"{home}?lesson=drain&stop=2")
+        student.sees("The Pod is ready.", FRAME)
+        edit(course / "drain" / "scenario.yaml", "- {see: pod_ready", "# {see: pod_ready")
+        edit(course / "01-wrong-port" / "exercise.yaml", "spec:\n", "spec:\n  seed: 2\n")
+        edit(course / "course.yaml", "practice/pod, ", "")
+        edit(course / "course.yaml", "lesson/drain, experiment/small-experiment", "practice/pod, lesson/drain")
+        publish(course)
+        sent.clear()
+        browser.open(f"{home}?experiment=small-experiment&course=class-8")
+        student.sees('This course has no experiment "small-experiment"')
+        student.click("Continue the course")
+        student.sees("The Pod exists.", FRAME)
+        student.click("Next step")
+        student.sees("This step has been updated since you started it.")
+        student.until(READY)
+        student.type("kubectl get configmap mine -o name", "configmap/mine")
+        assert max(sent) < 2_000_000, "Python is not downloaded again"
+        student.until("caches.match('outdated').then((found) => !found)")
+        edit(course / "course.yaml", "title: Klasse 8", "name: class-9\ntitle: Klasse 9")
+        publish(course)
+        is_slow.set()
+        browser.open(f"{home}?course&end")
+        student.until("caches.match('outdated').then(Boolean)")
+        browser.open(home)
+        student.sees("Klasse 9")
+        student.sees("Start the course")
+        student.open(f"{home}?exercise=wrong-port")
+        student.type("kubectl get configmap mine", "NotFound")
