@@ -20,9 +20,9 @@ from kubesim.lessons.scenario.experiment.outcomes import Outcome, experiment_of,
 from kubesim.lessons.scenario.experiment.settings import combinations
 from kubesim.lessons.scenario.live_stops import LiveStops, describe_omission
 from kubesim.lessons.scenario.placeholders import unfilled_placeholders
-from kubesim.serve.browser.journal import OpeningError
-from kubesim.serve.browser.links import pack_step, unpack
 from kubesim.serve.browser.site.experiments import all_outcomes, warning_about
+from kubesim.serve.browser.site.steps import publish_step
+from kubesim.serve.pinned_packages import SiteError
 from kubesim.sim import SimulationError, run
 
 SOLUTION_FIELDS = ("solution", "script", "files")
@@ -43,7 +43,6 @@ class StepCheck:
         """Loads and runs the step."""
         try:
             consent = consent_for(self._file, refuses=untrusted)._replace(warn=self.warnings.append)
-            self._check_for_site()
             if not is_scenario(self._step):
                 self._check_exercise(load_exercise(self._file, consent))
             elif (loaded := load_scenario(self._file, consent=consent)).experiment:
@@ -56,10 +55,9 @@ class StepCheck:
     def _check_for_site(self) -> None:
         with TemporaryDirectory() as directory:
             try:
-                unpack(pack_step(self._file), Path(directory))
-            except OpeningError as error:
-                reason = str(error).replace(directory, str(self._file.parent.parent))
-                self.warnings.append(f"`kubesim site` cannot publish this step: {reason}")
+                publish_step(self._step, self._file, Path(directory), self.warnings.append)
+            except SiteError as error:
+                self.warnings.append(f"{error} (`kubesim site` refuses this step)")
                 self._is_publishable = False
 
     def _check_flags(self, loaded: Loaded) -> None:
@@ -68,11 +66,13 @@ class StepCheck:
         self.warnings += [f"{where}: {each}" for each in notices_for(cluster.extra_config, cluster.etcd_members)]
 
     def _check_lesson(self, loaded: Loaded) -> None:
+        self._check_for_site()
         self._check_flags(loaded)
         self.errors += unfilled_placeholders(loaded)
         self.errors += _errors_of_run(loaded)
 
     def _check_experiment(self, loaded: Loaded) -> None:
+        self._check_for_site()
         self._check_flags(loaded)
         for name in experiment_of(loaded).cases or [""]:
             case = load_case(loaded, name)
@@ -98,6 +98,7 @@ class StepCheck:
         return {key: run_experiment(loaded, settings) for key, settings in combinations(loaded.parameters).items()}
 
     def _check_exercise(self, exercise: Exercise) -> None:
+        self._check_for_site()
         self._check_flags(exercise.start)
         spec = exercise.spec
         locate = partial(exercise.start.locate, "spec")

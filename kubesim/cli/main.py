@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 # do not have to import the commands.
 GROUPS = {
     "Learn": {
-        "course": ("kubesim.cli.course:course", "Follow a course: first class, control plane, CKAD or CKA."),
+        "course": ("kubesim.cli.course:course", "Follow a course: a built-in one, or your teacher's."),
         "run": ("kubesim.cli.run:run", "Run a scenario and narrate it."),
         "scenarios": ("kubesim.cli.scenarios:scenarios", "List, show and save scenarios."),
         "exercise": ("kubesim.cli.exercise:exercise", "Troubleshoot a broken cluster."),

@@ -61,7 +61,7 @@ def published_steps(catalog: Catalog, scratch: Path, warn: Warn) -> list[Publish
     own = catalog.own()
     for step, file in own.items():
         try:
-            steps.append(_copy(step, file, scratch / step, warn))
+            steps.append(publish_step(step, file, scratch / step, warn))
         except SiteError as error:
             errors.append(str(error))
     if errors:
@@ -69,7 +69,8 @@ def published_steps(catalog: Catalog, scratch: Path, warn: Warn) -> list[Publish
     return steps + [PublishedStep(step, file, file) for step, file in catalog.listed().items() if step not in own]
 
 
-def _copy(step_id: str, file: Path, place: Path, warn: Warn) -> PublishedStep:
+def publish_step(step_id: str, file: Path, place: Path, warn: Warn) -> PublishedStep:
+    """Copies a teacher's step into `place`. Raises SiteError if it is invalid, or if a site cannot contain it."""
     directory = file.parent
     if not is_inside(directory, directory.parent):
         raise SiteError(f"{directory} points outside the course; replace it with a copy")
