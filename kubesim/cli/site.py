@@ -74,7 +74,7 @@ def site(folder: Path | None, course: Path | None, port: int, *, serve: bool, cd
     catalog = catalog_of(course)
     content = f'the site of the course "{catalog.name}"' if course else "the site"
     try:
-        folder = folder or cache_folder() / "served"
+        folder = folder or cache_folder() / (f"served-{catalog.name}" if course else "served")
         with server_of(folder, port) if serve else nullcontext() as server:  # Fails early if the port is taken.
             try:
                 size = build_site(folder, VISIT, show_progress, CDN if cdn else "", catalog=catalog, warn=warn)

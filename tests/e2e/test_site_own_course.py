@@ -23,6 +23,11 @@ from tests.serve.browser.own_course import edit, write_course
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800), pytest.mark.full("browser")]
 
 LESSON_LINKS = "[...document.querySelectorAll('a[href^=\"?lesson=\"]')].map((each) => each.search)"
+ANSWER_WITH_REMOVED_CHOICE = """kubesim.ask("do/exercise").then(async ({ prose }) => {
+  const current = prose.parts.findIndex((part) => part.prediction);
+  await kubesim.ask("do/exercise/position", { current, reached: current, answers: { [current]: 8 } });
+  return current;
+})"""
 
 
 @pytest.fixture
@@ -59,8 +64,12 @@ def test_every_kind_of_step_works_also_offline(course: Path, student: Student, b
     student.sees("Replicas: 1", FRAME)
     student.open(f"{home}?experiment=small-experiment&set.replicas=2&try=calm")
     student.type("kubectl get deployment web", "/2")
-    for practice in ("pod", "service"):
-        student.open(f"{home}?practice={practice}")
+    student.open(f"{home}?practice=service")
+    student.open(f"{home}?practice=pod")
+    assert browser.run(ANSWER_WITH_REMOVED_CHOICE) >= 0
+    student.leave()
+    student.open(f"{home}?practice=pod")
+    student.until("document.querySelector('#sheet [aria-current=step] button') !== null")
     student.open(f"{home}?exercise=wrong-port")
     student.type("kubectl delete service api; kubectl expose deployment api --port=80", "exposed")
     student.sees("Solved.")

@@ -71,7 +71,7 @@ def record(catalog: Catalog, step: str) -> Recording:
     if step in catalog.own():
         return _record_with_warnings(catalog, step)
     name = step.removeprefix("lesson/")
-    data, _ = record_lesson(catalog.file_of(step))
+    data = record_lesson(catalog.file_of(step))
     home = {"home-figure.json": home_figure(data)} if name == HOME_LESSON else {}
     return Recording(lesson_files(name, data, catalog) | home)
 

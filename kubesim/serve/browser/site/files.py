@@ -37,6 +37,7 @@ import msgspec
 
 from kubesim.api.consent import is_inside
 from kubesim.lessons.course import LIBRARY, Catalog
+from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.site.artifacts import LargeFiles, large_files, record_lessons
 from kubesim.serve.browser.site.bundle import empty_zip, write
 from kubesim.serve.browser.site.experiments import all_outcomes, page_data, review_outcomes
@@ -175,11 +176,12 @@ def site_files(catalog: Catalog, large: LargeFiles, steps: StepFiles, cdn: str) 
     packed = {name: content for name, (content, _) in large.items()}
     if cdn:
         del page["others/pyodide.js"], page["others/pyodide.asm.js"], packed["others/pyodide.wasm.xz"]
+    loaders = {name: page[name] for name in ("site/python.js", "site/loading.js")}
     description = {
         "cdn": cdn,
         "large": [{"name": name, "bytes": len(content), "length": large[name][1]} for name, content in packed.items()],
         # A browser keeps its stored Python until this changes, so an edit of a course costs no large download.
-        "python": hash_of(packed | {name: page[name] for name in ("site/python.js", "site/loading.js")}),
+        "python": f"{build_id()} {hash_of(loaders)} {cdn}",
         "course": catalog.name,
         "offline": [*page, "site.json"],
     }

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from hashlib import sha256
 from html import escape
 from io import BytesIO
 from itertools import dropwhile, takewhile
@@ -65,10 +64,9 @@ def course_summary(course: Object) -> Object:
     return {field: course[field] for field in ("name", "title", "minutes")} | {"chapters": chapters}
 
 
-def record_lesson(path: Path) -> tuple[bytes, str]:
-    """Runs a lesson like `kubesim run --report`, and returns its page data and the hash of its recording."""
-    recording = run_lesson(load_scenario(path))
-    return msgspec.json.encode(data_of(decode_lines(recording.splitlines()))), sha256(recording).hexdigest()
+def record_lesson(path: Path) -> bytes:
+    """Runs a lesson like `kubesim run --report`, and returns its page data."""
+    return msgspec.json.encode(data_of(decode_lines(run_lesson(load_scenario(path)).splitlines())))
 
 
 def run_lesson(loaded: Loaded) -> bytes:
@@ -100,7 +98,7 @@ def has_stops(path: Path) -> bool:
 
 def shared_stops(path: Path) -> str:
     """Runs a lesson, and encodes its stops for a link, which page/lesson/shared_lesson.js reads."""
-    data = json.loads(record_lesson(path)[0])
+    data = json.loads(record_lesson(path))
     return pack_for_link({field: data[field] for field in STOP_FIELDS})
 
 

@@ -54,7 +54,7 @@ function ownButton(course) {
 }
 
 const ownNextSteps = () => [
-  make("h2", {}, "Next: experiment on your own"),
+  make("h2", {}, "Next: use what you have learned"),
   mainButton(addressOf("sandbox"), "Open the sandbox", "An empty cluster with three nodes."),
 ];
 
