@@ -64,11 +64,11 @@ def test_every_kind_of_step_works_also_offline(course: Path, student: Student, b
     student.sees("Replicas: 1", FRAME)
     student.open(f"{home}?experiment=small-experiment&set.replicas=2&try=calm")
     student.type("kubectl get deployment web", "/2")
-    student.open(f"{home}?practice=service")
     student.open(f"{home}?practice=pod")
+    student.open(f"{home}?practice=one-reconcile")
     assert browser.run(ANSWER_WITH_REMOVED_CHOICE) >= 0
     student.leave()
-    student.open(f"{home}?practice=pod")
+    student.open(f"{home}?practice=one-reconcile")
     student.until("document.querySelector('#sheet [aria-current=step] button') !== null")
     student.open(f"{home}?exercise=wrong-port")
     student.type("kubectl delete service api; kubectl expose deployment api --port=80", "exposed")

@@ -20,7 +20,7 @@ chapters:
   - {title: Break, minutes: 5}
   - title: Services
     minutes: 20
-    steps: [exercise/wrong-port, practice/pod, practice/service]
+    steps: [exercise/wrong-port, practice/pod, practice/one-reconcile]
 """
 LESSON = """\
 apiVersion: kubesim.dev/v1alpha1
