@@ -106,8 +106,10 @@ def serve_while_cluster_runs(profile: Profile, catalog: Catalog, query: str) -> 
     owner_file = profile.folder / "pages.pid"
     own_id = str(os.getpid())
     write_atomically(owner_file, own_id.encode())
+    pipe = os.dup(sys.stdout.fileno())
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # A course's Python may print, and only the URL is read.
     with course_server(profile, catalog) as server:
-        click.echo(server.address(query))
+        os.write(pipe, f"{server.address(query)}\n".encode())
         Thread(target=server.serve_forever, daemon=True).start()
         stopped_polls = 0
         while stopped_polls < STOPPED_POLLS_MAX and words_in(owner_file) == (own_id,):

@@ -54,7 +54,7 @@ def test_a_reload_shows_an_error_then_a_warning_and_the_edit(course: Path, root:
     teacher.sees("is omitted")
     assert serious_violations(browser) == []
     teacher.click("Details", FRAME)
-    teacher.sees("etcd", FRAME)
+    teacher.sees("are Running and ready", FRAME)
     teacher.click("Try it yourself")
     teacher.type("kubectl get deployments", "2/2")
     assert browser.complaints == []
@@ -63,7 +63,11 @@ def test_a_reload_shows_an_error_then_a_warning_and_the_edit(course: Path, root:
 def test_an_edit_of_an_exercise_never_loses_work(course: Path, root: str, unstarted: Served, browser: Browser) -> None:
     student = Student(browser)
     exercise = course / "too-few-replicas/exercise.yaml"
-    student.open(page := f"{root}&exercise=too-few-replicas")
+    edit(exercise, "kubectl: apply -f start.yaml", "kubectl: delete pod missing")
+    browser.open(page := f"{root}&exercise=too-few-replicas")
+    student.sees("exercise.yaml, line")
+    edit(exercise, "delete pod missing", "apply -f start.yaml")
+    student.open(page)
     student.type("kubectl create configmap my-work", "created")
     edit(exercise, "hints:", "hnts:")
     browser.open(page)

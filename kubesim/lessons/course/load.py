@@ -91,10 +91,18 @@ def _own_file(step: str, directory: Path) -> Path | None:
     if others:
         raise ScenarioError(f"{step} could be {file.parent.name}/ or {others[0].parent.name}/; rename one of them")
     actual = step_of(file, kind)
-    if file.name == SCENARIO_FILE and not actual.startswith(kind):
+    if file.name == SCENARIO_FILE and not actual.startswith(kind) and not _has_misspelled_experiment(file):
         verb = "has" if kind == "lesson" else "has no"
         raise ScenarioError(f"{file.parent.name}/{file.name} {verb} spec.experiment, so its step is {actual}")
     return file
+
+
+def _has_misspelled_experiment(file: Path) -> bool:
+    """Such a typo is an error of its step, and must not make the whole course invalid."""
+    spec = read_document(file, "scenario").object.get("spec")
+    if not isinstance(spec, dict):
+        return True
+    return "experiment" not in spec and bool(difflib.get_close_matches("experiment", map(str, spec), cutoff=0.8))
 
 
 def _suggestion(step: str, directory: Path, built_in: Mapping[str, Path]) -> str:

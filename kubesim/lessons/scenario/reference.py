@@ -125,6 +125,9 @@ outside of its directory, also through a symbolic link. With `run --speed`, a sc
 Every command that loads one asks before it allows any of this, once for each directory. Without a terminal it prints a
 warning and continues; `kubesim run --untrusted` and `kubesim sweep --untrusted` refuse. `kubesim scenarios show` runs
 nothing. A step never writes a file, and the files of `-k`, `--from-file` and similar flags must be in the directory.
+
+For a step of a course, the question covers the course's directory, and `-f` may name any file in it. Its pages cannot
+ask: unless you have answered yes, they refuse an edit that needs more than the command allowed when it started.
 """
 WORDS = {"float": "number", "int": "whole number", "str": "text", "bool": "true or false", "Any": "anything"}
 NAMES = {

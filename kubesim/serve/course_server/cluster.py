@@ -21,7 +21,7 @@ from kubesim.serve.control.client import ask
 from kubesim.serve.courses.course import is_unfinished, settings_for
 from kubesim.serve.courses.hints import forget_hints
 from kubesim.serve.courses.progress import course_step, loaded_course, loaded_step
-from kubesim.serve.courses.step_files import current_version, step_consent, update_consent
+from kubesim.serve.courses.step_files import current_version, has_failed_to_start, step_consent, update_consent
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, Settings
 
@@ -91,7 +91,7 @@ class CourseCluster:
             is_running = self.profile.pid() is not None
             is_requested = (loaded_step(self.profile), before.scenario_seconds) == (request.step, seconds)
             is_requested &= before.scenario_overrides == request.settings
-            has_state = is_running or self.profile.has_state()
+            has_state = is_running or (self.profile.has_state() and not has_failed_to_start(before))
             if request.is_new or not has_state or not is_requested or not self.has_page_in(catalog):
                 if has_state and not request.replace:
                     self._check_no_work_is_lost(before, catalog)

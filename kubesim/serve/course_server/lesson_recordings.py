@@ -10,7 +10,6 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubesim.cluster import NotReachedError
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.course import Catalog
 from kubesim.lessons.scenario import ScenarioError, load_scenario, run_scenario
@@ -19,7 +18,7 @@ from kubesim.presentation.stops.storyboard import storyboard_of
 from kubesim.serve.browser.site.pages import HOME_LESSON, home_figure, lesson_files, record_lesson
 from kubesim.serve.courses.step_files import current_version, step_consent
 from kubesim.serve.pinned_packages import Files
-from kubesim.sim import SimulationError, run
+from kubesim.sim import run
 from kubesim.web import data_of
 
 
@@ -82,8 +81,10 @@ def _record_with_warnings(catalog: Catalog, step: str) -> Recording:
     trace = BytesIO()
     try:
         run(lambda: run_scenario(loaded, lambda _: None, trace_to=trace))
-    except (NotReachedError, SimulationError) as error:
-        raise ScenarioError(f"{loaded.path}: {error}") from None
+    except ScenarioError:
+        raise
+    except Exception as error:  # The lesson's own Python can raise anything.
+        raise ScenarioError(f"{loaded.path}: the run failed: {type(error).__name__}: {error}") from None
     rows = list(decode_lines(trace.getvalue().splitlines()))
     storyboard = storyboard_of(rows, draws=False)
     storyboard.take(is_complete=True)

@@ -49,6 +49,14 @@ def checked_settings(settings: Settings) -> Settings:
     return replace(settings, course=replace(course, version=course.version or version))
 
 
+def has_failed_to_start(settings: Settings) -> bool:
+    """Whether the stopped cluster of a teacher's step was never served. Its version is stored when it is."""
+    course = settings.course
+    if course is None or course.version:
+        return False
+    return Path(settings.exercise or settings.scenario).parent.parent == Path(course.directory)
+
+
 def update_consent(profile: Profile, catalog: Catalog) -> None:
     """Replaces what was granted to a stopped cluster's course, before that cluster is restored."""
     settings = profile.settings()

@@ -110,6 +110,12 @@ def test_an_error_names_the_file_and_line_to_edit(course: Path, pages: PageFiles
     assert (error.file, error.line, error.excerpt[1]) == ("one/../pod.yaml", 2, (2, "kind: Pod: a"))
 
 
+def test_a_misspelled_experiment_is_an_error_of_its_step_only(course: Path, pages: PageFiles) -> None:
+    edit(course / "tiny/scenario.yaml", "experiment:", "experimnt:")
+    assert pages.problems("practice/pod") == NO_PROBLEMS
+    assert pages.problems("experiment/tiny")["errors"][0].file == "tiny/scenario.yaml"
+
+
 def test_an_unknown_placeholder_is_a_warning_with_its_line(course: Path, pages: PageFiles) -> None:
     edit(course / "one/scenario.yaml", "{pod}", "{pdo}")
     (warning,) = pages.problems("lesson/one")["warnings"]
