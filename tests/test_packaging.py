@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import subprocess
 import sys
-import sysconfig
 import tarfile
 import tomllib
-import venv
 import zipfile
 from pathlib import Path
 
@@ -15,37 +12,14 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.version import Version
 
-ROOT = Path(__file__).parent.parent
-
-
-def done(*command: str | Path, cwd: Path) -> str:
-    """Runs a program; its output, if it ends well."""
-    ended = subprocess.run(list(map(str, command)), cwd=cwd, capture_output=True, text=True, check=False)
-    assert ended.returncode == 0, ended.stdout + ended.stderr
-    return ended.stdout
-
-
-@pytest.fixture(scope="module")
-def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder = tmp_path_factory.mktemp("wheel")
-    done(sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", folder, cwd=ROOT)
-    (found,) = folder.glob("kubesim-*.whl")
-    return found
+from tests.wheels import ROOT, done, install
+from tests.wheels import wheel as wheel
 
 
 def test_the_wheel_runs_a_scenario_from_an_empty_directory(wheel: Path, tmp_path: Path) -> None:
-    environment, empty = tmp_path / "environment", tmp_path / "empty"
+    empty = tmp_path / "empty"
     empty.mkdir()
-    venv.create(environment, symlinks=True)
-    pip = (sys.executable, "-m", "pip", "--disable-pip-version-check", "--python", environment / "bin" / "python")
-    done(*pip, "install", "--quiet", "--no-deps", "--no-index", wheel, cwd=empty)
-    # The dependencies are those of this environment; a path in a .pth file comes after the environment's own
-    # packages, and .pth files in it (that of an editable kubesim) are not followed.
-    (packages,) = (environment / "lib").glob("python*/site-packages")
-    (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib") + "\n")
-    where = done(environment / "bin" / "python", "-c", "import kubesim; print(kubesim.__file__)", cwd=empty)
-    assert Path(where.strip()).is_relative_to(environment), "not the checkout"
-    told = done(environment / "bin" / "kubesim", "run", "node-failure", cwd=empty)
+    told = done(install(wheel, tmp_path / "environment") / "kubesim", "run", "node-failure", cwd=empty)
     assert "7 of 7 expectations met" in told
     assert list(empty.iterdir()) == []
 

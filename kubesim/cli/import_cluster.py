@@ -55,7 +55,7 @@ def import_cluster(
       kubesim import --context prod -o my-cluster && kubesim what-if drain node-3 --on my-cluster
     """
     from kubesim.interop.importing import ImportingError, assemble, read_objects, write_scenario
-    from kubesim.serve.profiles.home import home_folder
+    from kubesim.serve.profiles.home import home_of_environment
     from kubesim.serve.profiles.profile import DEFAULT_NAME
     from kubesim.sim import collecting_rarely
 
@@ -66,7 +66,7 @@ def import_cluster(
     if profile_name and not starts:
         raise click.UsageError("-p requires --start")
     if folder is None:
-        folder = home_folder(None) / "imported" / (profile_name or DEFAULT_NAME)  # A later start reads it again.
+        folder = home_of_environment() / "imported" / (profile_name or DEFAULT_NAME)  # A later start reads it again.
     with collecting_rarely():
         try:
             world = assemble(read_objects(files) if files else live_objects(kubeconfig, context or "", namespace))

@@ -18,6 +18,7 @@ from kubesim.cli.output_files import check_trace_path
 from kubesim.cli.real_options import print_message, real_options, until_interrupted
 from kubesim.cli.run import write_trace
 from kubesim.cli.service_options import Duration
+from kubesim.plurals import pluralize
 
 if TYPE_CHECKING:
     from kubesim.client.kubeconfig import Access
@@ -95,7 +96,8 @@ def attach(
             path = drafted.write(draft_folder)
         except OSError as error:
             raise click.ClickException(f"{draft_folder} cannot be written ({error.strerror})") from None
-        click.echo(f"{path}: a draft with {len(drafted.scenario['spec']['steps'])} steps; review it before you run it")
+        steps = pluralize(len(drafted.scenario["spec"]["steps"]), "step")
+        click.echo(f"{path}: a draft with {steps}; review it before you run it")
     return 0
 
 

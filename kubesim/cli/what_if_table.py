@@ -7,6 +7,7 @@ from collections.abc import Sequence
 import click
 
 from kubesim.cli.service_options import print_table
+from kubesim.plurals import pluralize
 from kubesim.what_if import Answer, Capacity, Move, NotRunning
 
 NONE = "-"
@@ -24,7 +25,7 @@ def print_answer(answer: Answer) -> None:
         if move.why:
             reasons.setdefault(move.why, []).append(move.successor or move.pod)
     for why, pods in reasons.items():
-        click.echo(f"\n{len(pods)} Pods: {why}\n  {', '.join(pods)}")
+        click.echo(f"\n{pluralize(len(pods), 'Pod')}: {why}\n  {', '.join(pods)}")
     for each in answer.blocked:
         end = "never succeeded" if each.seconds is None else f"succeeded after {each.seconds:.0f} s"
         click.echo(f"\nrefused: {each.pod} ({end})\n  {each.message}")

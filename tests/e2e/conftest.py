@@ -95,6 +95,7 @@ PROGRAMS = {
     "test_streams": ("kubectl", "curl"),
     "test_transcripts": ("kubectl", "bash"),
     "test_top": (),
+    "test_teacher": ("bash", "chromium", "node", "npm"),
     "test_tutorials": ("kubectl", "bash", "curl", "openssl"),
     "test_tutorial_pages": ("bash", "kubectl", "sed"),
     "test_view_controller_manager": ("chromium", "npm"),

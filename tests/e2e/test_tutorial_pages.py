@@ -1,27 +1,16 @@
-"""Follows the tutorials and "Running a cluster" from top to bottom, in an empty directory and without a cluster.
-
-A code block with a title is a file that the reader saves. In a `console` block, each command must exit with 0 or with
-the code that its comment names, and must print the lines below it in that order. `…` matches any text.
-"""
+"""Follows the tutorials and "Running a cluster" from top to bottom, in an empty directory and without a cluster."""
 
 import os
-import re
 import sys
 from pathlib import Path
 
 import pytest
 
+from tests.e2e.guides import DOCS, follow
+
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600), pytest.mark.full("programs")]
 
-DOCS = Path(__file__).parents[2] / "docs"
 PAGES = [*sorted(DOCS.glob("tutorials/*.md")), DOCS / "running-a-cluster.md"]
-BLOCK = re.compile(r'^```(\w*)(?: title="([^"]+)")?\n(.*?)^```$', re.DOTALL | re.MULTILINE)
-
-
-def pattern_of(lines):
-    """Ignores spaces and line breaks, because the widths of columns and paragraphs depend on generated names."""
-    pieces = [" ".join(piece.split()) for line in lines for piece in line.split("…")]
-    return ".*".join(re.escape(piece) for piece in pieces if piece)
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
@@ -30,19 +19,4 @@ def test_a_tutorial_prints_what_its_page_shows(page, unstarted, programs_of):
     directory.mkdir()
     path = [Path(sys.executable).parent, programs_of("1.37"), os.environ["PATH"]]
     unstarted.environment["PATH"] = os.pathsep.join(map(str, path))
-    blocks = BLOCK.findall(page.read_text(encoding="utf-8"))
-    assert blocks
-    for language, title, text in blocks:
-        if title:
-            (directory / title).parent.mkdir(parents=True, exist_ok=True)
-            (directory / title).write_text(text, encoding="utf-8")
-            continue
-        if language == "sh" and text.startswith("minikube start"):  # It needs a real cluster.
-            continue
-        assert language == "console", f"this block would not be tested: {text}"
-        for step in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:
-            command, *shown = step.splitlines()
-            announced = re.search(r"# exit code (\d+)", command)
-            code, output = unstarted.try_("bash", "-o", "pipefail", "-c", f"cd {directory}\n{command}", seconds=300)
-            assert code == (int(announced[1]) if announced else 0), f"{command}\n{output}"
-            assert re.search(pattern_of(shown), " ".join(output.split())), f"{command}\n{output}"
+    follow(page.read_text(encoding="utf-8"), unstarted, directory)
