@@ -63,6 +63,7 @@ kubesim:
   Behaviour: What a simulated container does, described as data. kubesim does not run real images.
   Course: A sequence of lessons, practices, experiments and exercises, grouped into chapters.
   Exercise: A broken or unfinished cluster, with goals that check your solution.
+  Experiment: A scenario whose settings you change until every measurement meets its goal.
   Figure: The diagram that a stop shows, such as the cluster or the stages of a request.
   Healthy, hollow and plausible: The three built-in container behaviours. Plausible containers pull images and take time; healthy ones have their images, and their programs always work; hollow ones start at once.
   Lab: An assignment in which you write one component of Kubernetes, and kubesim checks it.

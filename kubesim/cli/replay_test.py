@@ -17,10 +17,10 @@ import click
 def replay_test(file: Path, until: float | None, pdb: bool) -> None:
     """Replay the test failure in FILE, and narrate the whole run.
 
-    `kubesim test operator` and tests decorated with `simulate` write such files (see `kubesim manual testing`). Run
-    this command in the directory where the test ran: it starts the test or the operator that the file names. If the
-    recorded failure is not reproduced, the command reports that and searches again. The exit code is 1 if the test
-    still fails.
+    `kubesim test operator` and tests decorated with `simulate` write such files. Run this command in the directory
+    where the test ran: it starts the test or the operator that the file names. If the recorded failure is not
+    reproduced, the command reports that and searches again. The exit code is 1 if the test still fails. See
+    `kubesim manual operator-tests#replaying-a-failure`.
 
     \b
     Example:

@@ -108,7 +108,7 @@ def operator(ctx: click.Context, /, output: str, **options: Any) -> None:
     the operator must reach the same state as without them. Without --apply, objects are generated from the CRDs.
 
     The operator gets the simulated cluster's $KUBECONFIG; {kubeconfig} in COMMAND is that path. Go runs in virtual time
-    on Linux on x86-64, and elsewhere in slower, paced time. See `kubesim manual testing-operators`.
+    on Linux on x86-64, and elsewhere in slower, paced time. See `kubesim manual operator-tests`.
 
     A Python program runs in kubesim's interpreter, whichever one COMMAND names, so install both in one environment.
     With --speed it runs as a child process with its own interpreter, in paced time.

@@ -108,7 +108,7 @@ def _assumed_load(past: History, autoscaler: Stored, _: DecisionRecord) -> State
         f"kubesim assumes that a request to these Pods costs {REQUEST_CPU_MILLISECONDS} ms of CPU time. The real "
         "program may use much more.",
         f'To set the cost, add the annotation `{BEHAVIOUR_ANNOTATION}: \'{{"requestCpu": "20ms"}}\'` to the Pod '
-        "template; see `kubesim manual containers`.",
+        "template; see `kubesim manual reference/containers#capacity`.",
     )
 
 

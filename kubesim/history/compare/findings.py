@@ -80,7 +80,7 @@ class KnownDifference(msgspec.Struct, frozen=True):
 
 
 RECORDINGS = f"{FIDELITY}#the-recordings"
-REAL = "docs/comparing.md#real-nodes"
+REAL = "docs/reference/comparisons.md#notes-on-single-events"
 # Changes that wait for a container to start or terminate.
 OF_CONTAINERS = (
     r"^(event .* from kubelet|phase |podready |restarts |ended\.|waiting\.|deleted "

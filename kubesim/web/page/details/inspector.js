@@ -42,7 +42,7 @@ export class Inspector {
     });
   }
 
-  /** Shows what the parameters of a URL name (docs/dashboard.md). @param {URLSearchParams} wanted */
+  /** Shows what the parameters of a URL name (docs/reference/dashboard.md). @param {URLSearchParams} wanted */
   recall(wanted) {
     if (!wanted.has("stop") || !this.#lesson.stop) {
       const moment = this.#momentOf(wanted);

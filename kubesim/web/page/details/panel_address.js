@@ -1,5 +1,5 @@
 // @ts-check
-// Converts between what the panel shows and the parameters of a URL (docs/dashboard.md).
+// Converts between what the panel shows and the parameters of a URL (docs/reference/dashboard.md).
 
 /** @typedef {{key: string, tab?: string}} PanelChoice */
 

@@ -89,7 +89,7 @@ function enterStop() {
   root.dataset.stop = String(lesson.index + 1);
 }
 
-// Applies the parameters of the URL (docs/dashboard.md).
+// Applies the parameters of the URL (docs/reference/dashboard.md).
 async function recall() {
   const wanted = parameters();
   const wantedTheme = wanted.get("theme");

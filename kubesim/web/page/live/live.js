@@ -135,7 +135,7 @@ function writeAddress() {
   history.replaceState(null, "", `#${new URLSearchParams(chosen)}`);
 }
 
-/** Applies the parameters of a URL (docs/dashboard.md). @param {string} url */
+/** Applies the parameters of a URL (docs/reference/dashboard.md). @param {string} url */
 function readAddress(url) {
   const parameters = new URLSearchParams(new URL(url).hash.slice(1));
   const wanted = panelOfAddress(parameters);
