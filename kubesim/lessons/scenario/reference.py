@@ -64,7 +64,7 @@ starts another item. The indented lines below `say: >-` never need quotes.
 ## Commands that never finish
 
 A step waits for its commands, also beyond `until`. If a command is meant to be blocked, such as a `drain` by a
-PodDisruptionBudget, add `interruptAfter: 30s` to the step. Otherwise it is interrupted 15 minutes after `until`, unless
+PodDisruptionBudget, add `interruptAfter: 30s` to the step. Otherwise it is interrupted two hours after `until`, unless
 its own `--timeout` ends it, and the run exits with 1.
 An experiment, a changed lesson and a step with `mayFail` continue.
 

@@ -49,7 +49,7 @@ if TYPE_CHECKING:
 
 LAST_EVENTS = 5
 COMMAND_SECONDS_MIN = 90  # Longer than the API server's request timeout.
-OVERRUN_SECONDS_MAX = 900  # How long a command may outlast the run. Longer than a rollout's progress deadline.
+OVERRUN_SECONDS_MAX = 2 * 3600  # How long a command may outlast the run. Some Pods take an hour to terminate.
 HEARTBEAT_RUN_SECONDS_MAX = 3600  # The recording of a longer run has only the gaps between heartbeats.
 WAITING_COMMANDS = ("wait", "rollout", "drain", "exec")  # They fail because of what happens in the cluster.
 NO_SEED = -1  # The seed of a run on a real cluster, whose randomness kubesim does not control.

@@ -120,6 +120,8 @@ class _Formatter(TemplateFormatter):
             raise SentenceError(f"{problem} (there are {', '.join(FORMATS)}, and number formats such as .1f)")
         if format_spec.startswith("?") and self._missing and "|" not in format_spec:
             raise SentenceError(f"the format {format_spec!r} needs two words with a bar, as in {{count:?is|are}}")
+        if format_spec.startswith("#") and self._missing and format_spec.count("|") > 1:
+            raise SentenceError(f"the format {format_spec!r} can have only two words: for 1, and for other numbers")
         if format_spec and (is_number_format or format_spec == "duration") and not isinstance(value, int | float):
             raise ValueError("it is not a number")
         if format_spec == "list" and not (isinstance(value, list | tuple) and (value or not self._missing)):

@@ -43,6 +43,21 @@ def test_steps_run_at_their_times(tmp_path: Path) -> None:
     assert times(lines, "say") == [(10.0, "one"), (15.0, "two"), (20.0, "three")]
 
 
+@pytest.fixture
+def short_overrun(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kubesim.lessons.scenario.staged_run.OVERRUN_SECONDS_MAX", 30)
+
+
+def test_a_drain_may_wait_for_a_long_grace_period_after_the_end_of_the_run(tmp_path: Path) -> None:
+    steps = """\
+  steps:
+    - kubectl: run a --image=busybox -- sleep 99999
+    - {at: 10s, kubectl: drain node-1 node-2 --force --grace-period=1200}
+"""
+    assert played(tmp_path, steps)[0].seconds > 1200
+
+
+@pytest.mark.usefixtures("short_overrun")
 def test_a_blocked_drain_fails_the_run_unless_its_step_interrupts_it(tmp_path: Path) -> None:
     steps = """\
   steps:
@@ -52,13 +67,14 @@ def test_a_blocked_drain_fails_the_run_unless_its_step_interrupts_it(tmp_path: P
 """
     with pytest.raises(StepTimeoutError, match=r"line 11: .* did not finish.*interruptAfter") as raised:
         played(tmp_path, steps)
-    assert raised.value.result.seconds == 60 + 900
+    assert raised.value.result.seconds == 60 + 30
     assert played(tmp_path, f"{steps}      interruptAfter: 30s\n")[0].seconds == 60
 
 
+@pytest.mark.usefixtures("short_overrun")
 def test_a_command_may_outlast_the_run_until_its_timeout(tmp_path: Path) -> None:
-    steps = "  steps: [{kubectl: wait node/node-1 --for=delete --timeout=17m, refused: timed out}]\n"
-    assert played(tmp_path, steps)[0].seconds == 17 * 60
+    steps = "  steps: [{kubectl: wait node/node-1 --for=delete --timeout=2m, refused: timed out}]\n"
+    assert played(tmp_path, steps)[0].seconds == 120
 
 
 def test_a_step_can_wait_for_a_condition(tmp_path: Path) -> None:

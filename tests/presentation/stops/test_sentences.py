@@ -42,6 +42,7 @@ def test_a_placeholder_is_filled_in(template, text):
         "{name:list}",
         "{name:list und}",
         "{name:#Pod}",
+        "{pods:#Pod|Pody|Podów}",
         "{name:?is|are}",
         "{name:duration}",
         "{name.upper}",
