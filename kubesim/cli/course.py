@@ -13,21 +13,21 @@ import click
 import msgspec
 
 from kubesim.cli import course_check, exercise
+from kubesim.cli.built_in_names import note_ignored_directory
 from kubesim.cli.completion_items import course_names
 from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.service_options import classroom_options, data_dir_option, output_option
 from kubesim.cli.visible import visible
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles.home import home_of_environment
+from kubesim.serve.profiles.home import current_course_directory, home_of_environment
 from kubesim.serve.profiles.profile import Profile
 
 if TYPE_CHECKING:
     from kubesim.lessons.course import CourseProgress
 
-RESTORED = (
-    "The step's cluster was stopped, and is running again with your work. `kubesim exercise question` shows the task, "
-    "and `kubesim course next` checks it."
-)
+HOW_TO_CONTINUE = "`kubesim exercise question` shows the task, and `kubesim course next` checks it."
+RESTORED = f"The step's cluster was stopped, and is running again with your work. {HOW_TO_CONTINUE}"
+STILL_RUNNING = f"The step's cluster is still running with your work. {HOW_TO_CONTINUE}"
 
 
 class ShowsByDefault(click.Group):
@@ -113,10 +113,12 @@ def start(
     if mqtt and is_scenario(learned.at):
         raise click.UsageError(f"{learned.at} has no cluster that could join a classroom; specify an exercise as STEP")
     profile = Profile(home, profile_name)
+    changes_course = current_course_directory(home) != learned.catalog.directory
+    can_continue = has_work_at(profile, learned) and (changes_course or profile.pid() is None)
     if in_dashboard and is_scenario(learned.at):
         serve_lesson(profile, learned, replace=replace)
-    elif not (replace or mqtt) and is_stopped_at(profile, learned):
-        restore_step(profile, learned)
+    elif can_continue and not (replace or mqtt):
+        continue_step(profile, learned)
     else:
         start_step(profile, learned, replace=replace, **classroom_settings(mqtt, student))
     if in_dashboard:
@@ -185,10 +187,10 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
     has_cluster = is_loaded(profile, catalog, learned.at)
     must_finish = bool(learned.at) and not skip  # The teacher may have removed the step.
     if must_finish and has_cluster and profile.pid() and profile.settings().exercise:
-        if not finish(profile, seconds):
+        if not finish(profile, catalog.file_of(learned.at), seconds):
             return 1
-    elif must_finish and is_stopped_at(profile, learned):
-        restore_step(profile, learned)
+    elif must_finish and has_work_at(profile, learned):
+        continue_step(profile, learned)
         return 0
     elif must_finish and learned.at.startswith("experiment/") and learned.at not in learned.done:
         command = shlex.join(["kubesim", "run", scenario_argument(learned)])
@@ -226,24 +228,27 @@ def protect_work(profile: Profile, step: str, override: str) -> None:
         ask_before_replacing(profile, override)
 
 
-def is_stopped_at(profile: Profile, learned: CourseProgress) -> bool:
-    """Whether the profile has the stopped cluster of the current step, with unfinished work."""
+def has_work_at(profile: Profile, learned: CourseProgress) -> bool:
+    """Whether the profile has the cluster of the current step, with unfinished work."""
     from kubesim.serve.courses.progress import is_loaded
+    from kubesim.serve.courses.step_files import has_failed_to_start
 
     is_unfinished = is_loaded(profile, learned.catalog, learned.at) and learned.at not in learned.done
-    return is_unfinished and bool(profile.settings().exercise) and profile.pid() is None
+    return is_unfinished and bool(profile.settings().exercise) and not has_failed_to_start(profile.settings())
 
 
-def restore_step(profile: Profile, learned: CourseProgress) -> None:
-    """Starts the current step's stopped cluster again."""
+def continue_step(profile: Profile, learned: CourseProgress) -> None:
+    """Returns to the current step's cluster, and starts it if it is stopped."""
     from kubesim.cli.exercise_cluster import resume_cluster
     from kubesim.serve.courses.progress import save_position
     from kubesim.serve.courses.step_files import update_consent
 
     update_consent(profile, learned.catalog)
-    resume_cluster(profile)
+    is_stopped = profile.pid() is None
+    if is_stopped:
+        resume_cluster(profile)
     save_position(profile.home, learned)
-    exercise.print_for_profile(profile, RESTORED)
+    exercise.print_for_profile(profile, RESTORED if is_stopped else STILL_RUNNING)
 
 
 @contextmanager
@@ -264,6 +269,7 @@ def progress_in(home: Path, name_or_directory: str, step: str = "") -> CoursePro
 
     with as_service_error():
         catalog, name = find_course(name_or_directory)
+        note_ignored_directory(name_or_directory, catalog.courses()[name])
         return load_progress(home, catalog).going(name, step)
 
 
@@ -280,7 +286,7 @@ def scenario_argument(learned: CourseProgress) -> str:
     from kubesim.lessons.course.catalog import short_path
 
     own = learned.catalog.own().get(learned.at)
-    return short_path(own.parent) if own else learned.at.removeprefix("lesson/")
+    return short_path(own.parent) if own else learned.at
 
 
 def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **classroom: str) -> None:
@@ -309,6 +315,10 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
         click.get_current_context().invoke(run, scenario=scenario_argument(learned))
         explain_experiment(profile, learned)
         return
+    if learned.at in catalog.own():  # If the teacher's exercise cannot be started, `next --skip` must get past it.
+        exercise.confirm_replacement(profile, replace=replace)
+        replace = True
+        save_position(profile.home, learned)
     found = exercise.exercise_named(str(catalog.file_of(learned.at)))
     exercise.open_exercise(profile, found, course_step(catalog, learned.at), replace=replace, **classroom)
     save_position(profile.home, learned)
@@ -345,8 +355,8 @@ def serve_lesson(profile: Profile, learned: CourseProgress, *, replace: bool) ->
     save_position(profile.home, learned)
 
 
-def finish(profile: Profile, seconds: float) -> bool:
-    """Checks a profile's exercise. If it is solved, prints the explanation and asks its questions."""
+def finish(profile: Profile, path: Path, seconds: float) -> bool:
+    """Checks a profile's exercise. If it is solved, prints the explanation and asks the questions in `path`."""
     from kubesim.cli.exercise_texts import print_prose
     from kubesim.cli.timeline import Quiz, Timeline
     from kubesim.cli.trust import consent_for
@@ -359,7 +369,6 @@ def finish(profile: Profile, seconds: float) -> bool:
         exercise.print_for_profile(profile, f"Not yet. `kubesim exercise {way}; `kubesim course next --skip` skips it.")
         exercise.print_other_causes(profile, goals, seconds)
         return False
-    path = Path(profile.settings().exercise)
     with as_service_error():
         spec = load_exercise(path, consent_for(path)).spec
     click.echo()

@@ -11,7 +11,7 @@ from kubesim.cli.exercise_texts import print_prose
 from kubesim.cli.library_list import step_line
 from kubesim.cli.service_options import print_json, print_table
 from kubesim.cli.visible import visible
-from kubesim.lessons.course import CourseProgress, overview
+from kubesim.lessons.course import Catalog, CourseProgress, overview
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.courses.progress import current_catalog, load_progress
 from kubesim.serve.profiles.home import current_course_directory
@@ -40,7 +40,7 @@ def print_courses(home: Path, output: str) -> None:
         print_position(learned)
     else:
         click.echo(f"\n`kubesim course start {next(iter(outlines))}` starts the course.")
-    click.echo("`kubesim course open` shows the courses in a browser.")
+    print_open_command(learned.catalog)
 
 
 def print_course(home: Path, start: CourseProgress, output: str) -> None:
@@ -58,9 +58,15 @@ def print_course(home: Path, start: CourseProgress, output: str) -> None:
     else:
         print_outline(outline, start.at)
         click.echo(f"\n`kubesim course start {argument}` starts the course.")
+    if catalog.directory or start.course == "control-plane":
+        print_open_command(catalog)
+
+
+def print_open_command(catalog: Catalog) -> None:
+    """Says how to open a teacher's course, or the built-in ones, in a browser."""
     if catalog.directory:
-        click.echo(f"`kubesim course open {argument}` shows it in a browser.")
-    elif start.course == "control-plane":
+        click.echo(visible(f"`kubesim course open {catalog.argument_for(catalog.name)}` shows it in a browser."))
+    else:
         click.echo("`kubesim course open` shows the courses in a browser.")
 
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import click
 import msgspec
 
+from kubesim.cli.built_in_names import note_ignored_directory
 from kubesim.cli.completion_items import exercise_names, profile_names
 from kubesim.cli.library_list import list_options, print_library
 from kubesim.cli.service_options import Number, classroom_options, data_dir_option, output_option, print_json
@@ -307,9 +308,12 @@ def reset(profile_name: str, home: Path) -> None:
     settings = exercise_settings(profile)
     from kubesim.serve.profiles import daemon
 
+    needs_setup = settings.exercise_scripts
     if settings.course:
-        current_exercise(profile)  # An invalid edit must not cost the running cluster.
-    if not settings.exercise_scripts and daemon.reset_exercise_cluster(profile):
+        from kubesim.serve.courses.step_files import is_edited
+
+        needs_setup = is_edited(settings)  # An edit can change the nodes, the addons and the student's files.
+    if not needs_setup and daemon.reset_exercise_cluster(profile):
         from kubesim.cli.start import write_kubeconfig
 
         write_kubeconfig(profile, settings.port, Path(settings.kubeconfig))
@@ -340,6 +344,7 @@ def test_(name: str) -> int:
 
     try:
         path = find_exercise(name)
+        note_ignored_directory(name, path)
         if read_task(path) is not None:
             raise ScenarioError(f"{path}: only an exercise.yaml has a solution that can be tested")
         return 0 if try_solutions(load_exercise(path, consent_for(path))) else 1
@@ -406,6 +411,7 @@ def exercise_named(name: str) -> Exercise | Task:
 
     try:
         path = find_exercise(name)
+        note_ignored_directory(name, path)
         return read_exercise(path, consent_for(path))
     except ScenarioError as error:
         raise ServiceError(str(error)) from None

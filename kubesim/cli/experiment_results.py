@@ -18,7 +18,7 @@ from kubesim.sim import SimulationError
 
 
 def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, timeline: Timeline) -> None:
-    """Runs the cases that were not narrated, and prints the outcome. Marks a solved built-in experiment as done."""
+    """Runs the cases that were not narrated, and prints the outcome. Marks a solved experiment as done."""
     assert narrated.readings is not None, "the run of an experiment has a meter"
     try:
         outcome = run_experiment(loaded, seed=narrated.seed, known={loaded.case: narrated.readings})

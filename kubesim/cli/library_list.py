@@ -36,7 +36,7 @@ def print_library(
     `told` names the field that is shown instead of the title.
     """
     from kubesim.kubectl.command import unknown
-    from kubesim.lessons.course import CourseProgress, files, matches_search, overview
+    from kubesim.lessons.course import LIBRARY, CourseProgress, matches_search, overview
 
     topics = {each["name"]: each for each in overview(CourseProgress(steps_done(home)))["topics"]}
     if topic and topic not in topics:
@@ -46,7 +46,7 @@ def print_library(
     items = {item["id"]: item for name in chosen for item in topics[name]["items"] if item["kind"] in kinds}
     items = {step: item for step, item in items.items() if matches_search(item, search)}
     if output == "json":
-        print_json([{**items[step], **more(items[step]["name"])} for step in files() if step in items])
+        print_json([{**items[step], **more(items[step]["name"])} for step in LIBRARY.files() if step in items])
         return
     if search and not items:
         click.echo(f'No {kinds[0]} matches "{search}". Try a Kubernetes term, such as RBAC, PDB or CrashLoopBackOff.')

@@ -16,7 +16,7 @@ UNSUPPORTED_SUFFIXES = (".png", ".jpg", ".jpeg", ".gif", ".webp", ".pdf", ".mp4"
 
 
 @click.command(short_help="Export a run as HTML, SVG or Markdown.")
-@click.argument("recording", metavar="RUN", type=click.Path(path_type=Path))
+@click.argument("recording", metavar="RUN", type=click.Path())  # A Path would turn ./drain into a built-in name.
 @click.argument("page", metavar="[FILE]", required=False, type=click.Path(dir_okay=False, path_type=Path))
 @click.option("--at", "seconds", metavar="TIME", callback=seconds_of, help="A time in the run (95, 80s, 2m).")
 @click.option(
@@ -31,7 +31,7 @@ UNSUPPORTED_SUFFIXES = (".png", ".jpg", ".jpeg", ".gif", ".webp", ".pdf", ".mp4"
     default="auto",
     help="The color theme of an SVG; auto follows the viewer's setting.",
 )
-def report(recording: Path, page: Path | None, seconds: float | None, output: str | None, theme: str) -> int:
+def report(recording: str, page: Path | None, seconds: float | None, output: str | None, theme: str) -> int:
     """Export a run: a recording from `kubesim run --trace` or `kubesim replay --trace`, or a scenario.
 
     FILE.html is a self-contained page with a figure, the narration, the causes, and every object at any time.
@@ -48,7 +48,7 @@ def report(recording: Path, page: Path | None, seconds: float | None, output: st
     """
     form = output or (FORMS.get(page.suffix.lower(), "html") if page else "html")
     if page is not None:
-        check_report_path(page, [recording], is_markdown=form == "markdown")
+        check_report_path(page, [Path(recording)], is_markdown=form == "markdown")
     if form == "html":
         if page is None:
             raise click.UsageError("specify a file (FILE.html, FILE.svg, FILE.md), or print it with --output markdown")
@@ -65,12 +65,13 @@ def report(recording: Path, page: Path | None, seconds: float | None, output: st
     return 0
 
 
-def rows_of(run: Path) -> list[dict[str, Any]]:
+def rows_of(argument: str) -> list[dict[str, Any]]:
     """The rows of a recording, or of the run of a scenario."""
     from kubesim.history.compare.recorded_run import RecordingError, checked_lines
 
+    run = Path(argument)
     if run.is_dir() or run.suffix in YAML_SUFFIXES or not (run.suffix or run.exists()):
-        return record_scenario(str(run))
+        return record_scenario(argument)
     try:
         return list(checked_lines(run))
     except RecordingError as error:

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import click
 
+from kubesim.cli.built_in_names import note_ignored_directory
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.library_list import list_options, print_library
 from kubesim.cli.service_options import profile_options
@@ -73,6 +74,7 @@ def show(name: str, *, answers: bool) -> None:
     """
     try:
         path = find_scenario(name)
+        note_ignored_directory(name, path)
         consent = consent_for(path)
         loaded = load_scenario(path, runs_code=False, consent=consent)
         consent.check_read(path.parent / ("answers.md" if answers else "lesson.md"))

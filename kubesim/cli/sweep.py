@@ -147,6 +147,7 @@ def load_variants(
 
     Returns the scenario if it is an experiment, and the values to vary.
     """
+    from kubesim.cli.built_in_names import note_ignored_directory
     from kubesim.cli.trust import consent_for
     from kubesim.lessons.scenario import find_scenario, load_scenario
     from kubesim.lessons.scenario.experiment.settings import settings_in
@@ -156,6 +157,7 @@ def load_variants(
     from kubesim.testing.sweep_runs import plan
 
     path = find_scenario(target)
+    note_ignored_directory(target, path)
     consent = consent_for(path, refuses=untrusted)
     loaded = load_scenario(path, consent=consent) if is_experiment(path) else None
     cases = {}

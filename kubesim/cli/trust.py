@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kubesim.api.consent import TRUSTED, Consent, is_inside
+from kubesim.cli.built_in_names import note_ignored_directory
 from kubesim.cli.visible import visible
 from kubesim.flags.extra_config import notices_for
 from kubesim.lessons.scenario import Loaded, ScenarioError, find_scenario, load_scenario
@@ -29,6 +30,7 @@ TRUSTED_LIST = "trusted-folders"  # A file in the data directory, with one direc
 def load_with_consent(name: str, overrides: Sequence[str] = (), *, refuses: bool = False) -> Loaded:
     """Loads a scenario by name or path. Raises ScenarioError if it is invalid, or if the user denies consent."""
     path = find_scenario(name)
+    note_ignored_directory(name, path)
     loaded = load_scenario(path, overrides, consent=consent_for(path, refuses=refuses))
     print_flag_notices(loaded.scenario.spec.cluster)
     return loaded

@@ -8,7 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.cli.course import has_work_at, progress_in
 from kubesim.lessons.course import LIBRARY, Catalog
+from kubesim.serve.courses.course import settings_for
+from kubesim.serve.courses.step_files import checked_settings, is_edited, update_consent
+from kubesim.serve.profiles.profile import Profile, Settings
 from tests.serve.tiny_experiment import SCENARIO as EXPERIMENT
 
 LESSON = """\
@@ -121,3 +125,70 @@ def test_an_own_experiment_is_done_when_a_run_meets_its_goals(call):
     assert "`kubesim run './Class 8/count'`" in refused.out
     call("run", "./Class 8/count", "--set", "replicas=3")
     assert "You have completed all steps" in call("course", "next").out
+
+
+def test_a_built_in_name_gets_a_note_if_a_directory_has_that_name(call):
+    shutil.copytree("Class 8/first", "drain")
+    shutil.copytree("Class 8", "cka")
+    assert "use ./drain" in call("run", "drain", "--set", "unknown=1").err
+    assert "use ./cka" in call("course", "cka").err
+    assert call("run", "./drain").err == ""
+    assert call("course", "./cka").err == ""
+
+
+def test_a_path_is_never_taken_for_a_built_in_name(call):
+    shutil.copytree("Class 8/first", "drain")
+    assert "steps.0: Hello." in call("narrate", "./drain", "--moments").out
+    call("report", "./drain", "page.html")
+    assert "Über first" in Path("page.html").read_text(encoding="utf-8")
+
+
+def test_an_invalid_exercise_can_be_skipped(call):
+    Path("Class 8/broken").mkdir()
+    Path("Class 8/broken/exercise.yaml").write_text("spec: {}")
+    write_course("lesson/first", "exercise/broken", "lesson/third")
+    call("course", "start", "Class 8")
+    assert call("course", "next").code == 2
+    assert "Über third" in call("course", "next", "--skip").out
+
+
+@pytest.fixture
+def profile(call, tmp_path):
+    """The profile of a student who is at the exercise `fix`. It has no process."""
+    call("new", "exercise", "Class 8/fix")
+    write_course("exercise/fix", head="name: mine\n")
+    profile = Profile(tmp_path / "home", "exercise")
+    profile.save(checked_settings(settings_for("exercise/fix", Settings(), Catalog(Path("Class 8")))))
+    return profile
+
+
+def test_a_cluster_finds_its_step_after_it_was_renumbered_and_its_course_was_moved(call, profile):
+    Path("Class 8/fix").rename("Class 8/03-fix")
+    assert call("exercise", "hint").code == 0
+    shutil.move("Class 8", "other")
+    update_consent(profile, Catalog(Path("other")))
+    assert call("exercise", "hint").code == 0
+
+
+def test_a_reset_uses_the_nodes_of_the_edited_exercise(call, profile, monkeypatch):
+    started = []
+    monkeypatch.setattr("kubesim.serve.profiles.daemon.reset_exercise_cluster", lambda _: True)
+    monkeypatch.setattr("kubesim.cli.exercise_cluster.begin", lambda _, exercise, *__: started.append(exercise))
+    assert not is_edited(profile.settings())
+    file = Path("Class 8/fix/exercise.yaml")
+    file.write_bytes(file.read_bytes().replace(b"nodes: 2", b"nodes: 4"))
+    call("exercise", "reset")
+    assert [each.spec.cluster.nodes for each in started] == [4]
+
+
+def test_a_student_returns_from_another_course_to_the_running_exercise(call, profile, monkeypatch):
+    monkeypatch.setattr(Profile, "pid", lambda _: 0)
+    assert "still running with your work" in call("course", "start", "Class 8").out
+    assert "You are at exercise/fix in mine" in call("course").out
+
+
+def test_an_exercise_that_failed_to_start_is_not_restored(profile):
+    learned = progress_in(profile.home, "Class 8")
+    assert has_work_at(profile, learned)
+    profile.save(settings_for(learned.at, Settings(), learned.catalog))
+    assert not has_work_at(profile, learned)

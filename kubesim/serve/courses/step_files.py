@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 
 from msgspec.structs import replace
 
 from kubesim.api.consent import Consent
 from kubesim.lessons.course import Catalog
+from kubesim.lessons.course.catalog import course_directory
 from kubesim.lessons.course.consent import granted_consent
 from kubesim.lessons.course.versions import step_version
 from kubesim.lessons.scenario import ScenarioError
@@ -37,6 +39,7 @@ def checked_settings(settings: Settings) -> Settings:
     course = settings.course
     if course is None or not course.step:
         return settings
+    settings = _with_current_file(settings)
     file = Path(settings.exercise or settings.scenario)
     subject = f"{course.step} of the course {course.name}"
     if not file.exists():
@@ -57,8 +60,29 @@ def has_failed_to_start(settings: Settings) -> bool:
     return Path(settings.exercise or settings.scenario).parent.parent == Path(course.directory)
 
 
+def _with_current_file(settings: Settings) -> Settings:
+    """Finds a step's file again after its directory was renumbered, or its course was moved."""
+    if settings.course and not Path(settings.exercise or settings.scenario).exists():
+        with suppress(ScenarioError):  # The caller reports the missing file.
+            if file := Catalog(Path(settings.course.directory)).own().get(settings.course.step):
+                field = "exercise" if settings.exercise else "scenario"
+                return replace(settings, **{field: str(file)})
+    return settings
+
+
+def is_edited(settings: Settings) -> bool:
+    """Whether a cluster's step has changed since the cluster was created. Raises ServiceError if it is now invalid."""
+    assert settings.course is not None, "the cluster belongs to a teacher's course"
+    unversioned = replace(settings, course=replace(settings.course, version=""))
+    return checked_settings(unversioned) != settings
+
+
 def update_consent(profile: Profile, catalog: Catalog) -> None:
-    """Replaces what was granted to a stopped cluster's course, before that cluster is restored."""
+    """Replaces what was granted to a cluster's course before the student continues, and follows a moved course."""
     settings = profile.settings()
-    if settings.course and Path(settings.course.directory) == catalog.directory:
-        profile.save(replace(settings, course=replace(settings.course, granted=catalog.granted)))
+    if settings.course is None or settings.course.name != catalog.name:
+        return
+    directory = Path(settings.course.directory)
+    if directory == catalog.directory or course_directory(directory) is None:
+        course = replace(settings.course, directory=str(catalog.directory), granted=catalog.granted)
+        profile.save(replace(settings, course=course))

@@ -1,0 +1,15 @@
+"""A built-in name takes precedence over a directory with that name, which can surprise the directory's author."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+import click
+
+
+def note_ignored_directory(argument: str, found: Path) -> None:
+    """Prints a note if `argument` has selected the built-in file `found`, but also names a directory with one."""
+    own = Path(argument, found.name)
+    if os.path.isfile(own) and not own.samefile(found):
+        click.echo(f'Note: "{argument}" is the built-in {found.stem}. For your directory, use ./{argument}', err=True)
