@@ -10,6 +10,7 @@ import webbrowser
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from functools import partial
+from multiprocessing import active_children
 from pathlib import Path
 from threading import Event, Thread
 
@@ -43,7 +44,9 @@ def course_server(profile: Profile, catalog: Catalog, port: int = 0) -> Iterator
         with closing(PageFiles(pool, catalog)) as files, CourseServer(files, cluster, port) as server:
             yield server
     finally:
-        pool.shutdown(cancel_futures=True)
+        for worker in active_children():  # A teacher's lesson may never finish.
+            worker.kill()
+        pool.shutdown()
 
 
 def start_cluster(profile: Profile, settings: Settings) -> None:

@@ -130,10 +130,11 @@ class Prompt:
         if self._refuses:
             raise ScenarioError(f"{message}; --untrusted forbids that")
         folder = self._folder
-        if message in self._warned or self.is_trusted():
+        if self.is_trusted():
             return
         if not has_terminal():
-            self.warn(message)
+            if is_first_warning(path, action, subject):
+                self.warn(message)
             return
         if self._is_trusted is None:
             scope = "If you trust it, it may run any Python and read any of your files."
@@ -147,6 +148,16 @@ class Prompt:
         if message not in self._warned:
             self._warned.add(message)
             click.echo(f"Warning: {visible(message)}", err=True)
+
+
+def is_first_warning(path: Path, action: str, subject: str) -> bool:
+    """Notes a warning of the running command, which may load a step several times and by different paths."""
+    context = click.get_current_context(silent=True)
+    warned = context.meta.setdefault(__name__, set()) if context else set()
+    warning = (path.resolve(), action, subject)
+    is_first = warning not in warned
+    warned.add(warning)
+    return is_first
 
 
 def has_terminal() -> bool:

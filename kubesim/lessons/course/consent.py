@@ -12,8 +12,8 @@ from pathlib import Path
 
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.lessons.course.schema import FILE
-from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.lessons.exercise import Exercise, load_exercise
+from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.library import FILE as SCENARIO_FILE
 
 EVERYTHING = "*"  # The user trusts the directory, including its later edits.
@@ -49,10 +49,10 @@ def check_links(file: Path, consent: Consent) -> None:
             consent.check_read(path)
 
 
-def validate_step(file: Path, consent: Consent) -> None:
+def validate_step(file: Path, consent: Consent) -> Loaded | Exercise:
     """Loads a step of any kind. Raises ScenarioError if it is invalid, or if consent is refused."""
     load = load_scenario if file.name == SCENARIO_FILE else load_exercise
     try:
-        load(file, consent=consent)
+        return load(file, consent=consent)
     except OSError as error:
         raise ScenarioError(f"{error.filename or file} cannot be read ({error.strerror})") from None

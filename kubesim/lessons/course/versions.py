@@ -10,8 +10,10 @@ from pathlib import Path
 
 from kubesim.api.consent import READS_OUTSIDE, TRUSTED, Consent
 from kubesim.lessons.course.consent import validate_step
+from kubesim.lessons.exercise import Exercise
 
-TEMPORARY_FILE = re.compile(r".*(~|\.sw.|\.pyc)|\.?#.*|\.DS_Store")  # Editors and Python create these.
+# Editors, file managers and Python create these.
+TEMPORARY_FILE = re.compile(r".*(~|\.sw.|\.kate-swp|\.pyc)|\.?#.*|\.DS_Store")
 
 
 def step_version(file: Path, consent: Consent) -> str:
@@ -21,7 +23,7 @@ def step_version(file: Path, consent: Consent) -> str:
     """
     if consent is TRUSTED:
         return ""
-    paths = set(file.parent.rglob("*"))
+    paths = {file}
 
     def note_input(action: str, subject: str) -> None:
         if action == READS_OUTSIDE:
@@ -31,10 +33,19 @@ def step_version(file: Path, consent: Consent) -> str:
             consent.ask(action, subject)
             paths.update(consent.directory.glob("*.py"), consent.directory.glob("*/*.py"))
 
-    validate_step(file, Consent(file.parent, note_input, consent.warn))
+    # No path is inside a file, so this consent is asked about every input.
+    step = validate_step(file, Consent(file, note_input, consent.warn))
+    ignored = _student_files(step) if isinstance(step, Exercise) else set()
+    paths |= set(file.parent.rglob("*")) - ignored
     digest = sha256()
     for path in sorted(paths):
         if os.path.isfile(path) and not TEMPORARY_FILE.fullmatch(path.name):
             with suppress(OSError):  # The step is valid without this file.
                 digest.update(os.fsencode(path) + sha256(path.read_bytes()).digest())
     return digest.hexdigest()[:16]
+
+
+def _student_files(exercise: Exercise) -> set[Path]:
+    """The given files and the answers, if the exercise's directory is also the working directory."""
+    answers = [goal.file.path for goal in exercise.spec.expect if goal.file]
+    return {exercise.start.folder / name for name in (*exercise.spec.gives, *answers)}

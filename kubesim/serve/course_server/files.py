@@ -5,22 +5,21 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from concurrent.futures import Executor
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 
 import msgspec
 
+from kubesim.api.consent import Consent
 from kubesim.api.stored import Object
 from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.lessons.course.consent import validate_step
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.serve.browser.experiment_runs import load_run
+from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.site.experiments import combinations_of, page_data
-from kubesim.serve.browser.site.pages import (
-    HOME_LESSON,
-    list_files,
-    page_files,
-)
+from kubesim.serve.browser.site.pages import HOME_LESSON, list_files, page_files
+from kubesim.serve.browser.site.steps import refuse_in
 from kubesim.serve.course_server.experiment_recordings import ExperimentRecordings
 from kubesim.serve.course_server.lesson_recordings import LessonRecordings
 from kubesim.serve.course_server.manual import LocalManual
@@ -79,6 +78,8 @@ class PageFiles:
             return self._lessons.current(catalog, step).result().warnings
         warnings: list[str] = []
         validate_step(catalog.file_of(step), step_consent(catalog, step)._replace(warn=warnings.append))
+        if step.startswith("experiment/"):
+            _check_self_contained(catalog.file_of(step))
         return dict.fromkeys(warnings)
 
     def get(self, name: str) -> bytes | None:
@@ -118,3 +119,12 @@ class PageFiles:
     def _load_experiment(self, name: str) -> Loaded:
         step = f"experiment/{name}"
         return load_run(self.catalog.file_of(step), (), step_consent(self.catalog, step))
+
+
+def _check_self_contained(experiment: Path) -> None:
+    """Raises ScenarioError with the line to edit if the workers would refuse to compute the outcomes."""
+    try:
+        validate_step(experiment, Consent(experiment.parent, partial(refuse_in, experiment)))
+    except OpeningError as error:
+        rule = "The page of an experiment uses only the files in the experiment's directory, and runs no Python."
+        raise ScenarioError(f"{error}\n{rule}") from None

@@ -83,7 +83,7 @@ def _record_with_warnings(catalog: Catalog, step: str) -> Recording:
         run(lambda: run_scenario(loaded, lambda _: None, trace_to=trace))
     except ScenarioError:
         raise
-    except Exception as error:  # The lesson's own Python can raise anything.
+    except (Exception, SystemExit) as error:  # The lesson's own Python can raise anything.
         raise ScenarioError(f"{loaded.path}: the run failed: {type(error).__name__}: {error}") from None
     rows = list(decode_lines(trace.getvalue().splitlines()))
     storyboard = storyboard_of(rows, draws=False)

@@ -35,7 +35,8 @@ def _problem(text: str, directory: Path) -> Problem:
     for start in reversed(list(re.finditer(re.escape(prefix), text))):
         if found := re.fullmatch(r"([^\n:]+), line (\d+)(?:, column \d+)?: (.*)", text[start.end() :], re.DOTALL):
             line = int(found[2])
-            return Problem(found[3].replace(prefix, ""), found[1], line, _excerpt(directory, found[1], line))
+            file = os.path.normpath(found[1])
+            return Problem(found[3].replace(prefix, ""), file, line, _excerpt(directory, found[1], line))
     return Problem(text.replace(prefix, ""))
 
 

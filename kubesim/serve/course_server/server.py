@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import re
 import sys
+from concurrent.futures import BrokenExecutor
 from contextlib import suppress
 from http import HTTPStatus
 from http.client import HTTPException
@@ -122,6 +123,8 @@ class Handler(BaseHTTPRequestHandler):
                 self._get(self.path.partition("?")[0])
         except WorkInProgressError as error:
             self._send(HTTPStatus.CONFLICT, str(error).encode(), headers={"Kubesim-Conflict": error.conflict})
+        except BrokenExecutor:
+            self._send(HTTPStatus.SERVICE_UNAVAILABLE, b"the recorder has stopped; run `kubesim course open` again")
         except ConnectionError:
             raise
         except (ServiceError, ScenarioError, msgspec.MsgspecError, ValueError, OSError) as error:

@@ -4,17 +4,25 @@ from __future__ import annotations
 
 import json
 import shutil
+import signal
+import subprocess
+import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
+from urllib.parse import urljoin
+from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
 
+import click
 import pytest
 
 from kubesim.api.errors import BadRequestError
 from kubesim.cli import trust
 from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.lessons.scenario import ScenarioError
+from kubesim.serve.browser.site.outcome_cache import directory_hash
+from kubesim.serve.course_server import experiment_recordings
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles
 from kubesim.serve.courses.course import go_to_step
@@ -44,6 +52,21 @@ spec:
       stops:
         - {see: pod_ready pod, title: Ready, say: "Pod {pod} is ready."}
 """
+EXERCISE = """\
+apiVersion: kubesim.dev/v1alpha1
+kind: Exercise
+metadata: {name: any}
+spec:
+  title: An answer
+  question: Write the Pod's name to answer.txt.
+  until: 5s
+  steps: [{kubectl: apply -f applied.yaml}]
+  gives: {given.txt: text, applied.yaml: text}
+  expect: [{say: The name, file: {path: answer.txt, contains: [first]}}]
+  hints: [List the Pods.]
+  solution: get pods
+  because: It is the only Pod.
+"""
 POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: first}\nspec: {containers: [{name: a, image: nginx}]}\n"
 NO_PROBLEMS = {"errors": [], "warnings": [], "isCourseValid": True}
 
@@ -57,6 +80,12 @@ def add_python(step: Path) -> None:
     (step / "scheduler.yaml").write_text(SCHEDULER)
     (step / "mine.py").write_text(PLUGIN)
     edit(step / "scenario.yaml", "nodes: 1", "nodes: 1, schedulerConfig: scheduler.yaml")
+
+
+def add_filter(step: Path, statement: str) -> None:
+    add_python(step)
+    plugin = PLUGIN.replace("Plugin", "FilterPlugin").replace('print("I run")', "")
+    (step / "mine.py").write_text(f"{plugin}    def filter(self, *_): {statement}\n")
 
 
 @pytest.fixture
@@ -107,7 +136,74 @@ def test_a_lesson_is_recorded_again_only_after_an_edit_of_its_files(course: Path
 def test_an_error_names_the_file_and_line_to_edit(course: Path, pages: PageFiles) -> None:
     edit(course / "pod.yaml", "kind: Pod", "kind: Pod: a")
     (error,) = pages.problems("lesson/one")["errors"]
-    assert (error.file, error.line, error.excerpt[1]) == ("one/../pod.yaml", 2, (2, "kind: Pod: a"))
+    assert (error.file, error.line, error.excerpt[1]) == ("pod.yaml", 2, (2, "kind: Pod: a"))
+
+
+@pytest.mark.parametrize("name", [".scenario.yaml.swp", ".scenario.yaml.kate-swp", "#scenario.yaml#"])
+def test_a_swap_file_keeps_the_outcomes_of_an_experiment(course: Path, name: str) -> None:
+    before = directory_hash(course / "tiny")
+    (course / "tiny" / name).touch()
+    assert directory_hash(course / "tiny") == before
+
+
+def test_an_answer_in_the_directory_of_its_exercise_is_not_an_edit(course: Path) -> None:
+    (course / "pod").mkdir()
+    (course / "pod/exercise.yaml").write_text(EXERCISE)
+    (course / "pod/applied.yaml").write_text(POD)
+    before = current_version(Catalog(course), "practice/pod")
+    for name in ("given.txt", "answer.txt"):
+        (course / "pod" / name).write_text("mine")
+    assert current_version(Catalog(course), "practice/pod") == before
+    edit(course / "pod/applied.yaml", "first", "second")
+    assert current_version(Catalog(course), "practice/pod") != before
+
+
+def test_an_experiment_with_a_shared_manifest_says_what_to_do(course: Path, pages: PageFiles) -> None:
+    edit(course / "tiny/scenario.yaml", "create deployment web --image=nginx --replicas=", "apply -f ../pod.yaml -n n")
+    (error,) = pages.problems("experiment/tiny")["errors"]
+    assert "copy" in error.message
+    assert "../pod.yaml" in dict(error.excerpt)[error.line]
+
+
+def test_the_least_recently_watched_run_is_dropped(pages: PageFiles, monkeypatch: pytest.MonkeyPatch) -> None:
+    recorded = []
+    monkeypatch.setattr(experiment_recordings, "RECORDINGS_KEPT", 2)
+    monkeypatch.setattr(experiment_recordings, "record_run", lambda _, settings, **__: recorded.extend(settings))
+    for replicas in (1, 2, 1, 3, 1, 2):
+        pages.get(f"runs/tiny/replicas={replicas}.json")
+    assert recorded == ["replicas=1", "replicas=2", "replicas=3", "replicas=2"]
+
+
+def test_a_command_warns_once_about_the_python_of_a_step(course: Path, monkeypatch, capsys) -> None:
+    add_python(course / "one")
+    monkeypatch.chdir(course)
+    with click.Context(click.Command("start")):
+        trust.with_course_consent(Catalog(course))
+        trust.load_with_consent("./one")
+    assert capsys.readouterr().err.count("runs Python") == 1
+
+
+def test_a_plugin_that_exits_is_an_error_of_its_lesson(course: Path, pages: PageFiles) -> None:
+    add_filter(course / "one", "raise SystemExit(3)")
+    pages.catalog = trust.with_course_consent(pages.catalog)
+    assert "SystemExit: 3" in pages.problems("lesson/one")["errors"][0].message
+
+
+@pytest.mark.full("programs")
+def test_the_server_stops_while_a_lesson_is_being_recorded(course: Path) -> None:
+    add_filter(course / "one", "import time; print('running', flush=True); time.sleep(600)")
+    command = (sys.executable, "-m", "kubesim.cli.main", "course", "open", "--url", str(course))
+    browser = build_opener(ProxyHandler({}), HTTPCookieProcessor())
+    with ThreadPoolExecutor(1) as pool, subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
+        try:
+            address = server.stdout.readline()
+            browser.open(address).close()
+            pool.submit(browser.open, urljoin(address, "/problems?step=lesson/one"))
+            assert server.stdout.readline() == "running\n"
+            server.send_signal(signal.SIGINT)
+            assert server.wait(30) == 130
+        finally:
+            server.kill()
 
 
 def test_a_misspelled_experiment_is_an_error_of_its_step_only(course: Path, pages: PageFiles) -> None:

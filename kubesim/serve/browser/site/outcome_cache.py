@@ -15,6 +15,7 @@ from pathlib import Path
 
 import msgspec
 
+from kubesim.lessons.course.versions import TEMPORARY_FILE
 from kubesim.lessons.scenario.experiment.outcomes import Outcome
 from kubesim.lessons.scenario.location import PACKAGE
 from kubesim.serve.pinned_packages import cache_folder
@@ -37,11 +38,12 @@ def simulator_hash() -> str:
 
 
 def directory_hash(directory: Path, without: tuple[str, ...] = ()) -> str:
-    """A hash of the names and contents of all files, apart from bytecode and the subdirectories in `without`."""
+    """A hash of the names and contents of all files, except temporary ones and the subdirectories in `without`."""
     digest = sha256()
     for path in sorted(directory.rglob("*")):
         parts = path.relative_to(directory).parts
-        if parts[0] not in without and "__pycache__" not in parts and path.is_file():
+        is_temporary = "__pycache__" in parts or TEMPORARY_FILE.fullmatch(path.name)
+        if parts[0] not in without and not is_temporary and path.is_file():
             digest.update(msgspec.msgpack.encode((parts, path.read_bytes())))
     return digest.hexdigest()
 

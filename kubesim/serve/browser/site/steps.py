@@ -77,7 +77,7 @@ def publish_step(step_id: str, file: Path, place: Path, warn: Warn) -> Published
     load = load_scenario if is_scenario(step_id) else load_exercise
     step = PublishedStep(step_id, file, place / directory.resolve().name / file.name)
     with step.reporting_errors():
-        load(file, consent=Consent(directory, lambda action, subject: _refuse_in(file, action, subject), warn))
+        load(file, consent=Consent(directory, lambda action, subject: refuse_in(file, action, subject), warn))
         packed = pack_step(file)
         copy = unpack(packed, place)
         try:
@@ -87,7 +87,7 @@ def publish_step(step_id: str, file: Path, place: Path, warn: Warn) -> Published
     return step._replace(packed=packed)
 
 
-def _refuse_in(file: Path, action: str, subject: str) -> None:
+def refuse_in(file: Path, action: str, subject: str) -> None:
     """Like `refuse`, with the first line of the file that mentions the subject."""
     lines = file.read_text("utf-8", "replace").splitlines()
     line = next((f", line {number}" for number, text in enumerate(lines, 1) if subject in text), "")
