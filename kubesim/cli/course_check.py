@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -16,6 +17,7 @@ from kubesim.cli.visible import visible
 
 if TYPE_CHECKING:
     from kubesim.lessons.course import Catalog
+    from kubesim.lessons.exercise import Exercise
 
 Report = dict[str, Any]  # Of a step or of course.yaml, as `--output json` prints it.
 SIGNS = {"passed": "✔", "failed": "✘", "built-in": "-"}
@@ -85,14 +87,31 @@ def check_course(directory: Path, *, untrusted: bool) -> Iterator[Report]:
 
 def ask_once(catalog: Catalog) -> None:
     """Ends the command if the user does not trust the course. Otherwise each step would ask again."""
+    from kubesim.cli.solution_shell import shell_for
     from kubesim.cli.trust import has_terminal, with_course_consent
     from kubesim.lessons.scenario import ScenarioError
 
+    if not has_terminal():
+        return
     try:
-        if has_terminal():
-            with_course_consent(catalog)
+        with_course_consent(catalog)
+        for exercise in valid_exercises(catalog):
+            shell_for(exercise)
     except ScenarioError as error:
         raise click.ClickException(str(error)) from None
+
+
+def valid_exercises(catalog: Catalog) -> Iterator[Exercise]:
+    """Loads the course's own exercises and practices. Their errors and warnings are reported when they run."""
+    from kubesim.cli.trust import consent_for
+    from kubesim.lessons.course import is_scenario
+    from kubesim.lessons.exercise import load_exercise
+    from kubesim.lessons.scenario import ScenarioError
+
+    for step, file in catalog.own().items():
+        if not is_scenario(step):
+            with suppress(ScenarioError):
+                yield load_exercise(file, consent_for(file)._replace(warn=lambda _: None))
 
 
 def check_step(step: str, file: Path, position: str, *, untrusted: bool) -> Report:

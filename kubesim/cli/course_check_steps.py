@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
@@ -50,7 +51,8 @@ class StepCheck:
             else:
                 self._check_lesson(loaded)
         except (ScenarioError, NotReachedError, SimulationError) as error:
-            self.errors += str(error).splitlines()
+            # Each problem begins with its file. Any other line continues the previous one.
+            self.errors += re.split(rf"\n(?={re.escape(str(self._file.parent))})", str(error))
 
     def _check_for_site(self) -> None:
         with TemporaryDirectory() as directory:
@@ -100,6 +102,7 @@ class StepCheck:
     def _check_exercise(self, exercise: Exercise) -> None:
         self._check_for_site()
         self._check_flags(exercise.start)
+        self.errors += unfilled_placeholders(exercise.start)
         spec = exercise.spec
         locate = partial(exercise.start.locate, "spec")
         shell = shell_for(exercise)

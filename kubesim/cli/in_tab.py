@@ -23,13 +23,13 @@ from kubesim.cli.main import BAD_INPUT, Commands
 from kubesim.serve.browser import tab
 from kubesim.serve.browser.journal import Attempt
 from kubesim.serve.control.client import IN_PROCESS
-from kubesim.serve.profiles.profile import Profile, Settings
+from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile, Settings
 
 HERE = (
     "why", "explain-schedule", "trace-packet", "proxy", "etcd get", "node", "component stop", "component start", "ssh",
     "image", "registry", "addons", "compose", "pause", "resume", "unpause", "step", "speed", "clock",
 )  # fmt: skip
-OF_OTHER_RUNS = ("--context", "--scenario", "--trace")
+OF_OTHER_RUNS = ("--context", "--scenario", "--trace", "--data-dir")
 ON_THE_PAGE = {
     "dashboard": "the dashboard is on this page",
     "exercise": (
@@ -75,8 +75,9 @@ def attempt(
             Path(root + path).parent.mkdir(parents=True, exist_ok=True)
             Path(root + path).write_text(text, "utf-8")
         (context := copy_context()).run(IN_PROCESS.set, ask)
+        environment = {"KUBESIM_HOME": root, "KUBESIM_PROFILE": DEFAULT_NAME, "COLUMNS": str(columns)}
         with chdir(root + folder):
-            return context.run(invoke_command, words, {"KUBESIM_HOME": root, "COLUMNS": str(columns)})
+            return context.run(invoke_command, words, environment)
 
 
 def invoke_command(words: Sequence[str], environment: Mapping[str, str]) -> Attempt:

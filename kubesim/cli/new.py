@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 import shutil
@@ -13,6 +14,7 @@ import click
 
 from kubesim.cli.new_templates import course_files, exercise_files, experiment_files, lesson_files
 from kubesim.cli.service_options import Command
+from kubesim.serve.errors import ServiceError
 from kubesim.system.processes import quote_path
 
 NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
@@ -27,7 +29,6 @@ Created {file}. Edit it, and then:
       prints a link for your students
 
 `kubesim manual writing-lessons` shows the tutorial."""
-COPIED_LESSON = "Unlike the built-in lesson, a copy checks its expectations with --set too, so such a run can fail."
 EXPERIMENT_COMMANDS = """\
 Created {file}. Edit it, and then:
 
@@ -168,8 +169,6 @@ def create_step(
     is_built_in_name = any(each.partition("/")[2] == str(folder) for each in LIBRARY.files())
     directory = f"./{folder}" if is_built_in_name else quote_path(folder)
     click.echo(next_commands.format(file=folder / STEP_FILES[kind], directory=directory, name=name))
-    if source and kind == "lesson":
-        click.echo(COPIED_LESSON)
     print_course_line(folder.resolve(), kind)
 
 
@@ -209,7 +208,10 @@ def autograder(folder: Path, names: tuple[str, ...]) -> None:
     check_is_empty(folder)
     is_for_labs = bool(labs_named(names))
     if not is_for_labs:
-        exercises_named(names)
+        try:
+            exercises_named(names)
+        except ServiceError as error:
+            raise click.ClickException(str(error)) from None
     own = {name: Path(name).resolve() for name in names if Path(name).exists()}
     for name, path in own.items():
         if not path.is_dir() or folder.resolve().is_relative_to(path):
@@ -221,10 +223,40 @@ def autograder(folder: Path, names: tuple[str, ...]) -> None:
         for name in scripts:
             (folder / name).chmod(0o755)
         for path in dict.fromkeys(own.values()):
-            shutil.copytree(path, folder / path.name)
+            copy_for_grading(path, folder / path.name)
     except OSError as error:
         raise click.ClickException(f"{folder} cannot be written ({error})") from None
     click.echo(AUTOGRADER_STEPS.format(directory=folder))
+
+
+def copy_for_grading(source: Path, target: Path) -> None:
+    """Students' scripts can read the copy, so it omits the other files of a course, such as earlier submissions."""
+    from kubesim.lessons.course.catalog import course_directory
+
+    unneeded = shutil.ignore_patterns(".git", ".#*")  # The lock file of an editor is a broken link.
+    for path in needed_parts(source) if course_directory(source) else [source]:
+        copy = target / path.relative_to(source)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        if path.is_dir():
+            shutil.copytree(path, copy, ignore=unneeded, dirs_exist_ok=True)
+        else:
+            shutil.copy(path, copy)
+
+
+def needed_parts(course: Path) -> list[Path]:
+    """Its course.yaml, the directories of its steps, and its other files that the exercises read or may import."""
+    from kubesim.cli.trust import consent_for
+    from kubesim.lessons.course import Catalog, is_scenario
+    from kubesim.lessons.course.schema import FILE
+    from kubesim.lessons.course.versions import step_inputs
+
+    paths = [course / FILE]
+    for step, file in Catalog(course).own().items():
+        paths.append(file.parent)
+        if not is_scenario(step):
+            inputs = [Path(os.path.normpath(path)) for path in step_inputs(file, consent_for(file))]
+            paths += [path for path in inputs if not path.is_relative_to(file.parent)]
+    return [path for path in paths if path.is_relative_to(course)]
 
 
 def autograder_scripts(names: str, *, is_for_labs: bool) -> dict[str, str]:

@@ -16,6 +16,7 @@ from kubesim.lessons.scenario.location import library_folder
 
 COMMANDS = {"lesson": "scenario", "experiment": "experiment", "exercise": "exercise", "practice": "exercise"}
 METADATA_NAME = re.compile(r"(?<=^metadata:\n  name: ).*", re.MULTILINE)
+FOR_DEFAULTS = "  writtenForDefaults: true  # With --set, a run may differ from the stops and the expectations.\n"
 NARRATION = "narration.txt"  # Only the library's tests read it.
 
 
@@ -36,8 +37,10 @@ def copy_of_step(step: str, name: str, directory: Path) -> dict[str, str]:
     """The text of each file, by its relative path. The commands in the texts name the copy."""
     kind, _, original = step.partition("/")
     main = LIBRARY.file_of(step)
-    renamed = METADATA_NAME.sub(f'"{name}"', main.read_text(encoding="utf-8"), count=1)
-    files = with_schema("scenario" if is_scenario(step) else "exercise", renamed)
+    document = METADATA_NAME.sub(f'"{name}"', main.read_text(encoding="utf-8"), count=1)
+    if kind == "lesson":
+        document = document.replace("\nspec:\n", f"\nspec:\n{FOR_DEFAULTS}", 1)
+    files = with_schema("scenario" if is_scenario(step) else "exercise", document)
     if kind == "practice":  # It is a single file.
         return files
     for path in sorted(main.parent.rglob("*")):

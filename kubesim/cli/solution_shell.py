@@ -20,12 +20,13 @@ from kubesim.serve.browser.terminal import Workspace
 from kubesim.serve.daemon.control_api import PREFIX, Control
 from kubesim.sim import Mode, SimLoop
 
-COMMAND = re.compile(r"(?:^|[;&|(])\s*(kubesim +(?!ssh\b)[\w-]+)", re.MULTILINE)
+BEFORE_COMMAND = r"^|[;&|(){!]|=\S*\s|=`|\b(?:if|then|elif|else|while|until|do|time|(?:timeout|xargs)\b.*?)\s"
+COMMAND = re.compile(rf"(?:{BEFORE_COMMAND})\s*(kubesim +(?!ssh\b)[\w-]+)", re.MULTILINE)
 RUNS_COMMANDS = "runs kubesim commands on this machine"
 
 
 def shell_for(exercise: Exercise) -> ShellFactory | None:
-    """None if the default shell suffices. Raises ScenarioError without consent, as a command can name any file."""
+    """None if the default shell suffices. Raises ScenarioError without consent, as `compose` can read any file."""
     spec = exercise.spec
     repairs = [script for each in (*spec.other_solutions, *spec.mistakes) for script in each.run]
     command = COMMAND.search("\n".join([*spec.scripts, *repairs]))

@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.cli.in_tab import attempt
+from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.placeholders import unfilled_placeholders
 from kubesim.serve.profiles.home import home_of_environment
@@ -78,8 +80,40 @@ def test_unlisted_and_unpublishable_steps_are_only_warnings(call: Call, course: 
 
 def test_the_kubesim_commands_of_a_solution_need_consent(call: Call, course: Files) -> None:
     list_only("exercise/too-few-replicas")
-    course.change(EXERCISE, "  because:", "  script: kubesim pause\n  because:")
+    course.change(EXERCISE, "  because:", "  script: if true; then kubesim pause; fi\n  because:")
     assert "(kubesim pause); --untrusted forbids that" in call("course", "check", "--untrusted").out
+
+
+def test_a_terminal_is_asked_before_any_step_runs(call: Call, course: Files, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kubesim.cli.trust.has_terminal", lambda: True)
+    monkeypatch.setattr("click.confirm", lambda *_, **__: False)
+    course.change(EXERCISE, "  because:", "  script: kubesim pause\n  because:")
+    outcome = call("course", "check")
+    assert (outcome.code, outcome.out) == (2, "")
+    assert "you do not trust it" in outcome.err
+
+
+def test_the_commands_of_a_solution_do_not_use_the_users_profiles(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("KUBESIM_PROFILE", "work")
+    assert attempt(["node", "list"], [], {}, "/home", 80).request == ("GET", "nodes", {})
+    assert "not available" in attempt(["node", "join", "a", f"--data-dir={tmp_path}"], [], {}, "/home", 80).err
+
+
+@pytest.mark.parametrize("text", ["${count}", "${max-surge}", "${ count }", "{pod.name}", "{ count }"])
+def test_a_placeholder_in_an_exercise_is_found_in_any_spelling(course: Files, text: str) -> None:
+    course.change(EXERCISE, "Which field", f"Which {text}")
+    (problem,) = unfilled_placeholders(load_exercise(Path(EXERCISE)).start)
+    assert problem.startswith(f"{place_of(EXERCISE, text)}: hints.0: {text}")
+
+
+def test_placeholders_are_found_in_commands_and_in_indented_answers(course: Files) -> None:
+    course.change(EXPERIMENT, "=${budget}", "=${budgte}")
+    Path("drain-budget/answers.md").write_text("~~~\n${A}\n~~~\n\n1. It has\n    {pods}.\n")
+    in_command, in_page = unfilled_placeholders(load_scenario(Path(EXPERIMENT)))
+    assert in_command.endswith('unknown parameter ${budgte}; did you mean "budget"?')
+    assert in_page.startswith("drain-budget/answers.md, line 6: {pods}")
 
 
 def test_a_directory_without_a_course_is_a_usage_error(call: Call, tmp_path: Path) -> None:

@@ -15,7 +15,7 @@ from kubesim.lessons.course import LIBRARY, Catalog, is_scenario
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.placeholders import unfilled_placeholders
-from tests.cli.conftest import Call
+from tests.cli.conftest import Call, Files
 
 
 @pytest.fixture(autouse=True)
@@ -44,6 +44,24 @@ def test_the_commands_of_a_copy_with_a_built_in_name_run_the_copy(call: Call) ->
     assert "kubesim run ./drain\n" in Path("drain/lesson.md").read_text("utf-8")
 
 
+def test_a_copied_lesson_may_differ_with_other_settings_as_the_original_does(call: Call) -> None:
+    call("new", "scenario", "mine", "--from", "drain")
+    file = Path("mine/scenario.yaml")
+    assert load_scenario(file, ["nodes=2"]).variation.may_differ
+    assert not load_scenario(file, ["nodes=2", "writtenForDefaults=false"]).variation.may_differ
+
+
+def test_an_autograder_gets_only_the_files_that_the_steps_of_a_course_need(call: Call) -> None:
+    call("new", "course", "mine")
+    Path("mine/handed-in").mkdir()
+    Path("mine/too-few-replicas/start.yaml").rename("mine/web.yaml")
+    Files(Path("mine")).change("too-few-replicas/exercise.yaml", "-f start.yaml", "-f ../web.yaml")
+    assert call("new", "autograder", "grader", "mine").code == 0
+    copied = sorted(path.name for path in Path("grader/mine").iterdir())
+    assert copied == ["course.yaml", "deleted-pods", "drain-budget", "too-few-replicas", "web.yaml"]
+    assert call("new", "autograder", "other", "min").err.startswith("Error: there is no exercise named")
+
+
 def test_a_wrong_source_gets_a_suggestion_and_creates_nothing(call: Call) -> None:
     assert 'did you mean "node-failure"' in call("new", "scenario", "a", "--from", "node-failur").err
     assert "use `kubesim new experiment`" in call("new", "scenario", "a", "--from", "failure-timers").err
@@ -60,7 +78,9 @@ def test_the_copy_of_a_built_in_step_needs_nothing_outside_its_directory(call: C
     file = directory / ("scenario.yaml" if is_scenario(step) else "exercise.yaml")
     consent = consent_for(file, refuses=True)
     if not is_scenario(step):
-        assert load_exercise(file, consent).name == "mine"
+        exercise = load_exercise(file, consent)
+        assert exercise.name == "mine"
+        assert not list(unfilled_placeholders(exercise.start))
         assert kind == "exercise" or call("exercise", "test", "01-mine").code == 0
         return
     assert not list(unfilled_placeholders(load_scenario(file, consent=consent)))
@@ -70,4 +90,6 @@ def test_the_copy_of_a_built_in_step_needs_nothing_outside_its_directory(call: C
     assert not re.findall(rf"(?:kubesim \w+|--scenario|show|compare) {name}(?![\w-])|scenarios/\d", text)
     for command in re.findall(r"^    kubesim run \./01-mine (.*)", text, re.MULTILINE):
         words = shlex.split(command, comments=True)
-        load_scenario(file, [value for option, value in pairwise(words) if option == "--set"], consent=consent)
+        overrides = [value for option, value in pairwise(words) if option == "--set"]
+        original = load_scenario(LIBRARY.file_of(step), overrides)
+        assert load_scenario(file, overrides, consent=consent).variation == original.variation

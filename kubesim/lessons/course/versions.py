@@ -23,6 +23,16 @@ def step_version(file: Path, consent: Consent) -> str:
     """
     if consent is TRUSTED:
         return ""
+    digest = sha256()
+    for path in sorted(step_inputs(file, consent)):
+        if os.path.isfile(path) and not TEMPORARY_FILE.fullmatch(path.name):
+            with suppress(OSError):  # The step is valid without this file.
+                digest.update(os.fsencode(path) + sha256(path.read_bytes()).digest())
+    return digest.hexdigest()[:16]
+
+
+def step_inputs(file: Path, consent: Consent) -> set[Path]:
+    """The paths in a step's directory, the other files that it reads, and the course's modules if it runs Python."""
     paths = {file}
 
     def note_input(action: str, subject: str) -> None:
@@ -37,12 +47,7 @@ def step_version(file: Path, consent: Consent) -> str:
     step = validate_step(file, Consent(file, note_input, consent.warn))
     ignored = _student_files(step) if isinstance(step, Exercise) else set()
     paths |= set(file.parent.rglob("*")) - ignored
-    digest = sha256()
-    for path in sorted(paths):
-        if os.path.isfile(path) and not TEMPORARY_FILE.fullmatch(path.name):
-            with suppress(OSError):  # The step is valid without this file.
-                digest.update(os.fsencode(path) + sha256(path.read_bytes()).digest())
-    return digest.hexdigest()[:16]
+    return paths
 
 
 def _student_files(exercise: Exercise) -> set[Path]:

@@ -121,9 +121,10 @@ def load_scenario(
     scenario, invalid_flags = _scenario_in(document, problems)
     if invalid_flags and chosen and _has_experiment(document) and len(problems) == 1:
         raise RejectedError(problems[0], invalid_flags)
-    # The texts of an experiment are written for all of its settings.
-    is_library = is_inside(path, library_folder()) and not _has_experiment(document)
-    if is_library and values != defaults and all(each.path != ("until",) for each in changes):
+    is_for_defaults = scenario.spec.written_for_defaults or is_inside(path, library_folder())
+    if _has_experiment(document):  # Its texts are written for all of its settings.
+        is_for_defaults = False
+    if is_for_defaults and values != defaults and all(each.path != ("until",) for each in changes):
         scenario = with_time_for_steps(scenario)
     choices = {name: as_text(chosen.get(name, each.initial)) for name, each in declared.items()}
     loaded = Loaded(scenario, path, document, consent, declared, values, overrides=tuple(overrides), choices=choices)
@@ -133,7 +134,7 @@ def load_scenario(
     if not changes:
         return loaded
     unchanged = substitute_parameters(written.object.get("spec"), defaults, as_text)
-    variation = variation_of(changes, declared, unchanged, is_library=is_library)
+    variation = variation_of(changes, declared, unchanged, is_for_defaults=is_for_defaults)
     return loaded._replace(scenario=with_true_texts(scenario, variation), variation=variation)
 
 

@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import yaml
+from pydantic.alias_generators import to_camel
 
 from kubesim.api import go_yaml
 from kubesim.flags import table
@@ -15,7 +16,7 @@ from kubesim.lessons.scenario.parameters import Parameter
 from kubesim.lessons.scenario.schema import Spec
 
 FLAGS = ("cluster", "extraConfig")  # The keys of this mapping contain dots.
-SPEC_FIELDS = frozenset({"parameters", "experiment", *Spec.model_fields})
+SPEC_FIELDS = frozenset({"parameters", "experiment", *map(to_camel, Spec.model_fields)})
 
 
 class OverrideError(Exception):

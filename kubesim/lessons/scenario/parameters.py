@@ -33,7 +33,7 @@ class Parameter(Model):
     stops_for: list[Any] | None = Field(
         None,
         description="The other values for which the written stops are true; the rest get automatic stops. "
-        "Default: all values, and in the library none.",
+        "Default: all values, but none in the library or with `writtenForDefaults`.",
     )
 
     @model_validator(mode="after")

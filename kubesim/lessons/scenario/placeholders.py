@@ -1,4 +1,4 @@
-"""Finds the placeholders in a scenario's texts that nothing fills in, so that a student would read them as written.
+"""Finds the placeholders in a scenario or an exercise that nothing fills in.
 
 `${NAME}` is filled in if NAME is a parameter. `{NAME}` is filled in only in a stop, which a run omits if the name is
 unknown. Code may contain either form, for a shell or a template.
@@ -10,30 +10,38 @@ import difflib
 import re
 from collections.abc import Iterator, Sequence
 
+from markdown_it import MarkdownIt
+
 from kubesim.kubectl.command import unknown
 from kubesim.lessons.scenario.load import Loaded, read_document
-from kubesim.lessons.scenario.parameters import PLACEHOLDER
 
 TEXT_FIELD = re.compile(
-    r"spec\.(?!cluster\.|.*\.(where|values|default)\.)"
-    r"((.*\.)?(title|about|say|note|hint|conclusion|label|question|answer|text|ask|(ask|choices)\.\d+)"
+    r"spec\.(?!(cluster|gives|files)\.|.*\.(where|values|default)\.)"
+    r"((.*\.)?(title|about|say|note|hint|conclusion|label|question|answer|text|ask|because|otherwise)"
+    r"|(.*\.)?(ask|choices|hints)\.\d+"
     r"|experiment\.cases\..*)"
 )
-CODE = re.compile(r"(`+)[\s\S]*?\1|^(?: {4}|\t).*", re.MULTILINE)
-VALUE = re.compile(r"(?<![\w$^{}])\{[^\W\d]\w*(:[^\s{}][^{}\n]*)?\}")
+COMMAND_FIELD = re.compile(r"spec\.steps\.\d+\.kubectl(\.\d+)?")
+PAGES = ("lesson.md", "answers.md")
+MARKDOWN = MarkdownIt("commonmark", {"html": False})
+CODE_SPAN = re.compile(r"(`+)(?:.|\n(?!\n))*?\1")
+# Both also match invalid spellings, such as `${max-surge}` and `{ name }`.
+PLACEHOLDER = re.compile(r"\$\{( *[\w.-]+ *)\}")
+VALUE = re.compile(r"(?<![\w$^{}])\{ *[^\W\d][\w.-]*(:[^\s{}][^{}\n]*)? *\}")
 LITERAL = "for literal text, put it in backticks"
 
 
 def unfilled_placeholders(loaded: Loaded) -> Iterator[str]:
-    """Yields an error with the file and the line for each one in scenario.yaml and lesson.md."""
+    """Yields an error with the file and the line for each one in the YAML file and in the Markdown pages."""
     parameters = read_document(loaded.path, "scenario").object["spec"].get("parameters", {})
     names = list(map(str, parameters))
     for path, text in _texts_in(loaded.document.object["spec"] | {"parameters": parameters}, ("spec",)):
-        for problem in _problems_in(text, names, is_stop="stops" in path):
+        for problem in _problems_in_field(path, text, names):
             yield f"{loaded.locate(*path)}: {'.'.join(path[1:])}: {problem}"
-    page = loaded.folder / "lesson.md"
-    if page.is_file() and not page.is_symlink():
-        prose = _without_code(page.read_text(encoding="utf-8", errors="replace"))
+    for page in (loaded.folder / name for name in PAGES):
+        if not page.is_file() or page.is_symlink():
+            continue
+        prose = _without_code(page.read_text(encoding="utf-8-sig", errors="replace"))
         for number, line in enumerate(prose.split("\n"), 1):
             for found in (*PLACEHOLDER.finditer(line), *VALUE.finditer(line)):
                 yield f"{page}, line {number}: {found[0]} is not filled in, as this file has no placeholders; {LITERAL}"
@@ -43,11 +51,21 @@ def _texts_in(value: object, path: tuple[str, ...]) -> Iterator[tuple[tuple[str,
     if isinstance(value, dict | list):
         for key, each in value.items() if isinstance(value, dict) else enumerate(value):
             yield from _texts_in(each, (*path, str(key)))
-    elif isinstance(value, str) and TEXT_FIELD.fullmatch(".".join(path)):
+    elif isinstance(value, str):
         yield path, value
 
 
-def _problems_in(text: str, parameters: Sequence[str], *, is_stop: bool) -> Iterator[str]:
+def _problems_in_field(path: Sequence[str], text: str, parameters: Sequence[str]) -> Iterator[str]:
+    field = ".".join(path)
+    if TEXT_FIELD.fullmatch(field):
+        yield from _problems_in_text(text, parameters, is_stop="stops" in path)
+    elif COMMAND_FIELD.fullmatch(field):
+        for found in PLACEHOLDER.finditer(text.partition(" -- ")[0]):  # The rest is for a container's shell.
+            if difflib.get_close_matches(found[1], parameters, cutoff=0.8):
+                yield unknown(f"parameter {found[0]}", found[1], parameters)
+
+
+def _problems_in_text(text: str, parameters: Sequence[str], *, is_stop: bool) -> Iterator[str]:
     prose = _without_code(text)
     for found in PLACEHOLDER.finditer(text):
         if found[1] in parameters:
@@ -65,4 +83,9 @@ def _problems_in(text: str, parameters: Sequence[str], *, is_stop: bool) -> Iter
 
 def _without_code(markdown: str) -> str:
     """Keeps the line numbers."""
-    return CODE.sub(lambda code: " " + "\n" * code[0].count("\n"), markdown)
+    lines = markdown.split("\n")
+    for token in MARKDOWN.parse(markdown):
+        if token.type in ("fence", "code_block") and token.map:
+            start, end = token.map
+            lines[start:end] = [""] * (end - start)
+    return CODE_SPAN.sub(lambda code: " " + "\n" * code[0].count("\n"), "\n".join(lines))

@@ -118,6 +118,9 @@ parameter moves a step beyond the end, the run lasts until a minute after that s
 | built-in | only fields | no | 1 |
 | your own | anything | yes, unless `stopsFor` lacks the value | 1 |
 
+Your lesson follows the rules of a built-in one if it has `writtenForDefaults: true`, as a copy from
+`kubesim new scenario --from` does.
+
 ## Scenarios that you did not write
 
 A scenario or exercise can contain Python code for its [scheduler](scheduling.md#your-own-plugins), and read manifests

@@ -492,6 +492,11 @@ class Spec(Model):
     steps: list[Step] = Field(min_length=1, description="The steps in time order; at least one.")
     traffic: list[Traffic] = Field(default=[], description="Background load.")
     expect: list[Expectation] = Field(default=[], description="The expectations.")
+    written_for_defaults: bool = Field(
+        default=False,
+        description="The stops and expectations describe only the default settings, so `--set` works as in a "
+        "[built-in lesson](#changed-lessons).",
+    )
     counterexample: Counterexample | None = Field(default=None, description="A failing property test writes this.")
 
     @property

@@ -22,27 +22,29 @@ class Variation(NamedTuple):
     changes: tuple[str, ...] = ()  # As they were given to `--set`.
     keeps_stops: bool = True
     keeps_introduction: bool = True
-    is_changed_lesson: bool = False  # Then an unmet expectation reads as a difference from the library's lesson.
+    is_changed_lesson: bool = False  # Then an unmet expectation reads as a difference from the lesson.
     may_differ: bool = False  # Then such a difference does not fail the run.
 
 
 def variation_of(
-    overrides: Sequence[Override], declared: Mapping[str, Parameter], spec: Any, *, is_library: bool
+    overrides: Sequence[Override], declared: Mapping[str, Parameter], spec: Any, *, is_for_defaults: bool
 ) -> Variation:
     """Compares the overrides with the defaults. `spec` is the file's, with the defaults of its parameters."""
     latest = {each.path: each for each in overrides}.values()
     fields = [each for each in latest if _affects_run(each.path) and not is_same(_field(spec, each.path), each.value)]
     parameters = [each for each in latest if each.parameter]
     parameters = [each for each in parameters if not is_same(declared[each.parameter].default, each.value)]
-    has_stops = all(_has_stops_for(declared[each.parameter], each.value, is_library=is_library) for each in parameters)
+    has_stops = all(
+        _has_stops_for(declared[each.parameter], each.value, is_for_defaults=is_for_defaults) for each in parameters
+    )
     changes = tuple(each.text for each in (*parameters, *fields))
     paths = {each.path for each in latest}  # A list that is replaced as a whole is the user's, not the lesson's.
-    is_changed_lesson = is_library and bool(changes) and ("expect",) not in paths
-    keeps_stops = ("steps",) in paths or (has_stops and not (is_library and fields))
+    is_changed_lesson = is_for_defaults and bool(changes) and ("expect",) not in paths
+    keeps_stops = ("steps",) in paths or (has_stops and not (is_for_defaults and fields))
     return Variation(
         changes=changes,
         keeps_stops=keeps_stops,
-        keeps_introduction=keeps_stops and not (is_library and changes),
+        keeps_introduction=keeps_stops and not (is_for_defaults and changes),
         is_changed_lesson=is_changed_lesson,
         may_differ=is_changed_lesson and bool(parameters),
     )
@@ -63,9 +65,9 @@ def _field(data: Any, path: Sequence[str]) -> Any:
     return data
 
 
-def _has_stops_for(parameter: Parameter, value: Any, *, is_library: bool) -> bool:
+def _has_stops_for(parameter: Parameter, value: Any, *, is_for_defaults: bool) -> bool:
     if parameter.stops_for is None:
-        return not is_library
+        return not is_for_defaults
     return any(is_same(each, value) for each in parameter.stops_for)
 
 
