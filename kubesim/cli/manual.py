@@ -57,6 +57,7 @@ def find_page(pages: Mapping[str, Page], name: str) -> Page | None:
     exact = [page for page in pages.values() if page.name.lower() == name]
     shortened = [page for page in pages.values() if posixpath.basename(page.name) == name]
     singular = [page for page in pages.values() if posixpath.basename(page.name) == f"{name}s"]
+    singular.sort(key=lambda page: "/" in page.name)  # A guide comes before its reference.
     return next(iter(exact + shortened + singular), None)
 
 

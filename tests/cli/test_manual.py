@@ -70,6 +70,7 @@ def test_a_search_shows_a_terms_definition_and_the_command_of_each_other_result(
 
 def test_a_page_is_also_found_by_its_name_in_the_singular() -> None:
     assert manual("writing-lesson").stdout.startswith("# Writing a lesson")
+    assert manual("stop").stdout == manual("stops").stdout != manual("reference/stops").stdout
 
 
 def test_an_unknown_page_or_section_is_an_error_that_says_what_exists() -> None:
