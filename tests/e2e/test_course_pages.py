@@ -15,6 +15,7 @@ from kubesim.serve.profiles.profile import Profile
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
 from tests.e2e.live_pages import local_course
+from tests.e2e.picture_pages import serious_violations
 from tests.e2e.visitor import EDITOR, FRAME, READY, Student, patiently
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
@@ -156,6 +157,9 @@ def test_a_teachers_manual_follows_old_links_and_finds_an_edited_step(unstarted:
         root = address.partition("?")[0]
         browser.open(f"{address}&manual=comparing#times")
         student.until(f"location.href === '{root}?manual=reference/comparisons#times'")
+        student.until("document.querySelector('.manual pre')")
+        browser.resize(390, 800)
+        assert serious_violations(browser) == []
         browser.open(f"{root}?manual&search=zebra")
         student.sees("Nothing matches")
         file = next(directory.glob("*/exercise.yaml"))

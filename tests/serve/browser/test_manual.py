@@ -70,6 +70,10 @@ def test_a_paragraph_that_is_only_a_figure_link_becomes_a_lazy_frame(tmp_path: P
     ]
 
 
+def test_a_table_can_get_the_keyboard_focus(tmp_path: Path) -> None:
+    assert converted(tmp_path, "| a |\n|---|\n| b |").startswith('<table tabindex="0">')
+
+
 def test_every_broken_link_and_figure_fails_the_build(tmp_path: Path) -> None:
     problems = {
         "[a](b.md)": "there is no page or image reference/b",

@@ -51,6 +51,8 @@ class PageSource:
             return f"{'#' * section.level} {self._html(tokens[1:-1])} {{#{section.anchor}}}"
         if node.type == "paragraph" and len(parts := node.children[0].children) == 1 and is_figure(parts[0].attrs):
             return self._figure(parts[0])
+        if node.type == "table":
+            tokens[0].attrs["tabindex"] = 0  # So that the keyboard can scroll a wide one.
         return self._html(tokens)
 
     def _html(self, tokens: list[Token]) -> str:

@@ -33,9 +33,14 @@ async function showRenderedPage(name) {
   const anchor = location.hash.slice(1);
   if (Object.hasOwn(moved, anchor)) location.replace(moved[anchor]);
   showPage(title, "manual prose", navigation(wanted && name !== CONTENTS), ...proseElements(blocks));
+  for (const block of document.querySelectorAll("pre")) block.tabIndex = 0; // So that the keyboard can scroll it.
   await Promise.allSettled([...document.images].map((image) => image.decode())); // They move the sections below them.
+  scrollToSection();
+  addEventListener("hashchange", scrollToSection);
+}
+
+function scrollToSection() {
   document.getElementById(`section-${location.hash.slice(1)}`)?.scrollIntoView();
-  addEventListener("hashchange", () => document.getElementById(`section-${location.hash.slice(1)}`)?.scrollIntoView());
 }
 
 /** @param {boolean} linksToContents */
