@@ -57,6 +57,7 @@ Kubernetes:
   ServiceAccount: The identity that a Pod's processes use for requests to the API server.
   StatefulSet: A workload whose Pods have stable names and keep their volumes when they are replaced.
   Taint and toleration: A taint on a node repels Pods. A Pod with a matching toleration is exempt.
+  Volume: A directory that a Pod's containers mount. Data outside volumes is lost when a container restarts, and data in an emptyDir volume when the Pod is deleted. A PersistentVolume keeps it.
   Watch: A long-running API request that streams the changes to objects after a given resourceVersion.
   Work queue: A controller's queue of the objects to reconcile. It merges duplicates and retries failures with back-off.
 kubesim:

@@ -9,6 +9,7 @@ import msgspec
 import pytest
 
 from kubesim.lessons.course.catalog import LIBRARY
+from kubesim.serve.course_server.manual import LocalManual
 from kubesim.serve.manual import read_pages
 from kubesim.serve.search.documents import Document, Result, step_documents
 from kubesim.serve.search.index import Index, build_index
@@ -20,6 +21,12 @@ USEFUL = {
     "CrashLoopBackOff": "lesson crash-loop",
     "crashloo": "lesson crash-loop",
     "statefluset": "lesson statefulset-identity",
+    "servce": "lesson service-without-endpoints",
+    "schedular": "lesson scheduler-down",
+    "etcdserver: request timed out": "lesson etcd-without-majority",
+    "port already in use": "guide troubleshooting",
+    "same result every run": "guide virtual-time",
+    "data lost after pod restart": "glossary glossary",
     "pod pending": "lesson pending-for-lack-of-cpu",
     "scaling": "lesson scale-up-and-down",
     "what happens when a node dies?": "lesson node-failure",
@@ -58,6 +65,10 @@ def test_an_exercise_is_indexed_without_its_solution_and_a_broken_file_is_skippe
     (tmp_path / "c").write_text("spec: []")
     documents = list(step_documents({f"exercise/{name}": tmp_path / name for name in "abcd"}))
     assert documents == [Document(Result("exercise", "a", "<b>*A*", "Why"), "Pod", "Why")]
+
+
+def test_the_local_search_still_loads_after_a_teacher_deletes_a_step(tmp_path: Path) -> None:
+    assert LocalManual().get("search.json", {"exercise/deleted": tmp_path / "exercise.yaml"})
 
 
 def test_the_pages_find_the_same_results_as_the_command(index: Index) -> None:

@@ -33,7 +33,7 @@ class LocalManual:
         return PageRenderer(page, self._pages, absent_lessons(steps)).render() if page else None
 
     def _index(self, steps: Mapping[str, Path]) -> bytes:
-        sources = {step: path.read_bytes() for step, path in steps.items()}
+        sources = {step: path.read_bytes() for step, path in steps.items() if path.is_file()}
         if self._indexed is None or self._indexed[0] != sources:
             self._indexed = (sources, msgspec.json.encode(build_index(self._pages, steps)))
         return self._indexed[1]

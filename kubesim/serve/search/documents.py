@@ -18,7 +18,7 @@ from kubesim.serve.manual import CONTENTS, DECISIONS, Page, table_of_contents
 GLOSSARY = "glossary"
 UNSEARCHED_PAGES = (CONTENTS, DECISIONS, GLOSSARY, "reference/rules")
 SUMMARY_LENGTH_MAX = 180
-NARRATION_FIELDS = ("title", "say", "note")
+NARRATION_FIELDS = ("title", "say", "note", "refused")
 LINK = re.compile(r"!?\[([^\[\]]*)\]\([^()]*\)")
 MARK = re.compile(r"`|\*\*|\*\b|\b\*")
 CODE_BLOCK = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
@@ -96,7 +96,7 @@ def step_document(step: str, path: Path) -> Document:
 
 
 def narration_in(value: Any) -> Iterator[str]:
-    """The titles and sentences in a part of a scenario, without their placeholders."""
+    """The titles, sentences and expected errors in a part of a scenario, without their placeholders."""
     if isinstance(value, list):
         for item in value:
             yield from narration_in(item)

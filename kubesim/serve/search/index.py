@@ -11,7 +11,7 @@ from statistics import fmean
 import msgspec
 
 from kubesim.serve.manual import Page
-from kubesim.serve.search.documents import ROW_LABEL, Document, Result, manual_documents, step_documents
+from kubesim.serve.search.documents import GLOSSARY, ROW_LABEL, Document, Result, manual_documents, step_documents
 from kubesim.serve.search.vocabulary import WEAK_WORDS, synonyms_by_stem
 from kubesim.serve.search.words import ENDINGS, FILLER_WORDS, NEGATION, pairs_of, part_stems_of, stems_of, whole_title
 
@@ -21,6 +21,7 @@ PART_WEIGHT = 0.4
 REPETITION_EXPONENT = 0.65  # A word that a text repeats ten times counts less than five times.
 KIND_WEIGHTS = {"lesson": 1.15, "experiment": 1.1, "practice": 1.1, "reference": 0.7}
 WEAK_WORD_WEIGHT = 0.35
+SYMPTOMS_PAGE = "troubleshooting#"  # The rows of its tables count almost as much as titles.
 # A command, a flag, or a field such as maxSurge or spec.nodeName.
 IDENTIFIER = r"^kube(?:sim|ctl) [a-z-]+(?: [a-z-]+)?$|(?:^| )--?[a-z]|^[a-z]+[A-Z]\w*$|^\w+[._]\S+$"
 
@@ -71,8 +72,10 @@ def term_frequencies(document: Document, average_length: float) -> dict[str, flo
     body_weight = 1 / (1 - LENGTH_EFFECT + LENGTH_EFFECT * max(len(document.body) / average_length, 1))
     title_weight = 3 + 4 / max(len(stems_of(result.title)), 1)
     phrases = [(result.title, title_weight), *((tag, 3.0) for tag in document.tags.split(", "))]
-    phrases.append((" ".join(ROW_LABEL.findall(document.body)), 0.7))
-    others = [(result.kind, 2), (result.page_title, 1), (result.summary, 1), (document.body, body_weight)]
+    label_weight = 2.5 if result.target.startswith(SYMPTOMS_PAGE) else 0.7
+    phrases.append((" ".join(ROW_LABEL.findall(document.body)), label_weight))
+    summary_weight = 2 if result.kind == GLOSSARY else 1  # Any other summary is also part of the body.
+    others = [(result.kind, 2), (result.page_title, 1), (result.summary, summary_weight), (document.body, body_weight)]
     frequencies: dict[str, float] = defaultdict(float)
     for text, weight in [*phrases, *others]:
         for stem, count in Counter(stems_of(text)).items():

@@ -9,7 +9,7 @@ from kubesim.serve.search.documents import Result
 from kubesim.serve.search.index import Index
 from kubesim.serve.search.words import pairs_of, stems_of, whole_title
 
-CORRECTED_LENGTH_MIN = 6  # A shorter stem is close to too many others.
+CORRECTED_LENGTH_MIN = 5  # A shorter stem is close to too many others.
 
 
 def search(index: Index, query: str) -> list[Result]:
@@ -60,14 +60,22 @@ def weights_of(index: Index, stem: str) -> dict[int, float]:
 
 
 def alternatives_of(index: Index, stem: str) -> list[str]:
-    """The synonyms of a known word. For any other, the terms that begin with it, or else differ by one letter."""
+    """The synonyms of a known word. For any other, its most common completion or correction."""
     if stem in index.weights or stem in index.synonyms:
         return index.synonyms.get(stem, [])
-    completions = [term for term in index.weights if term.startswith(stem)]
-    if completions or len(stem) < CORRECTED_LENGTH_MIN:
-        return completions
-    spellings = shortened(stem)
-    return [term for term in index.weights if term[0] == stem[0] and spellings & shortened(term)]
+    similar = similar_terms(index, stem)
+    if not similar:
+        beginning = stem[:-2]  # The ending may be misspelt, as in "schedular".
+        return stems_of(beginning) if len(beginning) >= CORRECTED_LENGTH_MIN else []
+    most = max(len(index.weights[term]) for term in similar)
+    return [term for term in similar if len(index.weights[term]) == most]
+
+
+def similar_terms(index: Index, stem: str) -> list[str]:
+    """The terms that begin with the stem, or differ from it by one letter."""
+    spellings = shortened(stem) if len(stem) >= CORRECTED_LENGTH_MIN else set()
+    terms = [term for term in index.weights if term[0] == stem[0]]
+    return [term for term in terms if term.startswith(stem) or spellings & shortened(term)]
 
 
 def shortened(word: str) -> set[str]:

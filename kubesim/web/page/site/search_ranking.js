@@ -18,7 +18,7 @@
  * @property {number} resultsMax
  */
 
-const CORRECTED_LENGTH_MIN = 6;
+const CORRECTED_LENGTH_MIN = 5;
 
 /** @param {Index} index @param {string} query */
 export function search(index, query) {
@@ -76,14 +76,24 @@ function weightsOf(index, stem) {
 }
 
 /** @param {Index} index @param {string} stem */
-function alternativesOf({ weights, synonyms }, stem) {
-  if (Object.hasOwn(synonyms, stem)) return synonyms[stem];
-  if (Object.hasOwn(weights, stem)) return [];
-  const terms = Object.keys(weights).filter((term) => term[0] === stem[0]);
-  const completions = terms.filter((term) => term.startsWith(stem));
-  if (completions.length || stem.length < CORRECTED_LENGTH_MIN) return completions;
-  const spellings = shortened(stem);
-  return terms.filter((term) => shortened(term).some((spelling) => spellings.includes(spelling)));
+function alternativesOf(index, stem) {
+  if (Object.hasOwn(index.synonyms, stem)) return index.synonyms[stem];
+  if (Object.hasOwn(index.weights, stem)) return [];
+  const similar = similarTerms(index, stem);
+  if (!similar.length) {
+    const beginning = stem.slice(0, -2);
+    return beginning.length >= CORRECTED_LENGTH_MIN ? stemsOf(index, beginning) : [];
+  }
+  const counts = similar.map((term) => Object.keys(index.weights[term]).length);
+  const most = Math.max(...counts);
+  return similar.filter((_, at) => counts[at] === most);
+}
+
+/** @param {Index} index @param {string} stem */
+function similarTerms(index, stem) {
+  const spellings = stem.length >= CORRECTED_LENGTH_MIN ? shortened(stem) : [];
+  const terms = Object.keys(index.weights).filter((term) => term[0] === stem[0]);
+  return terms.filter((term) => term.startsWith(stem) || shortened(term).some((each) => spellings.includes(each)));
 }
 
 /** @param {string} word */
