@@ -157,7 +157,7 @@ def test_a_teachers_manual_follows_old_links_and_finds_an_edited_step(unstarted:
         root = address.partition("?")[0]
         browser.open(f"{address}&manual=comparing#times")
         student.until(f"location.href === '{root}?manual=reference/comparisons#times'")
-        student.until("document.querySelector('.manual pre')")
+        student.until("document.querySelector('.manual pre') !== null")
         browser.resize(390, 800)
         assert serious_violations(browser) == []
         browser.open(f"{root}?manual&search=zebra")
