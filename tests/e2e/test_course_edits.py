@@ -29,7 +29,7 @@ def root(course: Path, unstarted: Served, browser: Browser) -> Iterator[str]:
     with local_course(unstarted, str(course)) as address:
         browser.resize(1366, 768)
         browser.open(address)
-        Student(browser).sees("Start chapter 1")
+        Student(browser).sees("Start the course")
         yield f"{address.partition('?')[0]}?course=class"
 
 
