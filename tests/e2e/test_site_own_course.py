@@ -22,6 +22,7 @@ from tests.serve.browser.own_course import edit, write_course
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800), pytest.mark.full("browser")]
 
+IS_STORED_FOR_OFFLINE = "caches.match('outdated').then((found) => !found)"
 LESSON_LINKS = "[...document.querySelectorAll('a[href^=\"?lesson=\"]')].map((each) => each.search)"
 ANSWER_WITH_REMOVED_CHOICE = """kubesim.ask("do/exercise").then(async ({ prose }) => {
   const current = prose.parts.findIndex((part) => part.prediction);
@@ -110,7 +111,7 @@ def test_progress_survives_edits_and_is_separate_for_each_course(
         student.until(READY)
         student.type("kubectl get configmap mine -o name", "configmap/mine")
         assert max(sent) < 2_000_000, "Python is not downloaded again"
-        student.until("caches.match('outdated').then((found) => !found)")
+        student.until(IS_STORED_FOR_OFFLINE)
         edit(course / "course.yaml", "title: Klasse 8", "name: class-9\ntitle: Klasse 9")
         publish(course)
         is_slow.set()
@@ -121,3 +122,4 @@ def test_progress_survives_edits_and_is_separate_for_each_course(
         student.sees("Start the course")
         student.open(f"{home}?exercise=wrong-port")
         student.type("kubectl get configmap mine", "NotFound")
+        student.until(IS_STORED_FOR_OFFLINE)

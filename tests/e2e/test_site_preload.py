@@ -113,6 +113,7 @@ def test_a_course_page_stores_python_for_its_steps_once(site: Path, student: Stu
             student.until("workers[0].hasEnded")
             assert requests.of_large_files == [1, 1]
         student.open(f"{root}class/?exercise={EXERCISE}")
+        student.leave()  # The page needs the server until it has stored the files for offline use.
         assert requests.of_large_files == [1, 1]
 
 
