@@ -36,7 +36,7 @@ SAVE_DATA = "Object.defineProperty(navigator, 'connection', { value: { saveData:
 class Requests:
     """Counts a server's requests by file name. It can refuse a file once, or hold back the large files."""
 
-    def __init__(self, refused: str = "") -> None:
+    def __init__(self, refused: str | None = None) -> None:
         self.counts: Counter[str] = Counter()
         self.may_send_large_files = Event()
         self.may_send_large_files.set()
