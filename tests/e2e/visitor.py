@@ -141,7 +141,7 @@ class Student:
 
     def type(self, line: str, printed: str = "") -> None:
         field = "document.querySelector('.xterm textarea')"  # It is made when its panel is first shown.
-        self.until(f"({field}?.focus(), document.activeElement === {field})")
+        self.until(f"({field}.focus(), document.activeElement === {field})")
         self.browser.type(line)
         self.browser.press("Enter")
         self.until(f"{SCREEN}.includes({json.dumps(printed)})")
