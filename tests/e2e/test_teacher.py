@@ -99,5 +99,7 @@ def take_the_second_chapter(student, address):
     student.sees("Running our web shop")
     student.click("Continue")
     student.sees("Can you drain a node quickly and safely?")
-    student.click("Next")
+    student.click("Show a solution")
+    student.sees("A small budget keeps more Pods ready")
+    student.click("Continue")
     solve(student, "kubectl rollout undo deployment/checkout")
