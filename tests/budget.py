@@ -1,4 +1,4 @@
-"""The time budget of each tier. It is checked against recorded durations, so a busy machine cannot fail it (ADR 41)."""
+"""The time budget of each tier. It is checked against recorded durations, so a busy machine cannot fail it (ADR 62)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Assigns each test to one tier by its directory and its marker. `pytest --tier NAME` runs that tier (ADR 41).
+"""Assigns each test to one tier by its directory and its marker. `pytest --tier NAME` runs that tier (ADR 62).
 
 * `core` (`make test`): the directories of the six components and the cluster.
 * `ci` (`.ci/run`, after `make test`): every other test that is not marked `full`.
