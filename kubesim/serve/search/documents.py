@@ -17,6 +17,7 @@ from kubesim.serve.manual import CONTENTS, DECISIONS, Page, table_of_contents
 
 GLOSSARY = "glossary"
 UNSEARCHED_PAGES = (CONTENTS, DECISIONS, GLOSSARY, "reference/rules")
+LINKS_SECTION = "Next steps"  # The pages that it lists are better results.
 SUMMARY_LENGTH_MAX = 180
 NARRATION_FIELDS = ("title", "say", "note", "refused")
 LINK = re.compile(r"!?\[([^\[\]]*)\]\([^()]*\)")
@@ -65,6 +66,8 @@ def manual_documents(pages: Mapping[str, Page]) -> Iterator[Document]:
         listed = " ".join(row for row in rows if row.startswith("|") and f"({name}.md)" in row)
         first = page.sections[0]
         for section in page.sections:
+            if section.title == LINKS_SECTION:
+                continue
             text = page.text_of(section, subsections=False).partition("\n")[2]
             target = name if section is first else f"{name}#{section.anchor}"
             result = Result(kind, target, section.title, summary_of(text), first.title)
