@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from kubesim.cli.new_templates import LESSON
 from kubesim.cli.solution_shell import shell_for
 from kubesim.cli.trust import consent_for
 from kubesim.cluster import NotReachedError
@@ -72,6 +73,7 @@ class StepCheck:
         self._check_flags(loaded)
         self.errors += unfilled_placeholders(loaded)
         self.errors += _errors_of_run(loaded)
+        self.warnings += _unedited_notes(loaded)
 
     def _check_experiment(self, loaded: Loaded) -> None:
         self._check_for_site()
@@ -117,6 +119,15 @@ class StepCheck:
             for index, repair in enumerate(repairs):
                 problems = run(partial(try_repair, exercise, repair, shell=shell))
                 self.errors += [f"{locate(field, index)}: {field}.{index}: {each}" for each in problems]
+
+
+def _unedited_notes(loaded: Loaded) -> Iterator[str]:
+    """Warns if a lesson has a new title, but its lesson.md is still that of `kubesim new`."""
+    notes = loaded.folder / "lesson.md"
+    heading = LESSON.partition("\n")[0]
+    has_new_title = heading != f"# {loaded.scenario.spec.title}"
+    if has_new_title and notes.is_file() and heading.encode() in notes.read_bytes():
+        yield f"{notes}, line 1: this is still the example's text; rewrite or delete the file"
 
 
 def _errors_of_run(loaded: Loaded) -> Iterator[str]:

@@ -161,7 +161,7 @@ EXPERIMENT = """\
 """
 COURSE_HEAD = """\
 # A step is KIND/NAME: the subdirectory NAME if it exists, and otherwise the built-in step.
-# `kubesim scenarios` and `kubesim exercise list` list the built-in ones.
+# `kubesim scenarios list` and `kubesim exercise list` list the built-in ones.
 name: "{name}"  # The students' progress is stored under this name, so keep it after you publish.
 """
 COURSE = """\

@@ -65,6 +65,24 @@ def test_all_problems_are_reported_also_if_the_course_is_invalid(call: Call, cou
     ]
 
 
+def test_the_example_notes_of_a_rewritten_lesson_give_a_warning(call: Call, course: Files) -> None:
+    list_only("lesson/deleted-pods")
+    course.change(LESSON, "A ReplicaSet replaces deleted Pods", "Readiness")
+    assert "Warning: deleted-pods/lesson.md, line 1: this is still the example's" in call("course", "check").out
+
+
+def test_ready_in_a_check_suggests_the_condition(call: Call, course: Files) -> None:
+    list_only("experiment/drain-budget")
+    course.change(EXPERIMENT, "count: 0", "count: 0, ready: true")
+    assert 'write where: {"status.conditions[Ready].status": "True"}' in call("course", "check").out
+
+
+def test_the_default_chart_shows_the_pods_that_are_measured(course: Files) -> None:
+    course.change(EXPERIMENT, "ready: true", "ready: true, selector: app=web")
+    (chart,) = load_scenario(Path(EXPERIMENT)).experiment.charts
+    assert {series.count.selector for series in chart.series} == {"app=web"}
+
+
 def test_unlisted_and_unpublishable_steps_are_only_warnings(call: Call, course: Files) -> None:
     list_only("lesson/deleted-pods")
     Path("deleted-pods/start.yaml").rename("../start.yaml")

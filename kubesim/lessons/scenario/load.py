@@ -188,7 +188,7 @@ def _experiment_in(loaded: Loaded, written_spec: object, problems: list[str]) ->
             check_check(loaded, Schema.load(), check, "spec", *path)
         except ScenarioError as error:
             problems.append(str(error))
-    shown = experiment.charts or charts.default_charts([each.name for each in spec.traffic])
+    shown = experiment.charts or charts.default_charts([each.name for each in spec.traffic], experiment.measurements)
     return experiment.model_copy(update={"charts": shown})
 
 

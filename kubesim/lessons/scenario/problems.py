@@ -96,7 +96,10 @@ def _near(problem: ErrorDetails, model: type[BaseModel]) -> str:
     for part in path:
         fields = [field for each in models for key, field in _fields(each) if key == part]
         models = [inner for field in fields for inner in _models(field.annotation)] or models
-    near = difflib.get_close_matches(str(name), [key for each in models for key, _ in _fields(each)], 1, ALIKE)
+    known = [key for each in models for key, _ in _fields(each)]
+    if name == "ready" and {"get", "where"} <= set(known):  # Only an experiment's counts have this short form.
+        return """; here, write where: {"status.conditions[Ready].status": "True"}"""
+    near = difflib.get_close_matches(str(name), known, 1, ALIKE)
     return f'; did you mean "{near[0]}"?' if near else ""
 
 

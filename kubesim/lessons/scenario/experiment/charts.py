@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import Literal
 
 import msgspec
@@ -16,7 +17,7 @@ from kubesim.lessons.scenario.experiment.readings import (
     failures_in,
     latency_of,
 )
-from kubesim.lessons.scenario.experiment.schema import Chart, Color, Experiment, Mark, ObjectCount, Series
+from kubesim.lessons.scenario.experiment.schema import Chart, Color, Experiment, Mark, Measurement, ObjectCount, Series
 from kubesim.lessons.scenario.schema import Spec
 from kubesim.lessons.scenario.traffic import RequestResult
 
@@ -59,14 +60,17 @@ class CaseCharts(msgspec.Struct, frozen=True):
     charts: list[Rows]
 
 
-def default_charts(traffic: Sequence[str]) -> list[Chart]:
-    """The requests of the first load, if there is one, and the Pods."""
+def default_charts(traffic: Sequence[str], measurements: Sequence[Measurement]) -> list[Chart]:
+    """The requests of the first load, if there is one, and the Pods: those that are measured first, or else all."""
+    counts = [count for each in measurements if (count := each.peak or each.lowest or each.integral)]
+    measured = next((count for count in counts if count.get in ("pods", "pod", "po")), ObjectCount(get="pods"))
+    pods = partial(ObjectCount, get="pods", namespace=measured.namespace, selector=measured.selector)
     unfinished = {"status.phase": {"oneOf": ["Pending", "Running"]}}
     deleted = {"metadata.deletionTimestamp": {"exists": True}}
     series = [
-        Series(label="ready", count=ObjectCount(get="pods", ready=True)),
-        Series(label="not ready", color="lightGreen", count=ObjectCount(get="pods", ready=False, where=unfinished)),
-        Series(label="terminating", color="amber", count=ObjectCount(get="pods", with_terminating=True, where=deleted)),
+        Series(label="ready", count=pods(ready=True)),
+        Series(label="not ready", color="lightGreen", count=pods(ready=False, where=unfinished)),
+        Series(label="terminating", color="amber", count=pods(with_terminating=True, where=deleted)),
     ]
     return [*(Chart(requests=name) for name in traffic[:1]), Chart(title="Pods, as the API shows them", series=series)]
 
