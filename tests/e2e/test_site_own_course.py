@@ -17,11 +17,12 @@ from tests.e2e.browser import Browser
 from tests.e2e.built_site import packed_bundle
 from tests.e2e.built_site import student as student
 from tests.e2e.picture_pages import serious_violations
-from tests.e2e.visitor import FRAME, READY, Student, serving
+from tests.e2e.visitor import FRAME, READY, Student, patiently, serving
 from tests.serve.browser.own_course import edit, write_course
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800), pytest.mark.full("browser")]
 
+BREAK = "  - {title: Break, minutes: 5}\n"
 IS_STORED_FOR_OFFLINE = "caches.match('outdated').then((found) => !found)"
 LESSON_LINKS = "[...document.querySelectorAll('a[href^=\"?lesson=\"]')].map((each) => each.search)"
 ANSWER_WITH_REMOVED_CHOICE = """kubesim.ask("do/exercise").then(async ({ prose }) => {
@@ -35,6 +36,8 @@ ANSWER_WITH_REMOVED_CHOICE = """kubesim.ask("do/exercise").then(async ({ prose }
 def course(tmp_path: Path) -> Path:
     packed_bundle()
     directory = write_course(tmp_path / "class-8")
+    edit(directory / "course.yaml", BREAK, BREAK * 14)
+    edit(directory / "pod" / "exercise.yaml", "name: pod", "name: copied")
     publish(directory)
     return directory
 
@@ -48,7 +51,7 @@ def test_every_kind_of_step_works_also_offline(course: Path, student: Student, b
     with serving(course / "public") as (home, _):
         browser.open(home)
         student.sees("Klasse 8 <script>alert(1)</script> Skalierung und Ausfälle.")
-        student.sees("3 chapters, about 45 minutes")
+        student.sees("16 chapters, about 2 hours")
         assert serious_violations(browser) == []
         student.click("Start the course")
         student.sees("The Pod exists.", FRAME)
@@ -59,6 +62,9 @@ def test_every_kind_of_step_works_also_offline(course: Path, student: Student, b
         student.until(READY)
         student.type("kubectl get deployments -o name", "deployment.apps/ours")
         assert browser.run(LESSON_LINKS) == ["?lesson=drain"]
+        for width in (1130, 1366):
+            browser.resize(width, 768)
+            assert browser.run("document.querySelector('#bar').scrollWidth") == width
         student.leave()
     browser.open(f"{home}?experiment=small-experiment")
     student.click("Watch this run")
@@ -66,17 +72,17 @@ def test_every_kind_of_step_works_also_offline(course: Path, student: Student, b
     student.open(f"{home}?experiment=small-experiment&set.replicas=2&try=calm")
     student.type("kubectl get deployment web", "/2")
     student.open(f"{home}?practice=pod")
+    student.type("kubectl create configmap mine", "mine created")
+    browser.save_to(course)
+    student.click("Download")
+    journal = decode_journal(patiently((course / "pod.tab.json").read_bytes), "")
+    replayed = replay(journal, course / "pod" / "exercise.yaml")
+    assert (replayed.is_same, replayed.has_other_files) == (True, False)
     student.open(f"{home}?practice=one-reconcile")
     assert browser.run(ANSWER_WITH_REMOVED_CHOICE) >= 0
     student.leave()
     student.open(f"{home}?practice=one-reconcile")
     student.until("document.querySelector('#sheet [aria-current=step] button') !== null")
-    student.open(f"{home}?exercise=wrong-port")
-    student.type("kubectl delete service api; kubectl expose deployment api --port=80", "exposed")
-    student.sees("Solved.")
-    journal = decode_journal(browser.run("kubesim.ask('journal')").encode(), "")
-    replayed = replay(journal, course / "01-wrong-port" / "exercise.yaml")
-    assert (replayed.is_same, replayed.has_other_files, replayed.sheet["solved"]) == (True, False, True)
 
 
 def test_progress_survives_edits_and_is_separate_for_each_course(

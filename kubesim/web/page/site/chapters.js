@@ -1,5 +1,5 @@
 // @ts-check
-// The header of a course's pages: its title, "Chapter 3 of 8", and a link to each chapter; and the button
+// The header of a course's pages: its title, "Chapter 3 of 8", and links to the chapters; and the button
 // that continues a course.
 
 import { $, make } from "../shared/dom.js";
@@ -10,6 +10,8 @@ import { lastPosition } from "./progress.js";
 /** @typedef {{id: string, kind: string, title: string, done: boolean}} Step */
 /** @typedef {{title: string, subtitle: string, about: string, minutes: number, steps: Step[]}} Chapter A break has no steps. */
 /** @typedef {{name: string, title: string, about: string, minutes: number, assumes: string[], outcomes: string[], chapters: Chapter[]}} Course */
+
+const NUMBERS_MAX = 10; // More would push the buttons of a step out of the header.
 
 /** @param {Chapter} chapter */
 export const isComplete = ({ steps }) => steps.length > 0 && steps.every((step) => step.done);
@@ -41,6 +43,13 @@ export function continueButton(course, prefix = "") {
   return mainButton(address, "Continue the course", remark);
 }
 
+/** @param {Element[]} numbers @param {number} [current] */
+function nearest(numbers, current) {
+  if (current === undefined) return numbers;
+  const end = Math.max(NUMBERS_MAX, current + NUMBERS_MAX / 2);
+  return numbers.slice(0, end).slice(-NUMBERS_MAX);
+}
+
 /** @param {Course} course @param {number} [current] The index of the chapter that is shown. */
 export function showChapters(course, current) {
   const href = addressOf(`course=${course.name}&start`);
@@ -58,6 +67,7 @@ export function showChapters(course, current) {
   });
   const position = current === undefined ? "" : `Chapter ${current + 1} of ${course.chapters.length}`;
   Object.assign($("course-name"), { hidden: false, href, textContent: course.title });
-  $("chapters").replaceChildren(position && make("a", { class: "position", href }, position), ...numbers);
+  const toOutline = position && make("a", { class: "position", href }, position);
+  $("chapters").replaceChildren(toOutline, ...nearest(numbers, current));
   $("chapters").hidden = false;
 }

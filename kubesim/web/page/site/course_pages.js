@@ -132,7 +132,8 @@ function outline(course) {
       );
       return make("li", {}, mark(done ? "met" : "open"), make("span", {}, name, " ", make("small", {}, kind)));
     });
-    const length = make("small", {}, isComplete(chapter) ? "done" : `${chapter.minutes} min`);
+    const minutes = chapter.minutes ? `${chapter.minutes} min` : "";
+    const length = make("small", {}, isComplete(chapter) ? "done" : minutes);
     const about = OWN_COURSE && make("p", {}, ...prose(chapter.about || chapter.subtitle));
     return make("li", {}, make("h3", {}, `${index + 1}. ${chapter.title} `, length), about, make("ul", {}, ...steps));
   });

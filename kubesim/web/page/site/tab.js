@@ -14,6 +14,10 @@ let linkKey = KEY; // The keys of the clusters of a lesson, or of one run of an 
 const keptClusters = () => (isEmbedded ? [] : listed("kept").filter((key) => `${key}/`.startsWith(`${linkKey}/`)));
 let worker, isLive;
 
+// A new build deletes the files of the one that an open page has loaded. An import then fails with a TypeError.
+const RELOAD = "The network may be down, or the site may have been updated. Reload the page.";
+const describeFailure = (error) => (!LOCAL && error instanceof TypeError ? `${error.message}\n${RELOAD}` : error.message);
+
 // Starts the cluster's worker with a request: "load" starts Python, and "download" only stores it for the next page.
 function startWorker(path) {
   const started = new Worker(fileOf("site/worker.js"), { type: "module", name: SITE });
@@ -59,7 +63,7 @@ async function goLive(start, isNew = false) {
     const [{ open }, { furnish }] = await Promise.all([import("./cluster.js").then(connect), import("./workspace.js")]);
     await furnish(open({ step: link.step, shared: link.shared, endsLesson: isNew || link.cluster !== null, ...start }));
   } catch (error) {
-    tell(`The cluster could not be started: ${error.message}`);
+    tell(`The cluster could not be started: ${describeFailure(error)}`);
   }
 }
 
@@ -285,4 +289,4 @@ if (isEmbedded) {
   $("library").hidden = true;
 }
 tell("");
-await begin().catch((error) => tell(`This page cannot be loaded: ${error.message}`));
+await begin().catch((error) => tell(`This page cannot be loaded: ${describeFailure(error)}`));

@@ -5,7 +5,7 @@ import { tell } from "../workspace/panels.js";
 import { Workspace } from "../workspace/workspace.js";
 import { ask as askCluster, hearers } from "./cluster.js";
 import { go, look, unlinkAbsentLessons } from "./library.js";
-import { CACHE, FIRST_PANEL, fetched, fileOf, link, note } from "./link.js";
+import { CACHE, FIRST_PANEL, OWN_COURSE, fetched, fileOf, link, note } from "./link.js";
 
 // The page answers the requests about courses, and the worker all others.
 async function ask(path, body) {
@@ -24,7 +24,8 @@ export async function furnish(opening) {
   $("onward").hidden = true;
   const { about } = await workspace.show(`${new URLSearchParams(figure)}`, FIRST_PANEL);
   unlinkAbsentLessons();
-  Object.assign($("download"), { hidden: false, onclick: () => download(about.name ?? "cluster") });
+  const name = OWN_COURSE && link.step ? link.name : about.name; // Copies of a step may have the same metadata.name.
+  Object.assign($("download"), { hidden: false, onclick: () => download(name ?? "cluster") });
   if (about.needs?.length) tell(`This needs ${about.needs.join(" and ")}, which the browser version does not have. With kubesim installed, run: kubesim exercise start ${about.name}`);
 }
 
