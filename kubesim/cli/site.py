@@ -162,6 +162,7 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
     from kubesim.serve.browser.journal import OpeningError
     from kubesim.serve.browser.links import MAIN_FILES, pack_directory, unpack
     from kubesim.serve.browser.site.pages import has_stops, shared_stops
+    from kubesim.serve.browser.site.steps import check_setup, warn_about_binary_files
 
     folder = folder.parent if folder.name in MAIN_FILES else folder
     if not any((folder / name).is_file() for name in MAIN_FILES):
@@ -170,9 +171,12 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
         )
     with TemporaryDirectory() as place:  # Validates the link's content, not the local directory.
         try:
+            is_incomplete = warn_about_binary_files(folder, warn)
             main = unpack(text := pack_directory(folder), Path(place))
             if main.name == "exercise.yaml":
-                load_exercise(main)
+                exercise = load_exercise(main)
+                if is_incomplete:
+                    check_setup(exercise)
             elif load_scenario(main).experiment:
                 text += f"&results={shared_results(main)}"
             elif has_stops(main):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import zlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
+from collections.abc import Iterator
 from contextlib import suppress
 from hashlib import sha256
 from pathlib import Path
@@ -12,12 +13,14 @@ from pathlib import Path
 import msgspec
 
 from kubesim.api.consent import CALLS_URL, RUNS_PYTHON, Consent
+from kubesim.lessons.course.versions import TEMPORARY_FILE
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.serve.browser.journal import OpeningError
 
 MAIN_FILES = ("exercise.yaml", "scenario.yaml")
-FOR_THE_TEACHER = ("answers.md", "narration.txt")
+# The teacher's answers with their backups, and students' downloads, which a browser may number: "web.tab (1).json".
+PRIVATE_FILE = re.compile(r"answers\.md(\..*)?|narration\.txt|.*\.tab( ?\(\d+\))?\.json", re.IGNORECASE)
 BYTES_MAX = 1 << 20
 DAMAGED = "this link is truncated or corrupted; ask for it again and copy all of it"
 PATH = re.compile(r"[^./\\:\0][^/\\:\0]*(/[^./\\:\0][^/\\:\0]*)+")  # Inside a directory; no hidden or `..` parts.
@@ -43,22 +46,37 @@ def files_id(text: str) -> str:
     return sha256(msgspec.json.encode(files, order="sorted")).hexdigest()[:16]
 
 
-def _read_directory(folder: Path) -> dict[str, str]:
-    files = {}
-    folder = folder.resolve()
+def binary_files(folder: Path) -> list[Path]:
+    """The files of a directory that are left out because they are not UTF-8 text."""
+    return [path for path in _public_files(folder.resolve()) if _text_of(path) is None]
+
+
+def _public_files(folder: Path) -> Iterator[Path]:
     for path in sorted(folder.rglob("*")):
         name = path.relative_to(folder.parent).as_posix()
-        is_meant = PATH.fullmatch(name) and path.name not in FOR_THE_TEACHER and not name.endswith(".tab.json")
-        if not is_meant or not path.is_file() or "__pycache__" in name:
+        is_temporary = TEMPORARY_FILE.fullmatch(path.name) or "__pycache__" in name
+        if is_temporary or PRIVATE_FILE.fullmatch(path.name) or not PATH.fullmatch(name) or not path.is_file():
             continue
         if not path.resolve().is_relative_to(folder):
             raise OpeningError(f"{path} points outside the directory; replace it with a copy")
-        try:
-            files[name] = path.read_text("utf-8")
-        except (OSError, ValueError):
-            raise OpeningError(
-                f"{path} is not a text file, and only text can be published; move it out of the directory"
-            ) from None
+        yield path
+
+
+def _text_of(path: Path) -> str | None:
+    try:
+        return path.read_text("utf-8")
+    except UnicodeDecodeError:
+        return None
+    except OSError as error:
+        raise OpeningError(f"{path} cannot be read ({error.strerror})") from None
+
+
+def _read_directory(folder: Path) -> dict[str, str]:
+    files = {}
+    folder = folder.resolve()
+    for path in _public_files(folder):
+        if (text := _text_of(path)) is not None:
+            files[path.relative_to(folder.parent).as_posix()] = text
     if len(content := msgspec.json.encode(files)) > BYTES_MAX:
         raise OpeningError(f"{folder} contains {len(content) / BYTES_MAX:.1f} MB; the limit is 1 MB")
     return files

@@ -10,13 +10,16 @@ from click.testing import CliRunner
 
 from kubesim.cli.main import kubesim
 from kubesim.cli.site import choose_directories
-from kubesim.lessons.course import Catalog
+from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.serve.browser.links import files_of
-from kubesim.serve.browser.site.files import step_files
-from kubesim.serve.browser.site.steps import published_steps
+from kubesim.serve.browser.site.files import check_destination, step_files
+from kubesim.serve.browser.site.pages import index_page
+from kubesim.serve.browser.site.steps import publish_step, published_steps
+from kubesim.serve.pinned_packages import SiteError
 from tests.serve.browser.own_course import edit, write_course
 
 OLD_INDEX = "kubesim-0123456789ab"
+PNG = b"\x89PNG"
 
 
 @pytest.fixture
@@ -35,11 +38,43 @@ def test_a_directory_with_a_course_is_the_course_unless_it_is_already_a_site(cou
 
 def test_only_the_public_files_of_listed_steps_are_published(course: Path, tmp_path: Path) -> None:
     edit(course / "course.yaml", "practice/pod, ", "")
-    for name in (".env", "answers.md", "exercise.yaml"):
+    answers = ("answers.md", "Answers.md", "answers.md~", "#answers.md#", "answers.md.bak")
+    for name in (".env", "exercise.yaml", "ana.tab (1).json", *answers):
         (course / "drain" / name).write_text("secret")
     steps = published_steps(Catalog(course), tmp_path / "copy", pytest.fail)
     assert [step.name for step in steps if step.packed] == ["drain", "small-experiment", "wrong-port"]
     assert list(files_of(steps[0].packed)) == ["drain/lesson.md", "drain/scenario.yaml"]
+
+
+def test_a_binary_file_is_left_out_with_a_warning(course: Path, tmp_path: Path) -> None:
+    file = course / "01-wrong-port" / "exercise.yaml"
+    file.with_name("logo.png").write_bytes(PNG)
+    warnings: list[str] = []
+    step = publish_step("exercise/wrong-port", file, tmp_path / "copy", warnings.append)
+    assert list(files_of(step.packed)) == ["01-wrong-port/exercise.yaml", "01-wrong-port/start.yaml"]
+    assert warnings == [f"{file.parent}/logo.png: this file is not published, because it is not UTF-8 text"]
+    shared = CliRunner().invoke(kubesim, ["share", str(file)])
+    assert shared.stdout.endswith(f"#shared={step.packed}\n")
+    assert warnings[0] in shared.stderr
+
+
+def test_an_exercise_that_needs_a_binary_file_is_not_published(course: Path) -> None:
+    file = course / "01-wrong-port" / "exercise.yaml"
+    file.with_name("logo.png").write_bytes(PNG)
+    edit(file, "apply -f start.yaml", "create configmap images --from-file=logo.png")
+    for command in (["site", str(course)], ["share", str(file)]):
+        result = CliRunner().invoke(kubesim, command)
+        assert result.exit_code
+        assert "exercise.yaml, line 8" in result.stderr
+
+
+def test_the_built_in_site_does_not_replace_that_of_a_course(course: Path, tmp_path: Path) -> None:
+    (tmp_path / "index.html").write_bytes(index_page(OLD_INDEX))
+    check_destination(tmp_path, LIBRARY)
+    (tmp_path / "index.html").write_bytes(index_page(OLD_INDEX, catalog=Catalog(course)))
+    check_destination(tmp_path, Catalog(course))
+    with pytest.raises(SiteError, match='the course "class"; add --course DIRECTORY'):
+        check_destination(tmp_path, LIBRARY)
 
 
 def test_all_invalid_steps_are_reported_and_the_previous_site_stays(course: Path, tmp_path: Path) -> None:

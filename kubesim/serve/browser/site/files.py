@@ -66,6 +66,7 @@ from kubesim.web import live_page
 
 CDN = f"https://cdn.jsdelivr.net/pyodide/v{PYODIDE}/full/"
 FOLDER = re.compile(r"kubesim-[0-9a-f]{12}")
+COURSE_IN_INDEX = re.compile(r'data-course="([a-z0-9-]+)"')
 # Keyed by file name in others/. Some servers do not serve .mjs as JavaScript.
 OTHERS = {
     "xz.js": ("xz-decompress", "dist/package/xz-decompress.js"),
@@ -119,10 +120,14 @@ def build_site(
 
 def is_site(folder: Path) -> bool:
     """Whether an earlier build has written this directory."""
+    return bool(FOLDER.search(_read_index(folder)))
+
+
+def _read_index(folder: Path) -> str:
     try:
-        return bool(FOLDER.search((folder / "index.html").read_text("utf-8", "replace")))
+        return (folder / "index.html").read_text("utf-8", "replace")
     except OSError:
-        return False
+        return ""
 
 
 def check_destination(folder: Path, catalog: Catalog) -> None:
@@ -130,6 +135,11 @@ def check_destination(folder: Path, catalog: Catalog) -> None:
     index = folder / "index.html"
     if index.exists() and not is_site(folder):
         raise SiteError(f"{index} is not a kubesim site and was not overwritten; choose another directory")
+    if catalog.directory is None and (course := COURSE_IN_INDEX.search(_read_index(folder))):
+        raise SiteError(
+            f'{folder} contains the site of the course "{course[1]}"; add --course DIRECTORY, or delete {index} to '
+            "replace it with the built-in courses"
+        )
     check_replaceable(folder / "manual")
     for step, file in catalog.own().items():
         if is_inside(folder, file.parent):

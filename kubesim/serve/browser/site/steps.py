@@ -7,18 +7,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
 from kubesim.api.consent import TRUSTED, Consent, is_inside
 from kubesim.cluster import NotReachedError
-from kubesim.lessons.course import Catalog, is_scenario
-from kubesim.lessons.exercise import load_exercise
+from kubesim.lessons.course import Catalog
+from kubesim.lessons.course.consent import validate_step
+from kubesim.lessons.exercise import Exercise
+from kubesim.lessons.exercise.trial import attempt_at
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.serve.browser.journal import OpeningError
-from kubesim.serve.browser.links import pack_step, refuse, unpack
+from kubesim.serve.browser.links import binary_files, pack_step, refuse, unpack
 from kubesim.serve.pinned_packages import SiteError
-from kubesim.sim import SimulationError
+from kubesim.sim import SimulationError, run
 
 Warn = Callable[[str], None]
 
@@ -74,17 +77,41 @@ def publish_step(step_id: str, file: Path, place: Path, warn: Warn) -> Published
     directory = file.parent
     if not is_inside(directory, directory.parent):
         raise SiteError(f"{directory} points outside the course; replace it with a copy")
-    load = load_scenario if is_scenario(step_id) else load_exercise
     step = PublishedStep(step_id, file, place / directory.resolve().name / file.name)
     with step.reporting_errors():
-        load(file, consent=Consent(directory, lambda action, subject: refuse_in(file, action, subject), warn))
+        validate_step(file, Consent(directory, partial(refuse_in, file), warn))
         packed = pack_step(file)
+        is_incomplete = warn_about_binary_files(directory, warn)
         copy = unpack(packed, place)
         try:
-            load(copy, consent=Consent(copy.parent, refuse))
+            loaded = validate_step(copy, Consent(copy.parent, refuse))
+            if is_incomplete and isinstance(loaded, Exercise):  # The build runs lessons and experiments in any case.
+                check_setup(loaded)
         except ScenarioError as error:
-            raise ScenarioError(f"{error}\nHidden files and linked directories are not published.") from None
+            rule = "Hidden files, linked directories and files that are not UTF-8 text are not published."
+            raise ScenarioError(f"{error}\n{rule}") from None
     return step._replace(packed=packed)
+
+
+def warn_about_binary_files(directory: Path, warn: Warn) -> bool:
+    """Names the files that are left out because they are not text, and returns whether there are any."""
+    paths = binary_files(directory)
+    for path in paths:
+        warn(f"{path}: this file is not published, because it is not UTF-8 text")
+    return bool(paths)
+
+
+def check_setup(exercise: Exercise) -> None:
+    """Raises ScenarioError if its cluster cannot be created. Only a run reads files such as those of --from-file."""
+
+    async def set_up() -> None:
+        async with attempt_at(exercise, None, {}):
+            pass
+
+    try:
+        run(set_up)
+    except (SimulationError, NotReachedError) as error:
+        raise ScenarioError(str(error)) from None
 
 
 def refuse_in(file: Path, action: str, subject: str) -> None:
