@@ -11,15 +11,13 @@ from kubesim.lessons.exercise import Result, exercises, find_exercise, load_exer
 from kubesim.lessons.exercise.progress import points_of
 from kubesim.lessons.exercise.trial import trial, try_repair
 from kubesim.sim import run as run_on_virtual_time
+from tests.tiers import full_cases
 
 # Those that need helm are played with it in tests/e2e/test_course.py.
 BY_THEMSELVES = [name for name, path in exercises().items() if "\n  needs:" not in path.read_text()]
-IN_CI = list(exercises())[::8]
 
 
-@pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=[] if name in IN_CI else pytest.mark.full("library")) for name in exercises()]
-)
+@pytest.mark.parametrize("name", full_cases("library", exercises(), in_ci=list(exercises())[::8]))
 def test_the_initial_state_fails_and_the_solution_passes(name: str) -> None:
     exercise, untouched = load_exercise(find_exercise(name)), list[Result]()
     assert run_on_virtual_time(lambda: trial(exercise, untouched=untouched)) == []
