@@ -10,7 +10,8 @@ from kubesim.api.conditions import condition
 from kubesim.api.quantity import milli
 from kubesim.api.stored import Object
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, kind_of, node_of
-from kubesim.presentation.picture.entries import counts, short, slice_of
+from kubesim.presentation.figures.job_counts import count_terminated
+from kubesim.presentation.picture.entries import short, slice_of
 
 PODS_MAX = 4  # In one fact. The number of further Pods takes the place of one.
 LABELS_MAX = 2
@@ -132,8 +133,9 @@ def _workload(subject: Subject) -> Iterator[Fact]:
 
 
 def _job(subject: Subject) -> Iterator[Fact]:
-    yield _meter("completed", *counts("Job", subject.obj))
-    if failed := subject.status.get("failed", 0):
+    succeeded = count_terminated(subject.cluster, subject.key, subject.obj, "Succeeded")
+    yield _meter("completed", succeeded, subject.spec.get("completions", 1))
+    if failed := count_terminated(subject.cluster, subject.key, subject.obj, "Failed"):
         yield Fact("failed Pods", str(failed), "failed")
         yield Fact("backoffLimit", str(subject.spec.get("backoffLimit", "")))
     if (failure := condition(subject.obj, "Failed")).get("status") == "True":

@@ -12,6 +12,7 @@ from kubesim.api.cron import parse_schedule
 from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP
 from kubesim.controllers.cron_job_schedule import format_rfc3339
 from kubesim.history.decision_text import format_seconds
+from kubesim.presentation.figures.job_counts import count_terminated
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, JobHistory, PodHistory
 from kubesim.presentation.figures.kubelet.container_history import due_of
 from kubesim.presentation.figures.kubelet.subject import Subject, restarts_in_place
@@ -30,7 +31,7 @@ def job_groups(history: ClusterHistory, subject: Subject) -> Iterator[Group]:
     """Yields a group for each controller that the subject needs."""
     cron_jobs = history.cluster.of_kind("CronJob")
     schedules = [lane for key in subject.jobs if key in cron_jobs for lane in _cron_job_lanes(history, key)]
-    jobs = [lane for key in subject.jobs if key in history.jobs for lane in _job_lanes(key, history.jobs[key])]
+    jobs = [lane for key in subject.jobs if key in history.jobs for lane in _job_lanes(history, key)]
     outages = [span for host in HOSTS for span in history.outages.get(host, ())]
     down = ["actor"] if any(map(history.outage, HOSTS)) else []
     for actor, lanes in (("CronJob controller", schedules), ("Job controller", jobs)):
@@ -46,7 +47,8 @@ def time_of_day(history: ClusterHistory, subject: Subject) -> float | None:
     return None
 
 
-def _job_lanes(key: str, job: JobHistory) -> list[Lane]:
+def _job_lanes(history: ClusterHistory, key: str) -> list[Lane]:
+    job = history.jobs[key]
     colour = job.pods[0].view.colour if job.pods else 0
     observed = [pod for pod in job.pods if not (pod.is_initial and pod.finished == pod.created)]
     first, *others = _pack(Lane(key, key, colour=colour, is_gone=job.deleted is not None), map(_attempt, observed))
@@ -60,7 +62,7 @@ def _job_lanes(key: str, job: JobHistory) -> list[Lane]:
     actions = [
         Action("start", at, f"Pod {each[0]}" if len(each) == 1 else f"{len(each)} Pods") for at, each in letters.items()
     ]
-    detail, tally = _tally(job)
+    detail, tally = _tally(history, key, job)
     has_failed = job.result is not None and job.result.is_failure  # The reason takes the place of the TTL.
     spans = [*first.spans, *(wait for wait in job.waits if not (has_failed and wait.is_minor))]
     first = replace(first, name=short(key), detail=detail, tally=tally, spans=spans, exits=exits, actions=actions)
@@ -79,16 +81,20 @@ def _attempt(pod: PodHistory) -> tuple[Span, Exit | None]:
     return span, Exit(pod.finished, f"exit {code}" if code else "failed", is_failure=True)
 
 
-def _tally(job: JobHistory) -> tuple[str, Sequence[Result]]:
+def _tally(history: ClusterHistory, key: str, job: JobHistory) -> tuple[str, Sequence[Result]]:
     """Counts the failures towards the Job's limit if there are any, and otherwise its completions."""
     spec = job.object.get("spec") or {}
-    status = job.object.get("status") or {}
+    failed = count_terminated(history.cluster, key, job.object, "Failed")
     result: Result = "passed"
-    count, total, word = status.get("succeeded", 0), spec.get("completions") or 1, "succeeded"
+    count = count_terminated(history.cluster, key, job.object, "Succeeded")
+    total = spec.get("completions") or 1
+    word = "succeeded"
     counts_pods = not any(map(restarts_in_place, job.pods[:1]))
-    if counts_pods and status.get("failed") and not count and "backoffLimitPerIndex" not in spec:
+    if counts_pods and failed and not count and "backoffLimitPerIndex" not in spec:
         result = "failed"
-        count, total, word = status["failed"], spec.get("backoffLimit", 6) + 1, "tries failed"
+        count = failed
+        total = spec.get("backoffLimit", 6) + 1
+        word = "tries failed"
     places = range(total if total <= TALLY_MAX else 0)
     return f"{count} of {max(count, total)} {word}", [result if place < count else "due" for place in places]
 
