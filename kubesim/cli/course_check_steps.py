@@ -111,7 +111,8 @@ class StepCheck:
         solution = "question" if spec.guided else next(field for field in SOLUTION_FIELDS if getattr(spec, field))
         for problem in run(partial(trial, exercise, shell=shell)):
             field = "expect" if problem == ALREADY_SOLVED else solution
-            self.errors.append(f"{locate(field)}: {field}: {problem}")
+            is_located = problem.startswith(f"{exercise.start.document.source}, line ")
+            self.errors.append(problem if is_located else f"{locate(field)}: {field}: {problem}")
         if spec.needs:
             self.warnings.append(f"{locate('needs')}: the solutions need {', '.join(spec.needs)}, and are not tested")
             return

@@ -21,7 +21,9 @@ def read(path: Path) -> list[dict[str, Any]]:
         raise ServiceError(str(error)) from None
 
 
-def record_scenario(scenario: str, seed: int | None = None, overrides: tuple[str, ...] = ()) -> list[dict[str, Any]]:
+def record_scenario(
+    scenario: str, seed: int | None = None, overrides: tuple[str, ...] = (), *, needs_stops: bool = True
+) -> list[dict[str, Any]]:
     """Runs a scenario without narration and returns the lines of its recording."""
     from kubesim.cli.trust import load_with_consent
     from kubesim.cluster import NotReachedError
@@ -32,7 +34,7 @@ def record_scenario(scenario: str, seed: int | None = None, overrides: tuple[str
 
     recording = io.BytesIO()
     try:
-        loaded = load_with_consent(scenario, overrides)
+        loaded = load_with_consent(scenario, overrides, needs_stops=needs_stops)
         run_on_virtual_time(lambda: run_scenario(loaded, lambda _: None, seed=seed, trace_to=recording))
     except (ScenarioError, SimulationError, NotReachedError) as error:
         raise click.ClickException(str(error)) from None

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 PORT = 8036  # Fixed, because a browser stores its clusters per origin.
 LINK_LETTERS_SAFE = 8000
+PHASES = {"fetching": "fetching packages", "running": "running the experiments"}  # By a progress line's first word.
 ESCAPE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
 
@@ -77,7 +78,8 @@ def site(folder: Path | None, course: Path | None, port: int, *, serve: bool, cd
         folder = folder or cache_folder() / (f"served-{catalog.name}" if course else "served")
         with server_of(folder, port) if serve else nullcontext() as server:  # Fails early if the port is taken.
             try:
-                size = build_site(folder, VISIT, show_progress, CDN if cdn else "", catalog=catalog, warn=warn)
+                progress = show_progress if sys.stderr.isatty() else partial(print_phase, set())
+                size = build_site(folder, VISIT, progress, CDN if cdn else "", catalog=catalog, warn=warn)
             finally:
                 show_progress("")
             if server is None:
@@ -130,6 +132,14 @@ def warn(message: str) -> None:
     """Prints a warning in place of the progress line."""
     show_progress("")
     click.echo(visible(f"Warning: {message}"), err=True)
+
+
+def print_phase(printed: set[str], text: str) -> None:
+    """Prints the phase that a progress line belongs to, unless it is in `printed`."""
+    phase = PHASES.get(text.partition(" ")[0], text.partition(":")[0])
+    if phase not in printed:
+        printed.add(phase)
+        click.echo(f"{phase} …", err=True)
 
 
 def show_progress(text: str) -> None:

@@ -154,7 +154,7 @@ def test_placeholders_are_found_in_prose_but_not_in_code(course: Files) -> None:
 @pytest.mark.parametrize(
     ("file", "old", "new", "field", "message"),
     [
-        (EXERCISE, "=4\n  because", "=3\n  because", "  solution:", "solution: not solved: Four web Pods"),
+        (EXERCISE, "=4\n  because", "=3\n  because", "say: Four web Pods", "expect.0: not solved: Four web Pods"),
         (EXERCISE, "availableReplicas: 4", "availableReplicas: 2", "expect:", "expect: the initial state already"),
         (EXPERIMENT, "atLeast: 4", "atLeast: 9", "measurements:", "no combination meets all goals"),
     ],

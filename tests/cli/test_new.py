@@ -33,8 +33,11 @@ def test_exercise_test_finds_goals_that_grade_incorrectly(call: Call, tmp_path: 
     Files(folder).change("exercise.yaml", "replicas: 4/", "replicas: 5/")
     outcome = call("exercise", "test", str(folder))
     assert outcome.code == 1
+    file = folder / "exercise.yaml"
+    goal_line = file.read_text().partition("say: Four web Pods")[0].count("\n") + 1
     assert [line for line in outcome.out.splitlines() if line.startswith("✘")] == [
-        "✘ The manifest is changed: not solved: Four web Pods are available",
+        f"✘ The manifest is changed: {file}, line {goal_line}: expect.0: not solved: Four web Pods are available: "
+        "pods with the tested values: 5 of 5",
         "✘ Two bare Pods without a controller: it is accepted as a solution, at least briefly",
     ]
 

@@ -216,3 +216,11 @@ def test_a_recording_lists_the_same_moments_as_its_scenario(call, scenario, tmp_
 )
 def test_options_that_do_not_fit_moments_are_rejected(call, scenario, options):
     assert call("narrate", str(scenario()), *options.split()).code == 2
+
+
+def test_a_wrong_moment_is_only_a_warning_when_the_moments_are_listed(call, scenario):
+    path = str(scenario("      stops: [{see: job.completed, title: Done, say: It is complete.}]\n"))
+    done = call("narrate", path, "--moments")
+    assert (done.code, "pod_ready pod" in done.out) == (0, True)
+    assert re.match(r'Warning: .*line 13: .*did you mean .*"job.outcome.completions-reached"', done.err)
+    assert call("run", path).code == 2

@@ -58,6 +58,7 @@ class Attempt:
         from kubesim.lessons.exercise.goal_shell import shell_on  # Most exercises start without a shell.
 
         self.cluster = cluster
+        self._exercise = exercise
         self.shell = shell or shell_on(cluster, files)
         self._script_seconds = STEPPING_SECONDS if shell else PATIENCE_SECONDS
         self.progress = Progress(cluster, exercise, self.shell.read)
@@ -80,7 +81,7 @@ class Attempt:
 
     async def missed(self) -> list[Result]:
         """The goals that do not hold now, or that fail the durability check."""
-        return [each for each in await self._durability.confirm(await self.progress.results()) if not each.holds]
+        return [each for each in await self._results() if not each.holds]
 
     async def was_solved(self) -> bool:
         """Whether a check at any time so far would have reported "Solved"."""
@@ -96,11 +97,23 @@ class Attempt:
         held = False
         for seconds in looks:
             await self.cluster.run_for(seconds)
-            missed = await self.missed()
+            missed = {index: each for index, each in enumerate(await self._results()) if not each.holds}
             if not missed and (held or self._durability.is_enabled):
                 break
             held = not missed
-        return [f"not solved: {each.say}" + (f": {each.seen}" if each.seen else "") for each in missed]
+        return [self._describe_missed(index, each) for index, each in missed.items()]
+
+    async def _results(self) -> list[Result]:
+        return await self._durability.confirm(await self.progress.results())
+
+    def _describe_missed(self, index: int, result: Result) -> str:
+        """Gives the author the goal's line, and what was seen."""
+        where = self._exercise.start.locate("spec", "expect", index)
+        seen = result.found or result.seen
+        command = self._exercise.spec.expect[index].command
+        if command and isinstance(command.prints, str) and command.prints in result.found.partition('"')[2]:
+            seen += "; `prints: TEXT` must equal the whole output, and `prints: {contains: TEXT}` a part of it"
+        return f"{where}: expect.{index}: not solved: {result.say}" + (f": {seen}" if seen else "")
 
     def _capture(self) -> None:
         candidate = self._durability.capture()

@@ -99,12 +99,18 @@ class Loaded(NamedTuple):
 
 
 def load_scenario(
-    path: Path, overrides: Sequence[str] = (), *, runs_code: bool = True, consent: Consent = TRUSTED
+    path: Path,
+    overrides: Sequence[str] = (),
+    *,
+    runs_code: bool = True,
+    consent: Consent = TRUSTED,
+    needs_stops: bool = True,
 ) -> Loaded:
     """Loads and validates a scenario. `overrides` are `--set` values such as `replicas=3` or `cluster.nodes=5`.
 
     Without `runs_code`, the scenario's Python code is neither run nor checked. `consent` is asked before Python is
-    imported or a file outside the scenario's directory is read.
+    imported or a file outside the scenario's directory is read. Without `needs_stops`, a stop's unknown moment, figure
+    or mark is only a warning.
     """
     written = read_document(path, "scenario", warn=consent.warn)
     declared = _declared_parameters(written)
@@ -130,7 +136,7 @@ def load_scenario(
     loaded = Loaded(scenario, path, document, consent, declared, values, overrides=tuple(overrides), choices=choices)
     if _has_experiment(document):
         loaded = loaded._replace(experiment=_experiment_in(loaded, data["spec"], problems))
-    _refuse([*problems, *_problems_in(loaded, runs_code=runs_code)])
+    _refuse([*problems, *_problems_in(loaded, runs_code=runs_code, needs_stops=needs_stops)])
     if not changes:
         return loaded
     unchanged = substitute_parameters(written.object.get("spec"), defaults, as_text)
@@ -319,15 +325,15 @@ def check_contents(loaded: Loaded, *, runs_code: bool = True) -> None:
     _refuse(list(_problems_in(loaded, runs_code=runs_code)))
 
 
-def _problems_in(loaded: Loaded, *, runs_code: bool) -> Iterator[str]:
-    for check in _checks(loaded, Schema.load(), runs_code=runs_code):
+def _problems_in(loaded: Loaded, *, runs_code: bool, needs_stops: bool = True) -> Iterator[str]:
+    for check in _checks(loaded, Schema.load(), runs_code=runs_code, needs_stops=needs_stops):
         try:
             check()
         except ScenarioError as error:
             yield str(error)
 
 
-def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Callable[[], None]]:
+def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool, needs_stops: bool) -> Iterator[Callable[[], None]]:
     """Yields all validations in file order."""
     yield partial(_check_name, loaded)
     if runs_code:
@@ -342,7 +348,7 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Call
             figure = ""
         for place, stop in enumerate(step.stops or ()):
             figure = stop.figure or figure
-            yield partial(_check_stop, loaded, index, place, stop, figure)
+            yield partial(_check_stop, loaded, index, place, stop, figure, is_needed=needs_stops)
         for place, line in enumerate(step.kubectl):
             own = [place] if len(step.kubectl) > 1 else []
             yield partial(check_command, loaded, line, "steps", index, "kubectl", *own)
@@ -384,10 +390,13 @@ def _check_figure(loaded: Loaded, index: int, name: str) -> None:
         raise ScenarioError(f"{loaded.locate('spec', 'steps', index, 'figure')}: steps.{index}.{problem}")
 
 
-def _check_stop(loaded: Loaded, index: int, place: int, stop: Stop, figure: str) -> None:
+def _check_stop(loaded: Loaded, index: int, place: int, stop: Stop, figure: str, *, is_needed: bool) -> None:
     if problem := problem_with_stop(stop, figure):
         where = loaded.locate("spec", "steps", index, "stops", place)
-        raise ScenarioError(f"{where}: steps.{index}.stops.{place}.{problem}")
+        message = f"{where}: steps.{index}.stops.{place}.{problem}"
+        if is_needed:
+            raise ScenarioError(message)
+        loaded.consent.warn(message)
 
 
 def _check_static_pods(loaded: Loaded) -> None:

@@ -38,6 +38,7 @@ WORDS: Mapping[str, str] = {
     "tuple_type": "expected a list",
 }
 ALIKE = 0.65  # Minimum similarity, from 0 to 1: `sya` is close to `say`, `colour` is not close to `cluster`.
+LISTED_FIELDS_MAX = 8
 WITHOUT_VALUE = ("extra_forbidden", "missing", "value_error")
 
 
@@ -90,17 +91,20 @@ def _is_branch(part: str | int) -> bool:
 
 
 def _near(problem: ErrorDetails, model: type[BaseModel]) -> str:
-    """Suggests the known field that is most similar to an unknown one."""
+    """Suggests the known field that is most similar to an unknown one, or lists the fields if they are few."""
     *path, name = problem["loc"]
     models = [model]
     for part in path:
         fields = [field for each in models for key, field in _fields(each) if key == part]
         models = [inner for field in fields for inner in _models(field.annotation)] or models
-    known = [key for each in models for key, _ in _fields(each)]
+    known = list(dict.fromkeys(key for each in models for key, _ in _fields(each)))
     if name == "ready" and {"get", "where"} <= set(known):  # Only an experiment's counts have this short form.
         return """; here, write where: {"status.conditions[Ready].status": "True"}"""
-    near = difflib.get_close_matches(str(name), known, 1, ALIKE)
-    return f'; did you mean "{near[0]}"?' if near else ""
+    if near := difflib.get_close_matches(str(name), known, 1, ALIKE):
+        return f'; did you mean "{near[0]}"?'
+    if 0 < len(known) <= LISTED_FIELDS_MAX and not _split_sentence(problem):
+        return f"; valid fields: {', '.join(known)}"
+    return ""
 
 
 def _split_sentence(problem: ErrorDetails) -> str:

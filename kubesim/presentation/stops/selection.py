@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
+from difflib import get_close_matches
 from fnmatch import fnmatchcase
 from itertools import islice, takewhile
 from operator import itemgetter
@@ -82,10 +83,9 @@ class Selector:
     def check_type(self) -> None:
         """Raises CheckError if this version of kubesim never records the type."""
         if not is_known_type(self._type):
-            topic = self._type.partition(".")[0]
-            related = [each for each in known_types() if each.startswith(f"{topic}.")]
-            problem = unknown(f"moment {self._type!r}", self._type, related or known_types())
-            raise CheckError(f"see: {problem} (without this stop, `kubesim narrate --moments` lists the moments)")
+            near = " or ".join(f'"{each}"' for each in _similar_types(self._type))
+            problem = f"unknown moment {self._type!r}" + (f"; did you mean {near}?" if near else "")
+            raise CheckError(f"see: {problem} (`kubesim narrate --moments` lists the moments)")
 
     def matches(self, occurrence: Occurrence) -> bool:
         """Whether it selects an occurrence. System objects match only by name."""
@@ -107,6 +107,17 @@ class Selector:
         if name is None or not self._seen:
             return ""
         return f"where: {unknown(f'value {name!r}', name, list(self._seen))} (it has {', '.join(self._seen)})"
+
+
+def _similar_types(name: str) -> list[str]:
+    """Up to three known types: those with almost this spelling, then those with a similar word, then the closest."""
+    topic = name.partition(".")[0]
+    related = [each for each in known_types() if each.startswith(f"{topic}.")]
+    candidates = related or known_types()
+    last_word = re.split(r"[.-]", name)[-1]
+    with_word = [each for each in related if get_close_matches(last_word, re.split(r"[.-]", each), cutoff=0.7)]
+    found = [*get_close_matches(name, candidates, cutoff=0.85), *with_word, *get_close_matches(name, candidates)]
+    return list(dict.fromkeys(found))[:3]
 
 
 Match = tuple[int, Occurrence]  # With the index of its moment.

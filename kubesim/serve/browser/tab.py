@@ -45,7 +45,7 @@ SHEET_SECONDS = 5
 RESTARTED = "The cluster continues from its snapshot. Objects and files are unchanged; running commands have ended."
 UPDATED = (
     "This step has been updated since you started it. Your cluster continues with the earlier version. "
-    'To get the new one, press "Reset", which deletes your work in this cluster.'
+    'Any grading uses the new version. To get it, press "Reset", which deletes your work in this cluster.'
 )
 
 

@@ -128,9 +128,20 @@ async def test_a_misspelt_name_or_selector_is_named_when_an_exercise_is_tested(t
         ),
         "isolated: {selector: app=bd}": "there is no Pod labeled app=bd in the namespace default",
         "now: {get: pod/bd}, otherwise: it is missing": "it is missing",
+        "command: {run: logs job/export}": 'the command\'s output says "bash: line 1: logs: command not found"',
+        "command: {run: echo in winter, prints: winter}": (
+            'the command\'s output says "in winter"; '
+            "`prints: TEXT` must equal the whole output, and `prints: {contains: TEXT}` a part of it"
+        ),
     }
     async with attempt_at(exercise_with(tmp_path, *goals), None, {}) as attempt:
-        assert await attempt.unsolved([1]) == [f"not solved: A goal: {each}" for each in goals.values()]
+        problems = await attempt.unsolved([1])
+    assert [each.partition(": not solved: A goal: ")[2] for each in problems] == list(goals.values())
+
+
+def test_an_unknown_field_of_a_goal_lists_the_valid_ones(tmp_path: Path) -> None:
+    with pytest.raises(ScenarioError, match=r"no such field; valid fields: run, succeeds, prints, where$"):
+        exercise_with(tmp_path, "command: {run: date, contains: winter}")
 
 
 def policy(spec: str) -> str:

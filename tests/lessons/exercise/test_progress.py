@@ -118,9 +118,9 @@ async def test_intermediate_states_count_and_cannot_be_undone(write: Write) -> N
 
 async def test_a_trial_detects_a_solved_initial_state_and_a_failing_solution(write: Write) -> None:
     assert await trial(write()) == []
-    assert await trial(write(("replicas=4, create", "replicas=3, create"))) == [
-        "not solved: Four are available: availableReplicas: 3"
-    ]
+    wrong = write(("replicas=4, create", "replicas=3, create"))
+    where = wrong.start.locate("spec", "expect", 0)
+    assert await trial(wrong) == [f"{where}: expect.0: not solved: Four are available: status.availableReplicas: 3"]
     solved = write(("--replicas=2\n", "--replicas=4\n"), ("eventually: {get: configmap/note}", "now: {get: nodes}"))
     assert await trial(solved) == ["the initial state already satisfies its goals, at least for a moment"]
     (refused,) = await trial(write(("create configmap note]", "create configmap note, delete pod/nobody]")))

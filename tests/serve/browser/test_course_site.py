@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubesim.cli.main import kubesim
-from kubesim.cli.site import choose_directories
+from kubesim.cli.site import choose_directories, print_phase
 from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.serve.browser.links import files_of
 from kubesim.serve.browser.site.files import check_destination, step_files
@@ -110,3 +110,11 @@ def test_a_lesson_is_recorded_again_only_after_an_edit_and_always_warns(course: 
     assert [is_recorded(), is_recorded()] == [True, False]
     (course / "drain" / "data.txt").touch()
     assert is_recorded()
+
+
+def test_each_phase_is_printed_once_without_a_terminal(capsys: pytest.CaptureFixture[str]) -> None:
+    printed: set[str] = set()
+    for text in ("fetching {}", "recording the lessons: {} of 2", "running drain-{}: 0 of 4 combinations"):
+        print_phase(printed, text.format(1))
+        print_phase(printed, text.format(2))
+    assert capsys.readouterr() == ("", "fetching packages …\nrecording the lessons …\nrunning the experiments …\n")

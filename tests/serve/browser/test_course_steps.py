@@ -55,4 +55,5 @@ def test_a_stored_cluster_gets_an_edit_only_if_it_leads_to_the_same_state(visit:
     edit(file, *OTHER_CLUSTER)
     page = open_step(visit, file, page.tab.kept())
     assert (page.ask("about")["title"].split()[0], page.tab.notice) == ("Second", UPDATED)
+    assert "grading uses the new version" in page.tab.notice
     assert page.type("kubectl get configmap mine -o name") == "configmap/mine"
