@@ -18,7 +18,7 @@ def pattern_of(lines):
 
 
 def follow(markdown, served, directory):
-    """Saves the files and runs the commands. Returns the output of the last command."""
+    """Saves the files, runs the commands, and checks their output."""
     blocks = BLOCK.findall(markdown)
     assert blocks
     for language, title, text in blocks:
@@ -35,4 +35,3 @@ def follow(markdown, served, directory):
             code, output = served.try_("bash", "-o", "pipefail", "-c", f"cd {directory}\n{command}", seconds=900)
             assert code == (int(announced[1]) if announced else 0), f"{command}\n{output}"
             assert re.search(pattern_of(shown), " ".join(output.split())), f"{command}\n{output}"
-    return output

@@ -1,7 +1,6 @@
 """A teacher follows "Writing a course" with an installed wheel, and two students take the course in a browser."""
 
 import os
-import re
 from contextlib import closing
 
 import pytest
@@ -77,10 +76,7 @@ def test_a_course_is_written_published_taken_edited_continued_and_graded(teacher
             ben.sees("Please fix it.")
             ben.type("kubectl scale deployment/web --replicas=3", "scaled")
             hand_in(ben, work / "submissions/ben", "too-few-replicas")
-    grades = follow(section("Grade it"), teacher, work)
-    print(grades)
-    assert re.search(r"(?m)^ada +2/2 ✔ +(\d)/\1 ✔", grades)
-    assert re.search(r"(?m)^ben +0/2 ", grades)
+    follow(section("Grade it"), teacher, work)  # The guide shows the expected points.
 
 
 def take_the_first_chapter(student, address):
