@@ -21,6 +21,7 @@ EXPERIMENT = "drain-budget/scenario.yaml"
 
 @pytest.fixture
 def course(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Files:
+    monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
     call("new", "course", str(tmp_path / "mine"))
     monkeypatch.chdir(tmp_path / "mine")
     return Files(Path())
