@@ -34,6 +34,19 @@ async def test_the_class_file_comes_up_and_answers(cluster):
 
 
 @pytest.mark.cluster(nodes=1)
+async def test_the_wait_for_a_dependency_retries_if_kube_proxy_is_late(cluster):
+    for name in ("dns", "default-storageclass", "storage-provisioner"):
+        await Addons(cluster).enable(name)
+    await cluster.run_for(20)
+    cluster.faults.crash("kube-proxy/node-1")
+    await cluster.apply(*convert(load_project([FILE], {})).objects)
+    await cluster.run_for(10)
+    cluster.faults.restart("kube-proxy/node-1")
+    await cluster.run_for(20)
+    assert cluster.all_ready(DEPLOYMENTS)
+
+
+@pytest.mark.cluster(nodes=1)
 async def test_a_source_directory_is_mounted_with_its_subdirectories(cluster, load, tmp_path):
     (tmp_path / "src/a").mkdir(parents=True)
     for name, content in {"a/b": b"1", "a_b": b"2", "a b": b"3", "logo": b"\xff", "large": b"x" * 300_000}.items():

@@ -136,7 +136,7 @@ services:
   db: {image: postgres}
 """)
     first, second = pod(objects)["initContainers"]
-    assert first["command"] == ["sh", "-c", "until nc -z db 5432; do sleep 1; done"]
+    assert first["command"] == ["sh", "-c", "until nc -z -w 2 db 5432; do sleep 1; done"]
     assert second == {"name": "migrate", "image": "example.com/app", "args": ["migrate"]}
     assert "Deployment/migrate" not in objects
     assert notes["migrate"] == ["it runs as an init container in each Pod that depends on it"]

@@ -25,7 +25,8 @@ from kubesim.interop.compose.objects.project_files import (
 from kubesim.interop.compose.schema.service import FileMount, Healthcheck, Hook, Mount, Service
 
 WAITING_IMAGE = "busybox:1.37"
-WAIT_FOR_PORT = "until nc -z {name} {port}; do sleep 1; done"
+# Without -w, an attempt hangs if the name already resolves but kube-proxy has no rule for the Service yet.
+WAIT_FOR_PORT = "until nc -z -w 2 {name} {port}; do sleep 1; done"
 WAIT_FOR_NAME = "until nslookup {name}.$(cat {folder}/namespace).svc.cluster.local; do sleep 1; done"
 ACCOUNT_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount"
 SYSTEM_USERS = {"root": 0, "nobody": 65534}
