@@ -1,4 +1,4 @@
-"""`kubesim course check`: reports the problems of a teacher's course.yaml and of each of its own steps."""
+"""`kubesim course check`: reports the problems of a teacher's course.yaml and of the steps in its directory."""
 
 from __future__ import annotations
 

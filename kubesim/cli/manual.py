@@ -94,5 +94,6 @@ def describe(result: Result) -> str:
     if result.kind == "glossary":
         detail = click.wrap_text(result.summary, initial_indent=indent, subsequent_indent=indent)
     else:
-        detail = f"{indent}{STEP_COMMANDS.get(result.kind, 'kubesim manual')} {result.target}"
+        argument = f"practice/{result.target}" if result.kind == "practice" else result.target
+        detail = f"{indent}{STEP_COMMANDS.get(result.kind, 'kubesim manual')} {argument}"
     return f"{result.kind:<12}{click.style(result.title, bold=True)}\n{detail}"

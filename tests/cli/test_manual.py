@@ -15,6 +15,7 @@ from kubesim.cli.manual import find_page
 from kubesim.cli.manual_terminal import show
 from kubesim.cli.schema import KINDS, schema_text
 from kubesim.history.compare.findings import KNOWN
+from kubesim.lessons.exercise import find_exercise
 from kubesim.serve.manual import Page, read_pages
 from tests.cli.command_tree import commands
 
@@ -58,6 +59,11 @@ def test_a_pipe_gets_the_markdown_of_the_contents_of_a_page_or_of_a_section() ->
     assert re.findall(r"^#+ (.*)", section, re.MULTILINE) == [
         "Control time", "kubesim clock", "kubesim pause", "kubesim resume", "kubesim step", "kubesim speed",
     ]  # fmt: skip
+
+
+def test_the_command_of_a_practice_in_the_results_finds_it() -> None:
+    names = re.findall(r"kubesim exercise start (\S+)", manual("undo a deployment").stdout)
+    assert "deployment.yaml" in [find_exercise(name).name for name in names]
 
 
 def test_a_search_shows_a_terms_definition_and_the_command_of_each_other_result() -> None:

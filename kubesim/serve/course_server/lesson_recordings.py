@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from concurrent.futures import Executor, Future
-from io import BytesIO
 from pathlib import Path
 from threading import Lock
 from typing import NamedTuple
@@ -12,13 +11,12 @@ import msgspec
 
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.course import Catalog
-from kubesim.lessons.scenario import ScenarioError, load_scenario, run_scenario
+from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.live_stops import describe_omission
 from kubesim.presentation.stops.storyboard import storyboard_of
-from kubesim.serve.browser.site.pages import HOME_LESSON, home_figure, lesson_files, record_lesson
+from kubesim.serve.browser.site.pages import HOME_LESSON, home_figure, lesson_files, record_lesson, run_lesson
 from kubesim.serve.courses.step_files import current_version, step_consent
 from kubesim.serve.pinned_packages import Files
-from kubesim.sim import run
 from kubesim.web import data_of
 
 
@@ -78,14 +76,13 @@ def record(catalog: Catalog, step: str) -> Recording:
 def _record_with_warnings(catalog: Catalog, step: str) -> Recording:
     warnings: list[str] = []
     loaded = load_scenario(catalog.file_of(step), consent=step_consent(catalog, step)._replace(warn=warnings.append))
-    trace = BytesIO()
     try:
-        run(lambda: run_scenario(loaded, lambda _: None, trace_to=trace))
+        recording = run_lesson(loaded)
     except ScenarioError:
         raise
     except (Exception, SystemExit) as error:  # The lesson's own Python can raise anything.
         raise ScenarioError(f"{loaded.path}: the run failed: {type(error).__name__}: {error}") from None
-    rows = list(decode_lines(trace.getvalue().splitlines()))
+    rows = list(decode_lines(recording.splitlines()))
     storyboard = storyboard_of(rows, draws=False)
     storyboard.take(is_complete=True)
     warnings += [describe_omission(loaded, omission) for omission in storyboard.omissions]
