@@ -272,11 +272,11 @@ def volume_limits(rejection: Rejection) -> str:
 def volume_zone(rejection: Rejection) -> str:
     """Compares the zone or region of the Pod's volumes with the node's."""
     places: zones.Topologies = rejection.state.read(zones.VolumeZone.name)
-    labels = {zones.LABELS.get(key, key): value for key, value in rejection.node.known.metadata.labels.items()}
     for key, values in places:
-        if labels.get(key) not in values:
+        value = zones.node_topology(rejection.node.known.metadata.labels, key)
+        if value not in values:
             what = key.rpartition("/")[2]
-            here = f"it is in {what} {labels[key]}" if key in labels else f"it has no {what} label"
+            here = f"it is in {what} {value}" if value is not None else f"it has no {what} label"
             return f"the Pod's volume is in {what} {join_names(sorted(values), word='or')}, {here}"
     return ""
 

@@ -6,7 +6,7 @@ by annotating it with the selected node so that the provisioner creates one. Pre
 a CSIDriver sets `storageCapacity`, a CSIStorageCapacity must have room for the PVC.
 
 Upstream: pkg/scheduler/framework/plugins/volumebinding. Left out: scoring by capacity (its feature gate is disabled in
-v1.36), and the queueing hint for CSIDriver updates.
+v1.36), in-tree volumes migrated to CSI, and the queueing hint for CSIDriver updates.
 """
 
 from __future__ import annotations
@@ -19,9 +19,11 @@ from typing import Any
 import msgspec
 
 from kubesim.api.errors import ApiError, TransportError
+from kubesim.api.meta import with_fields
 from kubesim.api.resources import (
     CSI_DRIVERS,
     CSI_STORAGE_CAPACITIES,
+    NODES,
     PERSISTENT_VOLUME_CLAIMS,
     PERSISTENT_VOLUMES,
     STORAGE_CLASSES,
@@ -30,7 +32,7 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.services import BIND_COMPLETED, BOUND_BY_CONTROLLER, NO_PROVISIONER, SELECTED_NODE
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node
-from kubesim.api.volume_match import class_of, find_prebound, is_for, size, wanted_size
+from kubesim.api.volume_match import annotations_of, class_of, find_prebound, is_for, size, wanted_size
 from kubesim.client.available_volumes import AvailableVolumes, MatchingVolumes, reaches
 from kubesim.scheduler.framework.cluster_event import ClusterEvent, EventWithHint
 from kubesim.scheduler.framework.cycle_state import CycleState
@@ -61,6 +63,10 @@ NO_SUCH_VOLUME = "node(s) unavailable due to one or more pvc(s) bound to non-exi
 TIMED_OUT = failed("binding volumes: context deadline exceeded")
 
 FindVolumes = Callable[[Node], Iterator[Stored]]  # Yields a PVC's matching volumes on a node, best match first.
+
+
+class BindingError(Exception):
+    """A binding that PreBind waits for can no longer complete."""
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -96,7 +102,10 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         self._classes = handle.informer(STORAGE_CLASSES)
         self._drivers = handle.informer(CSI_DRIVERS)
         self._capacities = handle.informer(CSI_STORAGE_CAPACITIES)
-        self._reserved: dict[str, str] = {}  # Volume name → PVC key, while the binding is in progress.
+        # The assume cache: the objects that PreBind is writing, which the informers may not have yet.
+        self._assumed_claims: dict[str, Stored] = {}  # PVC key → the PVC with its selected node.
+        self._assumed_volumes: dict[str, Stored] = {}  # PVC key → the volume with its claimRef.
+        self._reserved: dict[str, str] = {}  # Volume name → PVC key.
 
     # -- PreFilter and Filter --------------------------------------------------------------------------
 
@@ -105,13 +114,16 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         mounted = claims_of(pod)
         if not mounted:
             return ALL_NODES, SKIP
-        bound = []
-        waiting = []
+        claims = []
         for one in mounted:
             claim = self._claims.get(f"{pod.namespace}/{one.name}")
             if (problem := _check_claim(pod, one, claim)) is not None:
                 return ALL_NODES, problem
             assert claim is not None, "_check_claim rejects a missing PVC"
+            claims.append(_if_current(self._assumed_claims.get(claim.key), claim) or claim)
+        bound = []
+        waiting = []
+        for claim in claims:
             if is_bound(claim):
                 bound.append(claim)
             elif self._is_delay_binding_mode(claim) and not claim.object["spec"].get("volumeName"):
@@ -140,6 +152,8 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
             return reserved.get(volume.name, claim.key) == claim.key
 
         prebound = find_prebound(claim.object, filter(is_free, self._volumes.reserved_for(claim)))
+        if prebound is None and (assumed := self._assumed_volumes.get(claim.key)) is not None:
+            prebound = _if_current(assumed, self._volumes.get(assumed.name))
         if prebound is not None:
             return lambda node: iter([prebound] if reaches(prebound, node) else [])
         return lambda node: filter(is_free, matching.accessible_from(node))
@@ -212,65 +226,98 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
     # -- Reserve and PreBind ---------------------------------------------------------------------------
 
     def reserve(self, state: CycleState, pod: PodInfo, node: str) -> Status:
-        """Assumes the chosen volumes as bound, so that the next Pod does not take them."""
-        for claim, volume in self._planned(state, node).static:
+        """Assumes the bindings, so that the next Pod neither takes a volume nor binds a shared PVC elsewhere."""
+        plan = self._planned(state, node)
+        for claim, volume in plan.static:
             self._reserved[volume.name] = claim.key
+            self._assumed_volumes[claim.key] = _bind_volume_to_claim(volume, claim)
+        for claim in plan.provisioned:
+            self._assumed_claims[claim.key] = _with_selected_node(claim, node)
         return SUCCESS
 
     def unreserve(self, state: CycleState, pod: PodInfo, node: str) -> None:
-        """Frees the volumes that `reserve` has taken."""
-        for _, volume in self._planned(state, node).static:
+        """Reverts what `reserve` has assumed."""
+        plan = self._planned(state, node)
+        for claim, volume in plan.static:
             self._reserved.pop(volume.name, None)
+            self._assumed_volumes.pop(claim.key, None)
+        for claim in plan.provisioned:
+            self._assumed_claims.pop(claim.key, None)
 
     async def pre_bind(self, state: CycleState, pod: PodInfo, node: str) -> Status:
         """Binds PVCs to their volumes or annotates them with the selected node, then waits until all are bound."""
-        if state.read(self.name) is None:
-            return SUCCESS  # The Pod has no PVCs.
-        plan = self._planned(state, node)
-        client = self.handle.client
-        namespace = pod.namespace
+        data: PreFilterState | None = state.read(self.name)
+        if data is None or not data.waiting:
+            return SUCCESS
         try:
-            for claim, volume in plan.static:
-                if not is_for(volume.object, claim.object):
-                    await client.merge_patch(PERSISTENT_VOLUMES, volume.name, _claimed_by(claim))
-            for claim in plan.provisioned:
-                patch = {"metadata": {"annotations": {SELECTED_NODE: node}}}
-                await client.merge_patch(PERSISTENT_VOLUME_CLAIMS, claim.name, patch, namespace)
+            written = await self._bind_api_update(self._planned(state, node), node)
+            for _ in range(self._timeout_seconds // POLL_SECONDS):
+                await asyncio.sleep(POLL_SECONDS)
+                if self._check_bindings(pod, written, node):
+                    self.unreserve(state, pod, node)  # The informers have the bindings now.
+                    return SUCCESS
         except (ApiError, TransportError) as error:
             return failed(str(error))
-        for _ in range(self._timeout_seconds // POLL_SECONDS):
-            problem, is_done = self._check_bindings(pod, plan, node)
-            if problem:
-                return failed(f"binding volumes: {problem}")
-            if is_done:
-                self.unreserve(state, pod, node)  # The volumes are bound, so the reservation is no longer needed.
-                return SUCCESS
-            await asyncio.sleep(POLL_SECONDS)
+        except BindingError as error:
+            return failed(f"binding volumes: {error}")
         return TIMED_OUT
 
-    def _check_bindings(self, pod: PodInfo, plan: Plan, node: str) -> tuple[str, bool]:
-        """Returns an error message or "", and whether all PVCs are bound."""
-        if plan.static or plan.provisioned:
-            find_pod = self.handle.find_pod
-            stored = pod.stored if find_pod is None else find_pod(pod.key)
-            if stored is None or stored.uid != pod.stored.uid:
-                return f'pod does not exist any more: pod "{pod.name}" not found', False
-        claims = []
+    async def _bind_api_update(self, plan: Plan, node: str) -> Plan:
+        """Writes the plan, and returns it with the new revisions. An object that changed since Filter is a conflict."""
+        update = self.handle.client.update
+        static = []
         for claim, volume in plan.static:
-            current = self._claims.get(claim.key)
-            known = self._volumes.get(volume.name)
-            if current is None or known is None:
-                missing = f'"{claim.key}"' if current is None else f'"{volume.name}"'
-                return f"failed to check binding: could not find {missing}", False
-            claims.append(current)
-        for claim in plan.provisioned:
-            current = self._claims.get(claim.key)
-            if current is None:
-                return f'failed to check provisioning pvc: could not find v1.PersistentVolumeClaim "{claim.key}"', False
-            if current.revision > claim.revision and _annotation(current, SELECTED_NODE) != node:
-                return f'provisioning failed for PVC "{claim.name}"', False
-            claims.append(current)
-        return "", all(is_bound(claim) for claim in claims)
+            written = await update(PERSISTENT_VOLUMES, _bind_volume_to_claim(volume, claim).object)
+            static.append((claim, written))
+        provisioned = [
+            await update(PERSISTENT_VOLUME_CLAIMS, _with_selected_node(claim, node).object)
+            for claim in plan.provisioned
+        ]
+        return Plan(tuple(static), tuple(provisioned))
+
+    def _check_bindings(self, pod: PodInfo, written: Plan, node_name: str) -> bool:
+        """Whether all PVCs are bound. Raises BindingError if the Pod must be scheduled again."""
+        stored_node = self.handle.informer(NODES).get(node_name)
+        if stored_node is None:
+            raise BindingError(f'failed to get node "{node_name}": node "{node_name}" not found')
+        find_pod = self.handle.find_pod
+        stored_pod = pod.stored if find_pod is None else find_pod(pod.key)
+        if stored_pod is None or stored_pod.uid != pod.stored.uid:
+            raise BindingError(f'pod does not exist any more: pod "{pod.name}" not found')
+        node = stored_node.view(Node)
+        are_bound = all(self._check_static_binding(claim.key, volume, node) for claim, volume in written.static)
+        return are_bound and all(self._check_provisioning(claim, node) for claim in written.provisioned)
+
+    def _check_static_binding(self, claim_key: str, written: Stored, node: Node) -> bool:
+        volume = self._volumes.get(written.name)
+        if volume is None:
+            raise BindingError(f'failed to check binding: persistentvolumes "{written.name}" not found')
+        claim = self._claims.get(claim_key)
+        if claim is None:
+            raise BindingError(f'failed to check binding: persistentvolumeclaims "{claim_key}" not found')
+        if volume.revision < written.revision:
+            return False
+        _check_node_affinity(volume, node)
+        if not (volume.object["spec"].get("claimRef") or {}).get("uid"):
+            raise BindingError(f'ClaimRef got reset for pv "{volume.name}"')
+        return is_bound(claim)
+
+    def _check_provisioning(self, written: Stored, node: Node) -> bool:
+        claim = self._claims.get(written.key)
+        if claim is None:
+            raise BindingError(f'failed to check provisioning pvc: persistentvolumeclaims "{written.key}" not found')
+        if claim.revision < written.revision:
+            return False
+        if not annotations_of(claim.object):
+            raise BindingError(f'selectedNode annotation reset for PVC "{claim.name}"')
+        # A provisioner removes the annotation to request another node.
+        if _annotation(claim, SELECTED_NODE) != node.metadata.name:
+            raise BindingError(f'provisioning failed for PVC "{claim.name}"')
+        volume = self._volumes.get(claim.object["spec"].get("volumeName", ""))
+        if volume is None:
+            return False
+        _check_node_affinity(volume, node)
+        return is_bound(claim)
 
     def _planned(self, state: CycleState, node: str) -> Plan:
         data = state.read(self.name)
@@ -325,12 +372,33 @@ def is_bound(claim: Stored) -> bool:
 
 
 def _annotation(stored: Stored, name: str) -> str:
-    value: str = (stored.object["metadata"].get("annotations") or {}).get(name, "")
-    return value
+    return annotations_of(stored.object).get(name, "")
 
 
-def _claimed_by(claim: Stored) -> dict[str, Any]:
-    """A patch that sets a volume's `claimRef`. The PersistentVolume controller completes the binding."""
+def _if_current(assumed: Stored | None, known: Stored | None) -> Stored | None:
+    """The assumed object, unless the informer has received a change since it was assumed."""
+    if assumed is None or known is None or assumed.revision != known.revision:
+        return None
+    return assumed
+
+
+def _check_node_affinity(volume: Stored, node: Node) -> None:
+    if not reaches(volume, node):
+        mismatch = f'pv "{volume.name}" node affinity doesn\'t match node "{node.metadata.name}"'
+        raise BindingError(f"{mismatch}: no matching NodeSelectorTerms")
+
+
+def _with_selected_node(claim: Stored, node: str) -> Stored:
+    return Stored(claim.revision, with_fields(claim.object, {SELECTED_NODE: node}, "metadata", "annotations"))
+
+
+def _bind_volume_to_claim(volume: Stored, claim: Stored) -> Stored:
+    """The volume with a `claimRef` to the PVC. The PersistentVolume controller completes the binding."""
+    bound = volume.object
+    if not is_for(bound, claim.object):
+        bound = with_fields(bound, {BOUND_BY_CONTROLLER: "yes"}, "metadata", "annotations")
+    elif bound["spec"]["claimRef"].get("uid"):
+        return volume
     reference = {
         "kind": "PersistentVolumeClaim",
         "namespace": claim.namespace,
@@ -339,7 +407,7 @@ def _claimed_by(claim: Stored) -> dict[str, Any]:
         "apiVersion": "v1",
         "resourceVersion": str(claim.revision),
     }
-    return {"metadata": {"annotations": {BOUND_BY_CONTROLLER: "yes"}}, "spec": {"claimRef": reference}}
+    return Stored(volume.revision, with_fields(bound, {"claimRef": reference}, "spec"))
 
 
 def _check_claim(pod: PodInfo, mounted: MountedClaim, claim: Stored | None) -> Status | None:
@@ -350,12 +418,12 @@ def _check_claim(pod: PodInfo, mounted: MountedClaim, claim: Stored | None) -> S
         end = "" if mounted.is_ephemeral else " not found"
         return unresolvable(f'{waiting}persistentvolumeclaim "{name}"{end}')
     metadata = claim.object["metadata"]
-    owners = [owner.get("uid") for owner in metadata.get("ownerReferences") or () if owner.get("controller")]
-    if mounted.is_ephemeral and pod.uid not in owners:
-        return unresolvable(f"PVC {claim.key} was not created for pod {pod.key} (pod is not owner)")
     if (claim.object.get("status") or {}).get("phase") == "Lost":
         volume = claim.object["spec"].get("volumeName", "")
         return unresolvable(f'persistentvolumeclaim "{name}" bound to non-existent persistentvolume "{volume}"')
     if "deletionTimestamp" in metadata:
         return unresolvable(f'persistentvolumeclaim "{name}" is being deleted')
+    owners = [owner.get("uid") for owner in metadata.get("ownerReferences") or () if owner.get("controller")]
+    if mounted.is_ephemeral and pod.uid not in owners:
+        return unresolvable(f"PVC {claim.key} was not created for pod {pod.key} (pod is not owner)")
     return None

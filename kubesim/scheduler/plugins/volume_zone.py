@@ -8,7 +8,7 @@ Upstream: pkg/scheduler/framework/plugins/volumezone.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
@@ -60,11 +60,15 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """SUCCESS when the node has the volumes' zone and region labels, or none of these labels."""
-        labels = {LABELS.get(key, key): value for key, value in node.known.metadata.labels.items()}
-        topologies: Topologies = state.read(self.name)
-        if not any(key in labels for key in LABELS.values()):
+        if state.read(self.name) is None:  # The profile has disabled PreFilter.
+            _, status = self.pre_filter(state, pod, self.handle.snapshot)
+            if status.is_rejection:
+                return status
+        topologies: Topologies = state.read(self.name) or []
+        labels = node.known.metadata.labels
+        if not any(key in labels for key in LABELS):
             return SUCCESS
-        return SUCCESS if all(labels.get(key) in values for key, values in topologies) else CONFLICT
+        return SUCCESS if all(node_topology(labels, key) in values for key, values in topologies) else CONFLICT
 
     def events(self) -> Sequence[EventWithHint]:
         """Registers for changes of PVCs and PersistentVolumes, new StorageClasses, and new or relabelled nodes."""
@@ -78,7 +82,7 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
 
     def is_schedulable_after_volume(self, pod: PodInfo, old: Any, new: Any) -> bool:
         """Retries if the volume is new or its topology labels changed."""
-        return old is None or _zone_labels(old) != _zone_labels(new)
+        return old is None or _volume_topologies(old) != _volume_topologies(new)
 
     def is_schedulable_after_class(self, pod: PodInfo, old: Any, new: Any) -> bool:
         """Retries if the new StorageClass uses WaitForFirstConsumer, because its unbound PVCs pass this filter."""
@@ -95,9 +99,7 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
         volume = self._volumes.get(volume_name)
         if volume is None:
             return unresolvable(f'persistentvolume "{volume_name}" not found')
-        for key, value in (volume.object["metadata"].get("labels") or {}).items():
-            if key in LABELS:
-                topologies.append((LABELS[key], frozenset(value.split("__"))))
+        topologies.extend(_volume_topologies(volume))
         return None
 
     def _why_unbound(self, class_name: str) -> Status | None:
@@ -112,6 +114,13 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
         return unresolvable("PersistentVolume had no name")
 
 
-def _zone_labels(volume: Stored) -> dict[str, str]:
-    labels: dict[str, str] = volume.object["metadata"].get("labels") or {}
-    return {key: value for key, value in labels.items() if key in LABELS}
+def node_topology(labels: Mapping[str, str], key: str) -> str | None:
+    """The node's value for a topology label of a volume. A beta label falls back to the current one."""
+    return labels.get(key, labels.get(LABELS[key]))
+
+
+def _volume_topologies(volume: Stored) -> Topologies:
+    """The volume's topology labels. "a__b" means two zones, and a label with an empty zone is ignored."""
+    labels = volume.metadata.labels
+    topologies = [(key, frozenset(labels[key].split("__"))) for key in LABELS if key in labels]
+    return [(key, values) for key, values in topologies if "" not in values]

@@ -7,13 +7,17 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.resources import EVENTS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
+from kubesim.api.resources import EVENTS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from kubesim.api.services import SELECTED_NODE
 from kubesim.api.stored import Stored
 from kubesim.cluster import SimCluster
+from kubesim.scheduler.framework.cycle_state import CycleState
+from kubesim.scheduler.framework.interface import Handle
 from kubesim.scheduler.framework.status import SUCCESS
+from kubesim.scheduler.plugins.volume_binding import VolumeBinding
 
 ZONE = "topology.kubernetes.io/zone"
+BETA_ZONE = "failure-domain.beta.kubernetes.io/zone"
 Make = Callable[..., Stored]
 
 
@@ -118,6 +122,31 @@ def test_zone_labels_of_a_pv_restrict_the_nodes(two: Any, pod: Make) -> None:
     two.know(claim("data", volume="v"), volume("v", {"failure-domain.beta.kubernetes.io/zone": "a__c"}))
     assert two.verdict(pod(**mounting("data")), "n1") is SUCCESS
     assert two.verdict(pod(**mounting("data")), "n2").reasons == ("node(s) had no available volume zone",)
+
+
+@pytest.mark.parametrize(
+    ("of_volume", "of_node", "fits"),
+    [
+        ({BETA_ZONE: "a"}, {BETA_ZONE: "a"}, True),
+        ({BETA_ZONE: "a"}, {BETA_ZONE: "a", ZONE: "b"}, True),
+        ({ZONE: "a"}, {BETA_ZONE: "a"}, False),
+        ({ZONE: ""}, {ZONE: "b"}, True),
+        ({ZONE: "a____c"}, {ZONE: "b"}, True),
+    ],
+)
+def test_only_beta_zone_labels_are_translated_and_malformed_ones_are_ignored(
+    world: Any, node: Make, pod: Make, of_volume: dict[str, str], of_node: dict[str, str], fits: bool
+) -> None:
+    one = world([node("n1", labels=of_node)])
+    one.know(claim("data", volume="v"), volume("v", of_volume))
+    assert (one.verdict(pod(**mounting("data")), "n1") is SUCCESS) == fits
+
+
+def test_volume_zone_filters_without_its_pre_filter(two: Any, info: Any) -> None:
+    two.know(claim("data", volume="v"), volume("v", {ZONE: "a"}))
+    plugin = two.plugin("VolumeZone")
+    statuses = [plugin.filter(CycleState(), info(**mounting("data")), node) for node in two.snapshot.nodes]
+    assert [status is SUCCESS for status in statuses] == [True, False]
 
 
 def test_the_attach_limit_of_a_csi_driver_is_enforced(two: Any, pod: Make) -> None:
@@ -240,3 +269,88 @@ async def test_a_provisioning_failure_requeues_the_pod() -> None:
         await cluster.run_for(10)  # Tried again, after a back-off.
         (stored,) = [each for each in cluster.all(PERSISTENT_VOLUME_CLAIMS) if each.name == "data"]
         assert stored.object["metadata"]["annotations"][SELECTED_NODE] == "node-1"
+
+
+def test_a_deleted_pvc_is_reported_before_an_unbound_one_and_before_its_owner(two: Any, pod: Make) -> None:
+    deleted = claim("web-tmp")
+    deleted["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
+    two.know(claim("unbound"), deleted)
+    assert '"web-tmp" is being deleted' in two.message(pod(**mounting("unbound", "web-tmp")))
+    ephemeral = {"name": "tmp", "ephemeral": {"volumeClaimTemplate": {}}}
+    assert '"web-tmp" is being deleted' in two.message(pod("web", volumes=[ephemeral]))
+
+
+@pytest.mark.parametrize("class_name", ["local", "cloud"])
+def test_pods_that_share_an_unbound_pvc_follow_its_reservation(two: Any, pod: Make, info: Any, class_name: str) -> None:
+    two.know(storage_class("local"), storage_class("cloud", "csi.example.com"))
+    two.know(*(volume(name, node=name, storageClassName="local") for name in ("n1", "n2")))
+    two.know(claim("data", storageClassName=class_name))
+    state = two.schedule(pod("first", **mounting("data"))).state
+    second = pod("second", **mounting("data"))
+    two.plugin("VolumeBinding").reserve(state, info("first"), "n1")
+    assert [two.verdict(second, node) is SUCCESS for node in ("n1", "n2")] == [True, False]
+    two.plugin("VolumeBinding").unreserve(state, info("first"), "n1")
+    assert two.verdict(second, "n2") is SUCCESS
+
+
+async def test_a_bind_timeout_of_zero_does_not_affect_bound_pvcs(two: Any, pod: Make, info: Any) -> None:
+    two.know(claim("data", volume="v"), volume("v"))
+    state = two.schedule(pod(**mounting("data"))).state
+    plugin = VolumeBinding(two.plugin("VolumeBinding").handle, bind_timeout_seconds=0)
+    assert await plugin.pre_bind(state, info(), "n1") is SUCCESS
+
+
+async def create_claim(cluster: SimCluster, name: str, class_name: str) -> None:
+    await cluster.apply({**claim(name, storageClassName=class_name), "metadata": {"name": name}})
+
+
+async def create_consumer(cluster: SimCluster, name: str, node: str = "node-1") -> None:
+    """Creates a Pod that mounts the PVC of the same name."""
+    spec = {"containers": [{"name": "c", "image": "nginx"}], **mounting(name)}
+    spec["nodeSelector"] = {"kubernetes.io/hostname": node}
+    await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec})
+
+
+async def test_pre_bind_fails_as_soon_as_the_binding_cannot_complete() -> None:
+    async with SimCluster(2) as cluster:
+        await cluster.apply(storage_class("cloud", "csi.example.com"))
+        await cluster.apply(storage_class("local"))
+        for name, class_name in (("reset", "local"), ("far", "cloud"), ("gone", "cloud"), ("node", "cloud")):
+            await create_claim(cluster, name, class_name)
+        await cluster.apply(volume("reset", storageClassName="local", hostPath={"path": "/data"}))
+        await cluster.run_for(5)
+        for name, node in (("reset", "node-1"), ("far", "node-1"), ("gone", "node-1"), ("node", "node-2")):
+            await create_consumer(cluster, name, node)
+        await cluster.run_for(0.5)
+        cluster.faults.crash("controller-manager")
+        client = cluster.client
+        await client.merge_patch(PERSISTENT_VOLUMES, "reset", {"spec": {"claimRef": None}})
+        await cluster.apply(volume("far", node="other", hostPath={"path": "/data"}))
+        await client.merge_patch(PERSISTENT_VOLUME_CLAIMS, "far", {"spec": {"volumeName": "far"}}, "default")
+        await client.merge_patch(PERSISTENT_VOLUME_CLAIMS, "gone", {"metadata": {"finalizers": None}}, "default")
+        await client.delete(PERSISTENT_VOLUME_CLAIMS, "gone", "default")
+        await client.delete(NODES, "node-2")
+        await cluster.run_for(1)
+        messages = [each.object["message"] for each in cluster.all(EVENTS)]
+        assert {message.partition("binding volumes: ")[2] for message in messages if "PreBind" in message} == {
+            'ClaimRef got reset for pv "reset"',
+            'pv "far" node affinity doesn\'t match node "node-1": no matching NodeSelectorTerms',
+            'failed to check provisioning pvc: persistentvolumeclaims "default/gone" not found',
+            'failed to get node "node-2": node "node-2" not found',
+        }
+
+
+async def test_a_stale_cache_does_not_overwrite_a_claim_ref(
+    cluster: SimCluster, two: Any, pod: Make, info: Any
+) -> None:
+    stale = await cluster.client.create(
+        PERSISTENT_VOLUMES, volume("v", storageClassName="local", hostPath={"path": "/d"})
+    )
+    two.know(storage_class("local"), claim("data", storageClassName="local"))
+    two.know({**stale.object, "status": {"phase": "Available"}})
+    taken = {"spec": {"claimRef": {"namespace": "default", "name": "other"}}}
+    await cluster.client.merge_patch(PERSISTENT_VOLUMES, "v", taken)
+    state = two.schedule(pod(**mounting("data"))).state
+    plugin = VolumeBinding(Handle(two.snapshot, cluster.client, two.informer), bind_timeout_seconds=1)
+    status = await plugin.pre_bind(state, info(), "n1")
+    assert "the object has been modified" in status.message
