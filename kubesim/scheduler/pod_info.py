@@ -2,7 +2,7 @@
 
 A shape is what the Pods of one template have in common. Expensive work, such as summing requests and compiling
 affinity, is done once per shape. Shapes are identified by a signature, the encoded fields of the spec that affect
-scheduling, and not by owner references or template hashes. Names, volumes and environment variables are not part of it.
+scheduling, and not by owner references or template hashes. Names, PVCs and environment variables are not part of it.
 
 Upstream computes `framework.PodInfo` for every Pod, and has had Pod signatures for a similar purpose since v1.35.
 """
@@ -174,6 +174,7 @@ def pod_signature(spec: PodSpec) -> bytes:
             spec.tolerations,
             spec.host_network,
             spec.topology_spread_constraints,
+            [volume.image for volume in spec.volumes if volume.image],
             [claim.name for claim in spec.resource_claims],
         )
     )

@@ -70,6 +70,7 @@ def csi_node(count: int | None, migrated: str = "") -> Stored:
 
 
 VOLUMES = [
+    ("VolumeRestrictions", Event.CLAIM_CHANGE, claim(), claim(), False),
     ("VolumeRestrictions", Event.CLAIM_CHANGE, None, claim(), True),
     ("VolumeRestrictions", Event.CLAIM_CHANGE, None, claim("other"), False),
     ("NodeVolumeLimits", Event.CLAIM_CHANGE, None, claim(), True),
@@ -119,6 +120,16 @@ async def test_storage_events_requeue_only_affected_pods(
     waiting = info("a", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
     place = await place_after(sim, world, waiting, plugin, event, old, new)
     assert place is (Place.BACKOFF if wakes else Place.UNSCHEDULABLE)
+
+
+@pytest.mark.parametrize("name", ["waiting", "other"])
+def test_a_relabelled_pod_requeues_if_any_spread_constraint_is_affected(world: Any, info: Any, name: str) -> None:
+    hard = {"maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
+    constraints = [hard | {"topologyKey": key, "labelSelector": {"matchLabels": {key: "1"}}} for key in "ab"]
+    waiting = info("waiting", topologySpreadConstraints=constraints)
+    hint = world([]).plugin("PodTopologySpread").is_schedulable_after_pod_change
+    assert hint(waiting, info(name, labels={"a": "1", "b": "1"}), info(name, labels={"a": "1"}))
+    assert not hint(waiting, info(name), info(name, labels={"c": "1"}))
 
 
 def near(kind: str) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""ImageLocality: prefers nodes that already have the Pod's images.
+"""ImageLocality: prefers nodes that already have the images of the Pod's containers and image volumes.
 
 Each image counts with its size, scaled by the fraction of nodes that have it, so that the only node with a rare image
 does not attract all its Pods. The sum is clamped between 23 MB and 1000 MB per container.
@@ -44,7 +44,8 @@ class ImageLocality(ScorePlugin):
             size = node.images.get(image)
             if size is not None:
                 total += int(size * (spread[image] / nodes))
-        largest = LARGEST_PER_CONTAINER * len(images)
+        spec = pod.shape.spec
+        largest = LARGEST_PER_CONTAINER * (len(spec.init_containers) + len(spec.containers))
         clamped = min(max(total, SMALLEST), largest)
         return NODE_SCORE_MAX * (clamped - SMALLEST) // (largest - SMALLEST)
 
@@ -52,7 +53,9 @@ class ImageLocality(ScorePlugin):
         images = shape.memo.get(self.name)
         if images is None:
             containers = (*shape.spec.init_containers, *shape.spec.containers)
-            images = shape.memo[self.name] = [with_tag(container.image) for container in containers]
+            names = [container.image for container in containers]
+            names += [volume.image.get("reference", "") for volume in shape.spec.volumes if volume.image]
+            images = shape.memo[self.name] = [with_tag(name) for name in names]
         assert isinstance(images, list)
         return images
 

@@ -9,12 +9,14 @@ Upstream: pkg/scheduler/framework/plugins/nodeaffinity.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Any
 
 from kubesim.api.scheduling import NodePredicate, compile_term, compile_terms
 from kubesim.api.views import Node, NodeSelector, NodeSelectorTerm
 from kubesim.api.views import NodeAffinity as NodeAffinityView
+from kubesim.api.views.core_affinity import PreferredSchedulingTerm
 from kubesim.scheduler.framework.cluster_event import ClusterEvent, EventWithHint
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import (
@@ -27,7 +29,7 @@ from kubesim.scheduler.framework.interface import (
     Scale,
     ScorePlugin,
 )
-from kubesim.scheduler.framework.status import SKIP, SUCCESS, Status, unresolvable
+from kubesim.scheduler.framework.status import SKIP, SUCCESS, Status, failed, unresolvable
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.pod_info import PodInfo, PodShape
 from kubesim.scheduler.snapshot import Snapshot
@@ -48,6 +50,7 @@ class CompiledAffinity:
         self.required: NodePredicate | None = compile_terms(required.node_selector_terms) if required else None
         self.names = _named_nodes(required) if required else None
         self.preferred = [(compile_term(p.preference), p.weight) for p in preferred if p.weight]
+        self.preferred_status = _check_preferred_terms(preferred)
 
     def matches(self, node: Node) -> bool:
         """Whether the node matches the nodeSelector and the required terms."""
@@ -90,11 +93,12 @@ class NodeAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugin):
         return SUCCESS if self.compiled(pod).matches(node.known) else DID_NOT_MATCH
 
     def pre_score(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> Status:
-        """Returns SKIP if there are no preferred terms."""
+        """Returns SKIP if there are no preferred terms, and an error if one cannot be parsed."""
         affinity = pod.pod.spec.affinity
         node_affinity = affinity.node_affinity if affinity else None
-        preferred_terms = node_affinity and node_affinity.preferred_during_scheduling_ignored_during_execution
-        return SUCCESS if preferred_terms or self._added_preferred else SKIP
+        if node_affinity and node_affinity.preferred_during_scheduling_ignored_during_execution:
+            return self.compiled(pod).preferred_status
+        return SUCCESS if self._added_preferred else SKIP
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
         """Sums the weights of the matching preferred terms."""
@@ -127,6 +131,19 @@ def compiled_affinity(pod: PodInfo) -> CompiledAffinity:
         compiled = pod.shape.memo[NodeAffinity.name] = CompiledAffinity(pod.shape)
     assert isinstance(compiled, CompiledAffinity)
     return compiled
+
+
+def _check_preferred_terms(terms: Sequence[PreferredSchedulingTerm]) -> Status:
+    """Returns an error for the first Gt or Lt with a value such as "4Gi", which the API server accepts."""
+    for term_index, term in enumerate(terms):
+        for index, expression in enumerate(term.preference.match_expressions if term.preference else ()):
+            value = next(iter(expression.values), "")
+            if expression.operator in ("Gt", "Lt") and not re.fullmatch(r"[+-]?[0-9]+", value):
+                return failed(
+                    f'[{term_index}].matchExpressions[{index}].values[0]: Invalid value: "{value}": '
+                    "for 'Gt', 'Lt' operators, the value must be an integer"
+                )
+    return SUCCESS
 
 
 def _named_nodes(selector: NodeSelector) -> frozenset[str] | None:

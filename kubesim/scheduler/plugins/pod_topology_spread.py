@@ -258,18 +258,15 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
         )
 
     def is_schedulable_after_pod_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Retries if the set of matching Pods changed, or this Pod was relabelled (unless it keeps matching)."""
+        """Retries if the set of Pods that any constraint selects has changed."""
         other: PodInfo = old if new is None else new
-        constraints = self.hard_constraints(pod)
-
-        def is_counted(one: PodInfo) -> bool:
-            return any(constraint.selector.matches(one.group.labels) for constraint in constraints)
-
-        if other.uid == pod.uid:
-            return not is_counted(new) or not is_counted(old)
         if other.namespace != pod.namespace:
             return False
-        return is_counted(other) if old is None or new is None else is_counted(old) != is_counted(new)
+
+        def selects(constraint: Constraint, one: PodInfo | None) -> bool:
+            return one is not None and constraint.selector.matches(one.group.labels)
+
+        return any(selects(constraint, old) != selects(constraint, new) for constraint in self.hard_constraints(pod))
 
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
         """Retries if a node with all topology keys was added or deleted, changed its domain, or changed its taints."""

@@ -56,5 +56,5 @@ def disk_of(volume: Volume) -> dict[str, Any] | None:
 
 
 def has_restricted_volumes(pod: PodInfo) -> bool:
-    """Whether the Pod has volumes that affect scheduling. Volumes are not part of a Pod's shape."""
+    """Whether the Pod has volumes that affect filtering. They are not part of a Pod's shape."""
     return any(volume.persistent_volume_claim or volume.ephemeral or disk_of(volume) for volume in pod.pod.spec.volumes)

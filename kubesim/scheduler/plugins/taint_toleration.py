@@ -36,22 +36,17 @@ class TaintToleration(FilterPlugin, ScorePlugin):
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """Returns SUCCESS if the Pod tolerates all NoSchedule and NoExecute taints."""
-        taints = node.known.spec.taints
-        if not taints:
+        if not node.known.spec.taints:
             return SUCCESS
-        return (
-            SUCCESS
-            if find_matching_untolerated_taint(taints, pod.pod.spec.tolerations, is_hard_effect) is None
-            else UNTOLERATED
-        )
+        return SUCCESS if _is_tolerated(pod, node.known) else UNTOLERATED
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
         """Counts the PreferNoSchedule taints that the Pod does not tolerate."""
         taints = node.known.spec.taints
         if not taints:
             return 0
-        soft = [t for t in pod.pod.spec.tolerations if t.effect in ("", PREFER_NO_SCHEDULE)]
-        return sum(taint.effect == PREFER_NO_SCHEDULE and not tolerates_any(soft, taint) for taint in taints)
+        tolerations = pod.pod.spec.tolerations
+        return sum(taint.effect == PREFER_NO_SCHEDULE and not tolerates_any(tolerations, taint) for taint in taints)
 
     def events(self) -> Sequence[EventWithHint]:
         """Registers for new nodes, changed taints and changed tolerations."""

@@ -8,23 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
+from kubesim.api.scheduling import tolerates
 from kubesim.api.views import Taint, Toleration
 
 NO_SCHEDULE = "NoSchedule"
 PREFER_NO_SCHEDULE = "PreferNoSchedule"
 NO_EXECUTE = "NoExecute"
 UNSCHEDULABLE_TAINT = Taint(key="node.kubernetes.io/unschedulable", effect=NO_SCHEDULE)
-
-
-def tolerates(toleration: Toleration, taint: Taint) -> bool:
-    """Whether the toleration matches. An empty effect matches all effects, and an empty key with Exists all keys."""
-    if toleration.effect and toleration.effect != taint.effect:
-        return False
-    if toleration.key and toleration.key != taint.key:
-        return False
-    if toleration.operator in ("", "Equal"):
-        return toleration.value == taint.value
-    return toleration.operator == "Exists"
 
 
 def tolerates_any(tolerations: Iterable[Toleration], taint: Taint) -> bool:

@@ -18,7 +18,7 @@ from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import ALL_NODES, FilterPlugin, Handle, PreFilterPlugin, PreFilterResult
 from kubesim.scheduler.framework.status import SKIP, SUCCESS, Status, unresolvable, unschedulable
 from kubesim.scheduler.node_info import NodeInfo
-from kubesim.scheduler.plugins.pod_volumes import claims_of, disk_of, uses_claim
+from kubesim.scheduler.plugins.pod_volumes import claims_of, disk_of, uses_new_claim
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
@@ -92,11 +92,11 @@ class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
         data.users -= uses(removed, pod.namespace, data.claims)
 
     def events(self) -> Sequence[EventWithHint]:
-        """Registers for deleted Pods, new nodes and changed PVCs."""
+        """Registers for deleted Pods, new nodes and new PVCs."""
         return (
             EventWithHint(ClusterEvent.ASSIGNED_POD_DELETE, self.is_schedulable_after_pod_deleted),
             EventWithHint(ClusterEvent.NODE_ADD),
-            EventWithHint(ClusterEvent.CLAIM_CHANGE, uses_claim),
+            EventWithHint(ClusterEvent.CLAIM_CHANGE, uses_new_claim),
         )
 
     def is_schedulable_after_pod_deleted(self, pod: PodInfo, old: Any, new: Any) -> bool:

@@ -11,6 +11,7 @@ from kubesim.api.scheduling import compile_term, holds
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, NodeSelectorRequirement
 from kubesim.scheduler.framework.cycle_state import CycleState
+from kubesim.scheduler.framework.interface import PluginError
 from kubesim.scheduler.framework.status import SUCCESS, Code
 
 DISK_SSD = {"matchExpressions": [{"key": "disk", "operator": "In", "values": ["ssd"]}]}
@@ -122,3 +123,21 @@ def test_a_pod_that_names_its_node_fits_nowhere_else(
     assert one.verdict(pod(node="a"), "a") is SUCCESS
     assert one.verdict(pod(node="a"), "b").reasons == ("node(s) didn't match the requested node name",)
     assert one.schedule(pod(node="b")).node == "b"
+
+
+def test_a_preferred_term_that_compares_with_a_non_integer_is_an_error(
+    world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
+) -> None:
+    def above(value: str) -> Stored:
+        preference = {"matchExpressions": [{"key": "memory", "operator": "Gt", "values": [value]}]}
+        terms = [{"weight": 1, "preference": preference}]
+        return pod(affinity={"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}})
+
+    two = world([node("a"), node("b", labels={"memory": "8"})])
+    assert two.schedule(above("4")).node == "b"
+    with pytest.raises(PluginError) as caught:
+        two.schedule(above("4Gi"))
+    assert str(caught.value) == (
+        'running PreScore plugin "NodeAffinity": [0].matchExpressions[0].values[0]: Invalid value: "4Gi": '
+        "for 'Gt', 'Lt' operators, the value must be an integer"
+    )

@@ -139,3 +139,11 @@ def test_a_node_that_pulls_an_image_changes_the_score_of_all(
     one.algorithm.next_start_index = 0
     after = dict(zip("abc", one.schedule(pod(image="db:1")).evaluation.totals.tolist(), strict=True))
     assert after["a"] - before["a"] == 100 * (666 - 23) // 977 - 100 * (333 - 23) // 977
+
+
+def test_image_locality_counts_image_volumes(
+    world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
+) -> None:
+    one = world([node("a", images={"model:latest": 1000 * MEGABYTE})])
+    assert one.weighted(pod(), "ImageLocality") == {"a": 0}
+    assert one.weighted(pod(volumes=[{"name": "m", "image": {"reference": "model"}}]), "ImageLocality") == {"a": 100}

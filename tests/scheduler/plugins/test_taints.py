@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.scheduling import tolerates
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, Taint, Toleration
 from kubesim.scheduler.framework.status import SUCCESS, Code
-from kubesim.scheduler.plugins.taints import tolerates
 
 DB = {"key": "dedicated", "value": "db", "effect": "NoSchedule"}
 CORDON = {"key": "node.kubernetes.io/unschedulable", "operator": "Exists", "effect": "NoSchedule"}
