@@ -79,6 +79,12 @@ class Plan(msgspec.Struct, frozen=True):
     provisioned: tuple[Stored, ...] = ()
     reason: str = ""
 
+    def new_bindings(self) -> Plan:
+        """The plan without the bindings that are already in progress, as for another Pod with the same PVC."""
+        static = [(claim, volume) for claim, volume in self.static if not is_for(volume.object, claim.object)]
+        provisioned = [claim for claim in self.provisioned if not _annotation(claim, SELECTED_NODE)]
+        return Plan(tuple(static), tuple(provisioned))
+
 
 class PreFilterState(msgspec.Struct):
     """The Pod's bound and unbound PVCs, and the plan that Filter computed for each node."""
@@ -227,7 +233,9 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
 
     def reserve(self, state: CycleState, pod: PodInfo, node: str) -> Status:
         """Assumes the bindings, so that the next Pod neither takes a volume nor binds a shared PVC elsewhere."""
-        plan = self._planned(state, node)
+        if state.read(self.name) is None:
+            return SUCCESS  # The Pod has no PVCs.
+        plan = self._planned(state, node).new_bindings()
         for claim, volume in plan.static:
             self._reserved[volume.name] = claim.key
             self._assumed_volumes[claim.key] = _bind_volume_to_claim(volume, claim)
@@ -237,7 +245,7 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
 
     def unreserve(self, state: CycleState, pod: PodInfo, node: str) -> None:
         """Reverts what `reserve` has assumed."""
-        plan = self._planned(state, node)
+        plan = self._planned(state, node).new_bindings()
         for claim, volume in plan.static:
             self._reserved.pop(volume.name, None)
             self._assumed_volumes.pop(claim.key, None)

@@ -354,3 +354,21 @@ async def test_a_stale_cache_does_not_overwrite_a_claim_ref(
     plugin = VolumeBinding(Handle(two.snapshot, cluster.client, two.informer), bind_timeout_seconds=1)
     status = await plugin.pre_bind(state, info(), "n1")
     assert "the object has been modified" in status.message
+
+
+@pytest.mark.cluster(nodes=3)
+async def test_replicas_that_share_a_pvc_bind_one_volume_and_run_on_its_node(cluster: SimCluster) -> None:
+    """Later replicas repeat the write and get a conflict, which must not revert the first one's assumption."""
+    await cluster.apply(storage_class("local"))
+    for node in ("node-1", "node-2", "node-3"):
+        await cluster.apply(volume(node, node=node, storageClassName="local", hostPath={"path": "/data"}))
+    await create_claim(cluster, "data", "local")
+    await cluster.run_for(2)
+    pod_spec = {"containers": [{"name": "c", "image": "nginx"}], **mounting("data")}
+    template = {"metadata": {"labels": {"app": "web"}}, "spec": pod_spec}
+    spec = {"replicas": 6, "selector": {"matchLabels": {"app": "web"}}, "template": template}
+    await cluster.apply({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": spec})
+    await cluster.run_for(10)
+    (bound,) = [each.name for each in cluster.all(PERSISTENT_VOLUMES) if "claimRef" in each.object["spec"]]
+    assert [each.object["spec"]["nodeName"] for each in cluster.all(PODS)] == [bound] * 6
+    assert not any("ClaimRef got reset" in each.object["message"] for each in cluster.all(EVENTS))
