@@ -120,7 +120,7 @@ class SchedulingQueue:
         self._pods[queued.uid] = queued
         queued.place = Place.NOWHERE
         if not queued.was_rejected or any(self._is_pod_worth_requeuing(queued, *event) for event in missed):
-            self._requeue(queued)
+            self._requeue(queued, *missed)
         else:
             self._move_to_unschedulable(queued)
 
@@ -141,6 +141,9 @@ class SchedulingQueue:
             return
         queued.info = new
         self.nominator.update(old, new)
+        old_key = queued.sort_key
+        if queued.place in (Place.ACTIVE, Place.BACKOFF) and self._sort_key(queued) != old_key:
+            self._requeue(queued)
         if queued.gating_plugin == SchedulingGates.name and new.pod.spec.scheduling_gates:
             self._on_gated(new, unresolvable().by(queued.gating_plugin))  # One of several gates may be gone.
         for event in events:
@@ -148,7 +151,7 @@ class SchedulingQueue:
                 self._in_flight.record(event, old, new)
             elif queued.place is Place.UNSCHEDULABLE and self._is_pod_worth_requeuing(queued, event, old, new):
                 self._add_causes(queued)
-                self._requeue(queued)
+                self._requeue(queued, (event, old, new))
 
     def delete(self, uid: str) -> None:
         """Removes a Pod that was deleted or bound elsewhere."""
@@ -182,7 +185,7 @@ class SchedulingQueue:
                 continue
             if self._is_pod_worth_requeuing(queued, event, old, new):
                 self._add_causes(queued)
-                self._requeue(queued)
+                self._requeue(queued, (event, old, new))
 
     # -- inspection ------------------------------------------------------------------------------------
 
@@ -221,18 +224,24 @@ class SchedulingQueue:
         """Whether a queueing hint of a plugin that rejected the Pod asks for a retry."""
         if not queued.was_rejected or (self._has_extenders and EXTENDER in queued.unschedulable_plugins):
             return True
+        return self._run_hints(queued, (*queued.unschedulable_plugins, *queued.pending_plugins), event, old, new)
+
+    def _run_hints(self, queued: QueuedPod, rejectors: Iterable[str], event: ClusterEvent, old: Any, new: Any) -> bool:
         plugins = self._hints[profile_of(queued.info.pod)].get(event)
         if plugins is None:
             return False
         return any(
-            _run_hint(hint, queued.info, old, new)
-            for rejector in (*queued.unschedulable_plugins, *queued.pending_plugins)
-            for hint in plugins.get(rejector, ())
+            _run_hint(hint, queued.info, old, new) for rejector in rejectors for hint in plugins.get(rejector, ())
         )
 
-    def _requeue(self, queued: QueuedPod) -> None:
-        """Moves the Pod to the backoff queue, or to the active queue if its backoff has ended."""
-        if self._backoff.is_backing_off(queued):
+    def _requeue(self, queued: QueuedPod, *events: tuple[ClusterEvent, Any, Any]) -> None:
+        """Moves the Pod to the backoff queue, or to the active queue if its backoff has ended.
+
+        There is no backoff if a plugin that returned Pending was waiting for one of `events`.
+        """
+        pending = queued.pending_plugins
+        skips_backoff = pending and any(self._run_hints(queued, pending, *event) for event in events)
+        if not skips_backoff and self._backoff.is_backing_off(queued):
             self._move_to_backoff_queue(queued)
         else:
             self._move_to_active_queue(queued)
@@ -290,6 +299,7 @@ class SchedulingQueue:
         """The Pod's sort key. If the plugin fails, PrioritySort's key is used and the next attempt reports it."""
         key, problem = self._framework(queued).run_queue_sort(queued.info, queued.timestamp_ns)
         queued.sort_error = problem
+        queued.sort_key = key
         return key
 
     def _add_causes(self, queued: QueuedPod) -> None:

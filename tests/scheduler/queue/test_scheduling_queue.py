@@ -224,3 +224,28 @@ async def test_done_forgets_the_pod(sim: Simulation, make_queue: Any, info: Call
     queue.done(queued.uid)
     assert queue.get(queued.uid) is None
     assert len(queue) == 0
+
+
+async def test_a_pod_skips_backoff_when_the_plugin_that_returned_pending_requeues_it(
+    sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]
+) -> None:
+    queue = make_queue(sim)
+    queue.add(info("a"))
+    queued = await queue.pop()
+    queued.pending_plugins = {FIT: None}
+    queue.add_unschedulable_if_not_present(queued)
+    queue.move_all_to_active_or_backoff_queue(ClusterEvent.ASSIGNED_POD_DELETE, info("other", node="n"), None)
+    assert queued.place is Place.ACTIVE
+
+
+async def test_an_update_that_changes_the_sort_key_reorders_the_queue(
+    sim: Simulation, world: Any, info: Callable[..., PodInfo]
+) -> None:
+    framework = world([]).framework
+    framework.queue_sort.key = lambda pod, _: (-len(pod.pod.metadata.labels),)
+    queue = SchedulingQueue(sim, {"default-scheduler": framework})
+    for name in "abc":
+        queue.add(info(name))
+    queue.update(info("a"), info("a"), [ClusterEvent.POD_UPDATE])
+    queue.update(info("c"), info("c", labels={"urgent": "yes"}), [ClusterEvent.POD_LABEL])
+    assert [(await queue.pop()).info.name for _ in range(3)] == ["c", "a", "b"]
