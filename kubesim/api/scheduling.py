@@ -4,8 +4,8 @@ Requests are exact integers: cpu in thousandths, everything else in whole units.
 its containers (and sidecars) need together and what its init containers need at any moment; pod-level resources replace
 that, and overhead is added.
 
-Upstream: k8s.io/component-helpers/{resource,scheduling/corev1}. Left out: the resources that a running Pod was
-allocated by an in-place resize (its spec counts).
+Upstream: k8s.io/component-helpers/{resource,scheduling/corev1}. Only the spec counts here;
+`kubesim.scheduler.resize` handles a resize that is in progress.
 """
 
 from __future__ import annotations

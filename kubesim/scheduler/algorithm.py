@@ -212,7 +212,8 @@ class SchedulingAlgorithm:
                 self.columns_min_nodes = NEVER
                 return None
             store = self._columns[framework.profile] = ColumnStore(framework, self.snapshot)
-        evaluation = store.evaluate(pod, self.next_start_index, self._num_nodes_to_find(framework, nodes))
+        start = self.next_start_index % nodes  # Nodes may have been deleted since the last search.
+        evaluation = store.evaluate(pod, start, self._num_nodes_to_find(framework, nodes))
         if evaluation is not None and not len(evaluation.feasible):
             # The fast path skips PreFilter, but preemption reads its state.
             framework.run_pre_filter_plugins(state, pod, self.snapshot)

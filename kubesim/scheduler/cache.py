@@ -11,7 +11,7 @@ Upstream: pkg/scheduler/backend/cache/cache.go.
 from __future__ import annotations
 
 from kubesim.api.views import Node
-from kubesim.scheduler.node_info import NodeInfo
+from kubesim.scheduler.node_info import NodeInfo, condition_statuses
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
@@ -53,6 +53,9 @@ class SchedulerCache:
         info = self.nodes.get(name)
         if info is None or info.node is None:
             return
+        # A cycle that waits for an extender still reads the old NodeInfo.
+        info = self.nodes[name] = info.clone()
+        self._node_by_pod.update(dict.fromkeys(info.pods, info))
         info.set_node(None)
         self._layout_changed = True
         self._drop_if_empty(info)
@@ -68,7 +71,8 @@ class SchedulerCache:
             if current.name == node_name:
                 before = current.pods[pod.uid]
                 if current.replace_pod(pod):
-                    affects_node = not (was_assumed and pod.group.is_bound_form_of(before.group))
+                    is_as_assumed = was_assumed and pod.shape is before.shape
+                    affects_node = not (is_as_assumed and pod.group.is_bound_form_of(before.group))
                     self._changed[node_name] = self._changed.get(node_name, False) or affects_node
                 return
             self._remove(pod.uid, current)
@@ -149,4 +153,5 @@ def _affects_scheduling(old: Node, new: Node) -> bool:
         or old.spec != new.spec
         or old.status.allocatable != new.status.allocatable
         or old.status.images != new.status.images
+        or condition_statuses(old) != condition_statuses(new)
     )

@@ -18,14 +18,22 @@ import numpy as np
 from kubesim.scheduler.evaluation import Evaluation
 from kubesim.scheduler.framework.interface import (
     FilterPlugin,
+    PermitPlugin,
     Plugin,
+    PluginError,
+    PostFilterPlugin,
+    PreBindPlugin,
     PreFilterPlugin,
     PreScorePlugin,
+    QueueSortPlugin,
+    ReservePlugin,
+    Scale,
     ScorePlugin,
 )
 from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.node_table import Integers, NodeTable, Places
 from kubesim.scheduler.plugins.pod_volumes import has_restricted_volumes
+from kubesim.scheduler.plugins.registry import is_built_in
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.shape_columns import (
     NOTHING_WIDE,
@@ -37,6 +45,15 @@ from kubesim.scheduler.wide_columns import columns_of
 
 SHAPES_MIN = 64  # The cache holds at least this many shapes.
 CELLS_MAX = 1_000_000  # Beyond that, shapes times nodes is limited to this: about 30 MB.
+OTHER_POINTS = (
+    QueueSortPlugin,
+    PreFilterPlugin,
+    PostFilterPlugin,
+    PreScorePlugin,
+    ReservePlugin,
+    PermitPlugin,
+    PreBindPlugin,
+)
 
 
 class ColumnStore:
@@ -48,14 +65,14 @@ class ColumnStore:
         self._columns: dict[bytes, ShapeColumns] = {}
         kinds = (PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugin)
         deciding = [(plugin, weight) for plugin, weight in framework.weighted if isinstance(plugin, kinds)]
-        wide = [(plugin, weight, columns_of(plugin)) for plugin, weight in deciding if not plugin.node_local]
+        wide = [(plugin, weight, columns_of(plugin)) for plugin, weight in deciding if not _is_cacheable(plugin)]
         self._wide = [(plugin, weight, columns) for plugin, weight, columns in wide if columns is not None]
         # The first rejection is the one reported. Wide plugins are applied last here, so they must also be last in the
         # profile.
         filters = [plugin.node_local for plugin in framework.filters]
         self._usable = len(self._wide) == len(wide) and filters == sorted(filters, reverse=True)
         self._usable = self._usable and not framework.has_custom_points
-        local: list[tuple[Plugin, int]] = [(plugin, weight) for plugin, weight in deciding if plugin.node_local]
+        local: list[tuple[Plugin, int]] = [(plugin, weight) for plugin, weight in deciding if _is_cacheable(plugin)]
         self._local = Framework(framework.profile, [(framework.queue_sort, 0), *local], framework.nominator)
 
     def evaluate(self, pod: PodInfo, start: int, wanted: int) -> Evaluation | None:
@@ -76,7 +93,11 @@ class ColumnStore:
         self._columns[pod.shape.signature] = columns  # Most recently used last.
         if len(self._columns) > max(SHAPES_MIN, CELLS_MAX // len(self._snapshot)):
             del self._columns[next(iter(self._columns))]
-        return columns.evaluate(pod, start, wanted, wide) if columns.usable else None
+        try:
+            return columns.evaluate(pod, start, wanted, wide) if columns.usable else None
+        except PluginError:  # The columns are incomplete. The normal path reports the error.
+            del self._columns[pod.shape.signature]
+            return None
 
     def _nominations_affect_topology(self, pod: PodInfo) -> bool:
         """Whether nominated Pods can affect this Pod through affinity or topology spread, not only resources."""
@@ -112,3 +133,16 @@ class ColumnStore:
             return total
 
         return WideView(layers, scores)
+
+
+def _is_cacheable(plugin: Plugin) -> bool:
+    """Whether columns can hold the plugin's results. The fast path fills no cycle state for other extension points."""
+    if is_built_in(plugin):
+        return plugin.node_local
+    if (
+        isinstance(plugin, ScorePlugin)
+        and plugin.scale is not Scale.OWN
+        and type(plugin).normalize is not ScorePlugin.normalize
+    ):
+        return False
+    return plugin.node_local and not isinstance(plugin, OTHER_POINTS)

@@ -14,7 +14,7 @@ import asyncio
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kubesim.api.errors import ApiError, TransportError
+from kubesim.api.errors import ApiError, ConflictError, InternalError, ServiceUnavailableError, TransportError
 from kubesim.api.resources import PODS
 from kubesim.api.views import Pod
 from kubesim.client.client import Client
@@ -33,13 +33,16 @@ from kubesim.scheduler.framework.cluster_event import ClusterEvent
 from kubesim.scheduler.framework.interface import Diagnosis, PluginError, Preemption
 from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.framework.status import SUCCESS, Code, Status
+from kubesim.scheduler.plugins import volume_binding
 from kubesim.scheduler.pod_condition import REASON_SCHEDULER_ERROR, REASON_UNSCHEDULABLE, condition_patch
-from kubesim.scheduler.pod_info import PodShapes, profile_of
+from kubesim.scheduler.pod_info import PodInfo, PodShapes, profile_of
 from kubesim.scheduler.preemption.candidates import DryRun
 from kubesim.scheduler.preemption.executor import PreemptionExecutor
 from kubesim.scheduler.queue.queued_pod import QueuedPod
 from kubesim.scheduler.queue.scheduling_queue import SchedulingQueue
 from kubesim.sim import DecisionScope, Simulation
+
+PATCH_RETRY_SECONDS = (0.01, 0.05, 0.25)  # client-go's DefaultBackoff, without jitter.
 
 
 class Cycle:
@@ -79,7 +82,7 @@ class Cycle:
         self._executor = executor
         self._extenders = extenders
         self._decisions = decisions
-        self._patches: dict[str, asyncio.Future[None]] = {}  # Pending status patches, by Pod UID.
+        self._patches: dict[str, asyncio.Future[None]] = {}  # The latest pending status patch, by Pod UID.
 
     def schedule_one(self, queued: QueuedPod) -> None:
         """Runs the scheduling cycle for one Pod. API writes continue in the background, through `ApiDispatcher`."""
@@ -105,6 +108,8 @@ class Cycle:
         nodes = {node.name: node for node in snapshot.nodes}
         try:
             result = await self._extenders.schedule(self._algorithm, framework, queued.info)
+            if self._cache.node_of(queued.uid):
+                return  # Another client bound the Pod during the calls.
             if result.node:
                 self._assume_and_reserve(framework, queued, result)
                 return
@@ -158,14 +163,20 @@ class Cycle:
             return
 
         async def bind() -> None:
-            with placed:
-                await self._binding_cycle(framework, queued, result, attempt, explained)
+            try:
+                with placed:
+                    await self._binding_cycle(framework, queued, result, attempt, explained)
+            except asyncio.CancelledError:  # The plugins keep their state when the process loses its Lease.
+                framework.waiting.pop(pod.uid, None)
+                framework.run_reserve_plugins_unreserve(result.state, pod, node)
+                raise
 
-        # A Pod that waits for a Permit plugin stays in flight, and must not occupy one of the API workers.
-        if status.code is Code.WAIT:
+        if status.code is not Code.WAIT:  # A Pod that waits for a Permit plugin stays in flight.
+            self._queue.done(pod.uid)
+        if status.code is Code.WAIT or _has_unbound_claims(result):
+            # The binding may take minutes, so it must not occupy one of the API workers.
             self._writes.start_unlimited(bind, queued.causes)
         else:
-            self._queue.done(pod.uid)
             self._writes.start(bind, queued.causes)
 
     async def _binding_cycle(
@@ -179,7 +190,12 @@ class Cycle:
         """Waits for the Permit plugins if necessary, then runs PreBind, Bind and PostBind."""
         pod = queued.info
         node = result.node
+        if (patch := self._patches.get(pod.uid)) is not None:
+            await patch  # Otherwise an earlier PodScheduled=False could be written after the binding.
         waiting = framework.waiting.get(pod.uid)
+        if (waiting is not None or _has_unbound_claims(result)) and pod.nominated_node_name != node:
+            # During the wait, this shows the selected node to other components, such as cluster-autoscaler.
+            await self._patch_pod_status(pod, {"status": {"nominatedNodeName": node}})
         if waiting is not None:
             if waiting.pending_plugins:
                 self._decisions.waits_for_permit(pod, node, waiting.pending_plugins)
@@ -189,8 +205,6 @@ class Cycle:
                 self._handle_rejection(queued, node, status)
                 return
             self._queue.done(pod.uid)
-        if (patch := self._patches.get(pod.uid)) is not None:
-            await patch  # Otherwise an earlier PodScheduled=False could be written after the binding.
         extender_bind = self._extenders.bind if len(self._extenders) else None
         waits_for_volumes = self._decisions.waits_for_volumes(pod, node, result.state)
         status = await framework.run_bind(result.state, pod, node, extender_bind)
@@ -222,6 +236,8 @@ class Cycle:
     ) -> tuple[str | None, Status]:
         """Runs the PostFilter plugins (by default, preemption) when no node is feasible."""
         assert result.diagnosis is not None, "a result without a node carries a diagnosis"
+        if not framework.post_filters:
+            return "", Status(Code.UNSCHEDULABLE)
         return framework.run_post_filter_plugins(result.state, queued.info, self._algorithm.snapshot, result.diagnosis)
 
     def _handle_fit_error(
@@ -303,14 +319,15 @@ class Cycle:
     ) -> None:
         """Requeues the Pod, records a FailedScheduling event and sets PodScheduled=False.
 
-        A Pod that was deleted or assigned in the meantime is dropped instead. `nominated` is the new nominated node, ""
-        to clear the nomination, or None to keep it. `decide` records the reason once the Pod is requeued.
+        A Pod that was deleted or assigned in the meantime only gets the event. `nominated` is the new nominated node,
+        "" to clear the nomination, or None to keep it. `decide` records the reason once the Pod is requeued.
         """
         stored = self._pods.get(queued.info.key)
         if stored is None or stored.uid != queued.info.stored.uid or stored.view(Pod).spec.node_name:
             if stored is not None and stored.view(Pod).spec.node_name:
                 self._decisions.bound_elsewhere(stored)
             self._queue.delete(queued.uid)
+            self._record_event(queued, "Warning", "FailedScheduling", "Scheduling", truncate_message(message))
             return
         queued.info = self._shapes.pod_info(stored, queued.info)
         self._queue.add_unschedulable_if_not_present(queued)
@@ -318,30 +335,54 @@ class Cycle:
         if nominated_node or self._queue.nominator.node_of(queued.uid):
             self._queue.nominator.nominate(queued.info, nominated_node)
         self._record_event(queued, "Warning", "FailedScheduling", "Scheduling", truncate_message(message))
-        decided = decide()
+        self._update_pod(queued, reason, message, nominated, decide())
+
+    def _update_pod(
+        self, queued: QueuedPod, reason: str, message: str, nominated: str | None, decided: DecisionScope
+    ) -> None:
+        """Patches the Pod's status in the background, after its earlier patches."""
+        earlier = self._patches.get(queued.uid)
+        written = self._patches[queued.uid] = asyncio.get_running_loop().create_future()
 
         async def update() -> None:
-            with decided:
-                await self._update_pod(queued, reason, message, nominated)
+            try:
+                if earlier is not None:
+                    await earlier
+                patch = condition_patch(queued.info, reason, message, self._sim.clock.timestamp(), nominated)
+                if patch is not None:
+                    with decided:
+                        await self._patch_pod_status(queued.info, patch)
+            finally:
+                if not written.done():  # The future is cancelled if a binding that awaited it was cancelled.
+                    written.set_result(None)
+                if self._patches.get(queued.uid) is written:
+                    del self._patches[queued.uid]
 
         self._writes.start(update, queued.causes)
 
-    async def _update_pod(self, queued: QueuedPod, reason: str, message: str, nominated: str | None) -> None:
-        pod = queued.info
-        patch = condition_patch(pod, reason, message, self._sim.clock.timestamp(), nominated)
-        if patch is None:
-            return
-        written = self._patches[pod.uid] = asyncio.get_running_loop().create_future()
-        try:
-            await self._client.patch(PODS, pod.name, patch, pod.namespace, subresource="status")
-        except (ApiError, TransportError) as error:
-            self._sim.trace.emit("pod_condition_not_written", pod=pod.key, error=str(error))
-        finally:
-            if not written.done():  # The future is cancelled if a binding that awaited it was cancelled.
-                written.set_result(None)
-            if self._patches.get(pod.uid) is written:
-                del self._patches[pod.uid]
+    async def _patch_pod_status(self, pod: PodInfo, patch: dict[str, Any]) -> None:
+        for retry_seconds in (*PATCH_RETRY_SECONDS, None):
+            try:
+                await self._client.patch(PODS, pod.name, patch, pod.namespace, subresource="status")
+                return
+            except (ApiError, TransportError) as error:
+                if retry_seconds is None or not _is_retriable(error):
+                    self._sim.trace.emit("pod_condition_not_written", pod=pod.key, error=str(error))
+                    return
+                await asyncio.sleep(retry_seconds)
 
     def _record_event(self, queued: QueuedPod, kind: str, reason: str, action: str, message: str) -> None:
         recorder = self._recorders[profile_of(queued.info.pod)]
         recorder.event(queued.info.stored, kind, reason, message, action=action)
+
+
+def _has_unbound_claims(result: ScheduleResult) -> bool:
+    """Whether VolumeBinding will wait for PVCs in PreBind (upstream's PreBindPreFlight)."""
+    volumes = result.state.read(volume_binding.VolumeBinding.name)
+    return isinstance(volumes, volume_binding.PreFilterState) and bool(volumes.waiting)
+
+
+def _is_retriable(error: ApiError | TransportError) -> bool:
+    if isinstance(error, TransportError):
+        return error.definite
+    return isinstance(error, InternalError | ServiceUnavailableError | ConflictError)

@@ -10,7 +10,7 @@ Upstream: pkg/scheduler/eventhandlers.go and framework/events.go.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Mapping
 from functools import partial
 
 from kubesim.api.services import TERMINAL_PHASES
@@ -20,19 +20,21 @@ from kubesim.client.informer import Informer
 from kubesim.scheduler.cache import SchedulerCache
 from kubesim.scheduler.decisions.recorder import DecisionRecorder
 from kubesim.scheduler.framework.cluster_event import ClusterEvent
-from kubesim.scheduler.pod_info import DEFAULT_SCHEDULER_NAME, PodInfo, PodShapes, has_same_spec
+from kubesim.scheduler.framework.runtime import Framework
+from kubesim.scheduler.node_info import condition_statuses
+from kubesim.scheduler.pod_info import DEFAULT_SCHEDULER_NAME, PodInfo, PodShapes, has_same_spec, profile_of
 from kubesim.scheduler.queue.scheduling_queue import SchedulingQueue
 
 
 class EventHandlers:
-    """Handles events of Pods and Nodes. `profiles` are the scheduler names that this scheduler serves."""
+    """Handles events of Pods and Nodes. `profiles` has the framework of each scheduler name."""
 
     def __init__(
         self,
         cache: SchedulerCache,
         queue: SchedulingQueue,
         shapes: PodShapes,
-        profiles: Collection[str],
+        profiles: Mapping[str, Framework],
         decisions: DecisionRecorder,
     ) -> None:
         self._decisions = decisions
@@ -85,7 +87,7 @@ class EventHandlers:
         self._queue.move_all_to_active_or_backoff_queue(ClusterEvent.NODE_ADD, None, node)
 
     def node_updated(self, old: Stored, new: Stored) -> None:
-        """Updates the node in the cache, and reports changed labels, taints or allocatable resources to the queue."""
+        """Updates the node in the cache, and reports its changes to the queue."""
         before = old.view(Node)
         after = new.view(Node)
         self._cache.set_node(after)
@@ -127,6 +129,8 @@ class EventHandlers:
         self._queue.delete(uid)
         cached = self._cache.pod(uid)
         if cached is not None:
+            if self._cache.is_assumed(uid) and (in_permit := self._profiles[profile_of(pod)].waiting.get(uid)):
+                in_permit.reject("", "removed")
             self._cache.remove_pod(uid)
             self._queue.move_all_to_active_or_backoff_queue(ClusterEvent.ASSIGNED_POD_DELETE, cached, None)
         elif waiting is not None and pod.status.nominated_node_name:
@@ -154,8 +158,10 @@ class EventHandlers:
 
     def _update_pod_in_scheduling_queue(self, old: Stored, new: Stored) -> None:
         uid = new.uid or new.key
-        if self._cache.is_assumed(uid):
-            return  # Its binding is in progress.
+        if self._cache.is_assumed(uid):  # Its binding is in progress.
+            if "deletionTimestamp" in new.object["metadata"]:
+                self.pod_deleted(new)
+            return
         queued = self._queue.get(uid)
         before = queued.info if queued else self._shapes.pod_info(old)
         info = self._shapes.pod_info(new, before)
@@ -193,8 +199,12 @@ def node_changes(old: Node, new: Node) -> list[ClusterEvent]:
         events.append(ClusterEvent.NODE_ALLOCATABLE)
     if old.metadata.labels != new.metadata.labels:
         events.append(ClusterEvent.NODE_LABEL)
-    if old.spec.taints != new.spec.taints or old.spec.unschedulable != new.spec.unschedulable:
+    if old.spec.taints != new.spec.taints or (old.spec.unschedulable and not new.spec.unschedulable):
         events.append(ClusterEvent.NODE_TAINT)
+    if condition_statuses(old) != condition_statuses(new):
+        events.append(ClusterEvent.NODE_CONDITION)
+    if old.metadata.annotations != new.metadata.annotations:
+        events.append(ClusterEvent.NODE_ANNOTATION)
     return events
 
 
@@ -218,7 +228,7 @@ def waiting_pod_changes(old: PodInfo, new: PodInfo) -> list[ClusterEvent]:
 
 
 def assigned_pod_changes(old: PodInfo, new: PodInfo) -> list[ClusterEvent]:
-    """The cluster events for an update of an assigned Pod. A status change produces none."""
+    """The cluster events for an update of an assigned Pod."""
     labels = labels_of(new)
     before = labels_of(old)
     if old.shape is new.shape and labels == before:

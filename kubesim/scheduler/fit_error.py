@@ -46,7 +46,8 @@ def count_reasons(nodes: int, diagnosis: Diagnosis) -> dict[str, int]:
 
 
 def truncate_message(message: str) -> str:
-    """Truncates an event message to 1024 characters."""
-    if len(message) <= EVENT_MESSAGE_LENGTH_MAX:
+    """Truncates an event message to 1024 bytes."""
+    encoded = message.encode()
+    if len(encoded) <= EVENT_MESSAGE_LENGTH_MAX:
         return message
-    return f"{message[: EVENT_MESSAGE_LENGTH_MAX - 4]} ..."
+    return encoded[: EVENT_MESSAGE_LENGTH_MAX - 4].decode(errors="ignore") + " ..."

@@ -10,6 +10,9 @@ from kubesim.api.views import Node
 from kubesim.scheduler.pod_group import NO_TERMS, PodGroup
 from kubesim.scheduler.pod_info import ANY_IP, PODS_RESOURCE, Amounts, HostPort, PodInfo, add, amounts, subtract
 
+DEPRECATED_REGION = "failure-domain.beta.kubernetes.io/region"
+DEPRECATED_ZONE = "failure-domain.beta.kubernetes.io/zone"
+
 
 class NodeInfo:
     """The scheduler's data about one node.
@@ -70,7 +73,9 @@ class NodeInfo:
     def zone(self) -> tuple[str, str]:
         """The node's (region, zone). The snapshot interleaves nodes by zone."""
         labels = self.known.metadata.labels
-        return labels.get(REGION, ""), labels.get(ZONE, "")
+        region = labels.get(DEPRECATED_REGION, labels.get(REGION, ""))
+        zone = labels.get(DEPRECATED_ZONE, labels.get(ZONE, ""))
+        return region, zone
 
     def add_pod(self, pod: PodInfo) -> None:
         """Adds an assigned or assumed Pod."""
@@ -146,3 +151,8 @@ class NodeInfo:
 
     def __repr__(self) -> str:
         return f"<NodeInfo {self.name} #{self.generation}>"
+
+
+def condition_statuses(node: Node) -> dict[str, str]:
+    """The status of each condition of the node, without the timestamps that heartbeats change."""
+    return {condition.type: condition.status for condition in node.status.conditions}

@@ -70,7 +70,7 @@ class NodeTable:
         self._layout = -1
         self._nodes_version = -1
         self._position = 0
-        self._domains: dict[str, Domains] = {}
+        self._domains: dict[tuple[str, str | None], Domains] = {}
         self._memo: dict[Hashable, tuple[Hashable, object]] = {}
         self._changes: ChangeLog[tuple[int, PodGroup, int, int]] = ChangeLog(CHANGES_MAX)  # Serial, group, node, delta.
         self._sums: dict[Hashable, tuple[int, Counts]] = {}  # Cached sums, each with its position in `_changes`.
@@ -98,12 +98,12 @@ class NodeTable:
         for index in changed:
             self._count(index, snapshot.nodes[index].groups)
 
-    def domains(self, key: str) -> Domains:
-        """The domains of a topology key."""
-        found = self._domains.get(key)
+    def domains(self, key: str, default: str | None = None) -> Domains:
+        """The domains of a topology key. `default` is the domain of the nodes without that label."""
+        found = self._domains.get((key, default))
         if found is None:
-            labels = (node.known.metadata.labels.get(key) for node in self.snapshot.nodes)
-            found = self._domains[key] = Domains(labels)
+            labels = (node.known.metadata.labels.get(key, default) for node in self.snapshot.nodes)
+            found = self._domains[key, default] = Domains(labels)
         return found
 
     def sum_where(self, key: Hashable, counts: Callable[[PodGroup], bool]) -> Counts:

@@ -30,6 +30,7 @@ from kubesim.api.scheduling import (
 from kubesim.api.stored import Stored
 from kubesim.api.views import Container, Pod, PodSpec
 from kubesim.scheduler.pod_group import NO_TERMS, PodGroup, PodTerms, compile_terms
+from kubesim.scheduler.resize import spec_during_resize
 
 SHAPES_MAX = 4096
 DEFAULT_SCHEDULER_NAME = "default-scheduler"
@@ -68,7 +69,7 @@ class PodShape:
 class PodInfo:
     """One Pod at one revision."""
 
-    __slots__ = ("_group", "_pod", "key", "name", "namespace", "priority", "shape", "stored", "uid")
+    __slots__ = ("_group", "_pod", "is_resizing", "key", "name", "namespace", "priority", "shape", "stored", "uid")
 
     def __init__(self, stored: Stored, pod: Pod | None, shape: PodShape, priority: int) -> None:
         self.stored = stored
@@ -79,6 +80,7 @@ class PodInfo:
         self.namespace = stored.namespace
         self.uid = stored.uid or stored.key
         self.priority = priority
+        self.is_resizing = False  # Whether the shape depends on the status too.
         self._group: PodGroup | None = None
 
     def renewed(self, stored: Stored) -> PodInfo:
@@ -145,10 +147,13 @@ class PodShapes:
 
     def pod_info(self, stored: Stored, previous: PodInfo | None = None) -> PodInfo:
         """Creates a PodInfo. `previous` is an older revision of the Pod, which is reused if the spec is unchanged."""
-        if previous is not None and has_same_spec(previous.stored, stored):
+        if previous is not None and not previous.is_resizing and has_same_spec(previous.stored, stored):
             return previous.renewed(stored)
         pod = stored.view(Pod)
-        return PodInfo(stored, pod, self.shape_of(pod.spec), pod.spec.priority or 0)
+        resizing = spec_during_resize(pod)
+        info = PodInfo(stored, pod, self.shape_of(resizing or pod.spec), pod.spec.priority or 0)
+        info.is_resizing = resizing is not None
+        return info
 
     def shape_of(self, spec: PodSpec) -> PodShape:
         """The shape of a spec."""
@@ -169,6 +174,9 @@ def pod_signature(spec: PodSpec) -> bytes:
             [(_container_part(container), container.restart_policy) for container in spec.init_containers],
             spec.resources,
             spec.overhead,
+            spec.priority,
+            spec.priority_class_name,
+            spec.runtime_class_name,
             spec.node_selector,
             spec.affinity,
             spec.tolerations,
@@ -223,8 +231,9 @@ DEFAULT_REQUESTS = {CPU: 100, MEMORY: 200 * 1024 * 1024}  # For scoring containe
 
 def non_zero_pod_requests(spec: PodSpec) -> Amounts:
     """The Pod's requests for scoring, in which missing CPU and memory requests count as 100m and 200Mi."""
-    requests = pod_level_requests(spec)
-    return pod_requests(spec, {name: default for name, default in DEFAULT_REQUESTS.items() if not requests.get(name)})
+    # With Pod-level requests, a resource gets its default only if the whole Pod has no request for it.
+    requests = pod_requests(spec) if pod_level_requests(spec) else {}
+    return pod_requests(spec, {name: default for name, default in DEFAULT_REQUESTS.items() if name not in requests})
 
 
 def subtract(total: Amounts, less: Mapping[str, int]) -> None:

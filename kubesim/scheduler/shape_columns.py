@@ -76,7 +76,6 @@ class ShapeColumns:
         self._tokens = self._read_tokens()
         self._rejected_by_nomination: dict[int, None] = {}  # By node index.
         self._nominations_position = -1  # The position in the nominator's log that is applied.
-        self._nominations_priority = 0  # The Pod priority for which it is applied.
         self._own_nomination = ""  # The previous Pod's own nominated node, which was excluded.
 
     def evaluate(self, pod: PodInfo, start: int, wanted: int, wide: WideView) -> Evaluation:
@@ -152,13 +151,10 @@ class ShapeColumns:
         nominator = self._framework.nominator
         snapshot = self._snapshot
         names = nominator.changes.since(self._nominations_position) if self._nominations_position >= 0 else None
-        self._nominations_position = -1  # Forces a full update next time if a plugin fails below.
         own = nominator.node_of(pod.uid)
         before = self._own_nomination
         self._own_nomination = own
-        # Only nominated Pods of equal or higher priority compete, so a different priority affects every node.
-        if names is None or changed is None or pod.priority != self._nominations_priority:
-            self._nominations_priority = pod.priority
+        if names is None or changed is None:
             wanted = {**self._rejected_by_nomination, **self._indices(nominator.by_node)}
         else:
             wanted = self._indices(name for name in (*names, before, own) if name)
@@ -247,7 +243,7 @@ class ShapeColumns:
             if plugin.scale is Scale.AS_IS:
                 check_score(plugin.name, raw)
                 as_is += raw * weight
-            elif not isinstance(raw, int):
+            elif not isinstance(raw, int) or (raw < 0 and plugin.scale is not Scale.OWN):
                 raise PluginError(plugin.name, "Weights", str(raw))
             elif raw or plugin.name in self._has_scores:
                 self._has_scores.add(plugin.name)

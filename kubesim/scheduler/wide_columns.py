@@ -223,9 +223,10 @@ class SpreadColumns:
                 size = len(scored)
                 of_scored = counts[scored].astype(np.int64)
             else:
-                size = int(np.count_nonzero(domains.have_nodes(scored)))
+                counted = table.domains(constraint.topology_key, default="")  # A missing label counts as an empty one.
+                size = int(np.count_nonzero(counted.have_nodes(scored)))
                 nodes = self._included_nodes(pod, table, constraint, has_keys)
-                of_scored = domains.spread(domains.sum_by_domain(counts, nodes), scored)
+                of_scored = counted.spread(counted.sum_by_domain(counts, nodes), scored)
             points = of_scored * math.log(size + 2) + (constraint.max_skew - 1)
             total += points if domains.has_all else np.where(domains.is_in[scored], points, 0.0)
         whole = np.floor(total)
@@ -268,6 +269,6 @@ class SpreadColumns:
 
 def columns_of(plugin: Plugin) -> WideColumns | None:
     """The fast path of a wide plugin, or None if it has none, in which case its profile uses the normal path."""
-    if isinstance(plugin, affinity.InterPodAffinity):
+    if type(plugin) is affinity.InterPodAffinity:  # A subclass may compute other results.
         return AffinityColumns(plugin)
-    return SpreadColumns(plugin) if isinstance(plugin, spread.PodTopologySpread) else None
+    return SpreadColumns(plugin) if type(plugin) is spread.PodTopologySpread else None

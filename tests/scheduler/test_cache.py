@@ -80,11 +80,15 @@ def test_pods_of_a_deleted_node_stay_in_the_cache(
 
 
 def test_a_heartbeat_changes_nothing(cache: SchedulerCache, node: Callable[..., Stored]) -> None:
+    def send_heartbeat(time: str) -> None:
+        status = node("n1").object["status"] | {"conditions": [{"type": "Ready", "lastHeartbeatTime": time}]}
+        cache.set_node(Stored(2, node("n1").object | {"status": status}).view(Node))
+
+    send_heartbeat("2026-01-01T00:00:00Z")
     snapshot = Snapshot()
     cache.update_snapshot(snapshot)
     position, generation = snapshot.changes.position, cache.nodes["n1"].generation
-    beat = node("n1").object | {"status": node("n1").object["status"] | {"conditions": [{"type": "Ready"}]}}
-    cache.set_node(Stored(2, beat).view(Node))
+    send_heartbeat("2026-01-01T00:05:00Z")
     cache.update_snapshot(snapshot)
     assert (snapshot.changes.position, cache.nodes["n1"].generation) == (position, generation)
 

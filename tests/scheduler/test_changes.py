@@ -20,7 +20,7 @@ from kubesim.scheduler.pod_info import PodInfo
         ({}, []),
         ({"cpu": "8"}, [ClusterEvent.NODE_ALLOCATABLE]),
         ({"labels": {"disk": "ssd"}}, [ClusterEvent.NODE_LABEL]),
-        ({"unschedulable": True}, [ClusterEvent.NODE_TAINT]),
+        ({"unschedulable": True}, []),
         ({"taints": [{"key": "a", "effect": "NoSchedule"}]}, [ClusterEvent.NODE_TAINT]),
         ({"cpu": "8", "labels": {"x": "y"}}, [ClusterEvent.NODE_ALLOCATABLE, ClusterEvent.NODE_LABEL]),
     ],
@@ -28,7 +28,6 @@ from kubesim.scheduler.pod_info import PodInfo
 def test_node_updates_are_classified_into_cluster_events(
     node: Callable[..., Stored], changed: dict[str, Any], events: list[ClusterEvent]
 ) -> None:
-    """Cordoning counts as a taint change. A heartbeat is not an event."""
     assert node_changes(node("n").view(Node), node("n", **changed).view(Node)) == events
 
 
@@ -62,3 +61,7 @@ def test_only_label_and_request_changes_of_an_assigned_pod_are_events(info: Call
     assert assigned_pod_changes(before, info(requests={"cpu": "1"})) == [ClusterEvent.ASSIGNED_POD_SCALE_DOWN]
     relabelled = info(requests={"cpu": "2"}, labels={"a": "b"})
     assert assigned_pod_changes(before, relabelled) == [ClusterEvent.ASSIGNED_POD_LABEL]
+
+
+def test_uncordoning_counts_as_a_taint_change(node: Callable[..., Stored]) -> None:
+    assert node_changes(node("n", unschedulable=True).view(Node), node("n").view(Node)) == [ClusterEvent.NODE_TAINT]

@@ -6,13 +6,17 @@ from collections.abc import Callable
 from typing import Any
 
 import numpy as np
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node as NodeView
 from kubesim.scheduler.evaluation import Evaluation
-from kubesim.scheduler.framework.interface import Diagnosis
+from kubesim.scheduler.framework.interface import Diagnosis, PluginError, PreScorePlugin, Scale, ScorePlugin
+from kubesim.scheduler.framework.status import SUCCESS, Status
+from kubesim.scheduler.plugins.inter_pod_affinity import InterPodAffinity
+from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
 from kubesim.scheduler.shape_columns import ColumnEvaluation
 
 NODES = 9
@@ -173,3 +177,102 @@ def test_the_ranking_of_an_array_is_a_stable_sort(totals: list[int], limit: int)
     readable = Evaluation(feasible, totals, 0, Diagnosis, dict)
     assert list(quick.ranking(limit)) == list(readable.ranking(limit))
     assert list(quick.best()) == list(readable.best())
+
+
+def both_paths(world: Any, *arguments: Any, **options: Any) -> list[Any]:
+    forms = [world(*arguments, **options) for _ in range(2)]
+    forms[1].algorithm.columns_min_nodes = 0
+    return forms
+
+
+def assert_same_result(forms: list[Any], pod: Stored) -> None:
+    results: list[object] = []
+    for form in forms:
+        try:
+            evaluation = form.schedule(pod).evaluation
+            results.append((list(evaluation.feasible), list(evaluation.totals)))
+        except PluginError as error:
+            results.append(str(error))
+    assert results[0] == results[1]
+
+
+def test_both_paths_start_at_the_same_node_after_the_cluster_shrinks(world: Any, node: Any, pod: Any) -> None:
+    forms = both_paths(world, [node("a"), node("b"), node("c")])
+    for form in forms:
+        form.algorithm.next_start_index = 4
+    assert_same_result(forms, pod())
+
+
+def test_both_paths_count_a_pod_that_was_resized_during_its_binding(world: Any, node: Any, pod: Any, info: Any) -> None:
+    forms = both_paths(world, [node("a"), node("b")])
+    for form in forms:
+        form.cache.assume_pod(info("db", requests={"cpu": "1"}), "a")
+    assert_same_result(forms, pod())
+    for form in forms:
+        form.place(pod("db", requests={"cpu": "3"}), "a")
+    assert_same_result(forms, pod())
+
+
+def test_both_paths_score_an_empty_zone_label_like_a_missing_one(world: Any, node: Any, pod: Any) -> None:
+    nodes = [node("a"), node("b", labels={"topology.kubernetes.io/zone": ""})]
+    forms = both_paths(world, nodes, [pod("old", labels={"app": "web"}, node="a")])
+    metadata = {"name": "web", "namespace": "default"}
+    for form in forms:
+        form.know({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {"selector": {"app": "web"}}})
+    assert_same_result(forms, pod(labels={"app": "web"}))
+
+
+class ByName(ScorePlugin):
+    name = "Custom"
+    node_local = True
+
+    def score(self, state: Any, pod: Any, node: Any) -> int:
+        return len(node.name)
+
+
+class ByPriority(ByName):
+    def score(self, state: Any, pod: Any, node: Any) -> int:
+        return int(pod.priority)
+
+
+class Failing(ByName):
+    def score(self, state: Any, pod: Any, node: Any) -> int:
+        return 1 // (len(node.name) - 1)
+
+
+class Negative(ByName):
+    scale = Scale.BY_MAXIMUM
+
+    def score(self, state: Any, pod: Any, node: Any) -> int:
+        return -len(node.name)
+
+
+class Normalizing(ByName):
+    def normalize(self, state: Any, pod: Any, scores: list[int]) -> list[int]:
+        return [100 - score for score in scores]
+
+
+class WithState(ByName, PreScorePlugin):
+    def pre_score(self, state: Any, pod: Any, nodes: Any) -> Status:
+        state.write(self.name, len(nodes))
+        return SUCCESS
+
+    def score(self, state: Any, pod: Any, node: Any) -> int:
+        return int(state.read(self.name))
+
+
+class Subclass(InterPodAffinity):
+    name = "Custom"
+
+    def pre_score(self, state: Any, pod: Any, nodes: Any) -> Status:
+        return SUCCESS
+
+    def score(self, state: Any, pod: Any, node: Any) -> int:
+        return len(node.name)
+
+
+@pytest.mark.parametrize("plugin", [ByName, ByPriority, Failing, Negative, Normalizing, WithState, Subclass])
+def test_both_paths_give_the_same_result_with_a_custom_plugin(world: Any, node: Any, pod: Any, plugin: Any) -> None:
+    forms = both_paths(world, [node("a"), node("bb")], plugins=[*DEFAULT_PLUGINS, Registration("Custom", plugin, 1)])
+    for priority in (0, 0, 7):
+        assert_same_result(forms, pod(priority=priority))

@@ -22,9 +22,10 @@ UID = "uid-web"
 class Parts:
     def __init__(self, sim: Simulation, world: Any, node: Callable[..., Stored]) -> None:
         self.cache = SchedulerCache()
-        self.queue = SchedulingQueue(sim, {"default-scheduler": world([]).framework})
+        profiles = {"default-scheduler": world([]).framework}
+        self.queue = SchedulingQueue(sim, profiles)
         self.handlers = EventHandlers(
-            self.cache, self.queue, PodShapes(), ("default-scheduler",), DecisionRecorder(sim.decisions, "scheduler")
+            self.cache, self.queue, PodShapes(), profiles, DecisionRecorder(sim.decisions, "scheduler")
         )
         self.handlers.node_added(node("n1", cpu="1"))
 
@@ -115,3 +116,25 @@ async def test_uncordoning_requeues_a_pod_and_a_deleted_node_leaves_the_cache(
     assert queued.place is Place.BACKOFF
     parts.handlers.node_deleted(node("n1"))
     assert parts.cache.nodes == {}
+
+
+async def test_a_resized_pod_keeps_its_resources_until_the_kubelet_releases_them(
+    sim: Simulation, make_parts: Any, pod: Callable[..., Stored]
+) -> None:
+    parts = make_parts(sim)
+    old = pod(node="n1", requests={"cpu": "900m"})
+    parts.handlers.pod_added(old)
+    for generation, desired, actual, reason, counted in [
+        (2, "200m", "900m", "", 900),
+        (2, "200m", "200m", "", 200),
+        (3, "8", "200m", "Deferred", 8000),
+        (3, "8", "200m", "Infeasible", 200),
+    ]:
+        status = {
+            "containerStatuses": [{"name": "c", "resources": {"requests": {"cpu": actual}}}],
+            "conditions": [{"type": "PodResizePending", "reason": reason}] if reason else [],
+        }
+        new = Stored(2, {**pod(node="n1", requests={"cpu": desired}, generation=generation).object, "status": status})
+        parts.handlers.pod_updated(old, new)
+        assert parts.cache.nodes["n1"].requested == {"cpu": counted}
+        old = new

@@ -43,3 +43,7 @@ def test_long_messages_are_truncated_for_events() -> None:
     """The message of an event is limited to 1024 characters."""
     assert truncate_message("a" * 1024) == "a" * 1024
     assert truncate_message("a" * 1025) == "a" * 1020 + " ..."
+
+
+def test_the_length_of_an_event_message_is_counted_in_bytes() -> None:
+    assert truncate_message("é" * 600) == "é" * 510 + " ..."

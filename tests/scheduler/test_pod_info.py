@@ -63,3 +63,9 @@ def test_a_group_does_not_reuse_its_cached_result_for_another_selector(info: Cal
     group = info(labels={"app": "web"}).group
     web, db = equality_selector({"app": "web"}), equality_selector({"app": "db"})
     assert [group.is_selected_by(selector) for selector in (web, web, db, db, web)] == [True, True, False, False, True]
+
+
+def test_with_pod_level_requests_only_a_resource_that_no_container_requests_gets_a_default(info: Any) -> None:
+    containers = [{"name": "a", "resources": {"requests": {"cpu": "1"}}}, {"name": "b"}]
+    assert info(containers=containers).shape.non_zero_cpu == 1100
+    assert info(containers=containers, resources={"requests": {"memory": "1Gi"}}).shape.non_zero_cpu == 1000

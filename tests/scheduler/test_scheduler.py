@@ -10,8 +10,16 @@ from typing import Any
 import msgspec
 import pytest
 
-from kubesim.api.errors import ConflictError, TransportError
-from kubesim.api.resources import EVENTS, LEASES, NODES, PODS, SERVICE_ACCOUNTS
+from kubesim.api.errors import ConflictError, InternalError, TransportError
+from kubesim.api.resources import (
+    EVENTS,
+    LEASES,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PODS,
+    SERVICE_ACCOUNTS,
+    STORAGE_CLASSES,
+)
 from kubesim.api.stored import Stored
 from kubesim.api.views import Event, Lease, Pod, PodCondition
 from kubesim.api.wire import MERGE_PATCH, ClientCertificate, Request, Response, WatchStream
@@ -20,7 +28,11 @@ from kubesim.client.client import Client
 from kubesim.client.in_process import InProcessTransport
 from kubesim.cluster import SimCluster
 from kubesim.etcd.member import Member
-from kubesim.scheduler import Scheduler, SchedulerConfiguration
+from kubesim.scheduler import Profile, Scheduler, SchedulerConfiguration
+from kubesim.scheduler.extenders.config import ExtenderConfig
+from kubesim.scheduler.framework.interface import FilterPlugin, PermitPlugin, ReservePlugin
+from kubesim.scheduler.framework.status import SUCCESS, WAIT, Status, unschedulable
+from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
 from kubesim.scheduler.queue.queued_pod import Place
 from kubesim.sim import Simulation, Tasks, run
 
@@ -30,14 +42,15 @@ HALF_A_CPU = {"cpu": "500m"}
 
 
 class Refusing:
-    """A transport that refuses the first bindings."""
+    """A transport that refuses the first requests for a subresource."""
 
     def __init__(self, inner: InProcessTransport) -> None:
         self._inner = inner
         self.refusals: list[Exception] = []
+        self.subresource = "binding"
 
     async def request(self, request: Request) -> Response:
-        if request.subresource == "binding" and self.refusals:
+        if request.subresource == self.subresource and self.refusals:
             raise self.refusals.pop(0)
         return await self._inner.request(request)
 
@@ -95,8 +108,10 @@ class Bench:
 
 
 @asynccontextmanager
-async def bench(sim: Simulation, *, run_scheduler: bool = True) -> AsyncIterator[Bench]:
+async def bench(sim: Simulation, *, run_scheduler: bool = True, **config: Any) -> AsyncIterator[Bench]:
     made = Bench(sim)
+    if config:
+        made.scheduler = made.make_scheduler(msgspec.structs.replace(ALONE, **config))
     await made.server.start()
     account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default", "namespace": "default"}}
     await made.admin.create(SERVICE_ACCOUNTS, account)
@@ -348,3 +363,189 @@ def test_the_same_seed_gives_the_same_placements(node: MakeObject, pod: MakeObje
 
     assert placements(1) == placements(1)
     assert len({tuple(placements(seed)) for seed in range(4)}) > 1
+
+
+async def add_pod_without_provisioner(cluster: Bench, pod: MakeObject) -> None:
+    """Creates the Pod db, which waits in PreBind for a volume."""
+    class_ = {"provisioner": "example.com/disk", "volumeBindingMode": "WaitForFirstConsumer"}
+    await cluster.admin.create(STORAGE_CLASSES, {"metadata": {"name": "disk"}, **class_})
+    spec = {"storageClassName": "disk", "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    await cluster.admin.create(
+        PERSISTENT_VOLUME_CLAIMS, {"metadata": {"name": "data", "namespace": "default"}, "spec": spec}
+    )
+    await asyncio.sleep(1)
+    await cluster.add_pod(pod("db", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]))
+    await asyncio.sleep(1)
+
+
+async def test_a_pod_that_waits_for_a_volume_shows_its_nominated_node(
+    sim: Simulation, node: MakeObject, pod: MakeObject
+) -> None:
+    async with bench(sim) as cluster:
+        await cluster.add_node(node("n1"))
+        await add_pod_without_provisioner(cluster, pod)
+        assert (await cluster.pod("db")).status.nominated_node_name == "n1"
+        await cluster.admin.delete(NODES, "n1")
+        await asyncio.sleep(601)
+        assert (await cluster.pod("db")).status.nominated_node_name == ""
+
+
+async def test_pods_that_wait_for_volumes_do_not_block_other_bindings(
+    sim: Simulation, node: MakeObject, pod: MakeObject
+) -> None:
+    async with bench(sim, parallel_writes=1) as cluster:
+        await cluster.add_node(node("n1"))
+        await add_pod_without_provisioner(cluster, pod)
+        await cluster.add_pod(pod("web"))
+        await asyncio.sleep(1)
+        assert await cluster.nodes_of("db", "web") == ["", "n1"]
+
+
+async def test_a_pod_that_is_deleted_during_its_binding_gets_an_event(
+    sim: Simulation, node: MakeObject, pod: MakeObject
+) -> None:
+    async with bench(sim) as cluster:
+        await cluster.add_node(node("n1"))
+        await add_pod_without_provisioner(cluster, pod)
+        await cluster.admin.delete(PODS, "db", "default")
+        await asyncio.sleep(2)
+        (event,) = await cluster.events()
+        assert event.message.endswith('pod does not exist any more: pod "db" not found')
+
+
+@pytest.mark.parametrize(("failures", "conditions"), [(3, 1), (4, 0)])
+async def test_a_status_patch_is_tried_four_times(
+    sim: Simulation, node: MakeObject, pod: MakeObject, failures: int, conditions: int
+) -> None:
+    async with bench(sim) as cluster:
+        cluster.transport.subresource = "status"
+        cluster.transport.refusals = [InternalError("etcdserver: leader changed")] * failures
+        await cluster.add_node(node("n1"))
+        await cluster.add_pod(pod("web", requests={"cpu": "9"}))
+        await asyncio.sleep(5)
+        assert len((await cluster.pod("web")).status.conditions) == conditions
+
+
+def profile_with(plugin: Any) -> tuple[Profile]:
+    return (Profile(plugins=(*DEFAULT_PLUGINS, Registration(plugin.name, plugin))),)
+
+
+class Delay(ReservePlugin, PermitPlugin):
+    name = "Delay"
+    reservations = 0
+
+    def reserve(self, state: Any, pod: Any, node: str) -> Status:
+        self.reservations += 1
+        return SUCCESS
+
+    def unreserve(self, state: Any, pod: Any, node: str) -> None:
+        self.reservations -= 1
+
+    def permit(self, state: Any, pod: Any, node: str) -> tuple[Status, float]:
+        return WAIT, 600
+
+
+@pytest.mark.parametrize("finalizers", [[], ["example.com/keep"]])
+async def test_deleting_a_pod_that_waits_for_a_permit_releases_its_reservation(
+    sim: Simulation, node: MakeObject, pod: MakeObject, finalizers: list[str]
+) -> None:
+    async with bench(sim, profiles=profile_with(Delay)) as cluster:
+        plugin: Any = cluster.scheduler.frameworks["default-scheduler"].plugins[-1]
+        await cluster.add_node(node("n1"))
+        await cluster.add_pod(pod("web"))
+        await cluster.admin.merge_patch(PODS, "web", {"metadata": {"finalizers": finalizers}}, "default")
+        await asyncio.sleep(1)
+        assert plugin.reservations == 1
+        await cluster.admin.delete(PODS, "web", "default")
+        await asyncio.sleep(1)
+        assert plugin.reservations == 0
+        assert not cluster.scheduler.cache.nodes["n1"].pods
+
+
+async def test_losing_the_lease_releases_reservations(sim: Simulation, node: MakeObject, pod: MakeObject) -> None:
+    async with bench(sim, profiles=profile_with(Delay), leader_elect=True) as cluster:
+        plugin: Any = cluster.scheduler.frameworks["default-scheduler"].plugins[-1]
+        await cluster.add_node(node("n1"))
+        await cluster.add_pod(pod("web"))
+        await asyncio.sleep(1)
+        await cluster.admin.merge_patch(LEASES, "kube-scheduler", {"spec": {"holderIdentity": "other"}}, "kube-system")
+        await asyncio.sleep(40)
+        assert len(cluster.attempts("web")) == 2
+        assert plugin.reservations == 1
+
+
+class Approved(FilterPlugin):
+    name = "Approved"
+    node_local = True
+
+    def filter(self, state: Any, pod: Any, node: Any) -> Status:
+        is_approved = node.known.metadata.annotations or node.known.status.conditions
+        return SUCCESS if is_approved else unschedulable("node(s) were not approved")
+
+
+@pytest.mark.parametrize(
+    "patch",
+    [
+        {"metadata": {"annotations": {"approved": "yes"}}},
+        {"status": {"conditions": [{"type": "Approved", "status": "True"}]}},
+    ],
+)
+async def test_a_custom_filter_is_retried_when_a_node_annotation_or_condition_changes(
+    sim: Simulation, node: MakeObject, pod: MakeObject, patch: dict[str, Any]
+) -> None:
+    async with bench(sim, profiles=profile_with(Approved)) as cluster:
+        cluster.scheduler.algorithm.columns_min_nodes = 0
+        await cluster.add_node(node("n1"))
+        await cluster.add_pod(pod("web"))
+        await asyncio.sleep(20)
+        assert await cluster.nodes_of("web") == [""]
+        await cluster.admin.patch(NODES, "n1", patch, subresource="status")
+        await asyncio.sleep(1)
+        assert await cluster.nodes_of("web") == ["n1"]
+
+
+async def test_a_profile_without_post_filter_plugins_clears_the_nominated_node(
+    sim: Simulation, node: MakeObject, pod: MakeObject
+) -> None:
+    plugins = tuple(each for each in DEFAULT_PLUGINS if each.name not in ("DefaultPreemption", "DynamicResources"))
+    async with bench(sim, profiles=(Profile(plugins=plugins),)) as cluster:
+        await cluster.add_pod(pod("web", requests={"cpu": "9"}))
+        await asyncio.sleep(0.5)
+        await cluster.admin.patch(PODS, "web", {"status": {"nominatedNodeName": "n1"}}, "default", subresource="status")
+        await cluster.add_node(node("n1"))
+        await asyncio.sleep(5)
+        assert (await cluster.pod("web")).status.nominated_node_name == ""
+
+
+async def test_a_pod_may_be_bound_by_another_client_during_an_extender_call(
+    sim: Simulation, node: MakeObject, pod: MakeObject
+) -> None:
+    async def call(verb: str, arguments: dict[str, Any]) -> Any:
+        await asyncio.sleep(2)
+        return {"Nodes": arguments["Nodes"]}
+
+    async with bench(sim, extenders=(ExtenderConfig("slow", call=call, filter_verb="filter"),)) as cluster:
+        await cluster.add_node(node("n1"))
+        await cluster.add_pod(pod("web"))
+        await asyncio.sleep(1)
+        await cluster.admin.bind("default", "web", "", "n1")
+        await cluster.add_pod(pod("next"))
+        await asyncio.sleep(5)
+        assert await cluster.nodes_of("web", "next") == ["n1", "n1"]
+
+
+async def test_a_node_may_be_deleted_during_an_extender_call(
+    sim: Simulation, node: MakeObject, pod: MakeObject
+) -> None:
+    async def call(verb: str, arguments: dict[str, Any]) -> Any:
+        await asyncio.sleep(2)
+        return {"Nodes": arguments["Nodes"]}
+
+    async with bench(sim, extenders=(ExtenderConfig("slow", call=call, filter_verb="filter"),)) as cluster:
+        await cluster.add_node(node("n1", cpu="1"))
+        await cluster.add_node(node("n2"))
+        await cluster.add_pod(pod("web", requests=HALF_A_CPU))
+        await asyncio.sleep(1)
+        await cluster.admin.delete(NODES, "n1")
+        await asyncio.sleep(9)
+        assert [event.message for event in await cluster.events()] == ["Successfully assigned default/web to n2"]

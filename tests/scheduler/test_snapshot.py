@@ -59,3 +59,8 @@ def test_images_are_counted_over_the_nodes(node: Callable[..., Stored]) -> None:
     assert snapshot.image_nodes == {"nginx": 2, "db": 1}
     snapshot.count_images()
     assert snapshot.images_version > version
+
+
+def test_the_deprecated_zone_label_also_defines_a_zone(node: Callable[..., Stored]) -> None:
+    labelled = node("a", labels={"failure-domain.beta.kubernetes.io/zone": "east"})
+    assert NodeInfo("a", labelled.view(Node)).zone == ("", "east")

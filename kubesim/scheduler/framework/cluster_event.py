@@ -27,6 +27,8 @@ class ClusterEvent(Enum):
     NODE_ALLOCATABLE = "NodeAllocatableChange"
     NODE_LABEL = "NodeLabelChange"
     NODE_TAINT = "NodeTaintChange"
+    NODE_CONDITION = "NodeConditionChange"
+    NODE_ANNOTATION = "NodeAnnotationChange"
     ASSIGNED_POD_ADD = "AssignedPodAdd"
     ASSIGNED_POD_DELETE = "AssignedPodDelete"
     ASSIGNED_POD_LABEL = "AssignedPodLabelUpdate"
