@@ -54,6 +54,11 @@ class BackOff:
             entry.delay_seconds = min(entry.delay_seconds * 2, self._max_seconds)
             entry.updated_ns = now_ns
 
+    def drop_expired(self, key: str, now_ns: int) -> None:
+        """Resets `key` if it has expired by now, as the kubelet's periodic cleanup does."""
+        if key in self._entries and self._expired(self._entries[key], now_ns):
+            del self._entries[key]
+
     def forget(self, prefix: str) -> None:
         """Drops all keys that start with `prefix`, such as those of a deleted Pod."""
         for key in [key for key in self._entries if key.startswith(prefix)]:

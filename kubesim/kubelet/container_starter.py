@@ -16,6 +16,7 @@ from msgspec import structs
 from kubesim.api.durations import go_duration
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import LifecycleHandler
+from kubesim.api.views.core_container import EphemeralContainer
 from kubesim.kubelet.back_off import BackOff
 from kubesim.kubelet.container_environment import ConfigError, ContainerEnvironments, plugins_of, resolve_container_spec
 from kubesim.kubelet.container_killer import ContainerKiller
@@ -129,8 +130,9 @@ class ContainerStarter:
         if self._runtime.is_hollow:
             return None  # No program on a hollow node reads its environment.
         try:
-            verify_run_as_non_root(self._runtime, pod, container)
+            verify_target_container(self._runtime, pod, container)
             environment = await self._environments.make_environment_variables(pod.stored, pod.status, container)
+            verify_run_as_non_root(self._runtime, pod, container)
         except ConfigError as error:
             trace_read(self._trace, pod, "environment", container.name, "failed")
             raise self._config_error(pod, container, error) from None
@@ -194,8 +196,9 @@ class ContainerStarter:
         """Raises StartError with the reason CrashLoopBackOff if the container exited too recently."""
         if latest is None or latest.state is not ContainerState.EXITED:
             return
-        key = f"{pod.uid}/{container.name}"
+        key = f"{pod.uid}/{container.name}/{container.image}/{container.resources}"  # A change resets the backoff.
         now_ns = self._clock.now_ns()
+        self._back_off.drop_expired(key, now_ns)
         wait_ns = self._back_off.remaining_ns(key, latest.finished_ns, now_ns)
         if wait_ns:
             delay = go_duration(self._back_off.delay_seconds(key))
@@ -240,6 +243,13 @@ def image_volumes(pod: PodState, container: ContainerSpec) -> list[ContainerSpec
     mounted = {mount.name for mount in container.volume_mounts}
     sources = [volume.image for volume in pod.spec.volumes if volume.image and volume.name in mounted]
     return [ContainerSpec(image=each["reference"], image_pull_policy=each.get("pullPolicy", "")) for each in sources]
+
+
+def verify_target_container(runtime: ContainerRuntime, pod: PodState, container: ContainerSpec) -> None:
+    """Raises ConfigError if the target of an ephemeral container has not been created yet."""
+    target = container.target_container_name if isinstance(container, EphemeralContainer) else ""
+    if target and runtime.pod_status(pod.uid).latest(target) is None:
+        raise ConfigError(f"unable to find target container {target}")
 
 
 def verify_run_as_non_root(runtime: ContainerRuntime, pod: PodState, container: ContainerSpec) -> None:

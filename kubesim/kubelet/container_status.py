@@ -4,7 +4,7 @@ A container status combines the runtime's state, the previous status in the API 
 the reason why the last start failed, and the probe results.
 
 Upstream: `convertToAPIContainerStatuses` in pkg/kubelet/kubelet_pods.go, and `UpdatePodStatus` in
-pkg/kubelet/prober/prober_manager.go.
+pkg/kubelet/prober/prober_manager.go. Left out: the limit of 12 KiB on all termination messages of a Pod together.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import PodSpec
+from kubesim.api.views.core_container import VolumeMount
 from kubesim.kubelet.pod_actions import is_sidecar, should_container_be_started
 from kubesim.runtime.cri import Container, ContainerState, RuntimePod, user_of
 
@@ -39,6 +40,7 @@ class ContainerFacts(NamedTuple):
     ended: bool  # All containers were stopped, and none will be started.
     always_ready: bool = False  # A hollow node runs no probes: every container is ready until it exits.
     restarting: bool = False  # Missing containers were removed by RestartAllContainers.
+    starting: Sequence[str] = ()  # See `PodState.starting`.
 
 
 def container_statuses(containers: Sequence[ContainerSpec], facts: ContainerFacts, *, init: bool) -> list[Status]:
@@ -50,6 +52,10 @@ def _status(container: ContainerSpec, facts: ContainerFacts, *, init: bool) -> S
     name = container.name
     latest = facts.runtime.latest(name)
     old = facts.old.get(name)
+    if old is not None:
+        is_final = latest is None and facts.ended and "terminated" in old["state"]
+        if is_final or name in facts.starting:
+            return dict(old)
     status: Status = {"name": name}
     if latest is not None and latest.state is not ContainerState.CREATED:
         state = _state(latest, facts.runtime_name)
@@ -59,7 +65,8 @@ def _status(container: ContainerSpec, facts: ContainerFacts, *, init: bool) -> S
         state, last, restart_count = _state_without_runtime(facts, old, latest)
     ephemeral = any(each is container for each in facts.spec.ephemeral_containers)
     starts = latest is None if ephemeral else should_container_be_started(container, facts.spec, latest)
-    if (reason := facts.reasons.get(name)) and not facts.ended and starts:
+    is_completed = init and state.get("terminated", {}).get("exitCode") == 0  # Also a sidecar in its backoff.
+    if (reason := facts.reasons.get(name)) and not facts.ended and starts and not is_completed:
         if "terminated" in state:
             last = state
         state = {"waiting": {"reason": reason[0], "message": reason[1]} if reason[1] else {"reason": reason[0]}}
@@ -70,7 +77,7 @@ def _status(container: ContainerSpec, facts: ContainerFacts, *, init: bool) -> S
     status["state"] = state
     status["lastState"] = last
     if init and not is_sidecar(container):
-        status["ready"] = state.get("terminated", {}).get("exitCode") == 0
+        status["ready"] = is_completed
     else:
         unprobed = facts.always_ready and "terminated" not in state and name not in facts.reasons
         status["ready"] = unprobed or (started and facts.ready.get(name, True))
@@ -114,19 +121,24 @@ def _has_started(name: str, facts: ContainerFacts) -> bool:
 def _add_resources(status: Status, container: ContainerSpec, latest: Container | None) -> None:
     """Adds the container's allocated resources, its actual resources and its volume mounts."""
     resources = container.resources
-    if resources is not None and resources.requests:
-        status["allocatedResources"] = resources.requests
     if latest is not None:
+        if resources is not None and resources.requests:
+            status["allocatedResources"] = resources.requests
         if latest.state is ContainerState.RUNNING and latest.spec is not None:
             resources = latest.spec.resources
         parts = () if resources is None else (("limits", resources.limits), ("requests", resources.requests))
         status["resources"] = {name: values for name, values in parts if values}
     if container.volume_mounts:
-        status["volumeMounts"] = [
-            {"name": mount.name, "mountPath": mount.mount_path}
-            | ({"readOnly": True, "recursiveReadOnly": "Disabled"} if mount.read_only else {})
-            for mount in container.volume_mounts
-        ]
+        status["volumeMounts"] = [_mount_status(mount) for mount in container.volume_mounts]
+
+
+def _mount_status(mount: VolumeMount) -> Status:
+    status: Status = {"name": mount.name, "mountPath": mount.mount_path}
+    if mount.read_only:
+        status["readOnly"] = True
+        is_recursive = mount.recursive_read_only in ("Enabled", "IfPossible")
+        status["recursiveReadOnly"] = "Enabled" if is_recursive else "Disabled"
+    return status
 
 
 def _state(container: Container, runtime_name: str) -> Status:

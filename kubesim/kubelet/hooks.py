@@ -4,24 +4,27 @@ A postStart hook delays the start of the following containers, and the container
 hook runs before SIGTERM and counts against the grace period; its failure only causes an event. An HTTP hook fails only
 if the connection does: any response counts as success.
 
-Upstream: pkg/kubelet/lifecycle/handlers.go. Left out: certificate verification.
+Upstream: pkg/kubelet/lifecycle/handlers.go. Left out: redirects, and the LifecycleHTTPFallback event.
 """
 
 from __future__ import annotations
 
 import asyncio
 import re
+from collections.abc import Awaitable
 
 from kubesim import KUBERNETES_MINOR
-from kubesim.api.traffic import ANSWERED, Connection, HttpCall, Reply, kernel_of
+from kubesim.api.go_text import go_quote
+from kubesim.api.traffic import ANSWERED, NO_TLS, Connection, HttpCall, Reply, kernel_of
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import ExecAction, HTTPGetAction, LifecycleHandler
 from kubesim.kubelet.container_environment import ContainerEnvironments
 from kubesim.kubelet.node_config import NodeConfig
-from kubesim.kubelet.pod_state import PodState
-from kubesim.kubelet.probes import resolve_container_port
+from kubesim.kubelet.oom_killer import EXIT_CODE_KILLED
+from kubesim.kubelet.pod_state import PodState, pod_ip
+from kubesim.kubelet.probes import format_url, resolve_container_port
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import Container, ExecError, HttpRequest
+from kubesim.runtime.cri import Container, ContainerState, ExecError, ExecResult, HttpRequest
 from kubesim.sim import Network
 
 HEADERS = {"user-agent": f"kube-lifecycle/1.{KUBERNETES_MINOR}"}
@@ -56,7 +59,7 @@ class HookRunner:
             await asyncio.sleep(handler.sleep.seconds)
             return ""
         else:
-            return "invalid handler: cannot run handler"
+            return "Cannot run handler: invalid handler"
         return f'{hook} for Container "{spec.name}" in Pod "{pod.full_name}" failed - error: {why}' if why else ""
 
     async def _run_exec_handler(
@@ -67,25 +70,41 @@ class HookRunner:
             pod.stored, pod.status, container.spec or spec, container.environment
         )
         try:
-            code, output, errors = await self._runtime.exec_sync(container, command, environment)
+            execution = self._runtime.exec_sync(container, command, environment)
+            code, output, errors = await self._until_exit(container, execution)
         except ExecError as error:
             return f'rpc error: code = Unknown desc = {error}, message: ""'
         if not code:
             return ""
-        text = (output + errors).decode(errors="replace").replace("\\", "\\\\").replace('"', '\\"')
-        text = text.replace("\n", "\\n").replace("\t", "\\t")
+        text = go_quote((output + errors).decode(errors="replace"))
         stderr = errors.decode(errors="replace")
-        return f"command '{' '.join(command)}' exited with {code}: {stderr}, message: \"{text}\""
+        return f"command '{' '.join(command)}' exited with {code}: {stderr}, message: {text}"
+
+    async def _until_exit(self, container: Container, execution: Awaitable[ExecResult]) -> ExecResult:
+        """Waits for a command, which is killed if its container exits first."""
+        timeout = asyncio.timeout(None)
+
+        def container_changed(_pod_uid: str, changed: Container) -> None:
+            if changed is container and container.state is ContainerState.EXITED and timeout.when() is None:
+                timeout.reschedule(0)
+
+        unsubscribe = self._runtime.subscribe(container_changed)
+        try:
+            async with timeout:
+                return await execution
+        except TimeoutError:
+            return ExecResult(EXIT_CODE_KILLED, b"", b"")
+        finally:
+            unsubscribe()
 
     async def _run_http_handler(
         self, pod: PodState, spec: ContainerSpec, container: Container, action: HTTPGetAction
     ) -> str:
         status = self._runtime.pod_status(pod.uid)
-        sandbox = status.sandbox()
         found = resolve_container_port(action.port, spec.ports)
-        address = sandbox.ip if sandbox is not None else ""
+        address = pod_ip(pod, status)
         if not str(found).isdigit():
-            return f"couldn't find port: {found} for {spec.name}"
+            return f'strconv.Atoi: parsing "{found}": invalid syntax'
         port = int(str(found))
         path = "/" + action.path.lstrip("/")
         if action.host and action.host != address:
@@ -94,18 +113,27 @@ class HookRunner:
         for each in [container, *(other for other in status.running() if other.id != container.id)]:
             if await self._runtime.send_http(each, port, request):  # All containers share the Pod's IP address.
                 return ""
-        where = f"{address}:{port}"
-        return f'Get "http://{where}{path}": dial tcp {where}: connect: connection refused'
+        return connection_refused(action, address, port)
 
     async def _http_to_other_host(self, action: HTTPGetAction, port: int, path: str) -> str:
         """Sends the request from the node to a host other than the Pod."""
         headers = HEADERS | {"host": f"{action.host}:{port}"}
         headers |= {each.name.lower(): each.value for each in action.http_headers}
-        call = HttpCall("GET", path, headers, tls=action.scheme == "HTTPS")
-        connection = Connection(self._node.internal_ip(), action.host, port, data=call)
         name = self._node.name
-        reply: Reply = await self._network.request(name, kernel_of(name), connection)
-        if reply.outcome == ANSWERED:
-            return ""
-        where = f"{action.scheme.lower() or 'http'}://{action.host}:{port}{path}"
-        return f'Get "{where}": dial tcp {action.host}:{port}: connect: connection refused'
+
+        async def send(*, tls: bool) -> str:
+            call = HttpCall("GET", path, headers, tls=tls)
+            connection = Connection(self._node.internal_ip(), action.host, port, data=call)
+            reply: Reply = await self._network.request(name, kernel_of(name), connection)
+            return reply.outcome
+
+        outcome = await send(tls=action.scheme == "HTTPS")
+        if outcome == NO_TLS:  # Unlike a probe, a hook falls back to HTTP.
+            headers.pop("authorization", None)
+            outcome = await send(tls=False)
+        return "" if outcome == ANSWERED else connection_refused(action, action.host, port)
+
+
+def connection_refused(action: HTTPGetAction, address: str, port: int) -> str:
+    """The error of an HTTP hook that could not connect."""
+    return f'Get "{format_url(action, address, str(port))}": dial tcp {address}:{port}: connect: connection refused'

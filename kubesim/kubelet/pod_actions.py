@@ -6,12 +6,13 @@ restarted according to its restart policy; the caller applies the backoff. Ephem
 exit code matches a RestartAllContainers rule, all containers restart in the same sandbox, including the init
 containers.
 
-Upstream: `computePodActions` in pkg/kubelet/kuberuntime/kuberuntime_manager.go.
+Upstream: `computePodActions` in pkg/kubelet/kuberuntime/kuberuntime_manager.go. Left out: restarts for a resize of
+the limits that a container inherits from its Pod.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kubesim.api.views import Container as ContainerSpec
@@ -65,18 +66,17 @@ def compute_pod_actions(
     init = _next_init(spec, runtime, started, killed)
     if init is not None:
         rule = WAIT_FOR_SIDECAR if is_sidecar(init.container) else WAIT_FOR_INIT
-        start_init = (init.container,) if init.must_start else ()
+        earlier = spec.init_containers[: spec.init_containers.index(init.container)]
+        start_init = _sidecars_to_restart(earlier, runtime, killed)
+        if init.must_start:
+            start_init += (init.container,)
         return PodActions(kills, start_init=start_init, start=ephemeral, waits=rule(container=init.container.name))
     start = tuple(
         container
         for container in spec.containers
         if container.name in restarted or should_container_be_started(container, spec, runtime.latest(container.name))
     )
-    sidecars = tuple(
-        container
-        for container in spec.init_containers
-        if is_sidecar(container) and (container.name in killed or not is_running(runtime.latest(container.name)))
-    )
+    sidecars = _sidecars_to_restart(spec.init_containers, runtime, killed)
     kept = [each.name for each in spec.containers if each.name not in killed and is_running(runtime.latest(each.name))]
     if not start and not kept:
         return PodActions(kill_pod=True)
@@ -148,7 +148,12 @@ def _next_init(spec: PodSpec, runtime: RuntimePod, started: Mapping[str, bool], 
     assert sandbox is not None, "init containers need a sandbox"
     if any(_in_sandbox(runtime.latest(each.name), sandbox.id) for each in spec.containers):
         return None  # Regular containers have started, so initialization is complete.
-    for container in spec.init_containers:
+    # Continue from the last one that was created: a sidecar that has crashed since then does not block it.
+    reached = 0
+    for index, container in enumerate(spec.init_containers):
+        if _in_sandbox(runtime.latest(container.name), sandbox.id):
+            reached = index
+    for container in spec.init_containers[reached:]:
         latest = runtime.latest(container.name)
         if latest is None or latest.sandbox_id != sandbox.id or container.name in killed:
             return NextInit(container, must_start=True)
@@ -163,6 +168,13 @@ def _next_init(spec: PodSpec, runtime: RuntimePod, started: Mapping[str, bool], 
             again = latest.state is ContainerState.CREATED or restarts_after(container, spec, latest.exit_code)
             return NextInit(container, must_start=again)
     return None
+
+
+def _sidecars_to_restart(
+    init: Sequence[ContainerSpec], runtime: RuntimePod, killed: set[str]
+) -> tuple[ContainerSpec, ...]:
+    sidecars = filter(is_sidecar, init)
+    return tuple(each for each in sidecars if each.name in killed or not is_running(runtime.latest(each.name)))
 
 
 def _in_sandbox(container: Container | None, sandbox_id: str) -> bool:

@@ -19,7 +19,7 @@ from kubesim.kubelet.pod_resources import (
     allocated_status,
 )
 from kubesim.kubelet.pod_status import OWNED_CONDITIONS
-from kubesim.runtime.cri import Container
+from kubesim.runtime.cri import Container, RuntimePod
 from kubesim.sim import Cause, Decision
 
 DEFAULT_GRACE_SECONDS = 30
@@ -53,6 +53,7 @@ class PodState(msgspec.Struct, eq=False):
     status: dict[str, Any]  # As last written, or as read when the kubelet started.
     stage: Stage = Stage.SYNC
     grace_seconds: float = DEFAULT_GRACE_SECONDS
+    grace_end_ns: int | None = None  # Set when the kubelet begins to stop the containers.
     task: asyncio.Task[None] | None = None  # The worker task, while there is work to do.
     dirty: bool = False  # Whether another sync is needed.
     timer: asyncio.TimerHandle | None = None  # The timer for the next sync, if one is scheduled.
@@ -60,6 +61,9 @@ class PodState(msgspec.Struct, eq=False):
     reasons: dict[str, tuple[str, str]] = {}  # Waiting reason and message, by container.
     # By container: the ID in the last BackOff event, and when to repeat the event.
     back_offs: dict[str, tuple[str, int]] = {}
+    # The containers that the current sync starts, if one has a postStart hook. They keep their status and are not
+    # probed until the sync ends.
+    starting: tuple[str, ...] = ()
     ready: dict[str, bool] = {}  # Readiness probe results, by container.
     started: dict[str, bool] = {}  # Startup probe results, by container.
     failed_probes: dict[str, str] = {}  # Container ID → kind of probe.
@@ -86,6 +90,12 @@ class PodState(msgspec.Struct, eq=False):
     def deleting(self) -> bool:
         """Whether the Pod has a deletionTimestamp."""
         return self.gone or "deletionTimestamp" in self.stored.object["metadata"]
+
+    @property
+    def api_phase(self) -> str:
+        """The phase in the API, which another client may have set."""
+        phase: str = (self.stored.object.get("status") or {}).get("phase", "")
+        return phase
 
     @property
     def full_name(self) -> str:
@@ -129,6 +139,14 @@ def new_pod_state(stored: Stored, now_ns: int, now: str) -> PodState:
         grace_seconds=float(grace_seconds if grace_seconds is not None else DEFAULT_GRACE_SECONDS),
         other_conditions=foreign_conditions(stored),
     )
+
+
+def pod_ip(pod: PodState, runtime: RuntimePod) -> str:
+    """The address for a Pod's probes and hooks."""
+    if pod.spec.host_network:
+        return str(pod.status.get("hostIP", ""))
+    sandbox = runtime.sandbox()
+    return sandbox.ip if sandbox is not None else ""
 
 
 def foreign_conditions(stored: Stored) -> list[dict[str, Any]]:

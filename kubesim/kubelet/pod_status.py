@@ -8,6 +8,7 @@ Upstream: `generateAPIPodStatus` and `getPhase` in pkg/kubelet/kubelet_pods.go, 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from operator import itemgetter
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
@@ -36,6 +37,7 @@ OWNED_CONDITIONS = (
 DISRUPTION_TARGET = "DisruptionTarget"
 TERMINATED = "Terminated"  # The reason of a Pod that failed in a graceful node shutdown.
 TERMINATION_BY_KUBELET = "TerminationByKubelet"
+BY_NAME = itemgetter("name")  # Only the statuses of init containers keep the order of the spec.
 
 
 class ConditionValue(NamedTuple):
@@ -97,21 +99,21 @@ def generate_api_pod_status(facts: PodFacts) -> Status:
     status["conditions"] = conditions(facts, PENDING if never_ran else phase, init, main, networked=networked)
     status["hostIP"] = facts.host_ip
     status["hostIPs"] = [{"ip": facts.host_ip}]
-    if sandbox is not None and (networked or "podIP" in status):
-        address = facts.host_ip if spec.host_network else sandbox.ip
-        if address and networked:
-            status["podIP"] = address
-            status["podIPs"] = [{"ip": address}]
+    sandbox_ip = sandbox.ip if sandbox is not None and networked else ""
+    address = facts.host_ip if spec.host_network else sandbox_ip
+    if address:
+        status["podIP"] = address
+        status["podIPs"] = [{"ip": address}]
     status["startTime"] = facts.start_time
     if init:
         status["initContainerStatuses"] = init
-    status["containerStatuses"] = main
+    status["containerStatuses"] = sorted(main, key=BY_NAME)
     if spec.ephemeral_containers:
         ephemeral = container_statuses(spec.ephemeral_containers, facts.containers, init=False)
         for each in ephemeral:  # Ephemeral containers are never ready.
             each["ready"] = False
-            del each["started"]
-        status["ephemeralContainerStatuses"] = ephemeral
+            each.pop("started", None)
+        status["ephemeralContainerStatuses"] = sorted(ephemeral, key=BY_NAME)
     status |= facts.allocated
     if facts.containers.ended:  # The Pod's cgroup has been removed.
         status["resources"] = {}
@@ -130,9 +132,12 @@ def reported_failure(facts: PodFacts, phase: str) -> tuple[str, str] | None:
     return facts.failure
 
 
-def rejected_status(old: Status, generation: int, reason: str, message: str) -> Status:
-    """The status of a Pod that admission rejected."""
-    return {**old, "observedGeneration": generation, "phase": FAILED, "reason": reason, "message": message}
+def rejected_status(old: Status, generation: int, start_time: str, reason: str, message: str) -> Status:
+    """The status of a Pod that admission rejected. It has no container statuses and no conditions of the kubelet."""
+    status = {name: old[name] for name in ("qosClass", "resourceClaimStatuses") if name in old}
+    status["conditions"] = [each for each in old.get("conditions") or () if each["type"] not in OWNED_CONDITIONS]
+    status["observedGeneration"] = generation
+    return status | {"phase": FAILED, "reason": reason, "message": message, "startTime": start_time}
 
 
 def with_phase_of(status: Status, other: Status) -> Status:
@@ -157,7 +162,7 @@ def get_phase(spec: PodSpec, init: Sequence[Status], main: Sequence[Status], *, 
     ]
     if waits_for_init or running + len(ends) < len(main):
         return PENDING
-    if running:
+    if running or any("running" in status["state"] for status in init):  # Sidecars have to stop first.
         return RUNNING
     if not ended and any(_runs_again(container, spec, end) for container, end in ends):
         return RUNNING
@@ -183,16 +188,16 @@ def conditions(
     values = {
         "PodReadyToStartContainers": TRUE if networked else FALSE,
         "Initialized": initialized_condition(spec, init, phase, facts.old),
-        "Ready": ready_condition(spec, containers_ready, facts.other_conditions),
-        "ContainersReady": containers_ready,
-        "PodScheduled": TRUE,
     }
+    values["Ready"] = ready_condition(spec, containers_ready, facts.other_conditions, values)
+    values["ContainersReady"] = containers_ready
+    values["PodScheduled"] = TRUE
     old = {condition["type"]: condition for condition in facts.old.get("conditions") or ()}
     if may_restart_all(spec):
         values[ALL_RESTARTING] = restarting_condition(facts.containers, phase)
-    if facts.resize_pending is not None:
+    if facts.resize_pending is not None and not facts.containers.ended:
         values["PodResizePending"] = ConditionValue("True", *facts.resize_pending)
-    if facts.resize_in_progress is not None:
+    if facts.resize_in_progress is not None and not facts.containers.ended:
         values["PodResizeInProgress"] = ConditionValue("True", *facts.resize_in_progress)
     if facts.disruption and facts.containers.ended:
         values[DISRUPTION_TARGET] = ConditionValue("True", TERMINATION_BY_KUBELET, facts.disruption)
@@ -231,12 +236,16 @@ def containers_ready_condition(
 
 
 def ready_condition(
-    spec: PodSpec, containers_ready: ConditionValue, other_conditions: Sequence[Status]
+    spec: PodSpec,
+    containers_ready: ConditionValue,
+    other_conditions: Sequence[Status],
+    own: Mapping[str, ConditionValue],
 ) -> ConditionValue:
     """The Ready condition: true if ContainersReady and all readiness gates are true."""
     if containers_ready.status != "True" or not spec.readiness_gates:
         return containers_ready
     known = {condition["type"]: condition["status"] for condition in other_conditions}
+    known |= {name: value.status for name, value in own.items()}
     messages = []
     for gate in spec.readiness_gates:
         name = gate.condition_type

@@ -4,7 +4,7 @@ The decisions are made by the pure functions `compute_pod_actions` and `generate
 them.
 
 Upstream: `SyncPod`, `SyncTerminatingPod` and `SyncTerminatedPod` in pkg/kubelet/kubelet.go, and
-pkg/kubelet/kuberuntime/kuberuntime_manager.go.
+pkg/kubelet/kuberuntime/kuberuntime_manager.go. Left out: preStop hooks and Killing events for orphaned containers.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
+from kubesim.api.views import Container as ContainerSpec
 from kubesim.kubelet import sync_rules
 from kubesim.kubelet.admission import REJECTED
 from kubesim.kubelet.allocation import RESIZE_CANCELLED
@@ -46,6 +47,7 @@ from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Simulation
 
 REFRESH_NS = NANOSECONDS_PER_SECOND  # The delay until the status shows why a start failed.
 ERROR_RETRY_NS = 10 * NANOSECONDS_PER_SECOND  # The retry delay for failures without their own backoff.
+POD_GRACE_SECONDS_MIN = 1.0  # So a preStop hook runs even in a forced deletion.
 DEADLINE_EXCEEDED = ("DeadlineExceeded", "Pod was active on the node longer than the specified deadline")
 REJECTION_SECONDS = 0.02  # Keeps a controller that replaces rejected Pods from looping while no time passes.
 
@@ -87,7 +89,7 @@ class PodSyncer:
         if self._suppresses_status(pod):
             return
         status = generate_api_pod_status(self._facts(pod, ended=ended))
-        if status["phase"] in TERMINAL and self.running(pod):
+        if status["phase"] in TERMINAL and (self.running(pod) or (pod.disruption and not ended)):
             # A terminal phase frees the Pod's resources, so it has to wait, and so does its reason.
             status = with_phase_of(status, pod.status)
         self._publish(pod, status)
@@ -112,7 +114,7 @@ class PodSyncer:
 
     def _facts(self, pod: PodState, *, ended: bool) -> PodFacts:
         old = pod.status
-        api_phase = (pod.stored.object.get("status") or {}).get("phase")
+        api_phase = pod.api_phase
         if api_phase in TERMINAL:  # Another component, such as the Pod garbage collector, may have ended the Pod.
             old = {**old, "phase": api_phase}
         known = {
@@ -132,6 +134,7 @@ class PodSyncer:
             ended,
             self._runtime.always_ready,
             is_restarting(old),
+            pod.starting,
         )
         return PodFacts(
             containers,
@@ -184,7 +187,11 @@ class PodSyncer:
             if not self._runtime.is_hollow:
                 await asyncio.sleep(REJECTION_SECONDS)
             self.decisions.record(pod, decision)
-            self.statuses.set_pod_status(pod, rejected_status(pod.status, pod.generation, reason, message))
+            if self._runtime.pod_status(pod.uid).sandboxes:  # The Pod was started before the kubelet restarted.
+                await self.remove_orphan(pod.uid)
+                self._probes.remove(pod)
+            status = rejected_status(pod.status, pod.generation, pod.start_time, reason, message)
+            self.statuses.set_pod_status(pod, status)
             pod.stage = Stage.FINISHED
             return 0
         if not self._suppresses_status(pod):
@@ -218,6 +225,7 @@ class PodSyncer:
         killed: Sequence[Container] = ()
         try:
             if actions.kill_pod:
+                self._probes.stop_liveness_and_startup(pod)
                 killed = self.running(pod)
                 await self._kill_pod(pod, pod.grace_seconds)
             for kill in actions.kill:
@@ -308,9 +316,25 @@ class PodSyncer:
             )
             sandbox = await self._runtime.run_pod_sandbox(config)
             self.publish(pod)
-        retries = []
+        containers = (*actions.start_init, *actions.start)
         killed = {kill.container.name for kill in actions.kill}
-        for container in (*actions.start_init, *actions.start):
+        if self._runtime.is_hollow or not any(each.lifecycle and each.lifecycle.post_start for each in containers):
+            return await self._start_containers(pod, containers, killed)
+        names = pod.starting = tuple(each.name for each in containers)
+        try:
+            retries = await self._start_containers(pod, containers, killed)
+        finally:
+            pod.starting = ()
+        for container in self.running(pod):
+            if container.name in names:
+                self._probes.container_started(pod, container)
+        return retries
+
+    async def _start_containers(
+        self, pod: PodState, containers: Sequence[ContainerSpec], killed: set[str]
+    ) -> list[int]:
+        retries = []
+        for container in containers:
             try:
                 await self._starter.start_container(pod, container, killed=container.name in killed)
                 pod.reasons.pop(container.name, None)
@@ -318,8 +342,6 @@ class PodSyncer:
                 self.decisions.record(pod, error.decision)
                 pod.reasons[container.name] = (error.reason, error.message)
                 retries.append(error.retry_ns or ERROR_RETRY_NS)
-                if container in actions.start_init and not is_sidecar(container):
-                    break
         return retries
 
     # -- terminating Pods ------------------------------------------------------------------------------
@@ -331,18 +353,18 @@ class PodSyncer:
         self.decisions.end_waits(pod)
         self.decisions.resolve(pod, RESIZE_CANCELLED())
         is_deleted = pod.deleting
-        is_explained = pod.failure is not None or pod.status.get("phase") in TERMINAL
-        began_ns = self._clock.now_ns()
+        is_explained = pod.failure is not None or pod.status.get("phase") in TERMINAL or pod.api_phase in TERMINAL
         running = self.running(pod)
-        if pod.deleting:
+        if pod.deleting or (running and pod.failure in (None, DEADLINE_EXCEEDED)):  # An evicted Pod stays ready.
             self.publish(pod)
         while True:
             self.decisions.resolve(pod, sync_rules.POD_WAIT_ENDED())
             try:
-                left_seconds = pod.grace_seconds - (self._clock.now_ns() - began_ns) / NANOSECONDS_PER_SECOND
-                await self._kill_pod(pod, left_seconds)
+                pod.grace_end_ns = self._clock.now_ns() + round(pod.grace_seconds * NANOSECONDS_PER_SECOND)
+                await self._kill_pod(pod, max(pod.grace_seconds, POD_GRACE_SECONDS_MIN))
                 break
             except CriError as error:  # Termination cannot complete until the runtime responds.
+                pod.grace_end_ns = None
                 self._record_failed_kill(pod, self._runtime.pod_status(pod.uid).running(), error, sandbox=True)
                 await asyncio.sleep(ERROR_RETRY_NS / NANOSECONDS_PER_SECOND)
                 await self._state.wait_usable()
@@ -350,8 +372,7 @@ class PodSyncer:
         if pod.failure is not None and pod.failure[0] == "Evicted" and not pod.disruption:
             # The Pod exceeded a local storage limit. Its containers are removed to free the space, before the status
             # has recorded their exit codes.
-            for container in list(self._runtime.pod_status(pod.uid).containers):
-                self._runtime.remove_container(container)
+            self._remove_containers(pod)
             self.publish(pod)
             await asyncio.sleep(self._runtime.cleanup_seconds)
         self.publish(pod, ended=True)
@@ -369,8 +390,9 @@ class PodSyncer:
         if pod.status["phase"] == SUCCEEDED:
             return sync_rules.POD_SUCCEEDED(policy=pod.spec.restart_policy)
         statuses = (*pod.status.get("initContainerStatuses", ()), *pod.status["containerStatuses"])
-        for spec, status in zip((*pod.spec.init_containers, *pod.spec.containers), statuses, strict=True):
-            code = (last_termination(status) or {}).get("exitCode")
+        by_name = {status["name"]: status for status in statuses}
+        for spec in (*pod.spec.init_containers, *pod.spec.containers):
+            code = (last_termination(by_name[spec.name]) or {}).get("exitCode")
             if code and not (spec in pod.spec.init_containers and is_sidecar(spec)):
                 exited = self._runtime.pod_status(pod.uid).latest(spec.name)
                 return failure_decision(self._runtime, pod, spec, exited, code)
@@ -385,7 +407,10 @@ class PodSyncer:
 
         async def stop(container: Container) -> None:
             place = order.get(container.name)
-            before = [] if place is None else [e for e in running if order.get(e.name, len(order)) > place]
+            before = []
+            if place is not None:
+                later = [*sidecars[place + 1 :], *(each.name for each in pod.spec.containers)]
+                before = [each for each in running if each.name in later]
 
             async def wait_for_turn() -> None:
                 for other in before:
@@ -439,6 +464,13 @@ class PodSyncer:
         """Cleans up after termination: removes the Pod's cgroup and unmounts its volumes."""
         await asyncio.sleep(self._runtime.cleanup_seconds)
         self._volumes.unmount(pod)
+        if pod.status.get("reason") == "Evicted" and self._runtime.is_up:
+            self._remove_containers(pod)
+
+    def _remove_containers(self, pod: PodState) -> None:
+        """Removes the containers of an evicted Pod, and with them their logs."""
+        for container in list(self._runtime.pod_status(pod.uid).containers):
+            self._runtime.remove_container(container)
 
     async def remove_orphan(self, pod_uid: str) -> None:
         """Stops and removes the containers of a Pod that no longer exists in the API."""

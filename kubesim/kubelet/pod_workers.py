@@ -21,10 +21,9 @@ from kubesim.kubelet.pod_state import DEFAULT_GRACE_SECONDS, PodState, Rejection
 from kubesim.kubelet.pod_status import TERMINAL
 from kubesim.kubelet.pod_syncer import PodSyncer
 from kubesim.kubelet.runtime_state import RuntimeState
-from kubesim.kubelet.status_manager import readiness
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container
-from kubesim.sim import CAUSES, Decision, Simulation, Tasks, because, merge_causes
+from kubesim.sim import CAUSES, NANOSECONDS_PER_SECOND, Decision, Simulation, Tasks, because, merge_causes
 
 
 class PodWorkers:
@@ -83,11 +82,12 @@ class PodWorkers:
             self._retry_deferred_resizes()
         newly_deleted = pod.deleting and "deletionTimestamp" not in old.object["metadata"]
         shorter = pod.deleting and self._grace_seconds(pod) < pod.grace_seconds
-        if pod.generation != generation or pod.other_conditions != foreign or newly_deleted or shorter:
+        must_stop = newly_deleted or shorter or (pod.stage is Stage.SYNC and pod.api_phase in TERMINAL)
+        if pod.generation != generation or pod.other_conditions != foreign or must_stop:
             self._handle_deletion(pod)
             self.wake(pod)
-        elif pod.stage is Stage.SYNC and readiness(stored.object.get("status") or {}) != readiness(pod.status):
-            self._syncer.statuses.mark_for_reconcile(pod)
+        else:
+            self._syncer.statuses.reconcile(pod)
 
     def remove(self, stored: Stored) -> None:
         """Handles the removal of the Pod object: stops its containers, and sends no more status updates."""
@@ -164,7 +164,9 @@ class PodWorkers:
         grace_seconds = self._grace_seconds(pod)
         if pod.stage is Stage.TERMINATING and grace_seconds >= pod.grace_seconds:
             return
-        self._terminate(pod, grace_seconds)
+        end_ns = self._sim.clock.now_ns() + grace_seconds * NANOSECONDS_PER_SECOND
+        if pod.grace_end_ns is None or end_ns < pod.grace_end_ns:
+            self._terminate(pod, grace_seconds)
 
     def _terminate(self, pod: PodState, grace_seconds: float) -> None:
         pod.stage = Stage.TERMINATING

@@ -6,7 +6,8 @@ Upstream runs one goroutine per probe, whose period starts when the Pod is admit
 kubelet restart). A readiness probe also runs as soon as its container starts, and its period starts then. Here each
 probe is a timer, and an unchanged result causes no API request.
 
-Upstream: pkg/kubelet/prober, and pkg/probe for the messages.
+Upstream: pkg/kubelet/prober, and pkg/probe for the messages. Left out: the extra readiness probe that each sync of a
+Pod triggers for a container that is not ready.
 """
 
 from __future__ import annotations
@@ -19,16 +20,18 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.durations import go_duration
+from kubesim.api.go_text import go_quote
 from kubesim.api.node_records import CONTAINER_PROBED
-from kubesim.api.views import ContainerPort, HTTPGetAction, Probe
+from kubesim.api.views import ContainerPort, ExecAction, HTTPGetAction, Probe
 from kubesim.kubelet import probe_rules
 from kubesim.kubelet.container_environment import expand_variables
 from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.http_probe import HttpProbeResult, do_http_probe
 from kubesim.kubelet.pod_events import PodEvents
-from kubesim.kubelet.pod_state import PodState, Stage
+from kubesim.kubelet.pod_state import PodState, Stage, pod_ip
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import Container, ContainerState, Deferred, ExecProbeResult, Sandbox
+from kubesim.runtime.cri import Container, ContainerState, Deferred, ExecProbeResult
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Simulation, because
 
 STARTUP = "startup"
@@ -127,7 +130,9 @@ class ProbeManager:
         self._began_ns = sim.clock.now_ns()
 
     def container_started(self, pod: PodState, container: Container) -> None:
-        """Starts the container's probes, if it has any."""
+        """Starts the container's probes, if it has any. During a postStart hook, only resets their results."""
+        if pod.uid in self._workers and any(worker.container is container for worker in self._workers[pod.uid]):
+            return  # A restarted runtime reports its containers again.
         everything = (*pod.spec.init_containers, *pod.spec.containers, *pod.spec.ephemeral_containers)
         spec = next(each for each in everything if each.name == container.name)
         probes = {STARTUP: spec.startup_probe, READINESS: spec.readiness_probe, LIVENESS: spec.liveness_probe}
@@ -138,9 +143,11 @@ class ProbeManager:
                 known = container.started_ns < self._began_ns and self._previous_result(pod, spec.name, kind)
                 results = pod.started if kind == STARTUP else pod.ready
                 results[spec.name] = known
+            if spec.name in pod.starting or (kind == STARTUP and pod.started[spec.name]):
+                continue
             worker = ProbeWorker(pod, container, kind, probe)
             self._workers.setdefault(pod.uid, []).append(worker)
-            if kind == STARTUP and not pod.started[spec.name]:
+            if kind == STARTUP:
                 delay = probe.initial_delay_seconds
                 self._explain(
                     worker, probe_rules.STARTUP_PENDING(part=spec.name, delay=delay, period=worker.period_seconds)
@@ -299,8 +306,8 @@ class ProbeManager:
             return None
         if probe.http_get is None:
             return self._runtime.probe_tcp(container, int(port), probe.tcp_socket.host if probe.tcp_socket else "")
-        sandbox = self._runtime.pod_status(worker.pod.uid).sandbox()
-        return run_http_probe(self._runtime, container, probe.http_get, sandbox.ip if sandbox is not None else "", port)
+        address = pod_ip(worker.pod, self._runtime.pod_status(worker.pod.uid))
+        return run_http_probe(self._runtime, container, probe.http_get, address, port)
 
     def _store_result(self, worker: ProbeWorker, result: Result) -> tuple[bool, float]:
         """Stores the output of a run. Returns whether it failed, and the seconds for which a command slept."""
@@ -342,13 +349,17 @@ class ProbeManager:
 
     def _record_unhealthy(self, worker: ProbeWorker, *, timed_out: bool) -> str:
         """Records an Unhealthy event, and returns why the probe failed."""
-        sandbox = self._runtime.pod_status(worker.pod.uid).sandbox()
+        address = pod_ip(worker.pod, self._runtime.pod_status(worker.pod.uid))
         spec = worker.pod.spec
         name = worker.container.name
         ports = next((each.ports for each in (*spec.containers, *spec.init_containers) if each.name == name), ())
         detail = worker.output
         if timed_out or not detail:
-            detail = failure_message(worker.probe, worker.kind, ports, sandbox, is_up=worker.is_up, timed_out=timed_out)
+            probe = worker.probe
+            if probe.exec is not None:
+                command = expand_container_command_only_static(probe.exec.command, worker.container)
+                probe = msgspec.structs.replace(probe, exec=ExecAction(command=command))
+            detail = failure_message(probe, worker.kind, ports, address, is_up=worker.is_up, timed_out=timed_out)
         message = f"{worker.kind.capitalize()} probe failed: {detail}"
         self._events.warning(worker.pod, worker.container.name, "Unhealthy", message)
         return detail
@@ -488,16 +499,17 @@ def failure_message(
     probe: Probe,
     kind: str,
     ports: Sequence[ContainerPort],
-    sandbox: Sandbox | None,
+    address: str,
     *,
     is_up: bool,
     timed_out: bool,
 ) -> str:
     """The message for a failed probe: a refused connection, a failed check or a timeout."""
-    address = sandbox.ip if sandbox is not None else ""
+    timeout = go_duration(probe.timeout_seconds or 1)
     if probe.http_get is not None:
-        where = f"{probe.http_get.host or address}:{resolve_container_port(probe.http_get.port, ports)}"
-        url = f"{(probe.http_get.scheme or 'HTTP').lower()}://{where}{probe.http_get.path or '/'}"
+        port = str(resolve_container_port(probe.http_get.port, ports))
+        where = f"{probe.http_get.host or address}:{port}"
+        url = format_url(probe.http_get, address, port)
         if timed_out:
             return f'Get "{url}": context deadline exceeded (Client.Timeout exceeded while awaiting headers)'
         if not is_up:
@@ -507,18 +519,17 @@ def failure_message(
         where = f"{probe.tcp_socket.host or address}:{resolve_container_port(probe.tcp_socket.port, ports)}"
         return f"dial tcp {where}: {'i/o timeout' if timed_out else 'connect: connection refused'}"
     if probe.grpc is not None:
-        seconds = probe.timeout_seconds or 1
         if is_up and timed_out:
-            return f"timeout: health rpc did not complete within {seconds}s"
+            return f"timeout: health rpc did not complete within {timeout}"
         if not is_up:
             return (
-                f'timeout: failed to connect service "{address}:{probe.grpc.port}" within {seconds}s: '
+                f'timeout: failed to connect service "{address}:{probe.grpc.port}" within {timeout}: '
                 "context deadline exceeded"
             )
         return 'service unhealthy (responded with "NOT_SERVING")'
     command = probe.exec.command if probe.exec is not None else ()
     if timed_out:
-        return f'command timed out: "{" ".join(command)}" timed out after {probe.timeout_seconds or 1}s'
+        return f"command timed out: {go_quote(' '.join(command))} timed out after {timeout}"
     if len(command) == 2 and command[0].rsplit("/", 1)[-1] == "cat":
         return f"cat: can't open '{command[1]}': No such file or directory\n"
     return ""
@@ -535,13 +546,18 @@ def run_http_probe(
     runtime: ContainerRuntime, container: Container, action: HTTPGetAction, address: str, port: str
 ) -> HttpProbeResult | Deferred[HttpProbeResult]:
     """Probes a container of the Pod that has this IP address, or the action's `host`."""
-    host = f"[{action.host}]" if ":" in action.host else action.host
-    url = f"{(action.scheme or 'HTTP').lower()}://{host or address}:{port}/{action.path.lstrip('/')}"
+    url = format_url(action, address, port)
     headers = {each.name.lower(): each.value for each in action.http_headers}
     try:
         return do_http_probe(partial(runtime.probe_http, container, host=action.host, headers=headers), url)
     except ValueError as error:  # `host` is not validated.
         return HttpProbeResult(f'parse "{url}": {error}')
+
+
+def format_url(action: HTTPGetAction, address: str, port: str) -> str:
+    """The URL of an HTTP probe or hook, for a Pod with this IP address."""
+    host = f"[{action.host}]" if ":" in action.host else action.host
+    return f"{(action.scheme or 'HTTP').lower()}://{host or address}:{port}/{action.path.lstrip('/')}"
 
 
 def resolve_container_port(port: int | str | None, ports: Sequence[ContainerPort]) -> int | str | None:

@@ -86,6 +86,8 @@ def restart_decision(
     policy = f"restartPolicy is {spec.restart_policy or pod.spec.restart_policy or 'Always'}"
     if matching_action(spec, exited.exit_code):
         policy = "exit code matches its restartPolicyRules"
+    elif exited.spec is not None and exited.spec.image != spec.image:
+        policy = "definition has changed"
     cause = describe_exit(pod, exited)
     return RESTART(part=spec.name, count=count, cause=cause, exit_code=exited.exit_code, policy=policy, **facts)
 

@@ -124,6 +124,8 @@ class StaticPods:
         if is_new:
             self._decisions.resolve(pod, RUN_FROM_MANIFEST(node=self._node.name))
             self._statuses.track_mirror(pod)
+        else:
+            self._statuses.reconcile(pod)
 
     def handle_mirror_deletion(self, mirror: Stored) -> None:
         """Recreates a deleted mirror Pod."""

@@ -67,10 +67,13 @@ class StatusManager:
         self._waiting[pod] = CAUSES.get()
         self._start()
 
-    def mark_for_reconcile(self, pod: PodState) -> None:
-        """Schedules the status to be sent again, because another component overwrote the Ready condition."""
-        if pod not in self._waiting:
-            self._failed.setdefault(pod, (pod.stored.revision,))
+    def reconcile(self, pod: PodState) -> None:
+        """Schedules the status to be sent again if another component has overwritten the Ready condition."""
+        if pod.stage is not Stage.SYNC or pod in self._waiting:
+            return
+        api_pod = pod.mirror or pod.stored
+        if readiness(api_pod.object.get("status") or {}) != readiness(pod.status):
+            self._failed.setdefault(pod, (api_pod.revision,))
             self._retry_later()
 
     async def flush(self) -> None:
@@ -114,8 +117,8 @@ class StatusManager:
     def _try_again(self) -> None:
         self._retry = None
         for pod in self._failed:
-            stored = pod.stored.object.get("status") or {}
-            if not pod.is_static and readiness(stored) != readiness(pod.status):
+            stored = (pod.mirror or pod.stored).object.get("status") or {}
+            if readiness(stored) != readiness(pod.status):
                 self._sent[pod] = stored
         self._waiting = self._failed | self._waiting
         self._failed = {}
@@ -147,7 +150,8 @@ class StatusManager:
         return True
 
     async def _patch(self, pod: PodState, old: dict[str, Any], new: dict[str, Any]) -> None:
-        if pod in self._unconfirmed:  # Upstream reads the Pod before every patch.
+        is_read = pod in self._unconfirmed
+        if is_read:  # Upstream reads the Pod before every patch.
             current = await self._client.get(PODS, pod.stored.name, pod.stored.namespace)
             old = current.object.get("status") or {}
             if old.get("phase") in TERMINAL and old["phase"] != new["phase"] and not pod.is_static:
@@ -159,6 +163,8 @@ class StatusManager:
             api_pod = pod.mirror or pod.stored
             patch = {"metadata": {"uid": api_pod.uid}, "status": changes}
             await self._client.patch(PODS, pod.stored.name, patch, pod.stored.namespace, subresource="status")
+        elif not is_read:  # No watch event will follow that could show an overwritten condition.
+            self.reconcile(pod)
         self._unconfirmed.discard(pod)
 
 

@@ -222,6 +222,14 @@ class World:
             PODS, {"metadata": metadata, "spec": {**defaults, "containers": containers, **spec}, "status": status}
         )
 
+    def patch(self, name: str = "web", **changes: Any) -> None:
+        """Changes a Pod as another client would."""
+        pod = self.pod(name)
+        assert pod is not None, f"Pod {name} is gone"
+        if "spec" in changes:
+            changes["metadata"] = {"generation": pod["metadata"]["generation"] + 1}
+        self.api.put(PODS, merged(pod, changes))
+
     async def delete(self, name: str = "web", grace: int | None = None) -> None:
         await self.client.delete(PODS, name, "default", grace_period_seconds=grace)
 

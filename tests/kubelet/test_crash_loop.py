@@ -83,7 +83,7 @@ async def test_running_for_ten_minutes_resets_the_back_off(sim: Simulation, new_
     world = new_world(sim)
     long_run = [{"name": "c", "image": "busybox:1.36", "command": ["sh", "-c", "sleep 700; exit 1"]}]
     world.bind(containers=long_run)
-    await world.run_until(3000)
+    await world.run_until(2940)
     begins = starts(world)
     assert [round(later - earlier, 3) for earlier, later in itertools.pairwise(begins)] == [700 + START] * 4
 
@@ -115,3 +115,20 @@ async def test_a_deleted_pod_is_not_restarted(sim: Simulation, new_world: NewWor
     await world.run_until(100)
     assert len(starts(world)) == began
     assert world.pod() is None
+
+
+async def test_a_new_image_resets_the_backoff(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(containers=CRASHING)
+    await world.run_until(100)
+    world.patch(spec={"containers": [CRASHING[0] | {"image": "nginx:1.27"}]})
+    await world.run_until(101)
+    assert starts(world)[-1] == 100.3
+
+
+async def test_the_backoff_is_reset_ten_minutes_after_the_last_restart(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(containers=[CRASHING[0] | {"command": ["sh", "-c", "sleep 570; exit 1"]}])
+    await world.run_until(2940)
+    waits = [round(later - earlier - 570 - START) for earlier, later in itertools.pairwise(starts(world))]
+    assert waits == [0, 10, 20, 40, 10]

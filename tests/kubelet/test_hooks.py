@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
+from kubesim.api.traffic import ANSWERED, NO_TLS, Reply, kernel_of
 from kubesim.sim import Simulation
 
 NewWorld = Callable[..., Any]
@@ -162,3 +165,84 @@ async def test_rounding_does_not_extend_the_grace_period(sim: Simulation, new_wo
     await world.delete()
     await world.run_until(50)
     assert ended(world) == (137, 42.3)
+
+
+async def test_probes_wait_for_the_post_start_hook(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    probes = {"readinessProbe": {"tcpSocket": {"port": 80}}, "livenessProbe": {"tcpSocket": {"port": 81}}}
+    world.bind(containers=[nginx(postStart={"sleep": {"seconds": 35}})[0] | probes])
+    await world.run_until(35)
+    assert world.container()["state"] == {"waiting": {"reason": "ContainerCreating"}}
+    await world.run_until(41)
+    assert world.container()["ready"]
+    assert [second for second, _, reason, _ in world.events() if reason == "Unhealthy"] == [40]
+
+
+async def test_a_sidecar_probe_does_not_make_a_pod_ready_during_a_post_start_hook(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    probe = {"tcpSocket": {"port": 80}, "initialDelaySeconds": 5}
+    sidecar = {"name": "s", "image": "nginx:1.27", "restartPolicy": "Always", "readinessProbe": probe}
+    world.bind(containers=sleeper(postStart={"sleep": {"seconds": 20}}), initContainers=[sidecar])
+    await world.run_until(20)
+    assert world.status()["initContainerStatuses"][0]["ready"]
+    assert world.condition("Ready")["status"] == "False"
+    await world.run_until(22)
+    assert world.condition("Ready")["status"] == "True"
+
+
+async def test_an_exec_hook_is_killed_when_its_container_exits(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(containers=[sleeper(postStart=shell("sleep 100"))[0] | {"command": ["sleep", "5"]}])
+    await world.run_until(7)
+    assert (5.8, "Warning", "FailedPostStartHook", "PostStartHook failed") in world.events()
+
+
+async def test_a_pre_stop_hook_gets_one_second_without_a_grace_period(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(containers=nginx(preStop=shell("exit 1")))
+    await world.run_until(10)
+    await world.delete(grace=0)
+    await world.run_until(15)
+    assert "FailedPreStopHook" in world.reasons()
+
+
+async def test_a_second_delete_does_not_extend_the_grace_period(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(containers=sleeper(preStop={"sleep": {"seconds": 18}}))
+    await world.run_until(10)
+    await world.delete()
+    await world.run_until(25)
+    await world.delete(grace=20)
+    await world.run_until(60)
+    assert ended(world) == (137, 40.0)
+
+
+@pytest.mark.parametrize(
+    ("handler", "message"),
+    [
+        ({"httpGet": {"port": "wbe"}}, 'strconv.Atoi: parsing "wbe": invalid syntax'),
+        ({"httpGet": {"port": 81, "scheme": "HTTPS"}}, 'Get "https://{ip}:81/": dial tcp {ip}:81'),
+        ({"tcpSocket": {"port": 80}}, "Cannot run handler: invalid handler"),
+    ],
+)
+async def test_the_status_shows_the_error_of_a_hook(
+    sim: Simulation, new_world: NewWorld, handler: Any, message: str
+) -> None:
+    world = new_world(sim)
+    world.bind(containers=nginx(postStart=handler), hostNetwork=True)
+    await world.run_until(3)
+    assert message.format(ip=world.node.internal_ip()) in str(world.history())
+
+
+async def test_an_https_hook_falls_back_to_http(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+
+    async def plain_server(connection: Any) -> Reply:
+        return Reply(NO_TLS if connection.data.tls else ANSWERED)
+
+    sim.network.attach(kernel_of("node-1"), "node-1", plain_server)
+    world.bind(containers=nginx(postStart={"httpGet": {"host": "10.244.1.9", "port": 80, "scheme": "HTTPS"}}))
+    await world.run_until(3)
+    assert world.container()["ready"]

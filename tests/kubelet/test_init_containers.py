@@ -110,3 +110,63 @@ async def test_the_phase_is_not_terminal_while_a_sidecar_runs(sim: Simulation, n
     assert world.status()["phase"] == "Running"
     await world.run_until(30)
     assert next(second for second, _, pod in world.history() if pod["status"]["phase"] == "Succeeded") == 20
+
+
+async def test_a_crashing_sidecar_does_not_block_later_init_containers(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    sidecar = shell("s", "sleep 1; exit 1", restartPolicy="Always")
+    world.bind(initContainers=[sidecar, shell("i", "sleep 5")])
+    await world.run_until(8)
+    assert started(world)[-1] == (6.4, "spec.containers{c}")
+
+
+async def test_a_sidecar_that_exits_with_0_shows_as_completed_during_its_backoff(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    world.bind(initContainers=[shell("s", "sleep 1", restartPolicy="Always")])
+    await world.run_until(8)
+    assert world.status()["initContainerStatuses"][0]["state"]["terminated"]["reason"] == "Completed"
+
+
+async def test_an_exit_is_reported_while_the_sidecar_is_stopping(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    sidecar = shell("s", "sleep 3600", restartPolicy="Always")
+    world.bind(containers=[shell("c", "sleep 2")], initContainers=[sidecar], restartPolicy="Never")
+    await world.run_until(10)
+    assert "terminated" in world.container()["state"]
+    assert (world.status()["phase"], world.condition("Ready")["reason"]) == ("Running", "ContainersNotReady")
+    await world.run_until(34)
+    assert world.status()["phase"] == "Succeeded"
+
+
+async def test_an_ephemeral_container_starts_while_an_init_container_is_in_backoff(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    world.bind(initContainers=[shell("i", "exit 1")])
+    await world.run_until(5)
+    world.patch(spec={"ephemeralContainers": [shell("debug", "sleep 60")]})
+    await world.run_until(6)
+    assert started(world)[-1] == (5.3, "spec.ephemeralContainers{debug}")
+
+
+async def test_an_ephemeral_container_waits_for_its_target(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    debug = shell("debug", "sleep 60", targetContainerName="c")
+    world.bind(initContainers=[shell("i", "sleep 5")], ephemeralContainers=[debug])
+    await world.run_until(4)
+    waiting = {"reason": "CreateContainerConfigError", "message": "unable to find target container c"}
+    assert world.status()["ephemeralContainerStatuses"][0]["state"] == {"waiting": waiting}
+    await world.run_until(20)
+    assert "running" in world.status()["ephemeralContainerStatuses"][0]["state"]
+
+
+async def test_a_sidecar_stops_without_waiting_for_ephemeral_containers(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    sidecar = {"name": "s", "image": "nginx:1.27", "restartPolicy": "Always", "command": ["sleep", "3600"]}
+    world.bind(initContainers=[sidecar], ephemeralContainers=[shell("debug", "sleep 3600")])
+    await world.run_until(10)
+    await world.delete()
+    await world.run_until(41.5)
+    assert world.pod() is None

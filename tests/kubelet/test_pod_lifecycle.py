@@ -279,3 +279,113 @@ async def test_a_retried_status_keeps_the_terminal_phase_in_the_api(sim: Simulat
     world.api.failing = lambda _: None
     await world.run_until(20)
     assert world.status()["phase"] == "Failed"
+
+
+async def test_container_statuses_are_sorted_by_name(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    containers = [SLEEPER[0] | {"name": "z", "command": ["false"]}, SLEEPER[0] | {"name": "a", "command": ["true"]}]
+    world.bind(containers=containers, restartPolicy="Never")
+    await world.run_until(5)
+    assert [each["name"] for each in world.status()["containerStatuses"]] == ["a", "z"]
+    assert sim.decisions.latest("Pod default/web", "kubelet.termination", "").values["container"] == "z"
+
+
+async def test_a_pod_is_not_ready_as_soon_as_its_deadline_is_exceeded(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(containers=SLEEPER, activeDeadlineSeconds=5)
+    await world.run_until(40)
+    assert story(world)[-2:] == [(5.0, "Running", "False"), (35.0, "Failed", "False")]
+
+
+async def test_a_terminal_phase_from_another_client_stops_the_containers(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind()
+    await world.run_until(5)
+    world.patch(status={"phase": "Failed"})
+    await world.run_until(100)
+    assert "terminated" in world.container()["state"]
+    assert [phase for second, phase, _ in story(world) if second >= 5] == ["Failed", "Failed"]
+
+
+async def test_ready_is_restored_if_another_condition_changes_with_it(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind()
+    await world.run_until(5)
+    world.patch(status={"conditions": [{"type": "Ready", "status": "False"}, {"type": "Other", "status": "True"}]})
+    await world.run_until(20)
+    assert story(world)[-1] == (15.0, "Running", "True")
+
+
+async def test_a_rejected_pod_has_a_start_time_and_no_conditions(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(overhead={"cpu": "100"})
+    await world.run_until(5)
+    assert "startTime" in world.status()
+    assert not world.status().get("conditions")
+
+
+async def test_a_host_network_pod_has_its_ip_before_its_sandbox(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(hostNetwork=True)
+    await world.run_until(0.2)
+    assert world.status()["podIP"] == world.node.internal_ip()
+
+
+async def test_only_a_created_container_has_allocated_resources(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(containers=[SLEEPER[0] | {"resources": {"requests": {"cpu": "1"}}}])
+    await world.run_until(0.2)
+    assert "allocatedResources" not in world.container()
+    await world.run_until(1)
+    assert world.container()["allocatedResources"] == {"cpu": "1"}
+
+
+async def test_the_status_shows_recursive_read_only_mounts(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    modes = ("Enabled", "IfPossible", "Disabled")
+    mounts = [{"name": "v", "mountPath": f"/{mode}", "readOnly": True, "recursiveReadOnly": mode} for mode in modes]
+    world.bind(containers=[SLEEPER[0] | {"volumeMounts": mounts}], volumes=[{"name": "v", "emptyDir": {}}])
+    await world.run_until(2)
+    assert [each["recursiveReadOnly"] for each in world.container()["volumeMounts"]] == [
+        "Enabled",
+        "Enabled",
+        "Disabled",
+    ]
+
+
+async def test_a_readiness_gate_can_name_the_initialized_condition(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(readinessGates=[{"conditionType": "Initialized"}])
+    await world.run_until(2)
+    assert world.condition("Ready")["status"] == "True"
+
+
+async def test_a_completed_pod_has_no_pending_resize(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    container = SLEEPER[0] | {"command": ["sleep", "5"], "resources": {"requests": {"cpu": "1"}}}
+    world.bind(containers=[container], restartPolicy="Never")
+    await world.run_until(2)
+    world.patch(spec={"containers": [container | {"resources": {"requests": {"cpu": "100"}}}]})
+    await world.run_until(3)
+    assert world.condition("PodResizePending")
+    await world.run_until(10)
+    assert "PodResizePending" not in [each["type"] for each in world.status()["conditions"]]
+
+
+async def test_a_restart_for_a_new_image_is_not_attributed_to_restart_policy_never(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    world.bind(restartPolicy="Never")
+    await world.run_until(2)
+    world.patch(spec={"containers": SLEEPER})
+    await world.run_until(5)
+    assert sim.decisions.latest("Pod default/web", "kubelet.restart", "c").values["policy"] == "definition has changed"
+
+
+async def test_a_missing_config_map_is_reported_before_run_as_non_root(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    container = SLEEPER[0] | {"envFrom": [{"configMapRef": {"name": "settings"}}]}
+    world.bind(containers=[container], securityContext={"runAsNonRoot": True})
+    await world.run_until(3)
+    assert world.container()["state"]["waiting"]["message"] == 'configmap "settings" not found'

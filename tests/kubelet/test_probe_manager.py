@@ -36,7 +36,7 @@ class Probed:
             spec=msgspec.convert({"containers": [container, container | {"name": "d"}]}, PodSpec),
             uid="u", stored=SimpleNamespace(key="web"),
             status={"containerStatuses": [{"name": "c", **(status or {})}]}, admitted_ns=0, stage=Stage.SYNC,
-            started={}, ready={}, kills={}, failed_probes={}, kill_cause=lambda _: "",
+            started={}, ready={}, kills={}, failed_probes={}, starting=(), kill_cause=lambda _: "",
         )  # fmt: skip
         events = SimpleNamespace(warning=lambda *_: None)
         decisions = SimpleNamespace(record=lambda _, decision: self.rules.append(decision.rule))
@@ -181,3 +181,15 @@ async def test_a_terminating_pod_keeps_only_its_readiness_probes(sim):
     probed.manager.remove(probed.pod)
     await probed.run_until(25)
     assert [run for run in probed.runs if run[1]] == [("readiness", 10)]
+
+
+async def test_a_container_that_is_reported_twice_is_probed_once(sim):
+    probed = Probed(sim, liveness={})
+    probed.manager.container_started(probed.pod, probed.container)
+    await asyncio.sleep(15)
+    assert probed.runs == [("liveness", 0), ("liveness", 10)]
+
+
+async def test_a_startup_probe_that_passed_before_a_kubelet_restart_has_no_worker(sim):
+    """Its timer would keep idle time from being skipped."""
+    assert not Probed(sim, startup={}, status={"started": True}, started_ns=-1).manager._workers

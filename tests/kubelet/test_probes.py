@@ -10,10 +10,10 @@ import pytest
 
 from kubesim.api.views import ContainerPort, Probe
 from kubesim.kubelet.probes import failure_message
-from kubesim.runtime.cri import Sandbox
+from kubesim.kubelet.sync_rules import POD_WAIT_ENDED
 from kubesim.sim import Simulation
 
-SANDBOX = Sandbox("s", "uid", 0, "10.0.0.9")
+ADDRESS = "10.0.0.9"
 
 NewWorld = Callable[..., Any]
 HTTP = {"httpGet": {"path": "/", "port": 80}, "periodSeconds": 10, "timeoutSeconds": 1}
@@ -209,13 +209,13 @@ def test_each_kind_of_probe_failure_has_a_specific_message(
     handler: Any, is_up: bool, timed_out: bool, words: str
 ) -> None:
     probe = msgspec.convert(handler, Probe)
-    assert failure_message(probe, "readiness", (), SANDBOX, is_up=is_up, timed_out=timed_out) == words
+    assert failure_message(probe, "readiness", (), ADDRESS, is_up=is_up, timed_out=timed_out) == words
 
 
 def test_a_named_port_is_reported_by_its_number() -> None:
     probe = msgspec.convert({"tcpSocket": {"port": "db"}}, Probe)
     ports = (msgspec.convert({"name": "db", "containerPort": 5432}, ContainerPort),)
-    words = failure_message(probe, "readiness", ports, SANDBOX, is_up=False, timed_out=False)
+    words = failure_message(probe, "readiness", ports, ADDRESS, is_up=False, timed_out=False)
     assert words == "dial tcp 10.0.0.9:5432: connect: connection refused"
 
 
@@ -232,3 +232,35 @@ async def test_a_delayed_response_fails_a_probe_at_its_timeout(
     world.bind(containers=containers(livenessProbe={"timeoutSeconds": timeout}), annotations=slow)
     await world.run_until(50)
     assert [event[0] for event in world.events("web") if event[2] == "Unhealthy"][:3] == failures
+
+
+@pytest.mark.parametrize("annotations", [None, behaviour('{"readyAfter": "60s"}')])
+async def test_a_probe_of_a_host_network_pod_names_the_node_ip(
+    sim: Simulation, new_world: NewWorld, annotations: Any
+) -> None:
+    world = new_world(sim)
+    probed = containers(readinessProbe={"httpGet": {"port": 81, "path": "healthz"}})
+    world.bind(containers=probed, annotations=annotations, hostNetwork=True)
+    await world.run_until(3)
+    assert f'Get "http://{world.node.internal_ip()}:81/healthz"' in world.events("web")[-1][3]
+
+
+async def test_a_probe_timeout_quotes_the_expanded_command(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    probe = {"exec": {"command": ["sh", "-c", 'sleep "$(N)"']}, "timeoutSeconds": 60}
+    world.bind(containers=[containers()[0] | {"env": [{"name": "N", "value": "99"}], "readinessProbe": probe}])
+    await world.run_until(65)
+    assert world.events("web")[-1][3].endswith(r'"sh -c sleep \"99\"" timed out after 1m0s')
+
+
+async def test_a_probe_does_not_report_an_evicted_pod_as_failed_without_its_disruption_target(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    world.bind(containers=containers(readinessProbe={"periodSeconds": 1, "failureThreshold": 1}))
+    await world.run_until(5)
+    (pod,) = world.kubelet.pods.values()
+    world.kubelet._workers.kill(pod, ("Evicted", "low"), 1, "low", POD_WAIT_ENDED())
+    await world.run_until(10)
+    failed = next(pod["status"] for _, _, pod in world.history() if pod["status"]["phase"] == "Failed")
+    assert "DisruptionTarget" in [each["type"] for each in failed["conditions"]]

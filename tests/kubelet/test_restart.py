@@ -10,6 +10,7 @@ import msgspec
 from kubesim.api.errors import ServiceUnavailableError, TransportError
 from kubesim.api.resources import PODS
 from kubesim.kubelet import HOLLOW
+from kubesim.kubelet.sync_rules import POD_WAIT_ENDED
 from kubesim.sim import Simulation
 
 NewWorld = Callable[..., Any]
@@ -227,3 +228,52 @@ async def test_on_a_hollow_node_a_pod_stays_ready_while_it_restarts(sim: Simulat
     ]
     assert set(ready) == {"True"}
     assert world.container()["restartCount"] == 1
+
+
+async def test_the_init_container_of_a_pod_rejected_after_a_restart_is_stopped(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    world.bind(initContainers=[{"name": "i", "image": "busybox:1.36", "command": ["sleep", "3600"]}])
+    await world.run_until(10)
+    await world.crash_kubelet()
+    world.patch(spec={"overhead": {"cpu": "100"}})  # As if the node had become smaller.
+    world.start()
+    await world.run_until(30)
+    assert world.status()["phase"] == "Failed"
+    assert not world.runtime.pod_status(world.pod()["metadata"]["uid"]).running()
+
+
+async def test_a_container_gets_its_full_grace_period_after_a_runtime_outage(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    daemon = sim.loop.create_task(world.runtime.run())
+    world.bind(containers=[{"name": "c", "image": "busybox:1.36", "command": ["sleep", "3600"]}])
+    await world.run_until(9)
+    daemon.cancel()
+    await world.run_until(10)
+    await world.delete()
+    await world.run_until(25)
+    daemon = sim.loop.create_task(world.runtime.run())
+    await world.run_until(59)
+    assert world.pod() is not None
+    await world.run_until(62)
+    assert world.pod() is None
+
+
+async def test_an_evicted_pod_loses_its_containers_but_keeps_their_statuses(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    world.bind()
+    await world.run_until(5)
+    (pod,) = world.kubelet.pods.values()
+    world.kubelet._workers.kill(pod, ("Evicted", "low"), 1, "low", POD_WAIT_ENDED())
+    await world.run_until(10)
+    assert not world.runtime.pod_status(pod.uid).containers
+    before = world.container()
+    await world.crash_kubelet()
+    world.start()
+    await world.run_until(20)
+    assert world.container() == before

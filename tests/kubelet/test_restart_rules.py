@@ -56,7 +56,7 @@ async def test_the_restart_policy_of_a_container_overrides_that_of_the_pod(
     healthy = {"name": "healthy", "image": "nginx:1.27"}
     world.bind(containers=[sick(restartPolicy=own), healthy], annotations=DYING, restartPolicy=of_pod)
     await world.run_until(9)
-    assert world.container()["restartCount"] == restarts
+    assert world.container(number=1)["restartCount"] == restarts
     suffix = ", will be restarted" if restarts else ""
     assert killings(world) == [(5.0, f"Container sick failed liveness probe{suffix}")]
 

@@ -12,6 +12,7 @@ from kubesim.api.views import PodSpec
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import Kubelet, KubeletConfiguration, default_nodes
 from kubesim.kubelet.static_pods import api_reference, static_pod
+from kubesim.kubelet.status_manager import readiness
 
 MANIFEST: dict[str, Any] = {
     "apiVersion": "v1",
@@ -127,3 +128,17 @@ def test_a_static_pod_gets_the_defaults_of_a_pod() -> None:
     assert (pod.key, pod.object["status"]["qosClass"]) == ("default/web-node-1", "Guaranteed")
     for each in (*pod.object["spec"]["containers"], *pod.object["spec"]["initContainers"]):
         assert (each["resources"]["requests"], each["ports"][0]["hostPort"]) == (limits, 80)
+
+
+async def test_the_ready_condition_of_a_mirror_pod_is_restored() -> None:
+    """The node lifecycle controller overwrites it during a network partition."""
+    async with SimCluster(nodes(), seed=1) as own:
+        await own.run_for(30)
+        patch = {"status": {"conditions": [{"type": "Ready", "status": "False"}]}}
+        await own.client.patch(PODS, "etcd-node-1", patch, "kube-system", subresource="status")
+        await own.run_for(1)
+        for expected in ("False", "True"):
+            pod = own.get(PODS, KEY)
+            assert pod is not None
+            assert readiness(pod.object["status"]) == expected
+            await own.run_for(11)
