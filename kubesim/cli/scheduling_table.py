@@ -37,7 +37,7 @@ def attempt_in_lines(attempt: Fields) -> list[str]:
     table: Fields | None = attempt.get("table")
     if table is None:
         return _without_table(attempt)
-    lines = _looked_at(attempt)
+    lines = _looked_at(attempt, table)
     if any("weighted" in entry for entry in table.get("feasible", ())):
         lines += ["", *scores_in_lines(table, attempt.get("chosen", "")), ""]
     lines += [_rejection(entry) for entry in table.get("rejected", ())]
@@ -59,10 +59,13 @@ def _without_table(attempt: Fields) -> list[str]:
     return [*lines, f"{chosen} was chosen." if chosen else f"No node fits: {attempt.get('message', '')}"]
 
 
-def _looked_at(attempt: Fields) -> list[str]:
+def _looked_at(attempt: Fields, table: Fields) -> list[str]:
     evaluated = attempt.get("evaluated", attempt["nodes"])
     nodes = attempt["nodes"]
-    if evaluated >= nodes or not attempt.get("feasible"):
+    # The table also lists the nodes that PreFilter excluded by name, as it does for the Pods of a DaemonSet.
+    entries = (*table.get("feasible", ()), *table.get("rejected", ()))
+    listed = sum(entry.get("count", len(entry["nodes"])) for entry in entries)
+    if max(evaluated, listed) >= nodes or not attempt.get("feasible") or attempt.get("firstFeasible"):
         return []
     if evaluated == 1 and attempt["feasible"] == 1:
         return [f"The Pod now fits on its nominated node {attempt['chosen']}, so only 1 of {nodes} nodes is evaluated."]
@@ -123,6 +126,8 @@ def verdict(attempt: Fields, table: Fields) -> str:
     chosen = attempt.get("chosen", "")
     if not chosen:
         return f"No node fits. kube-scheduler reports: {attempt.get('message', '')}"
+    if attempt.get("firstFeasible"):
+        return f"{chosen} is chosen: the profile has no Score plugins, so the search stops at the first feasible node."
     entries = table.get("feasible", ())
     best = table["best"]
     if not entries or "weighted" not in entries[0]:

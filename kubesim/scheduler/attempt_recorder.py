@@ -8,6 +8,7 @@ which has the Pod and Node revisions that the scheduler had `seen` and the index
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import zip_longest
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -77,6 +78,8 @@ class AttemptRecorder:
         details = self._trace.details
         if self._annotates or DETAIL in details:
             return True
+        if self._has_extenders:  # Their responses cannot be reconstructed later.
+            return all(map(is_built_in, framework.plugins))
         if SAMPLED_DETAIL not in details:
             return False
         if (second := now_ns // NANOSECONDS_PER_SECOND) != self._sampled_second:
@@ -104,6 +107,7 @@ class AttemptRecorder:
             pod,
             evaluated_nodes,
             outside=_extender_statuses(result) if self._has_extenders else None,
+            totals=_totals_by_node(result, snapshot) if self._has_extenders else None,
         )
         return ExplainedAttempt(
             table_with_preemption(explanation, result.state.read(DryRun.KEY), nominated), explanation, nominated
@@ -135,6 +139,14 @@ def _extender_statuses(result: ScheduleResult) -> dict[str, Status]:
     return {node: status for node, status in verdicts.items() if not status.plugin}
 
 
+def _totals_by_node(result: ScheduleResult, snapshot: Snapshot) -> dict[str, int]:
+    """The total score of each feasible node. A single one is not scored, and has 0."""
+    if result.evaluation is None:
+        return {}
+    totals = zip_longest(result.evaluation.feasible, result.evaluation.totals, fillvalue=0)
+    return {snapshot.nodes[index].name: total for index, total in totals}
+
+
 def evaluated_indices(start: int, evaluated: int, count: int) -> list[int]:
     """The indices of the nodes that a search evaluated."""
     return [(start + step) % count for step in range(evaluated)]
@@ -147,14 +159,16 @@ def record_attempt(
     snapshot: Snapshot,
     message: str = "",
     *,
-    seen: tuple[int, int] = (0, 0),
+    seen: tuple[int, int, int] = (0, 0, 0),
+    takes_first: bool = False,
     next_start: int = 0,
     explained: ExplainedAttempt | None = None,
     nominated: str = "",
 ) -> dict[str, Any]:
     """Adds a `scheduling_attempt` record to the trace, and returns its fields.
 
-    `next_start` is the start index of the next search.
+    `seen` has the revisions of Pods, of Nodes, and the latest of any kind. `takes_first` is true if the search stops at
+    the first feasible node. `next_start` is the start index of the next search.
     """
     fields: dict[str, Any] = {"pod": queued.info.key, "uid": queued.uid, "attempt": queued.attempts}
     fields["nodes"] = len(snapshot)
@@ -166,6 +180,8 @@ def record_attempt(
         fields["rejected"] = {result.diagnosis.pre_filter_message: len(snapshot)}
     if result.node:
         fields["chosen"] = result.node
+        if takes_first and result.node != queued.info.nominated_node_name:
+            fields["firstFeasible"] = True
     if message:
         fields["message"] = message
         dry_run = result.state.read(DryRun.KEY)

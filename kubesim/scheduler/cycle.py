@@ -11,7 +11,7 @@ Upstream: pkg/scheduler/schedule_one.go.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from kubesim.api.errors import ApiError, ConflictError, InternalError, ServiceUnavailableError, TransportError
@@ -57,6 +57,7 @@ class Cycle:
         queue: SchedulingQueue,
         pods: Informer,
         nodes: Informer,
+        informers: Sequence[Informer],
         attempt_recorder: AttemptRecorder,
         shapes: PodShapes,
         algorithm: SchedulingAlgorithm,
@@ -73,6 +74,7 @@ class Cycle:
         self._queue = queue
         self._pods = pods
         self._nodes = nodes
+        self._informers = informers
         self._attempt_recorder = attempt_recorder
         self._shapes = shapes
         self._algorithm = algorithm
@@ -287,7 +289,8 @@ class Cycle:
             result,
             algorithm.snapshot,
             message,
-            seen=(self._pods.revision, self._nodes.revision),
+            seen=(self._pods.revision, self._nodes.revision, max([each.revision for each in self._informers])),
+            takes_first=not (framework.scores or algorithm.extenders_filter_or_score),
             next_start=algorithm.next_start_index,
             explained=explained,
             nominated=nominated or "",

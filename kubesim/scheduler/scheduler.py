@@ -188,6 +188,7 @@ class Scheduler:
                 nominator=self.queue.nominator,
                 recorder_of=lambda pod: self._recorders[profile_of(pod.pod)],
                 activate=self.queue.activate,
+                frameworks=self.frameworks.values(),
             )
             cycle = Cycle(
                 self._sim,
@@ -197,6 +198,7 @@ class Scheduler:
                 shapes=self.shapes,
                 pods=self._pods(),
                 nodes=self.informers.of(NODES),
+                informers=[informer for _, informer in self.informers.all()],
                 algorithm=self.algorithm,
                 frameworks=self.frameworks,
                 recorders=self._recorders,
@@ -226,7 +228,9 @@ class Scheduler:
                     await asyncio.sleep(0)  # Lets informers and API writes run between two Pods.
 
     def _recover(self) -> None:
-        """Requeues the Pods that were assumed or in flight when this process last lost the lease."""
+        """Requeues the Pods that were assumed, in flight or preempting when this process last lost the lease."""
+        for uid in self._preempting.end_all():
+            self.queue.activate(uid)
         for stored in self._pods().list():
             uid = stored.uid or stored.key
             queued = self.queue.get(uid)

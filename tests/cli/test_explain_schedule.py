@@ -109,7 +109,7 @@ def test_preemption_is_explained_in_sentences() -> None:
     failed = {"attempt": 1, "t": 0.0, "nodes": 3, "evaluated": 3, "feasible": 0, "message": "0/3"}
     assert attempt_in_lines(failed | {"table": {"best": [], "preemption": preemption}})[1:] == [
         "Preemption: evaluated 3 nodes where evicting lower-priority Pods might help.",
-        "  a: default/x (priority 1, although its PodDisruptionBudget is violated) would be evicted",
+        "  a: default/x (priority 1, although a PodDisruptionBudget covers it) would be evicted",
         "    default/y (priority 2) is spared: there is room for both",
         "  c: No preemption victims found for incoming pod",
         "  a is chosen: fewest victims: a before b.",

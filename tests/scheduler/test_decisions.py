@@ -267,3 +267,30 @@ async def test_why_preemption_does_not_happen_and_why_a_pdb_does_not_prevent_it(
     await cluster.client.delete(PODS, "high", "default")
     await cluster.run_for(40)
     deciding(sim, "Pod default/a", "preemption.superseded")
+
+
+async def test_a_nominated_pod_does_not_hide_the_rule_of_a_rejection(sim):
+    world = World([make_node("n1")])
+    world.framework.nominator.nominate(world.place_nowhere(make_pod("first", ports=PORT)), "n1")
+    assert "default/first" in diagnose(sim, world, make_pod(ports=PORT))
+    deciding(sim, WEB, "scheduler.host-port")
+
+
+async def test_a_shortage_is_stated_only_for_the_nodes_that_have_it(sim):
+    world = World([make_node("n1"), make_node("large", cpu="64", taints=GPU_TAINT)])
+    diagnose(sim, world, make_pod(requests={"cpu": "8"}))
+    assert "1 of 2 nodes" in describe_decision(deciding(sim, WEB, "scheduler.exceeds-allocatable")).brief
+
+
+async def test_a_pod_does_not_wait_for_a_node_condition_that_it_tolerates(sim):
+    pressure = {"key": "node.kubernetes.io/memory-pressure", "effect": "NoSchedule"}
+    world = World([make_node("n1", taints=[*GPU_TAINT, pressure])])
+    for tolerations, blockers in (([], ("Node n1",)), ([pressure], ())):
+        diagnose(sim, world, make_pod(tolerations=tolerations))
+        assert deciding(sim, WEB, "scheduler.taint").decision.waits_for == blockers
+
+
+async def test_an_unmet_node_affinity_names_the_node(sim):
+    terms = [{"matchExpressions": [{"key": "gpu", "operator": "Exists"}]}]
+    affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}}
+    assert "(n1 has no label gpu)" in diagnose(sim, World([make_node("n1")]), make_pod(affinity=affinity))

@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 import pytest
 
-from kubesim.api.resources import EVENTS, PODS
+from kubesim.api.resources import EVENTS, PODS, PRIORITY_CLASSES
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
+from kubesim.scheduler.config.configuration import Profile, SchedulerConfiguration
+from kubesim.scheduler.framework.interface import PermitPlugin
+from kubesim.scheduler.framework.status import SUCCESS, WAIT, Status
+from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
+from kubesim.sim import Simulation, Tasks
+from tests.scheduler.conftest import make_node, make_pod
+from tests.scheduler.extenders.test_extender import Answers, config, keep
+from tests.scheduler.test_scheduler import bench
 
 
 def priority_class(name: str, value: int) -> dict[str, Any]:
@@ -89,3 +98,78 @@ async def test_a_higher_priority_pod_takes_over_a_nominated_node(cluster: SimClu
     mid = cluster.get(PODS, "default/mid")
     assert mid is not None
     assert "nominatedNodeName" not in mid.object["status"]
+
+
+async def assert_low_is_preempted_in_memory(cluster: SimCluster, error: str) -> None:
+    await cluster.apply(pod("high", "1500m", "high"))
+    await cluster.run_for(5)
+    placed = {stored.name: stored.object["spec"].get("nodeName") for stored in cluster.all(PODS)}
+    assert placed == {"high": "node-1", "low": None}
+    ((_, message),) = seen(cluster, "Preempted")
+    assert message.endswith("on node node-1 (in kube-scheduler memory).")
+    assert ("low", error) in seen(cluster, "FailedScheduling")
+
+
+@pytest.mark.cluster(nodes=1, seed=1)
+async def test_a_victim_that_waits_for_its_volume_is_requeued_instead_of_deleted(cluster: SimCluster) -> None:
+    storage_class = {"provisioner": "example.com/disk", "volumeBindingMode": "WaitForFirstConsumer"}
+    spec = {"storageClassName": "late", "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    low = pod("low", "1500m", "low")
+    low["spec"]["volumes"] = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+    await fill(
+        cluster,
+        {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "late"}, **storage_class},
+        {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": spec},
+        low,
+    )
+    error = 'running PreBind plugin "VolumeBinding": preempted by DefaultPreemption'
+    await assert_low_is_preempted_in_memory(cluster, error)
+
+
+async def test_a_victim_that_waits_for_a_permit_plugin_is_requeued_instead_of_deleted() -> None:
+    class Gang(PermitPlugin):
+        name = "Gang"
+
+        def permit(self, state: Any, pod: Any, node: str) -> tuple[Status, float]:
+            return (WAIT if pod.name == "low" else SUCCESS), 600
+
+    profile = Profile(plugins=(*DEFAULT_PLUGINS, Registration("Gang", Gang)))
+    async with SimCluster(1, scheduler=SchedulerConfiguration(profiles=(profile,))) as cluster:
+        await fill(cluster, pod("low", "1500m", "low"))
+        await assert_low_is_preempted_in_memory(cluster, "waiting on permit for pod: preempted")
+
+
+async def test_a_node_that_only_an_extender_rejects_is_not_a_candidate() -> None:
+    answers = Answers(filter=keep("node-1"))
+    async with SimCluster(1, scheduler=config(answers)) as cluster:
+        await fill(cluster, pod("low", "100m", "low"))
+        answers.answers["filter"] = keep()
+        await cluster.apply(pod("high", "100m", "high"))
+        await cluster.run_for(1)
+        _, message = seen(cluster, "FailedScheduling")[0]
+        assert message.endswith('preemption: expected at least one victim pod on node "node-1"')
+        assert cluster.sim.decisions.latest("Pod default/high", "preemption") is None
+
+
+async def test_a_preemption_that_a_lost_lease_interrupted_is_retried(sim: Simulation) -> None:
+    async with bench(sim, run_scheduler=False) as cluster, Tasks("test") as tasks:
+        send = cluster.transport.request
+        connected = asyncio.Event()
+        connected.set()
+
+        async def request(request: Any) -> Any:
+            await connected.wait()
+            return await send(request)
+
+        cluster.transport.request = request  # type: ignore[method-assign]
+        tasks.spawn(cluster.make_scheduler(SchedulerConfiguration()).run(), "scheduler")
+        await cluster.add_node(make_node("n1"))
+        await cluster.admin.create(PRIORITY_CLASSES, priority_class("high", 1000))
+        await cluster.add_pod(make_pod("low", requests={"cpu": "3"}, terminationGracePeriodSeconds=0))
+        await asyncio.sleep(1)
+        connected.clear()
+        await cluster.admin.create(PODS, pod("high", "3", "high"))
+        await asyncio.sleep(20)
+        connected.set()
+        await asyncio.sleep(20)
+        assert await cluster.nodes_of("high") == ["n1"]

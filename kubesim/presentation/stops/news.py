@@ -53,7 +53,7 @@ ROUTINE_RULES = (
     "node.pod.", "pdb.too-few-healthy", "preemption.no-victims", "preemption.not-helpful", "pv-protection.unused",
     "pvc-protection.unused", "pvc.reserved-volume", "raft.campaign", "raft.new-term", "raft.started", "raft.stopped",
     "raft.vote.pre-vote-granted", "raft.no-quorum", "replicaset.availability.not-ready", "replicaset.scale-down",
-    "root-ca.",
+    "root-ca.", "scheduler.first-feasible",
     "scheduler.highest-score", "scheduler.nominated-node", "scheduler.only-node", "scheduler.recorded-node",
     "scheduler.tie", "serviceaccount.", "statefulset.unavailable", "workqueue.back-off", "etcd.alarm.",
 )  # fmt: skip

@@ -19,6 +19,8 @@ def placement_decision(attempt: Mapping[str, Any], nominated: str) -> Decision:
     if node == nominated and attempt["evaluated"] == 1:
         return NOMINATED_NODE(node=node)
     values = {"node": node, "evaluated": attempt["evaluated"], "filtered": _filtered(attempt.get("rejected"))}
+    if "firstFeasible" in attempt:
+        return FIRST_FEASIBLE(**values)
     scores = attempt.get("scores")
     if not scores:
         return ONLY_NODE(nodes=attempt["nodes"], **values)
@@ -48,6 +50,14 @@ ONLY_NODE = Rule(
     "{nodes:#node} evaluated).{filtered}",
     remedy=NOT_MOVED,
 )
+FIRST_FEASIBLE = Rule(
+    "scheduler.first-feasible",
+    Effect.ACTS,
+    brief="{node} is the first node that fits",
+    text="The scheduler selected {node} for Pod {name}, because its profile has no Score plugins, and that node was "
+    "the first to pass the filters.{filtered}",
+    remedy=NOT_MOVED,
+)
 HIGHEST_SCORE = Rule(
     "scheduler.highest-score",
     Effect.ACTS,
@@ -69,9 +79,9 @@ TIE = Rule(
 NOMINATED_NODE = Rule(
     "scheduler.nominated-node",
     Effect.ACTS,
-    brief="the Pod now fits on {node}, where preemption made room",
-    text="The scheduler selected {node} for Pod {name} without evaluating other nodes, because preemption had "
-    "nominated that node and the Pod fit there.",
+    brief="the Pod now fits on {node}, its nominated node",
+    text="The scheduler selected {node} for Pod {name} without evaluating other nodes, because that node was "
+    "nominated and the Pod fit there. A nomination usually comes from preemption.",
     controlled_by="status.nominatedNodeName",
 )
 RECORDED_NODE = Rule(

@@ -29,10 +29,10 @@ def preemptor_decision(pod: PodInfo, node: str, victims: Sequence[PodInfo], reas
 PREEMPTING = Rule(
     "scheduler.preempting",
     Effect.WAITS,
-    brief="waiting for {victims:#preempted Pod} on {node} to terminate",
-    text="Pod {name} (priority {priority}) fit on no node ({reasons}), so the scheduler nominated {node} and is "
-    "preempting {victims:#Pod} there with priority {victims:?|up to }{victim_priority}. The Pod stays Pending until "
-    "{waits_for} {victims:?has|have} terminated.",
+    brief="waiting for {victims:#victim Pod} on {node} to terminate",
+    text="Pod {name} (priority {priority}) fit on no node ({reasons}), so the scheduler nominated {node} and "
+    "selected {victims:#Pod} there with priority {victims:?|up to }{victim_priority} for preemption. The Pod stays "
+    "Pending until {waits_for} {victims:?has|have} terminated.",
     remedy="Wait for the termination grace period of the victims. The nomination is no guarantee: a Pod of higher "
     "priority can take the space, and this Pod can be bound to another node that becomes free.",
     controlled_by="spec.priorityClassName, spec.terminationGracePeriodSeconds of the victims",
@@ -112,7 +112,7 @@ def victim_decisions(pod: PodInfo, preemption: Preemption, dry_run: DryRun | Non
 
 def _node_criterion(candidates: Sequence[Candidate], preemption: Preemption) -> str:
     if len(candidates) == 1:
-        return "was the only node where preemption helped"
+        return "was the only candidate node"
     if len(preemption.as_good) > 1:
         return f"tied for the least disruption among {len(candidates)} candidate nodes"
     *_, (criterion, _, _) = elimination_rounds(candidates)

@@ -119,7 +119,7 @@ class DecisionRecorder:
         dry_run = attempt.state.read(DryRun.KEY)
         if default_preemption.NOT_ELIGIBLE.message in message:
             self.record(pod.stored, preemption.NEVER(priority=pod.priority))
-        elif dry_run is not None and not dry_run.candidates:
+        elif dry_run is not None and not dry_run.candidates and not dry_run.error:
             self.record(pod.stored, preemption.no_preemption_decision(pod, dry_run))
         else:
             self._supersede_preemption(pod.stored)

@@ -13,7 +13,8 @@ from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 from kubesim.plurals import pluralize
-from kubesim.scheduler.explain.rejections import EXPLAINERS, Rejection, format_amount_pair
+from kubesim.scheduler.explain.rejections import EXPLAINERS, Rejection, explain_with_nominated_pods, format_amount_pair
+from kubesim.scheduler.explain.table import EXTENDER, OMITTED_BY_EXTENDER
 from kubesim.scheduler.explain.text import join_names
 from kubesim.scheduler.framework.cluster_event import ClusterEvent
 from kubesim.scheduler.framework.cycle_state import CycleState
@@ -23,6 +24,7 @@ from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.plugins.inter_pod_affinity import AFFINITY_RULES, InterPodAffinity
 from kubesim.scheduler.plugins.node_affinity import NodeAffinity
 from kubesim.scheduler.plugins.registry import is_built_in
+from kubesim.scheduler.plugins.taints import is_hard_effect, tolerates_any
 from kubesim.scheduler.plugins.volume_binding import BIND_CONFLICT, UNBOUND_CLAIM_KEY, VolumeBinding
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
@@ -33,7 +35,7 @@ EXAMPLES_MAX = 3
 CONDITION_TAINTS = "node.kubernetes.io/"
 INSUFFICIENT = "Insufficient "
 MISSING_CLAIM = re.compile(r'persistentvolumeclaim "([^"]+)" not found|to create the persistentvolumeclaim "([^"]+)"')
-THE_NODE = re.compile(r"(?<!\S)(it(?= has | is | can )|the node(?= has )|this node)")
+THE_NODE = re.compile(r"(?<![^\s(])(it(?= has | is | can )|the node(?= has )|this node)")
 REQUEUEING_EVENTS = {
     "a node is added": ("NodeAdd",),
     "a node changes": ("NodeAllocatableChange", "NodeLabelChange", "NodeTaintChange"),
@@ -76,7 +78,8 @@ def unschedulable_decision(attempt: FailedAttempt) -> Decision:
     sentences = [
         f" On {pluralize(len(each.nodes), 'node')}, the filter reported {_label(attempt, each)}." for each in others
     ]
-    if excluded := nodes - len(attempt.diagnosis.node_to_status):
+    excluded = nodes - len(attempt.diagnosis.node_to_status)
+    if excluded and attempt.diagnosis.absent_nodes_status.reasons:
         sentences.append(f" The Pod is restricted to nodes by name, which excludes {pluralize(excluded, 'node')}.")
     values: dict[str, Any] = {
         "count": len(main.nodes),
@@ -87,10 +90,11 @@ def unschedulable_decision(attempt: FailedAttempt) -> Decision:
     }
     if shortage := _shortage(attempt, main):
         rule = EXCEEDS_ALLOCATABLE if shortage["exceeds_allocatable"] else INSUFFICIENT_RESOURCES
-        return rule(**shortage, **values)
+        scope = f" (among {len(main.nodes)} of {nodes} nodes)" if len(main.nodes) < nodes else ""
+        return rule(scope=scope, **shortage, **values)
     if detail := _examples(attempt, main, EXAMPLES_MAX):
         return _rule_of(main)(detail=detail, waits_for=_blockers(attempt, main), **values)
-    return PLUGIN_REJECTED(plugin=main.plugin or "extender", reason=main.reason, **values)
+    return PLUGIN_REJECTED(plugin=main.plugin or EXTENDER, reason=main.reason, **values)
 
 
 def _pre_filter_decision(attempt: FailedAttempt, retry: str) -> Decision:
@@ -99,8 +103,12 @@ def _pre_filter_decision(attempt: FailedAttempt, retry: str) -> Decision:
         return PVC_UNBOUND(claim=key.partition("/")[2], retry=retry, waits_for=[f"PersistentVolumeClaim {key}"])
     if missing := MISSING_CLAIM.search(message):
         name = missing[1] or missing[2]
-        return PVC_MISSING(claim=name, retry=retry, waits_for=[f"PersistentVolumeClaim {attempt.pod.namespace}/{name}"])
-    return PRE_FILTER(plugin=attempt.diagnosis.absent_nodes_status.plugin, reason=message, retry=retry)
+        blockers = [f"PersistentVolumeClaim {attempt.pod.namespace}/{name}"]
+        if missing[2]:  # The PVC of an ephemeral volume, which a user must not create.
+            return PRE_FILTER(plugin=VolumeBinding.name, reason=message, retry=retry, waits_for=blockers)
+        return PVC_MISSING(claim=name, retry=retry, waits_for=blockers)
+    plugin = attempt.diagnosis.absent_nodes_status.plugin or join_names(attempt.diagnosis.unschedulable_plugins)
+    return PRE_FILTER(plugin=plugin, reason=message, retry=retry)
 
 
 def _causes(attempt: FailedAttempt) -> list[Cause]:
@@ -114,6 +122,8 @@ def _causes(attempt: FailedAttempt) -> list[Cause]:
         status = statuses[nodes[0]]
         for reason in status.reasons or ("no reason",):
             by_reason.setdefault((status.plugin, reason), []).extend(nodes)
+    if len(statuses) < len(attempt.snapshot) and not attempt.diagnosis.absent_nodes_status.reasons:
+        by_reason["", OMITTED_BY_EXTENDER.message] = [name for name in attempt.snapshot.index if name not in statuses]
     order = {plugin.name: place for place, plugin in enumerate(attempt.framework.filters)}
     causes = [Cause(plugin, reason, sorted(nodes)) for (plugin, reason), nodes in by_reason.items()]
     return sorted(causes, key=lambda each: (-order.get(each.plugin, len(order)), -len(each.nodes), each.reason))
@@ -148,14 +158,16 @@ def _blockers(attempt: FailedAttempt, cause: Cause) -> list[str]:
 
 
 def _unhealthy_nodes(attempt: FailedAttempt, cause: Cause) -> list[str]:
-    """The rejected nodes with a taint for a condition, such as node.kubernetes.io/unreachable."""
+    """The rejected nodes with an untolerated taint for a condition, such as node.kubernetes.io/unreachable."""
     if cause.plugin != "TaintToleration":
         return []
-    nodes = _node_infos(attempt, cause.nodes[:NODES_EXAMINED_MAX])
-    unhealthy = (
-        node for node in nodes if any(each.key.startswith(CONDITION_TAINTS) for each in node.known.spec.taints)
-    )
-    return [f"Node {node.name}" for node in unhealthy][:EXAMPLES_MAX]
+    tolerations = attempt.pod.pod.spec.tolerations
+    unhealthy = []
+    for node in _node_infos(attempt, cause.nodes[:NODES_EXAMINED_MAX]):
+        taints = (each for each in node.known.spec.taints if each.key.startswith(CONDITION_TAINTS))
+        if any(is_hard_effect(each.effect) and not tolerates_any(tolerations, each) for each in taints):
+            unhealthy.append(f"Node {node.name}")
+    return unhealthy[:EXAMPLES_MAX]
 
 
 def _rule_of(cause: Cause) -> Rule:
@@ -176,9 +188,10 @@ def _rule_of(cause: Cause) -> Rule:
 
 def _label(attempt: FailedAttempt, cause: Cause) -> str:
     """A secondary reason in kube-scheduler's words, followed by its numbers."""
-    detail = _examples(attempt, cause, 1)
     if shortage := _shortage(attempt, cause):
         detail = f"the Pod requests {shortage['request']}, and at most {shortage['free']} was free"
+    else:
+        detail = _examples(attempt, cause, 1)
     return f'"{cause.reason}": {detail}' if detail else f'"{cause.reason}"'
 
 
@@ -215,20 +228,15 @@ def _shortage(attempt: FailedAttempt, cause: Cause) -> dict[str, Any] | None:
 
 
 def _examples(attempt: FailedAttempt, cause: Cause, limit: int) -> str:
-    """The distinct explanations of a built-in plugin for the first nodes. Custom plugins are not called again."""
+    """The distinct explanations of a built-in plugin for the first nodes. Custom filters are not called again."""
     plugin = next((each for each in attempt.framework.filters if each.name == cause.plugin), None)
-    if plugin is None or not is_built_in(plugin):
-        return ""
-    explainer = EXPLAINERS.get(plugin.name)
-    if explainer is None:
+    if plugin is None or not is_built_in(plugin) or plugin.name not in EXPLAINERS:
         return ""
     examples: dict[str, str] = {}
     for node in _node_infos(attempt, cause.nodes[:NODES_EXAMINED_MAX]):
         status = attempt.diagnosis.status_of(node.name)
-        words = explainer(Rejection(plugin, attempt.state, attempt.pod, node, status, attempt.snapshot))
-        # The filters also count the Pods that are nominated to the node, which the explainers do not see.
-        if words and not attempt.framework.nominator.competing_pods(attempt.pod, node.name):
-            examples.setdefault(words, node.name)
+        rejection = Rejection(plugin, attempt.state, attempt.pod, node, status, attempt.snapshot)
+        examples.setdefault(explain_with_nominated_pods(attempt.framework, rejection), node.name)
         if len(examples) == limit:
             break
     return "; ".join(THE_NODE.sub(name, words) for words, name in examples.items())
@@ -254,7 +262,7 @@ EXAMPLE = ": {count:?|for example, }{detail}.{others}"
 INSUFFICIENT_RESOURCES = Rule(
     "scheduler.insufficient-resources",
     Effect.WAITS,
-    brief="no node fits: the Pod requests {request} {resource}, and at most {free} is free",
+    brief="no node fits: the Pod requests {request} {resource}, and at most {free} is free{scope}",
     text=NO_NODE_FITS + "The Pod requests {request} {resource}, and {count} of {nodes:#node} had too little left "
     "(Insufficient {resource}): at most {free}, on {node} ({allocatable} allocatable). The scheduler adds up requests, "
     "not actual usage.{others}",
@@ -264,7 +272,7 @@ INSUFFICIENT_RESOURCES = Rule(
 EXCEEDS_ALLOCATABLE = Rule(
     "scheduler.exceeds-allocatable",
     Effect.WAITS,
-    brief="no node fits: the Pod requests {request} {resource}, and the largest has {allocatable}",
+    brief="no node fits: the Pod requests {request} {resource}, and the largest has {allocatable}{scope}",
     text=NO_NODE_FITS + "The Pod requests {request} {resource}, which does not fit on {count} of {nodes:#node} even "
     "without other Pods: the largest allocatable amount there is {allocatable}. A Pod cannot span nodes.{others}",
     remedy="Lower the Pod's {resource} request, or add a node with more allocatable {resource}. {retry}",
@@ -328,7 +336,7 @@ TOPOLOGY_SPREAD = Rule(
     brief="no node fits: topology spread excludes {count:#node}",
     text=NO_NODE_FITS + "A topology spread constraint excluded {count} of {nodes:#node}" + EXAMPLE,
     remedy="Make room in the domain with the fewest Pods, raise maxSkew, or use whenUnsatisfiable: ScheduleAnyway. "
-    "Tainted nodes count as domains unless nodeTaintsPolicy is Honor. {retry}",
+    "A node needs the topologyKey label. Tainted nodes count as domains unless nodeTaintsPolicy is Honor. {retry}",
     controlled_by="spec.topologySpreadConstraints",
 )
 HOST_PORT = Rule(

@@ -14,7 +14,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from kubesim.scheduler.explain.table import Explanation, NodeRow
+from kubesim.scheduler.explain.table import RULED_OUT, Explanation, NodeRow
 from kubesim.scheduler.framework.runtime import Framework
 
 PREFIX = "kube-scheduler-simulator.sigs.k8s.io/"
@@ -32,12 +32,11 @@ def annotations_of(
     """The annotations of one attempt. `node` is the node that the Pod was bound to, `nominated` its nominated node."""
     asked = explanation.asked
     is_bound = node != ""
+    filtered = [row for row in explanation.rows if asked.filters and row.reasons != RULED_OUT.reasons]
     results: dict[str, Any] = {
         "prefilter-result-status": asked.pre_filter,
         "prefilter-result": {plugin: list(names) for plugin, names in asked.pre_filter_nodes.items()},
-        "filter-result": {row.node: _filter_results(row, asked.filters) for row in explanation.rows}
-        if asked.filters
-        else {},
+        "filter-result": {row.node: _filter_results(row, asked.filters) for row in filtered},
         "postfilter-result": {} if is_bound else _post_filter_results(framework, explanation, nominated),
         "prescore-result": asked.pre_score,
         "score-result": {row.node: _as_strings(row.raw) for row in explanation.rows if row.raw},
@@ -67,7 +66,7 @@ def _filter_results(row: NodeRow, filters: tuple[str, ...]) -> dict[str, str]:
     """The result of each Filter plugin, up to the first rejection."""
     if not row.is_out:
         return dict.fromkeys(filters, PASSED)
-    asked = filters[: filters.index(row.rejected_by)] if row.rejected_by in filters else ()
+    asked = filters[: filters.index(row.rejected_by)] if row.rejected_by in filters else filters
     return dict.fromkeys(asked, PASSED) | {row.rejected_by: ", ".join(row.reasons)}
 
 

@@ -10,6 +10,7 @@ Extenders are not called again, and the state of custom plugins is not restored.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import takewhile
 from random import Random
 from typing import Any, cast
 
@@ -73,14 +74,17 @@ class PastAttempt:
 
     def needs(self) -> dict[Resource, int]:
         """The resources whose objects `fill` needs, each with the revision to read them at."""
-        pods, nodes = self._attempt["seen"]
-        others = dict.fromkeys(self._informers, max(pods, nodes))
+        pods, nodes, *latest = self._attempt["seen"]
+        others = dict.fromkeys(self._informers, max(pods, nodes, *latest))
         return others | {PODS: pods, NODES: nodes}
 
-    def fill(self, listed: Mapping[Resource, Sequence[Stored]], placed: Mapping[str, str]) -> None:
+    def fill(
+        self, listed: Mapping[Resource, Sequence[Stored]], placed: Mapping[str, str], nominations: Mapping[str, Record]
+    ) -> None:
         """Fills the cache. `placed` maps Pod UIDs to their nodes in scheduling order, and includes assumed Pods.
 
-        The order matters when preemption chooses between otherwise equal Pods.
+        The order matters when preemption chooses between otherwise equal Pods. `nominations` has the attempts that
+        nominated a node, by Pod UID. A nomination counts before it is stored in the Pod's status.
         """
         for resource, items in listed.items():
             if resource in self._informers:
@@ -95,6 +99,8 @@ class PastAttempt:
             place = pod.pod.spec.node_name or placed.get(pod.uid, "")
             if place:
                 self._cache.add_pod(pod, place)
+            elif (attempt := nominations.get(pod.uid)) is not None and attempt.after >= stored.revision:
+                self._nominator.nominate(pod, attempt.fields["nominated"])
             else:
                 self._nominator.add_from_status(pod)
         self._cache.update_snapshot(self._snapshot)
@@ -153,6 +159,13 @@ def placed_before(records: Iterable[Record], until: Record) -> dict[str, str]:
             else:
                 places.pop(uid, None)
     return places
+
+
+def nominated_before(records: Iterable[Record], until: Record) -> dict[str, Record]:
+    """Each Pod's last attempt before the record `until`, by Pod UID, if that attempt nominated a node."""
+    earlier = takewhile(lambda record: record is not until, records)
+    last = {record.fields["uid"]: record for record in earlier if record.event == until.event}
+    return {uid: record for uid, record in last.items() if "nominated" in record.fields}
 
 
 def _creation_order(stored: Stored) -> tuple[str, int, str]:

@@ -9,7 +9,7 @@ from kubesim.plurals import pluralize
 from kubesim.scheduler.explain.text import join_names
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.preemption.candidates import Candidate, DryRun
-from kubesim.scheduler.preemption.selection import elimination_rounds
+from kubesim.scheduler.preemption.selection import best_candidates, elimination_rounds
 
 
 def preemption_as_data(search: DryRun, chosen: str) -> Object:
@@ -44,29 +44,24 @@ def _pod(pod: PodInfo) -> Object:
 
 def _why_spared(is_protected: bool) -> str:
     if is_protected:
-        return "evicting it would violate a PodDisruptionBudget, and there is room for both"
+        return "a PodDisruptionBudget covers it, and there is room for both"
     return "there is room for both"
 
 
 def why_chosen(candidates: Sequence[Candidate], chosen: str) -> str:
     """Describes the criteria that eliminated candidates, in order."""
+    tied = [candidate.node for candidate in best_candidates(candidates)]
+    if chosen not in tied:
+        return "an extender or a custom PostFilter plugin selected it"
     if len(candidates) == 1:
         return "it is the only candidate"
     decided = []
     for criterion, left, eliminated in elimination_rounds(candidates):
         names = join_names(candidate.node for candidate in left)
         decided.append(f"{criterion}: {names} before {join_names(candidate.node for candidate in eliminated)}")
-    tied = [candidate.node for candidate in _finalists(candidates)]
     if len(tied) > 1:
         decided.append(f"{join_names(tied)} are tied, and {chosen} was found first")
     return "; ".join(decided)
-
-
-def _finalists(candidates: Sequence[Candidate]) -> Sequence[Candidate]:
-    left = candidates
-    for _, remaining, _ in elimination_rounds(candidates):
-        left = remaining
-    return left
 
 
 def format_preemption(found: Object) -> list[str]:
@@ -92,4 +87,4 @@ def format_preemption(found: Object) -> list[str]:
 
 
 def _budget_note(victim: Object) -> str:
-    return ", although its PodDisruptionBudget is violated" if victim.get("budget") else ""
+    return ", although a PodDisruptionBudget covers it" if victim.get("budget") else ""

@@ -7,20 +7,22 @@ plugins, `explain_rejection` or the status message is used. Upstream has no equi
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 
 import msgspec
 
 from kubesim.api.quantity import BINARY_SI, format_quantity
 from kubesim.api.resources import PERSISTENT_VOLUMES
 from kubesim.api.scheduling import compile_term, holds
+from kubesim.api.selectors import Selector
 from kubesim.api.stored import Stored
 from kubesim.api.views import NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume
 from kubesim.client.available_volumes import reaches
 from kubesim.plurals import pluralize
 from kubesim.scheduler.explain.text import join_names
 from kubesim.scheduler.framework.cycle_state import CycleState
-from kubesim.scheduler.framework.interface import Plugin
+from kubesim.scheduler.framework.interface import FilterPlugin
+from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.framework.status import Status
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.plugins import inter_pod_affinity as affinity
@@ -28,9 +30,12 @@ from kubesim.scheduler.plugins import pod_topology_spread as spreading
 from kubesim.scheduler.plugins import volume_binding as binding
 from kubesim.scheduler.plugins import volume_restrictions as restrictions
 from kubesim.scheduler.plugins import volume_zone as zones
+from kubesim.scheduler.plugins.node_affinity import ENFORCED
+from kubesim.scheduler.plugins.node_resources_fit import NodeResourcesFit
 from kubesim.scheduler.plugins.node_volume_limits import NodeVolumeLimits
 from kubesim.scheduler.plugins.pod_volumes import disk_of
-from kubesim.scheduler.plugins.spread_constraints import DO_NOT_SCHEDULE, HOSTNAME, Constraint, constraints_of
+from kubesim.scheduler.plugins.registry import is_built_in
+from kubesim.scheduler.plugins.spread_constraints import HOSTNAME, Constraint
 from kubesim.scheduler.plugins.taints import is_hard_effect, tolerates_any
 from kubesim.scheduler.pod_group import AffinityTerm, PodGroup
 from kubesim.scheduler.pod_info import ANY_IP, CPU, EPHEMERAL_STORAGE, HUGE_PAGES, MEMORY, HostPort, PodInfo
@@ -42,27 +47,56 @@ KIB = 1024
 class Rejection(msgspec.Struct, frozen=True):
     """The input for one explanation. `node` is the node as the plugin saw it, including nominated Pods."""
 
-    plugin: Plugin
+    plugin: FilterPlugin
     state: CycleState
     pod: PodInfo
     node: NodeInfo
     status: Status
     snapshot: Snapshot
 
+    def other_pods(self, topology_key: str = "") -> Iterator[PodInfo]:
+        """The other Pods in the node's topology domain, or without a key, on all nodes."""
+        domain = self.node.known.metadata.labels.get(topology_key)
+        for listed in [self.node] if topology_key == HOSTNAME else self.snapshot.nodes:
+            if listed.known.metadata.labels.get(topology_key) == domain:
+                node = self.node if listed.name == self.node.name else listed
+                yield from (other for other in node.pods.values() if other.uid != self.pod.uid)
+
+
+def explain_with_nominated_pods(framework: Framework, rejection: Rejection) -> str:
+    """Explains a rejection. The Pods nominated to the node are added if the plugin's result depends on them."""
+    pod = rejection.pod
+    nominated = framework.nominator.competing_pods(pod, rejection.node.name)
+    if (
+        not nominated
+        or rejection.plugin.filter(rejection.state, pod, rejection.node).reasons == rejection.status.reasons
+    ):
+        return explain_rejection(rejection)
+    node = rejection.node.clone()
+    state = rejection.state.clone()
+    for other in nominated:
+        node.add_pod(other)
+        framework.run_pre_filter_extension_add_pod(state, pod, other, node)
+    words = explain_rejection(msgspec.structs.replace(rejection, node=node, state=state))
+    return f"{words}, counting {join_names(other.key for other in nominated)} (nominated to this node)"
+
 
 def explain_rejection(rejection: Rejection) -> str:
     """Explains why the node was rejected, as a clause that follows the node's name."""
-    explainer = EXPLAINERS.get(rejection.plugin.name)
-    text = (
-        explainer(rejection)
-        if explainer is not None
-        else rejection.plugin.explain_rejection(rejection.pod, rejection.node)
-    )
-    return text or f"{rejection.plugin.name} reports: {rejection.status.message}"
+    plugin = rejection.plugin
+    reported = f"{plugin.name} reports: {rejection.status.message}"
+    if is_built_in(plugin) and plugin.name in EXPLAINERS:
+        return EXPLAINERS[plugin.name](rejection) or reported
+    try:
+        return plugin.explain_rejection(rejection.pod, rejection.node) or reported
+    except Exception as error:  # A custom plugin must not stop the scheduler.
+        return f"{reported} (its explain_rejection raised {error!r})"
 
 
 def resources_fit(rejection: Rejection) -> str:
     """Lists each insufficient resource."""
+    plugin = rejection.plugin
+    assert isinstance(plugin, NodeResourcesFit)
     node = rejection.node
     short = []
     if len(node.pods) + 1 > node.allowed_pods:
@@ -70,7 +104,7 @@ def resources_fit(rejection: Rejection) -> str:
     for resource, request in rejection.pod.shape.requests.items():
         capacity = node.allocatable.get(resource, 0)
         left = capacity - node.requested.get(resource, 0)
-        if not request or request <= left:
+        if not request or request <= left or plugin.is_ignored(resource):
             continue
         if not capacity:
             short.append(f"it has no {resource}, the Pod requests {format_amount(resource, request)}")
@@ -163,8 +197,8 @@ def node_affinity(rejection: Rejection) -> str:
     if required and not any(compile_term(term)(node) for term in terms):
         unmet = [_unmet_requirements(term, labels, node.metadata.name) for term in terms]
         problems.append(f"the Pod's node affinity requires {', or '.join(unmet)}")
-    if not problems and "scheduler-enforced" in rejection.status.message:
-        return "the scheduler's configuration (addedAffinity) requires other nodes"
+    if rejection.status.reasons == ENFORCED.reasons:
+        problems.insert(0, "the scheduler's configuration (addedAffinity) requires other nodes")
     return "; ".join(problems)
 
 
@@ -211,10 +245,12 @@ def volume_binding(rejection: Rejection) -> str:
                 f"the PVC {claim.name} is bound to the volume {name}, which is accessible only from nodes with "
                 f"{_volume_node_affinity(volume)}{'' if is_reachable else ', and the cluster has no such node'}"
             )
+    noun = "the PVC" if len(data.waiting) == 1 else "at least one of the PVCs"
+    unbound = f"{noun} {join_names(claim.name for claim, _ in data.waiting)}"
     if binding.BIND_CONFLICT in rejection.status.reasons:
-        names = join_names(claim.name for claim, _ in data.waiting)
-        noun = "PVC" if len(data.waiting) == 1 else "PVCs"
-        problems.append(f"no volume for the {noun} {names} is available or can be provisioned on this node")
+        problems.append(f"no volume for {unbound} is available or can be provisioned on this node")
+    if binding.NOT_ENOUGH_SPACE in rejection.status.reasons:
+        problems.append(f"no CSIStorageCapacity for this node has room for {unbound}")
     return "; ".join(problems)
 
 
@@ -222,16 +258,8 @@ def _volume_node_affinity(volume: Stored) -> str:
     affinity = volume.view(PersistentVolume).spec.node_affinity
     required = affinity.required if affinity else None
     terms = required.node_selector_terms if required else ()
-    phrases = [
-        " and ".join(_expression(one.key, one.operator, one.values) for one in t.match_expressions) for t in terms
-    ]
+    phrases = [" and ".join(map(_requirement, term.match_expressions)) for term in terms]
     return ", or ".join(text for text in phrases if text) or "a match for its nodeAffinity"
-
-
-def _expression(key: str, operator: str, values: tuple[str, ...]) -> str:
-    if operator == "In" and len(values) == 1:
-        return f"{key}={values[0]}"
-    return f"{key} {operator} {', '.join(values)}".rstrip()
 
 
 def volume_restrictions(rejection: Rejection) -> str:
@@ -247,14 +275,11 @@ def volume_restrictions(rejection: Rejection) -> str:
                     f"{other.key} on this node uses the disk of the volume {volume.name}, which two Pods cannot share"
                 )
     data: restrictions.PreFilterState = rejection.state.read(restrictions.VolumeRestrictions.name)
-    users = [
-        other.key
-        for anywhere in rejection.snapshot.nodes
-        for other in anywhere.pods.values()
-        if restrictions.uses(other, pod.namespace, data.claims)
-    ]
-    claims = join_names(sorted(data.claims))
-    return f"the PVC {claims} allows only one Pod (ReadWriteOncePod), and {join_names(users)} uses it"
+    for claim in sorted(data.claims):
+        for other in rejection.other_pods():
+            if restrictions.uses(other, pod.namespace, frozenset([claim])):
+                return f"the PVC {claim} allows only one Pod (ReadWriteOncePod), and {other.key} uses it"
+    return ""
 
 
 def volume_limits(rejection: Rejection) -> str:
@@ -283,9 +308,11 @@ def volume_zone(rejection: Rejection) -> str:
 
 def topology_spread(rejection: Rejection) -> str:
     """Describes the violated topology spread constraint, with its Pod counts."""
+    plugin = rejection.plugin
+    assert isinstance(plugin, spreading.PodTopologySpread)
     data: spreading.PreFilterState = rejection.state.read(spreading.PodTopologySpread.name)
     labels = rejection.node.known.metadata.labels
-    for number, constraint in enumerate(constraints_of(rejection.pod, DO_NOT_SCHEDULE)):
+    for number, constraint in enumerate(plugin.hard_constraints(rejection.pod)):
         domain = labels.get(constraint.topology_key)
         if domain is None:
             return f"the Pod has a spread constraint on {constraint.topology_key}, and the node has no such label"
@@ -318,48 +345,70 @@ def inter_pod_affinity(rejection: Rejection) -> str:
     labels = rejection.node.known.metadata.labels
     terms = rejection.pod.group.terms
     if rejection.status.reasons == affinity.AFFINITY_RULES.reasons:
-        return _unmet_affinity(data, terms.required, labels)
+        return _unmet_affinity(rejection, data)
     if rejection.status.reasons == affinity.ANTI_AFFINITY_RULES.reasons:
         for term in terms.anti_required:
             count = data.anti.get((term.topology_key, labels.get(term.topology_key, "")), 0)
+            if count and len(terms.anti_required) > 1:  # The plugin's count combines all terms with this topologyKey.
+                others = rejection.other_pods(term.topology_key)
+                count = sum(term.matches(other.group, plugin.namespace_labels) for other in others)
             if count > 0:
                 near = _domain_name(term.topology_key, labels[term.topology_key])
                 pods = pluralize(count, "such Pod")
-                return f"the Pod has anti-affinity to Pods with {term.selector}, and {near} has {pods}"
+                return f"the Pod has anti-affinity to {_selected_pods(term.selector)}, and {near} has {pods}"
         return ""
     return _existing_anti_affinity(rejection, plugin, labels)
 
 
-def _unmet_affinity(
-    data: affinity.PreFilterState, required: tuple[AffinityTerm, ...], labels: Mapping[str, str]
-) -> str:
-    missed = []
+def _unmet_affinity(rejection: Rejection, data: affinity.PreFilterState) -> str:
+    required = rejection.pod.group.terms.required
+    labels = rejection.node.known.metadata.labels
     for term in required:
-        value = labels.get(term.topology_key)
-        if value is None:
-            missed.append(f"the Pod's affinity has the topologyKey {term.topology_key}, and the node has no such label")
-        elif data.affinity.get((term.topology_key, value), 0) <= 0:
-            where = _domain_name(term.topology_key, value)
-            missed.append(f"the Pod has affinity to Pods with {term.selector}, and {where} has none")
-    return "; ".join(missed)
+        if term.topology_key not in labels:
+            return f"the Pod's affinity has the topologyKey {term.topology_key}, and the node has no such label"
+        if term.selector.nothing:
+            return "the Pod's affinity has a term with no labelSelector, which matches no Pod"
+    selected = " and ".join(_selected_pods(term.selector) for term in required)
+    for term in required:
+        value = labels[term.topology_key]
+        if data.affinity.get((term.topology_key, value), 0) > 0:
+            continue
+        missing = f"{_domain_name(term.topology_key, value)} has none"
+        if len(required) > 1:
+            return f"the Pod's affinity needs one Pod that matches all its terms ({selected}), and {missing}"
+        if any(term.selector.matches(other.group.labels) for other in rejection.other_pods(term.topology_key)):
+            missing += f" in {_selected_namespaces(term)}"
+        return f"the Pod has affinity to {selected}, and {missing}"
+    return ""
+
+
+def _selected_pods(selector: Selector) -> str:
+    return f"Pods with {str(selector) or 'any labels'}"
+
+
+def _selected_namespaces(term: AffinityTerm) -> str:
+    if not term.namespace_selector.nothing:
+        return "the namespaces that the term selects"
+    return f"namespace {join_names(sorted(term.namespaces), word='or')}"
 
 
 def _existing_anti_affinity(rejection: Rejection, plugin: affinity.InterPodAffinity, labels: Mapping[str, str]) -> str:
-    """Names the existing Pods whose anti-affinity rejects the incoming Pod."""
+    """Names the existing Pods that share the first anti-affinity term that rejects the incoming Pod."""
     found: list[str] = []
     why: AffinityTerm | None = None
-    for node in rejection.snapshot.affine_nodes():
+    other_nodes = (node for node in rejection.snapshot.affine_nodes() if node.name != rejection.node.name)
+    for node in (rejection.node, *other_nodes):
         for group in node.affine_groups:
             term = _blocking_term(plugin, group, rejection.pod.group, node.known.metadata.labels, labels)
-            if term is not None:
-                why = why or term
+            if term is not None and why in (None, term):
+                why = term
                 found += [pod.key for pod in node.pods.values() if pod.group == group]
     if why is None:
         return ""
     key = why.topology_key
     where = "on this node" if key == HOSTNAME else f"in {_domain_name(key, labels[key])}"
     verb = "has" if len(found) == 1 else "have"
-    return f"{join_names(sorted(found))} {where} {verb} anti-affinity to Pods with {why.selector}"
+    return f"{join_names(sorted(found))} {where} {verb} anti-affinity to {_selected_pods(why.selector)}"
 
 
 def _blocking_term(

@@ -9,8 +9,7 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from kubesim.scheduler.explain.rejections import Rejection, explain_rejection
-from kubesim.scheduler.explain.text import join_names
+from kubesim.scheduler.explain.rejections import Rejection, explain_with_nominated_pods
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.runtime import Framework, PreFilterOutcome, Scores
 from kubesim.scheduler.framework.status import SUCCESS, Status, unresolvable
@@ -19,6 +18,8 @@ from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
 EXTENDER = "extender"
+OMITTED_BY_EXTENDER = unresolvable("the extender's response omits the node")
+RULED_OUT = unresolvable("ruled out by name")
 
 
 class NodeRow(msgspec.Struct, frozen=True):
@@ -64,26 +65,34 @@ def explain(
     looked_at: Sequence[int] | None = None,
     *,
     outside: Mapping[str, Status] | None = None,
+    totals: Mapping[str, int] | None = None,
 ) -> Explanation:
-    """Explains the decision for `pod` on a snapshot. If the Pod is already on a node, its resources count as free.
+    """Explains the decision for `pod` on a snapshot. If the Pod is already on a node, the filters do not count it.
 
-    `looked_at` has the indices of the evaluated nodes, or is None for all. `outside` has the extenders' rejections.
+    `looked_at` has the indices of the evaluated nodes, or is None for all. With extenders, `outside` has their
+    rejections, and `totals` has the final score of each node that they accepted.
     """
     state = CycleState()
     narrowed = framework.run_pre_filter_plugins(state, pod, snapshot)
     if narrowed.status is not SUCCESS or narrowed.node_names is not None:
         looked_at = None  # PreFilter rejects nodes without evaluating them, so list all nodes.
+    if narrowed.status is SUCCESS:
+        for node in snapshot.nodes:
+            if pod.uid in node.pods:
+                framework.run_pre_filter_extension_remove_pod(state, pod, node.pods[pod.uid], _without_pod(pod, node))
     chosen = snapshot.nodes if looked_at is None else [snapshot.nodes[index] for index in looked_at]
     nodes = [_without_pod(pod, node) for node in chosen]
     verdicts = [_filter_status(framework, state, pod, node, narrowed) for node in nodes]
     for place, node in enumerate(nodes):
-        if outside and verdicts[place] is SUCCESS and (extender_status := outside.get(node.name)) is not None:
-            verdicts[place] = extender_status.by(EXTENDER)
+        if totals is not None and verdicts[place] is SUCCESS and node.name not in totals:
+            verdicts[place] = (outside or {}).get(node.name, OMITTED_BY_EXTENDER).by(EXTENDER)
     feasible = [node for node, status in zip(nodes, verdicts, strict=True) if status is SUCCESS]
     scores = Scores({}, {}, [0] * len(feasible))
     if len(feasible) > 1:
         framework.run_pre_score_plugins(state, pod, feasible)
         scores = framework.run_score_plugins(state, pod, feasible)
+        if totals is not None:
+            scores = _with_extender_column(scores, [totals[node.name] for node in feasible])
     places = {node.name: place for place, node in enumerate(feasible)}
     rows = [
         _scored_row(node.name, scores, places[node.name])
@@ -94,9 +103,19 @@ def explain(
     highest = max(scores.totals, default=0)
     best = tuple(node.name for node, total in zip(feasible, scores.totals, strict=True) if total == highest)
     weights = {scored.plugin.name: scored.weight for scored in framework.scores if scored.plugin.name in scores.raw}
+    if EXTENDER in scores.raw:
+        weights[EXTENDER] = 1
     return Explanation(
         pod.key, tuple(rows), best, weights, _plugin_calls(framework, state, narrowed, scored=len(feasible) > 1)
     )
+
+
+def _with_extender_column(scores: Scores, totals: list[int]) -> Scores:
+    """Adds the points that the final `totals` have beyond the plugins' scores."""
+    added = [total - of_plugins for total, of_plugins in zip(totals, scores.totals, strict=True)]
+    if not any(added):
+        return scores
+    return Scores(scores.raw | {EXTENDER: added}, scores.weighted | {EXTENDER: added}, totals)
 
 
 def _without_pod(pod: PodInfo, node: NodeInfo) -> NodeInfo:
@@ -114,7 +133,7 @@ def _filter_status(
     if narrowed.status is not SUCCESS:
         return narrowed.status
     if narrowed.node_names is not None and node.name not in narrowed.node_names:
-        return unresolvable("ruled out by name").by(" ".join(narrowed.narrowed_by))
+        return RULED_OUT.by(" ".join(narrowed.narrowed_by))
     return framework.run_filter_plugins_with_nominated_pods(state, pod, node)
 
 
@@ -140,18 +159,8 @@ def _rejected_row(
         return NodeRow(
             node.name, status.plugin, status.reasons, f"the Pod requires other nodes by name ({status.plugin})"
         )
-    nominated_pods = framework.nominator.competing_pods(pod, node.name)
-    if not nominated_pods or framework.run_filter_plugins(state, pod, node) is not SUCCESS:
-        words = explain_rejection(Rejection(plugin, state, pod, node, status, snapshot))
-        return NodeRow(node.name, status.plugin, status.reasons, words)
-    node_copy = node.clone()
-    state_copy = state.clone()
-    for other in nominated_pods:
-        node_copy.add_pod(other)
-        framework.run_pre_filter_extension_add_pod(state_copy, pod, other, node_copy)
-    words = explain_rejection(Rejection(plugin, state_copy, pod, node_copy, status, snapshot))
-    owners = join_names(other.key for other in nominated_pods)
-    return NodeRow(node.name, status.plugin, status.reasons, f"{words}, counting {owners} (nominated to this node)")
+    words = explain_with_nominated_pods(framework, Rejection(plugin, state, pod, node, status, snapshot))
+    return NodeRow(node.name, status.plugin, status.reasons, words)
 
 
 def _plugin_calls(framework: Framework, state: CycleState, narrowed: PreFilterOutcome, *, scored: bool) -> PluginCalls:

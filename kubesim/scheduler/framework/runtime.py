@@ -8,6 +8,7 @@ Upstream: pkg/scheduler/framework/runtime/framework.go.
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
@@ -52,6 +53,7 @@ class BindingPoints:
     binds: list[BindPlugin]
     post_binds: list[PostBindPlugin]
     waiting: dict[str, WaitingPod]
+    in_pre_bind: dict[str, asyncio.Task[Any] | None]  # By Pod UID: the task that runs a PreBind plugin for it.
 
     def run_reserve_plugins_reserve(self, state: CycleState, pod: PodInfo, node: str) -> Status:
         """Returns SUCCESS or the first failure. After a failure, the caller must run Unreserve."""
@@ -119,15 +121,29 @@ class BindingPoints:
     async def run_pre_bind_plugins(self, state: CycleState, pod: PodInfo, node: str) -> Status:
         """Returns SUCCESS or the first failure."""
         for plugin in self.pre_binds:
+            task = self.in_pre_bind[pod.uid] = asyncio.current_task()
             try:
                 status = check_status(plugin.name, "PreBind", await plugin.pre_bind(state, pod, node))
             except PluginError as error:
                 return error.status
             except Exception as error:
                 return PluginError(plugin.name, "PreBind", error).status
+            except asyncio.CancelledError:
+                if pod.uid in self.in_pre_bind or task is None or task.uncancel():
+                    raise  # The scheduler is stopping.
+                return failed(f'running PreBind plugin "{plugin.name}": preempted by DefaultPreemption')
+            finally:
+                self.in_pre_bind.pop(pod.uid, None)
             if status.code not in (Code.SUCCESS, Code.SKIP):
                 return status.by(plugin.name)
         return SUCCESS
+
+    def preempt_binding(self, uid: str) -> bool:
+        """Makes the binding cycle of a Pod fail if the Pod waits in Permit or PreBind. Returns whether it did."""
+        if (waiting := self.waiting.get(uid)) is not None:
+            return waiting.preempt()
+        task = self.in_pre_bind.pop(uid, None)
+        return task is not None and task.cancel()
 
     async def run_bind_plugins(self, state: CycleState, pod: PodInfo, node: str) -> Status:
         """Returns the status of the first Bind plugin that does not skip the Pod."""
@@ -211,6 +227,7 @@ class Framework(BindingPoints):
         self.binds = [plugin for plugin in self.plugins if isinstance(plugin, BindPlugin)]
         self.post_binds = [plugin for plugin in self.plugins if isinstance(plugin, PostBindPlugin)]
         self.waiting: dict[str, WaitingPod] = {}
+        self.in_pre_bind = {}
         # Whether the profile disables or reorders plugins at individual Filter or Score extension points.
         self.has_custom_points = False
         if points is not None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 
-from kubesim.scheduler.framework.status import SUCCESS, Status, unschedulable
+from kubesim.scheduler.framework.status import SUCCESS, Status, failed, unschedulable
 from kubesim.scheduler.pod_info import PodInfo
 
 PERMIT_SECONDS_MAX = 15 * 60
@@ -42,6 +42,12 @@ class WaitingPod:
     def reject(self, plugin: str, message: str) -> None:
         """Rejects the Pod on behalf of a plugin."""
         self._decide(unschedulable(message).by(plugin))
+
+    def preempt(self) -> bool:
+        """Ends the wait with an error. Returns False if the Pod was already allowed or rejected."""
+        was_waiting = not self._verdict.done()
+        self._decide(failed("waiting on permit for pod: preempted"))
+        return was_waiting
 
     async def verdict(self) -> Status:
         """Waits until the Pod is allowed or rejected."""

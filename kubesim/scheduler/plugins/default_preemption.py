@@ -20,6 +20,7 @@ from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Diagnosis, Handle, PostFilterPlugin, Preemption, PreEnqueuePlugin
 from kubesim.scheduler.framework.status import SUCCESS, Code, Status, failed, unresolvable, unschedulable
 from kubesim.scheduler.node_info import NodeInfo
+from kubesim.scheduler.plugins.pod_volumes import has_restricted_volumes
 from kubesim.scheduler.pod_condition import is_terminating_by_preemption
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.preemption.budgets import read_budgets
@@ -75,9 +76,8 @@ class DefaultPreemption(PreEnqueuePlugin, PostFilterPlugin):
         found = self._dry_run(state, pod, nodes)
         state.write(DryRun.KEY, found)
         if not found.candidates:
-            errors = [status.message for status in found.statuses.values() if status.code is Code.ERROR]
-            if errors:
-                return None, failed(f"preemption: {', '.join(errors)}")
+            if found.error:
+                return None, failed(f"preemption: {found.error}")
             own = Diagnosis(node_to_status=found.statuses, absent_nodes_status=NOT_HELPFUL)
             return "", unschedulable(f"preemption: {fit_error(len(snapshot), own)}")
         best = best_candidates(found.candidates)
@@ -109,8 +109,7 @@ class DefaultPreemption(PreEnqueuePlugin, PostFilterPlugin):
 
     def _memo_for(self, state: CycleState, pod: PodInfo, *, is_simple: bool) -> Memo | None:
         """The cached dry runs for Pods of this shape and priority; None if a result depends on more than the node."""
-        has_claims = any(volume.persistent_volume_claim or volume.ephemeral for volume in pod.pod.spec.volumes)
-        if not (is_simple and not has_claims and self.filters.filters_are_node_local(state)):
+        if not is_simple or has_restricted_volumes(pod) or not self.filters.filters_are_node_local(state):
             return None
         key = (pod.shape.signature, pod.priority)
         memo = self._memos.pop(key, {})

@@ -17,7 +17,7 @@ import msgspec
 
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Filters, PluginError
-from kubesim.scheduler.framework.status import SUCCESS, Status, failed, unresolvable
+from kubesim.scheduler.framework.status import SUCCESS, Code, Status, failed, unresolvable
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.preemption.budgets import Budget, filter_pods_with_pdb_violation
@@ -56,6 +56,13 @@ class DryRun(msgspec.Struct):
     potential_nodes: int = 0
     offset: int = 0
     budgets: Sequence[Budget] = ()
+
+    @property
+    def error(self) -> str:
+        """The distinct errors on all nodes as one message, or ""."""
+        errors = dict.fromkeys(status.message for status in self.statuses.values() if status.code is Code.ERROR)
+        message = ", ".join(errors)
+        return f"[{message}]" if len(errors) > 1 else message
 
 
 class CachedResult(msgspec.Struct, frozen=True):
@@ -147,6 +154,8 @@ class VictimSearch:
             victims.append(pod)
             if number < len(violating):
                 violations += 1
+        if not victims:  # All Filter plugins accept the node, which an extender or a PreFilter plugin had rejected.
+            return failed(f'expected at least one victim pod on node "{node.name}"')
         if violating and others:
             victims = sort_by_importance(victims)
         return Candidate(node.name, tuple(victims), tuple(spared), violations, tuple(violating))

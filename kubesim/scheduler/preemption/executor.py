@@ -2,14 +2,15 @@
 
 First, lower-priority Pods lose their nomination to the same node, so that they are retried. Then each victim gets the
 DisruptionTarget condition and is deleted with its own grace period. One victim is deleted after all others, so that its
-deletion is the event that requeues the preemptor.
+deletion is the event that requeues the preemptor. A victim that still waits in Permit or PreBind is not deleted: its
+binding cycle fails, and it returns to the queue.
 
 Upstream: `prepareCandidateAsync` in pkg/scheduler/framework/preemption/executor.go (SchedulerAsyncPreemption).
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
@@ -18,6 +19,7 @@ from kubesim.client.client import Client
 from kubesim.client.events import NORMAL, EventRecorder
 from kubesim.scheduler.decisions.preemption import victim_decisions
 from kubesim.scheduler.framework.interface import Preemption
+from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.pod_condition import disruption_patch
 from kubesim.scheduler.pod_info import PodInfo, profile_of
 from kubesim.scheduler.preemption.candidates import DryRun
@@ -45,6 +47,7 @@ class PreemptionExecutor:
         nominator: Nominator,
         recorder_of: Callable[[PodInfo], EventRecorder],
         activate: Callable[[str], None],
+        frameworks: Iterable[Framework],
     ) -> None:
         self._sim = sim
         self._client = client
@@ -52,6 +55,7 @@ class PreemptionExecutor:
         self._nominator = nominator
         self._recorder_of = recorder_of
         self._activate = activate
+        self._frameworks = tuple(frameworks)
 
     def begin(self, pod: PodInfo, preemption: Preemption, dry_run: DryRun | None) -> Callable[[], Any] | None:
         """Returns the job that evicts the victims, or None if all of them are already terminating."""
@@ -66,14 +70,12 @@ class PreemptionExecutor:
 
     async def _prepare_candidate(self, pod: PodInfo, node: str, victims: Sequence[Victim]) -> None:
         succeeded = await self._clear_nominated_node_names(pod, node)
-        try:
-            if await self._preempt_all(pod, node, victims[:-1]):
-                self._preempting.wait_for(pod.uid, victims[-1].pod.key)
-                succeeded = await self._preempt_pod(pod, node, victims[-1]) and succeeded
-            else:
-                succeeded = False
-        finally:
-            self._preempting.end(pod.uid)
+        if await self._preempt_all(pod, node, victims[:-1]):
+            self._preempting.wait_for(pod.uid, victims[-1].pod.key)
+            succeeded = await self._preempt_pod(pod, node, victims[-1]) and succeeded
+        else:
+            succeeded = False
+        self._preempting.end(pod.uid)
         if not succeeded:
             self._activate(pod.uid)
 
@@ -93,6 +95,9 @@ class PreemptionExecutor:
 
     async def _preempt_pod(self, pod: PodInfo, node: str, victim: Victim) -> bool:
         with self._sim.decisions.record(self._client.name, victim.pod.stored, victim.decision):
+            if any(each.preempt_binding(victim.pod.uid) for each in self._frameworks):
+                self._record_event(pod, node, victim.pod, " (in kube-scheduler memory).")
+                return True
             return await self._delete_victim(pod, node, victim.pod)
 
     async def _delete_victim(self, pod: PodInfo, node: str, victim: PodInfo) -> bool:
@@ -107,11 +112,14 @@ class PreemptionExecutor:
         except (ApiError, TransportError) as error:
             self._sim.trace.emit("preemption_failed", pod=pod.key, victim=victim.key, error=str(error))
             return False
-        message = f"Preempted by pod {pod.uid} on node {node}"
+        self._record_event(pod, node, victim)
+        return True
+
+    def _record_event(self, pod: PodInfo, node: str, victim: PodInfo, suffix: str = "") -> None:
+        message = f"Preempted by pod {pod.uid} on node {node}{suffix}"
         self._recorder_of(pod).event(
             victim.stored, NORMAL, "Preempted", message, action="Preempting", related=pod.stored
         )
-        return True
 
     async def _patch(self, pod: PodInfo, patch: dict[str, Any]) -> bool:
         try:

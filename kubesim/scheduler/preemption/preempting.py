@@ -29,6 +29,12 @@ class Preempting:
         """Records that all deletions were sent, or that the preemption failed."""
         self._last_victim.pop(uid, None)
 
+    def end_all(self) -> list[str]:
+        """Ends the preemptions that the loss of the leader Lease interrupted. Returns the preemptors' UIDs."""
+        uids = list(self._last_victim)
+        self._last_victim.clear()
+        return uids
+
     def is_running(self, uid: str) -> bool:
         """Whether the Pod must wait. The last victim's watch event may arrive before the response to its deletion."""
         key = self._last_victim.get(uid)

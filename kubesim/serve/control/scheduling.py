@@ -73,10 +73,12 @@ async def _explain(cluster: SimCluster, record: Record, *, from_store: bool = Fa
 
     With `from_store`, it sends no requests. So it leaves the run unchanged, and needs no API server.
     """
-    from kubesim.scheduler.explain.past_attempt import PastAttempt, placed_before
+    from kubesim.scheduler.explain.past_attempt import PastAttempt, nominated_before, placed_before
 
     story = _facts(record)
     if "seen" not in record.fields:
+        return story
+    if "table" in story and cluster.scheduler_configuration.extenders:  # Only this table has their responses.
         return story
     past = PastAttempt(cluster.scheduler_configuration, record.fields)
     listed: dict[Resource, Sequence[Stored]] = {}
@@ -89,7 +91,8 @@ async def _explain(cluster: SimCluster, record: Record, *, from_store: bool = Fa
     except ExpiredError:
         summary = {key: record.fields[key] for key in ("rejected", "scores") if key in record.fields}
         return story | summary | {"forgotten": FORGOTTEN}
-    past.fill(listed, placed_before(cluster.sim.trace.records, record))
+    records = cluster.sim.trace.records
+    past.fill(listed, placed_before(records, record), nominated_before(records, record))
     table = past.table(listed)
     return story if table is None else story | {"table": table}
 

@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
+import asyncio
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from kubesim.api.errors import NotFoundError
 from kubesim.api.resources import PODS
+from kubesim.cli.scheduling_table import attempt_in_lines
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import ATTEMPT
+from kubesim.scheduler.config.file import parse_configuration
 from kubesim.serve.control.scheduling import explain_schedule, list_attempts
 from kubesim.sim import Record
+from tests.decided import deciding
+from tests.scheduler.extenders.test_extender import Answers, config
+from tests.scheduler.test_decisions import CLAIM, named_node
 
 
 def priority_class(name: str, value: int) -> dict[str, Any]:
@@ -125,3 +132,77 @@ async def test_the_summary_of_an_attempt_survives_compaction(cluster: SimCluster
     attempt = (await explain_schedule(cluster, "default", "web"))["attempts"][0]
     assert "forgotten" in attempt
     assert (attempt["chosen"], attempt["feasible"]) == ("node-1", 1)
+
+
+async def printed(cluster: SimCluster, name: str) -> str:
+    """What `explain-schedule` prints about the Pod's last attempt."""
+    return "\n".join(attempt_in_lines((await explain_schedule(cluster, "default", name))["attempts"][-1]))
+
+
+async def assert_tables_are_reconstructed(cluster: SimCluster) -> None:
+    for record in attempts(cluster):
+        namespace, _, name = record.fields["pod"].partition("/")
+        story = await explain_schedule(cluster, namespace, name, record.fields["attempt"])
+        assert story["attempts"][0]["table"] == record.fields["table"], name
+
+
+@pytest.mark.cluster(nodes=1, seed=1)
+async def test_a_retry_is_explained_with_the_pvc_that_caused_it(cluster: SimCluster) -> None:
+    cluster.sim.trace.details.add(ATTEMPT)
+    await cluster.apply(pod("web", volumes=CLAIM))
+    await cluster.run_for(5)
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    await cluster.apply(
+        {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": spec}
+    )
+    await cluster.run_for(5)
+    assert len(attempts(cluster)) > 1
+    await assert_tables_are_reconstructed(cluster)
+
+
+@pytest.mark.cluster(nodes=2, seed=1)
+async def test_a_nomination_counts_before_it_is_stored(cluster: SimCluster) -> None:
+    cluster.sim.trace.details.add(ATTEMPT)
+    await cluster.apply(priority_class("high", 1000))
+    for name in "ab":
+        await cluster.apply(pod(name, "1500m"))
+    await cluster.run_for(5)
+    await asyncio.gather(*(cluster.apply(pod(name, "1500m", priorityClassName="high")) for name in "cde"))
+    await cluster.run_for(5)
+    await assert_tables_are_reconstructed(cluster)
+
+
+@pytest.mark.cluster(nodes=2, seed=1)
+async def test_a_pod_that_names_its_node_is_not_called_nominated(cluster: SimCluster) -> None:
+    await cluster.apply(pod("agent", affinity=named_node("node-2")))
+    await cluster.run_for(1)
+    assert "nominated" not in await printed(cluster, "agent")
+
+
+async def test_a_profile_without_score_plugins_takes_the_first_feasible_node(tmp_path: Path) -> None:
+    header = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
+    profiles = [{"plugins": {"score": {"disabled": [{"name": "*"}]}}}]
+    async with SimCluster(2, scheduler=parse_configuration(header | {"profiles": profiles}, tmp_path)) as cluster:
+        await cluster.apply(pod("web"))
+        await cluster.run_for(1)
+        assert await printed(cluster, "web") == (
+            "node-1 is chosen: the profile has no Score plugins, so the search stops at the first feasible node."
+        )
+        deciding(cluster.sim, "Pod default/web", "scheduler.first-feasible")
+
+
+async def test_the_table_has_the_rejections_and_scores_of_an_extender() -> None:
+    answers = Answers(filter={"NodeNames": ["node-2", "node-3"]}, prioritize=[{"Host": "node-3", "Score": 10}])
+    async with SimCluster(3, scheduler=config(answers, node_cache_capable=True)) as cluster:
+        await cluster.apply(pod("web"))
+        await cluster.run_for(1)
+        text = await printed(cluster, "web")
+        assert "node-1 is filtered out (extender)" in text
+        assert "node-3 is chosen with" in text
+
+
+async def test_an_extender_may_reject_nodes_without_a_reason() -> None:
+    async with SimCluster(1, scheduler=config(Answers(filter={"NodeNames": []}), node_cache_capable=True)) as cluster:
+        await cluster.apply(pod("web"))
+        await cluster.run_for(1)
+        deciding(cluster.sim, "Pod default/web", "scheduler.plugin-rejected", plugin="extender", others="")

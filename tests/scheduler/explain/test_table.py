@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from typing import Any
 
 from kubesim.api.stored import Stored
 from kubesim.scheduler.explain import explain
+from kubesim.scheduler.explain.annotations import PREFIX, annotations_of
 from kubesim.scheduler.pod_info import PodInfo
+from tests.scheduler.test_decisions import named_node
 
 
 def test_every_node_has_its_row(world: Any, node: Callable[..., Stored], info: Callable[..., PodInfo]) -> None:
@@ -39,3 +42,11 @@ def test_explaining_does_not_affect_later_scheduling(
     one, other = (world([node(name) for name in "abc"]) for _ in range(2))
     explain(one.framework, one.snapshot, one.place_nowhere(pod()))
     assert one.schedule(pod()).node == other.schedule(pod()).node
+
+
+def test_nodes_excluded_by_name_have_no_filter_annotation(
+    world: Any, node: Callable[..., Stored], info: Callable[..., PodInfo]
+) -> None:
+    one = world([node("a"), node("b")])
+    found = annotations_of(one.framework, explain(one.framework, one.snapshot, info(affinity=named_node("b"))), "b")
+    assert list(json.loads(found[f"{PREFIX}filter-result"])) == ["b"]

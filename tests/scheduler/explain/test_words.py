@@ -3,14 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import pytest
 
 from kubesim.api.stored import Stored
+from kubesim.api.views.core_affinity import TopologySpreadConstraint
 from kubesim.scheduler.explain import explain
 from kubesim.scheduler.explain.rejections import format_amount, format_amount_pair
+from kubesim.scheduler.framework.interface import FilterPlugin
+from kubesim.scheduler.framework.status import unschedulable
+from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
 
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 Make = Callable[..., Stored]
 HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 
@@ -214,3 +220,100 @@ def test_long_lists_of_names_are_shortened(count: int, text: str) -> None:
     from kubesim.scheduler.explain.text import join_names
 
     assert join_names("abcdef"[:count]) == text
+
+
+def configured(name: str, **arguments: Any) -> list[Registration]:
+    """The default plugins, one of them with arguments."""
+    return [Registration(name, partial(row.make, **arguments)) if row.name == name else row for row in DEFAULT_PLUGINS]
+
+
+def near_all(*selectors: str) -> dict[str, Any]:
+    return {REQUIRED: [term for selector in selectors for term in near(selector)[REQUIRED]]}
+
+
+def test_an_ignored_resource_is_not_a_reason(world: Any, node: Make, pod: Make) -> None:
+    one = world([node("a")], plugins=configured("NodeResourcesFit", ignored_resources=["example.com/gpu"]))
+    assert words(one, pod(requests={"cpu": "5", "example.com/gpu": "1"})) == {
+        "a": "it has only 4 allocatable cpu, the Pod requests 5"
+    }
+
+
+def test_a_default_spread_constraint_of_the_profile_is_explained(world: Any, node: Make, pod: Make) -> None:
+    constraint = TopologySpreadConstraint(topology_key=ZONE, when_unsatisfiable="DoNotSchedule", max_skew=1)
+    plugins = configured("PodTopologySpread", default_constraints=[constraint], defaulting_type="List")
+    one = world([node("a")], plugins=plugins)
+    metadata = {"name": "web", "namespace": "default"}
+    one.know({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {"selector": {"app": "web"}}})
+    assert words(one, pod(labels={"app": "web"}))["a"].endswith("the node has no such label")
+
+
+def test_affinity_terms_need_one_pod_that_matches_all_of_them(world: Any, node: Make, pod: Make) -> None:
+    one = world([node("a")], [pod(name, node="a", labels={"app": name}) for name in ("db", "cache")])
+    assert words(one, pod(affinity={"podAffinity": near_all("app=db", "app=cache")})) == {
+        "a": "the Pod's affinity needs one Pod that matches all its terms (Pods with app=db and Pods with app=cache), "
+        "and it has none"
+    }
+
+
+def test_affinity_to_a_pod_of_another_namespace_is_explained(world: Any, node: Make, pod: Make) -> None:
+    one = world([node("a")], [pod("db", node="a", labels={"app": "db"}, metadata={"namespace": "shop"})])
+    assert words(one, pod(affinity={"podAffinity": near("app=db")})) == {
+        "a": "the Pod has affinity to Pods with app=db, and it has none in namespace default"
+    }
+
+
+def test_empty_and_missing_selectors_are_described(world: Any, node: Make, pod: Make) -> None:
+    one = world([node("a")], [pod("db", node="a")])
+    term = {"topologyKey": HOSTNAME}
+    assert "no labelSelector" in words(one, pod(affinity={"podAffinity": {REQUIRED: [term]}}))["a"]
+    anti = {"podAntiAffinity": {REQUIRED: [term | {"labelSelector": {}}]}}
+    assert "Pods with any labels," in words(one, pod(affinity=anti))["a"]
+
+
+def test_the_violated_anti_affinity_term_is_named(world: Any, node: Make, pod: Make) -> None:
+    one = world([node("a")], [pod("db", node="a", labels={"app": "db"})])
+    assert words(one, pod(affinity={"podAntiAffinity": near_all("app=web", "app=db")})) == {
+        "a": "the Pod has anti-affinity to Pods with app=db, and it has 1 such Pod"
+    }
+
+
+def test_existing_pods_are_named_only_with_their_own_anti_affinity(world: Any, node: Make, pod: Make) -> None:
+    local = pod("local", node="a", affinity={"podAntiAffinity": near("app=web")})
+    zonal = pod("zonal", node="b", affinity={"podAntiAffinity": near("app=web", ZONE)})
+    one = world([node(name, labels={ZONE: "east"}) for name in "ab"], [local, zonal])
+    assert words(one, pod(labels={"app": "web"}))["a"].startswith("default/local on this node has anti-affinity")
+
+
+def test_an_assigned_pod_does_not_conflict_with_itself(world: Any, node: Make, pod: Make) -> None:
+    web = pod(labels={"app": "web"}, affinity={"podAntiAffinity": near("app=web")})
+    one = world([node("a")])
+    one.place(web, "a")
+    assert words(one, web) == {}
+
+
+def test_a_nominated_pod_is_named_although_a_later_filter_also_rejects(world: Any, node: Make, pod: Make) -> None:
+    port = [{"containerPort": 80, "hostPort": 80, "protocol": "TCP"}]
+    one = world([node("a")], [pod("victim", node="a", requests={"cpu": "4"})])
+    one.framework.nominator.nominate(one.place_nowhere(pod("first", ports=port)), "a")
+    assert "80/TCP, which is used by default/first" in words(one, pod(ports=port, requests={"cpu": "1"}))["a"]
+
+
+def test_only_the_read_write_once_pod_pvc_that_is_in_use_is_named(world: Any, node: Make, pod: Make) -> None:
+    one = world([node("a")], [pod("owner", node="a", volumes=mounting("used"))])
+    for name in ("free", "used"):
+        one.know(claim(name, name, mode="ReadWriteOncePod"), volume(name))
+    assert words(one, pod(volumes=mounting("free", "used")))["a"].startswith("the PVC used allows")
+
+
+def test_a_failing_custom_explanation_falls_back_to_the_reason(world: Any, node: Make, pod: Make) -> None:
+    class Broken(FilterPlugin):
+        name = "Broken"
+
+        def filter(self, state: Any, pod: Any, node: Any) -> Any:
+            return unschedulable("no licence")
+
+        def explain_rejection(self, pod: Any, node: Any) -> str:
+            raise KeyError("rack")
+
+    one = world([node("a")], plugins=[*DEFAULT_PLUGINS, Registration("Broken", Broken)])
+    assert words(one, pod()) == {"a": "Broken reports: no licence (its explain_rejection raised KeyError('rack'))"}

@@ -9,6 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.api.stored import Stored
+from kubesim.scheduler.explain.preemption import why_chosen
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.status import SUCCESS, Code, Status
 from kubesim.scheduler.pod_info import PodInfo
@@ -152,3 +153,25 @@ def test_victims_have_lower_priority_and_the_pod_fits_without_them(
     for victim in found.victims:  # Nobody leaves who could have stayed.
         with_one = World([make_node("n", cpu="8")], [*(p.stored for p in world.node("n").pods.values()), victim.stored])
         assert with_one.verdict(new, "n") is not SUCCESS
+
+
+def test_the_sum_of_priorities_is_the_reason_only_for_equally_many_victims() -> None:
+    low = cpu("low", "1", 1)
+    mid = cpu("mid", "1", 5)
+    candidates = [candidate("a", mid, low), candidate("b", mid, mid), candidate("c", mid, cpu("x", "1"), cpu("y", "1"))]
+    assert why_chosen(candidates, "a") == (
+        "fewest victims: a and b before c; lowest sum of the victims' priorities: a before b"
+    )
+
+
+def test_the_criteria_do_not_explain_a_node_that_an_extender_chose() -> None:
+    candidates = [candidate("a", cpu("low", "1", 1)), candidate("b", cpu("mid", "1", 5))]
+    assert "extender" in why_chosen(candidates, "b")
+
+
+def test_a_cached_dry_run_is_not_used_for_a_pod_with_another_disk() -> None:
+    disks = {name: [{"name": "data", "gcePersistentDisk": {"pdName": name}}] for name in "ab"}
+    running = [cpu("low", "1", node="n", volumes=disks["a"]), cpu("peer", "1", 10, node="n", volumes=disks["b"])]
+    world = World([make_node("n")], running)
+    assert "preemption: 0/1" not in world.message(cpu("first", "1", 10, volumes=disks["a"]))
+    assert "preemption: 0/1" in world.message(cpu("second", "1", 10, volumes=disks["b"]))

@@ -12,7 +12,13 @@ from kubesim.testing.whole_cluster.state import ApiObject
 from kubesim.testing.whole_cluster.store_history import Write
 from kubesim.why import ClusterHistory
 
-SELECTIONS = ("scheduler.only-node", "scheduler.highest-score", "scheduler.tie", "scheduler.nominated-node")
+SELECTIONS = (
+    "scheduler.only-node",
+    "scheduler.highest-score",
+    "scheduler.tie",
+    "scheduler.nominated-node",
+    "scheduler.first-feasible",
+)
 RETRY_SECONDS_MAX = 60  # The longest back-off is 10 s, and the flush comes after 5 minutes.
 
 
