@@ -160,6 +160,7 @@ def record_attempt(
     message: str = "",
     *,
     seen: tuple[int, int, int] = (0, 0, 0),
+    has_new_order: bool = False,
     takes_first: bool = False,
     next_start: int = 0,
     explained: ExplainedAttempt | None = None,
@@ -173,6 +174,8 @@ def record_attempt(
     fields: dict[str, Any] = {"pod": queued.info.key, "uid": queued.uid, "attempt": queued.attempts}
     fields["nodes"] = len(snapshot)
     fields["seen"] = seen
+    if has_new_order:  # Later attempts have the same search order, until one records another.
+        fields["order"] = list(snapshot.index)
     if result.evaluation is not None:
         fields |= _search_fields(result.evaluation, snapshot)
         fields["start"] = (next_start - result.evaluation.evaluated) % len(snapshot)

@@ -75,6 +75,7 @@ class Cycle:
         self._pods = pods
         self._nodes = nodes
         self._informers = informers
+        self._recorded_layout = 0  # The snapshot's `layout` at the last recorded attempt.
         self._attempt_recorder = attempt_recorder
         self._shapes = shapes
         self._algorithm = algorithm
@@ -290,11 +291,13 @@ class Cycle:
             algorithm.snapshot,
             message,
             seen=(self._pods.revision, self._nodes.revision, max([each.revision for each in self._informers])),
+            has_new_order=algorithm.snapshot.layout != self._recorded_layout,
             takes_first=not (framework.scores or algorithm.extenders_filter_or_score),
             next_start=algorithm.next_start_index,
             explained=explained,
             nominated=nominated or "",
         )
+        self._recorded_layout = algorithm.snapshot.layout
         return fields, explained
 
     def _handle_rejection(self, queued: QueuedPod, node: str, status: Status) -> None:

@@ -28,7 +28,7 @@ from kubesim.sim.outages import OutageChange, OutageLog
 
 ATTEMPT = "scheduling_attempt"
 # Fields that are not recorded: they only serve in-memory explanations, or repeat the table of nodes.
-ATTEMPT_SUMMARY = ("seen", "start", "offset", "rejected", "scores")
+ATTEMPT_SUMMARY = ("seen", "order", "start", "offset", "rejected", "scores")
 
 
 class Lines(Protocol):

@@ -10,7 +10,6 @@ Extenders are not called again, and the state of custom plugins is not restored.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import takewhile
 from random import Random
 from typing import Any, cast
 
@@ -78,18 +77,19 @@ class PastAttempt:
         others = dict.fromkeys(self._informers, max(pods, nodes, *latest))
         return others | {PODS: pods, NODES: nodes}
 
-    def fill(
-        self, listed: Mapping[Resource, Sequence[Stored]], placed: Mapping[str, str], nominations: Mapping[str, Record]
-    ) -> None:
-        """Fills the cache. `placed` maps Pod UIDs to their nodes in scheduling order, and includes assumed Pods.
+    def fill(self, listed: Mapping[Resource, Sequence[Stored]], earlier: Sequence[Record]) -> None:
+        """Fills the cache. The `earlier` attempts provide what was only in the scheduler's memory.
 
-        The order matters when preemption chooses between otherwise equal Pods. `nominations` has the attempts that
-        nominated a node, by Pod UID. A nomination counts before it is stored in the Pod's status.
+        That is the order of the nodes, assumed Pods, nominations that were not stored yet, and the order of each node's
+        Pods, which matters when preemption chooses between otherwise equal Pods.
         """
+        last = {record.fields["uid"]: record for record in earlier}
+        nominations = {uid: record for uid, record in last.items() if "nominated" in record.fields}
+        placed = _selected_nodes(earlier)
         for resource, items in listed.items():
             if resource in self._informers:
                 self._informers[resource].replace(items, 1)
-        for stored in sorted(listed[NODES], key=_creation_order):
+        for stored in self._in_search_order(listed[NODES], earlier):
             self._cache.set_node(stored.view(Node))
         order = {uid: number for number, uid in enumerate(placed)}
         for stored in sorted(listed[PODS], key=lambda stored: order.get(stored.uid, -1)):
@@ -124,6 +124,13 @@ class PastAttempt:
         dry_run = None if attempt.get("chosen") else self._dry_run(framework, pod)
         return table_with_preemption(explanation, dry_run, attempt.get("nominated", ""))
 
+    def _in_search_order(self, nodes: Sequence[Stored], earlier: Sequence[Record]) -> list[Stored]:
+        """Sorts nodes by the last recorded order, or by name if the trace no longer has one."""
+        attempts = (self._attempt, *(record.fields for record in reversed(earlier)))
+        names: Sequence[str] = next((attempt["order"] for attempt in attempts if "order" in attempt), ())
+        places = {name: place for place, name in enumerate(names)}
+        return sorted(nodes, key=lambda node: (places.get(node.name, 0), node.name))
+
     def _dry_run(self, framework: Framework, pod: PodInfo) -> DryRun | None:
         """Repeats the preemption dry run."""
         state = CycleState()
@@ -145,29 +152,13 @@ class PastAttempt:
         return informer
 
 
-def placed_before(records: Iterable[Record], until: Record) -> dict[str, str]:
-    """The node selected for each Pod UID before the record `until`, except for Pods whose binding had failed."""
+def _selected_nodes(attempts: Iterable[Record]) -> dict[str, str]:
+    """The node selected for each Pod UID, in scheduling order, except for Pods whose binding had failed."""
     places: dict[str, str] = {}
-    for record in records:
-        if record is until:
-            break
-        if record.event == until.event:
-            uid = record.fields["uid"]
-            node = record.fields.get("chosen", "")
-            if node:
-                places[uid] = node
-            else:
-                places.pop(uid, None)
+    for record in attempts:
+        uid = record.fields["uid"]
+        if node := record.fields.get("chosen"):
+            places[uid] = node
+        else:
+            places.pop(uid, None)
     return places
-
-
-def nominated_before(records: Iterable[Record], until: Record) -> dict[str, Record]:
-    """Each Pod's last attempt before the record `until`, by Pod UID, if that attempt nominated a node."""
-    earlier = takewhile(lambda record: record is not until, records)
-    last = {record.fields["uid"]: record for record in earlier if record.event == until.event}
-    return {uid: record for uid, record in last.items() if "nominated" in record.fields}
-
-
-def _creation_order(stored: Stored) -> tuple[str, int, str]:
-    """Sorts nodes by creationTimestamp, then by number: node-2 before node-10."""
-    return stored.object["metadata"].get("creationTimestamp", ""), len(stored.name), stored.name

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import takewhile
 
 from kubesim.api.errors import BadRequestError, ExpiredError, NotFoundError
 from kubesim.api.resources import PODS, Resource
@@ -73,7 +74,7 @@ async def _explain(cluster: SimCluster, record: Record, *, from_store: bool = Fa
 
     With `from_store`, it sends no requests. So it leaves the run unchanged, and needs no API server.
     """
-    from kubesim.scheduler.explain.past_attempt import PastAttempt, nominated_before, placed_before
+    from kubesim.scheduler.explain.past_attempt import PastAttempt
 
     story = _facts(record)
     if "seen" not in record.fields:
@@ -91,8 +92,7 @@ async def _explain(cluster: SimCluster, record: Record, *, from_store: bool = Fa
     except ExpiredError:
         summary = {key: record.fields[key] for key in ("rejected", "scores") if key in record.fields}
         return story | summary | {"forgotten": FORGOTTEN}
-    records = cluster.sim.trace.records
-    past.fill(listed, placed_before(records, record), nominated_before(records, record))
+    past.fill(listed, list(takewhile(lambda each: each is not record, _attempts(cluster))))
     table = past.table(listed)
     return story if table is None else story | {"table": table}
 

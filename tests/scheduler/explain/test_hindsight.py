@@ -179,6 +179,16 @@ async def test_a_pod_that_names_its_node_is_not_called_nominated(cluster: SimClu
     assert "nominated" not in await printed(cluster, "agent")
 
 
+@pytest.mark.cluster(nodes=10, seed=1)
+async def test_the_search_order_of_the_nodes_is_reconstructed(cluster: SimCluster) -> None:
+    """A list returns node-10 before node-2."""
+    cluster.sim.trace.details.add(ATTEMPT)
+    for name in "ab":
+        await cluster.apply(pod(name))
+    await cluster.run_for(1)
+    await assert_tables_are_reconstructed(cluster)
+
+
 async def test_a_profile_without_score_plugins_takes_the_first_feasible_node(tmp_path: Path) -> None:
     header = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
     profiles = [{"plugins": {"score": {"disabled": [{"name": "*"}]}}}]
