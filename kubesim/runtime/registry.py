@@ -37,10 +37,9 @@ class Refusal(Exception):  # noqa: N818 - the runtime turns it into an error
     timeout, no-such-host or unavailable.
     """
 
-    def __init__(self, kind: str, username: str = "") -> None:
+    def __init__(self, kind: str) -> None:
         super().__init__(kind)
         self.kind = kind
-        self.username = username  # The user whose rate limit was exceeded.
 
 
 class Limit(NamedTuple):
@@ -135,7 +134,9 @@ class Registries:
 
     def delete(self, image: str) -> None:
         """Deletes a tag, a repository or all images of a registry. Nodes keep their copies."""
-        self._published.pop(normalised(image), None)
+        for manifests in (self._published, self._digests):
+            for name in [name for name in manifests if _absence_after_deleting(image, name)]:
+                del manifests[name]
         self._missing[image] = None
 
     def mark_local(self, image: str) -> None:
@@ -217,7 +218,7 @@ class Registries:
             since_ns = now_ns - round(limit.window_seconds * NANOSECONDS_PER_SECOND)
             times[:] = [each for each in times if each > since_ns]
             if len(times) >= limit.pulls:
-                raise Refusal("limit", user)
+                raise Refusal("limit")
         times.append(now_ns)
         del times[:-1000]
         self.on_request()
@@ -247,15 +248,19 @@ class Registries:
 
     def _deleted(self, image: str) -> str | None:
         """Returns "no-tag" or "no-repository" if the tag or its repository was deleted, else None."""
-        registry = split_image(image)[0]
-        repository = repository_of(image)
         for name in self._missing:
-            if ":" in name.rpartition("/")[2]:
-                if normalised(name) == normalised(image):
-                    return "no-tag"
-            elif name == registry or repository_of(name) == repository:
-                return "no-repository"
+            if absence := _absence_after_deleting(name, image):
+                return absence
         return None
+
+
+def _absence_after_deleting(name: str, image: str) -> str | None:
+    """Why `image` is missing once the registry, repository or tag `name` is deleted; None if it is not affected."""
+    if name == split_image(image)[0]:
+        return "no-repository"
+    if ":" in name.rpartition("/")[2]:
+        return "no-tag" if normalised(name) == normalised(image) else None
+    return "no-repository" if repository_of(name) == repository_of(image) else None
 
 
 def host_of(registry: str) -> str:

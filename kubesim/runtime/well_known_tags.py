@@ -19,6 +19,10 @@ from kubesim.containers.image_programs import words
 from kubesim.containers.known_images import LIBRARY, key_of, known_image
 
 PATCH_MAX = 99
+LONG_SERIES = ("drupal", "ghost", "tomcat")  # Their minor or patch versions have passed 99.
+LONG_SERIES_MAX = 199
+# A version with an optional pre-release (`3.13.0rc1`), Java update (`8u212`) or build number (`17.0.9_9`).
+VERSION = r"(v?)(\d[\d.]*)(?:(?:alpha|beta|rc|RC|a|b|u|_)\d+)?"
 # The repositories of docker.io/library whose tags are validated word by word, and whose names are often misspelt.
 NAMES = tuple(
     sorted(
@@ -32,14 +36,21 @@ NAMES = tuple(
 CODE_NAMES = words(
     """bionic bookworm bullseye buster cosmic devel focal forky jammy jessie lucid noble oldoldstable oldstable
     oracular plucky precise questing resolute rolling sid stretch testing trixie trusty unstable wheezy xenial
-    yakkety zesty"""
+    yakkety zesty artful disco eoan groovy hirsute impish kinetic lunar mantic stonking"""
 )
 VARIANTS = CODE_NAMES | words(
     """alpha alpine apache arbitrary beta backports cli community current edge erlang experimental fpm full
     glibc iron gallium hydrogen jod krypton jdk jre lts latest ltsc mainline management meta musl noavx nonroot
     openjdk oraclelinux core data oracle otel perl rc scratch security shell slim stable temurin ubi uclibc
-    ubuntu unprivileged windowsservercore nanoserver zts hotspot corretto builder php node"""
+    ubuntu unprivileged windowsservercore nanoserver zts hotspot corretto builder php node adoptopenjdk al argon boron
+    carbon centos debian dubnium erbium fermium minimal onbuild openj sac"""
 )
+# The words that are valid only in the tags of one repository.
+OWN_VARIANTS = {
+    "alpine": r"20\d{6}", "eclipse-temurin": r"b\d+", "golang": "tip", "haproxy": r"dev\d*", "influxdb": "enterprise",
+    "mysql": "innovation", "nats": "linux", "nextcloud": "production", "openjdk": r"ea|b\d+", "perl": "threaded",
+    "redis": r"32bit|M\d+", "tomcat": r"M\d+",
+}  # fmt: skip
 WITH_V = ("traefik",)  # Their version tags may start with "v".
 WITHOUT_VERSIONS = {"hello-world": ("latest", "linux", "nanoserver")}
 # The other repositories of docker.io/library, retired ones too.
@@ -169,7 +180,7 @@ def is_plausible_tag(repository: str, tag: str) -> bool:
     """Whether a tag starts with a plausible version, or with no version."""
     known = known_image(repository)
     version = re.match(r"v?(\d+(?:\.\d+)?)", tag)
-    return known is None or not known.versions or version is None or is_version(version[1], versions_of(known.versions))
+    return known is None or not known.versions or version is None or is_version(version[1], repository, known.versions)
 
 
 def has_tag(name: str, tag: str) -> bool:
@@ -178,11 +189,13 @@ def has_tag(name: str, tag: str) -> bool:
         return tag in WITHOUT_VERSIONS[name]
     known = known_image(name)
     assert known is not None, "the table has all of them"
-    first, *rest = tag.split("-")
-    if match := re.fullmatch(r"(v?)(\d[\d.]*)(?:(?:rc|a|b)\d+)?", first):
-        is_there = is_version(match[2], versions_of(known.versions)) and bool(match[1]) <= (name in WITH_V)
-        return is_there and all(is_variant(word) for word in rest)
-    return all(is_variant(word) for word in (first, *rest))
+    own = OWN_VARIANTS.get(name)
+    parts = [word for word in tag.split("-") if own is None or not re.fullmatch(own, word)]
+    if parts and tag.startswith(parts[0]) and (match := re.fullmatch(VERSION, parts[0])):
+        if not is_version(match[2], name, known.versions) or (match[1] and name not in WITH_V):
+            return False
+        del parts[0]
+    return all(map(is_variant, parts))
 
 
 def is_variant(word: str) -> bool:
@@ -191,16 +204,18 @@ def is_variant(word: str) -> bool:
     return match is not None and (match[1] in VARIANTS or (not match[1] and bool(match[2])))
 
 
-def is_version(text: str, versions: Versions) -> bool:
-    """Whether a version could have been released."""
+def is_version(text: str, repository: str, releases: str) -> bool:
+    """Whether a version could have been released. For `releases`, see `versions_of`."""
+    highest = LONG_SERIES_MAX if repository in LONG_SERIES else PATCH_MAX
+    versions = versions_of(releases, highest)
     numbers = [int(part) if part else -1 for part in text.split(".")]
     if len(numbers) > 4 or numbers[0] not in versions or min(numbers) < 0:
         return False
-    return (len(numbers) < 2 or numbers[1] in versions[numbers[0]]) and all(part <= PATCH_MAX for part in numbers[2:])
+    return (len(numbers) < 2 or numbers[1] in versions[numbers[0]]) and all(part <= highest for part in numbers[2:])
 
 
 @lru_cache(maxsize=64)
-def versions_of(text: str) -> Versions:
+def versions_of(text: str, highest: int = PATCH_MAX) -> Versions:
     """Parses the minor versions of each major version: `1.0-45` is 1.0 to 1.45, and `9` is any 9.x."""
     found: Versions = {}
     for word in text.split():
@@ -211,7 +226,7 @@ def versions_of(text: str) -> Versions:
             before = found.get(int(major), numbers)
             found[int(major)] = range(min(before.start, numbers.start), max(before.stop, numbers.stop))
         else:
-            found.update(dict.fromkeys(numbers, range(PATCH_MAX + 1)))
+            found.update(dict.fromkeys(numbers, range(highest + 1)))
     return found
 
 

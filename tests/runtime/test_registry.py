@@ -93,3 +93,13 @@ def test_a_well_known_image_can_still_be_pulled_after_it_is_loaded() -> None:
     for image in ("nginx", "grafana/grafana", "registry.k8s.io/busybox"):
         registries.mark_local(image)
         assert not refusal(registries, image)
+
+
+@pytest.mark.parametrize("name", ["localhost:5000/app", "localhost:5000"])
+def test_deleting_a_repository_or_registry_deletes_its_published_images(name: str) -> None:
+    registries = Registries()
+    digest = registries.publish("localhost:5000/app:1").digest
+    registries.publish("example.com/app:1")
+    registries.delete(name)
+    assert {refusal(registries, f"localhost:5000/app{end}") for end in (":1", ":2", f"@{digest}")} == {"no-repository"}
+    assert refusal(registries, "example.com/app:1") == ""

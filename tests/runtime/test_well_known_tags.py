@@ -18,6 +18,8 @@ tomcat:10.1-jdk17-temurin cassandra:4 elasticsearch:8.15.0 rabbitmq:3-management
 wordpress:6-apache wordpress:4.8-apache wordpress:6.4-php8.2-fpm php:8.2-apache php:7.4-fpm-alpine golang:1.22-alpine
 haproxy:2.8 memcached:1.6-alpine mariadb:10.6 mariadb:11 nats:2.10-alpine registry:2 ruby:3.2-slim traefik:v2.10
 traefik:v3.1 zookeeper:3.9 hello-world haproxy:lts-alpine nextcloud:28-apache ghost:5-alpine perl:5.34.0 perl:5.34
+mysql:8.0-debian mysql:innovation node:carbon-alpine openjdk:8u212-b04-jre openjdk:21-ea eclipse-temurin:17.0.9_9-jre
+tomcat:9.0.100 ghost:5.105.0 drupal:7.103 postgres:18beta1 alpine:20240329 ubuntu:lunar perl:5.34-threaded
 influxdb:2.7 caddy:2-alpine bash:5.2 mongo perl nginx@sha256:%s""" % ("0" * 64)  # fmt: skip
 
 INVENTED = """non-existent-image doesnotexist:latest wrong-image nginx-wrong invalid-image this-image-does-not-exist
