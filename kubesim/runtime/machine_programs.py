@@ -14,6 +14,7 @@ import re
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from functools import partial
+from itertools import groupby
 
 from kubesim.api.regexp import PatternError
 from kubesim.api.regexp.limited import LimitedMatcher
@@ -25,9 +26,9 @@ from kubesim.containers.log import STEPS_PER_TURN, ContainerLog, Entry
 from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
-from kubesim.containers.shell.tools import Result, Tool, flags_of, options_of, plain
+from kubesim.containers.shell.tools import Result, Tool, flags_of, number_of, options_of, plain
 from kubesim.containers.shell.work import SLICE_STEPS
-from kubesim.runtime.cri import RuntimePod
+from kubesim.runtime.cri import CriError, RuntimePod
 from kubesim.runtime.exec_sync import environment_in
 from kubesim.runtime.journal import KUBELET_PID, UNIT, Journal
 from kubesim.runtime.runtime_service import RuntimeService
@@ -79,11 +80,8 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
     """`crictl` for the containers and images of one runtime."""
 
     def crictl(shell: Shell, words: Sequence[str]) -> Program:
-        if "logs" in words and (log := _find_log(runtime, words[-1])) is not None:
-            target_ns = log.requested_ns
-            while not log.advance(target_ns, STEPS_PER_TURN):
-                yield from shell.work.spend(SLICE_STEPS)
-                shell.work.reset()  # The work is the container's, so it must not slow this session down.
+        if words and words[0] == "logs":
+            return (yield from _logs(runtime, shell, words[1:]))
         try:
             return (yield from plain(report)(shell, words))
         except (PatternError, TooComplexError) as error:
@@ -94,13 +92,11 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
         given = options_of(words, "aqp:", "all quiet name= pod=")
         options = {name if name == "name" else name[0]: value for name, value in given.pairs}
         is_named = partial(LimitedMatcher().contains, options.get("name", ""))
-        verb, *rest = given.words or [""]
-        if verb not in (*HEADS, "logs"):
+        verb = given.words[0] if given.words else ""
+        if verb not in HEADS:
             raise NotSimulatedError(f"the command {verb}" if verb else "this usage", CRICTL_ONLY)
         if not runtime.is_up:
             return Result("", f"FATA[0000] {runtime.unavailable()}\n", 1)
-        if verb == "logs":
-            return _logs(runtime, rest)
         now_ns = clock.now_ns()
         head = HEADS[verb]
         if verb == "ps":
@@ -110,7 +106,7 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
         else:
             rows = _images(runtime)
         if "q" in options:
-            return Result("".join(f"{row[2 if verb == 'images' else 0]}\n" for row in rows))
+            return Result("".join(f"sha256:{row[2]}\n" if verb == "images" else f"{row[0]}\n" for row in rows))
         return Result(table([head, *(tuple(ID.sub(_short, cell) for cell in row) for row in rows)]))
 
     return crictl
@@ -153,23 +149,40 @@ def _pods(runtime: RuntimeService, now_ns: int, is_named: Callable[[str], bool])
 def _images(runtime: RuntimeService) -> list[Row]:
     rows = []
     for image in runtime.list_images():
-        name, _, tag = image.name.partition("@")[0].rpartition(":")
+        name, at, _ = image.name.partition("@")
+        tag = "<none>"
+        if not at:
+            name, _, tag = name.rpartition(":")
         digest = image.ref.partition("sha256:")[2]
-        rows.append((name or image.name, tag if name else "<none>", digest, human_size(image.size_bytes)))
+        rows.append((name, tag, digest, human_size(image.size_bytes)))
     return sorted(rows)
 
 
-def _logs(runtime: RuntimeService, ids: Sequence[str]) -> Result:
-    if len(ids) != 1:
-        return Result("", "FATA[0000] ID cannot be empty\n", 1)
-    if (log := _find_log(runtime, ids[0])) is not None:
-        out, err = (
-            b"".join(each.data for each in log.entries if each.stream == stream).decode(errors="replace")
-            for stream in (STDOUT, STDERR)
-        )
-        return Result(out, err)
-    words = f'rpc error: code = NotFound desc = an error occurred when try to find container "{ids[0]}": not found'
-    return Result("", f"FATA[0000] {words}\n", 1)
+def _logs(runtime: RuntimeService, shell: Shell, words: Sequence[str]) -> Program:
+    """`crictl logs`, with --tail."""
+    options = options_of(words, "", "tail=")
+    tail = number_of(dict(options.pairs).get("tail", "-1"))
+    if len(options.words) != 1 or not options.words[0]:
+        return (yield from _fatal("ID cannot be empty"))
+    if not runtime.is_up:
+        return (yield from _fatal(runtime.unavailable()))
+    log = _find_log(runtime, options.words[0])
+    if log is None:
+        message = f'an error occurred when try to find container "{options.words[0]}": not found'
+        return (yield from _fatal(CriError("NotFound", message)))
+    target_ns = log.requested_ns
+    while not log.advance(target_ns, STEPS_PER_TURN):
+        yield from shell.work.spend(SLICE_STEPS)
+        shell.work.reset()  # The work is the container's, so it must not slow this session down.
+    first = 0 if tail < 0 else max(0, len(log.entries) - tail)
+    for stream, entries in groupby(log.entries[first:], lambda entry: entry.stream):
+        yield Write(stream, b"".join(entry.data for entry in entries))
+    return 0
+
+
+def _fatal(error: CriError | str) -> Program:
+    yield Write(ERR, f"FATA[0000] {error}\n".encode())
+    return 1
 
 
 def _find_log(runtime: RuntimeService, id_prefix: str) -> ContainerLog | None:

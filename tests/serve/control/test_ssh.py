@@ -173,3 +173,17 @@ async def test_kube_proxy_and_node_ports_are_reachable_on_localhost(cluster: Sim
 
 async def test_sudo_sets_variables(cluster: SimCluster) -> None:
     assert await ssh(cluster, "sudo ETCDCTL_API=3 printenv ETCDCTL_API") == "3\n"
+
+
+async def test_crictl_logs_keeps_the_order_of_both_streams(cluster: SimCluster) -> None:
+    await run_pod(cluster, "echo 1; echo 2 >&2; echo 3")
+    assert await ssh(cluster, "crictl logs $(crictl ps -aq)") == "1\n2\n3\n"
+    assert await ssh(cluster, "crictl logs --tail=1 $(crictl ps -aq)") == "3\n"
+    assert "the option -p is not simulated" in await ssh(cluster, "crictl logs -p $(crictl ps -aq)")
+
+
+async def test_crictl_lists_an_image_without_a_tag(cluster: SimCluster) -> None:
+    digest = f"sha256:{'a' * 64}"
+    cluster.runtimes["node-1"].images.add_unseen(f"localhost:5000/app@{digest}")
+    assert (await ssh(cluster, "crictl images | grep localhost")).split()[:2] == ["localhost:5000/app", "<none>"]
+    assert digest in (await ssh(cluster, "crictl images -q")).split()
