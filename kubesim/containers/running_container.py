@@ -188,7 +188,7 @@ class RunningContainer:
         data = self.files.read(spec.termination_message_path or TERMINATION_LOG) or b""
         if not data and code and spec.termination_message_policy == FALLBACK:
             return b"".join(entry.data for entry in log.entries[-LOG_LINES:])[-LOG_BYTES:].decode(errors="replace")
-        return data[:MESSAGE_BYTES].decode(errors="replace")
+        return data[-MESSAGE_BYTES:].decode(errors="replace")
 
     def program(
         self, words: Sequence[str], environment: ContainerEnvironment, *, tty: bool, unknown: str = ""

@@ -60,7 +60,7 @@ class Workload:
         return ends is None or seconds < ends
 
     def usage(self, seconds: float) -> tuple[int, int]:
-        """Millicores and bytes of memory."""
+        """Millicores and bytes of memory, capped at the limits. Only `behaviour` can exceed the memory limit."""
         return self.behaviour.usage_at(seconds)
 
     def answer(self, _request: HttpRequest, _seconds: float) -> HttpAnswer | None:

@@ -8,6 +8,7 @@ If it has to wait for another program, the rest of it runs as virtual time passe
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from functools import partial
@@ -48,6 +49,7 @@ STEPS_MAX = 10_000
 SLEEPS_MAX = 500  # A probe that sleeps more often is in an endless loop, or is running out of memory.
 OUTPUT_MAX = 10 << 10
 NEVER_SECONDS = 1e9
+TOKEN_OR_SERVICE = re.compile(r"/run/secrets|_SERVICE_(?:HOST|PORT)")
 
 
 async def exec_sync(
@@ -96,6 +98,8 @@ def run_exec_probe(
     try:
         program = inside.program(words, environment, tty=False, unknown=SUCCEEDS)
     except ExecError as error:
+        if error.code:
+            return ExecProbeResult(error.code, error.output.decode(), 0.0)
         return ExecProbeResult(0, "", 0.0, str(error))
     misses = inside.files.misses
     known = container.main.known
@@ -114,11 +118,13 @@ def run_exec_probe(
 
 
 def is_probed_with_volumes(spec: ContainerSpec) -> bool:
-    """Whether a probe runs a program in a container that mounts volumes."""
+    """Whether a probe runs a program in a container that mounts volumes, or reads the token or Service variables."""
     probes = (spec.startup_probe, spec.readiness_probe, spec.liveness_probe)
-    return any(probe is not None and probe.exec is not None for probe in probes) and any(
-        mount.mount_path != TOKEN_FOLDER for mount in spec.volume_mounts
-    )
+    words = [word for probe in probes if probe is not None and probe.exec is not None for word in probe.exec.command]
+    if not words:
+        return False
+    has_volumes = any(mount.mount_path != TOKEN_FOLDER for mount in spec.volume_mounts)
+    return has_volumes or any(map(TOKEN_OR_SERVICE.search, words))
 
 
 def environment_in(container: Container, sandbox: Sandbox) -> ContainerEnvironment:
@@ -134,9 +140,11 @@ def _played(
     slices = 0
     sleeps = 0
     deferred = None
+    answer: bytes | None = None
     try:
         for _ in range(STEPS_MAX):
-            effect = program.send(None)
+            effect = program.send(answer)
+            answer = b"" if isinstance(effect, Read) else None
             slices += effect is PREEMPT
             sleeps += isinstance(effect, Sleep)
             if slices > SLICES_AT_ONCE_MAX or sleeps > SLEEPS_MAX:
@@ -148,12 +156,11 @@ def _played(
             elif isinstance(effect, Lookup) and effect.name == "localhost":
                 effect.found = Addresses(("127.0.0.1",))
             elif isinstance(effect, Lookup | Dial):
-                if isinstance(effect, Lookup) or not _connect_locally(inside, effect, address):
-                    before = ExecProbeResult(0, printed, seconds)
-                    deferred = partial(_finish_probe, inside, program, effect, before, sockets)
-                    return deferred
-            elif isinstance(effect, Read):
-                return None
+                if isinstance(effect, Dial) and _connect_locally(inside, effect, address):
+                    continue
+                before = ExecProbeResult(0, printed, seconds)
+                deferred = partial(_finish_probe, inside, program, effect, before, sockets)
+                return deferred
     except StopIteration as end:
         return ExecProbeResult(int(end.value), printed, seconds)
     finally:

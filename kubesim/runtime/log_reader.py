@@ -40,6 +40,8 @@ class LogReader:
         self._tail: int | None = options.get("tailLines")
         self._left: int | None = options.get("limitBytes")
         self._seen = 0  # How many lines were sent or skipped, rotated ones included.
+        self._seen_bytes = 0  # How much of the last of these lines. An incomplete line can still grow.
+        self._is_new_line = True
         self._wake: asyncio.Future[None] | None = None
 
     async def send(self, session: Session, *, follow: bool) -> None:
@@ -80,18 +82,22 @@ class LogReader:
             if start and not start % LINES_PER_TURN:
                 await next_turn()
         self._seen += start
+        self._seen_bytes = len(entries[start - 1].data) if start else 0
 
     async def _send_new(self, log: ContainerLog, session: Session) -> None:
         entries = log.entries
         first = max(0, self._seen - log.dropped)
-        last = len(entries)
-        self._seen = log.dropped + last
-        for start in range(first, last, LINES_PER_TURN):
+        new = entries[first:]
+        if first and (rest := entries[first - 1].data[self._seen_bytes :]):
+            new.insert(0, entries[first - 1]._replace(data=rest))
+        self._seen = log.dropped + len(entries)
+        self._seen_bytes = len(entries[-1].data) if entries else 0
+        for start in range(0, len(new), LINES_PER_TURN):
             if self._left == 0 or session.outgoing.is_closed:
                 return
-            if start > first:
+            if start:
                 await next_turn()
-            for data, stream in self._lines(entries[start : min(last, start + LINES_PER_TURN)]):
+            for data, stream in self._lines(new[start : start + LINES_PER_TURN]):
                 session.send(stream, data)
             await session.outgoing.drain()
 
@@ -100,9 +106,10 @@ class LogReader:
             if entry.time_ns < self._since_ns or self._stream not in (None, entry.stream) or self._left == 0:
                 continue
             data = entry.data
-            if self._timestamps:
+            if self._timestamps and self._is_new_line:
                 seconds, rest = divmod(entry.time_ns, NANOSECONDS_PER_SECOND)
                 data = f"{format_seconds(seconds)[:-1]}.{rest:09d}Z ".encode() + data
+            self._is_new_line = data.endswith(b"\n")
             if self._left is not None:
                 data = data[: self._left]
                 self._left -= len(data)

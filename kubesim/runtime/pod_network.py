@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from ipaddress import IPv4Network
 
+from kubesim.runtime.cri import CriError
+
 RESERVED = 2  # The network address and the bridge's address.
 
 
@@ -19,8 +21,8 @@ class PodNetwork:
         self._next = RESERVED
         self._taken: dict[str, None] = {}
 
-    def allocate(self) -> str:
-        """Allocates the next free address."""
+    def allocate(self, sandbox_id: str) -> str:
+        """Allocates the next free address; raises CriError if there is none."""
         for _ in range(self._size):
             number = self._next
             self._next = number + 1 if number + 2 < self._size else RESERVED  # Skip the broadcast address.
@@ -28,7 +30,11 @@ class PodNetwork:
             if address not in self._taken:
                 self._taken[address] = None
                 return address
-        raise AssertionError("a node has no more Pods than addresses")
+        raise CriError(
+            "Unknown",
+            f'failed to setup network for sandbox "{sandbox_id}": plugin type="ptp" failed (add): failed to allocate '
+            f"for range 0: no IP addresses available in range set: {self._address(1)}-{self._address(self._size - 2)}",
+        )
 
     def reserve(self, address: str) -> None:
         """Marks an address as allocated."""

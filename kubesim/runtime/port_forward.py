@@ -184,7 +184,7 @@ def parse_request(buffer: bytes) -> tuple[HttpRequest, bytes, bool] | None:
     first, *lines = head.decode("latin-1").split("\r\n")
     words = first.split(" ")
     headers = {name.strip().lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
-    length = int(headers["content-length"]) if headers.get("content-length", "").isdigit() else 0
+    length = int(headers["content-length"]) if headers.get("content-length", "").isdecimal() else 0
     if len(rest) < length:
         return None
     method, path, version = (*words, "", "", "")[:3]

@@ -9,7 +9,7 @@ largest process.
 
 A program with `dependsOn` (`Dependencies`) tries to connect to its Services every two seconds, through the node's
 network like any client. Until it succeeds, it is unready and returns 503, or it exits. A name may include a port:
-`db:5432`, `db.shop:5432`. Without a simulated network, every Service is reachable.
+`db:5432`, `db.shop:5432`. Without a simulated network, or from the host network, every Service is reachable.
 
 Upstream: containerd's shims, the kernel's memory cgroups, pkg/kubelet/cm/pod_container_manager_linux.go.
 """
@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from contextvars import Context
 from functools import partial
 from random import Random
 
@@ -42,7 +43,9 @@ from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, Simulation
 
 EXIT_CODE_KILLED = 137
 EXIT_CODE_LOST = 255
-ENDING_SIGNALS = (2, 3, 15)  # SIGINT, SIGQUIT, SIGTERM.
+SIGTERM = 15
+ENDING_SIGNALS = (2, 3, SIGTERM)  # With SIGINT and SIGQUIT.
+SEND_SECONDS = 0.001  # The time to send a delayed response.
 OOM_KILLED = "OOMKilled"
 OOM_SECONDS_MIN = 0.05  # A process has to start before it can exceed its limit.
 RATE_SECONDS = 30  # The window over which the CPU usage rate is measured.
@@ -51,6 +54,7 @@ HORIZON_SECONDS = 1e6  # How far to look beyond the last change in any container
 PERIOD_SECONDS = 2.0
 PATIENCE_SECONDS = 1.0  # The timeout of one connection attempt.
 DEFAULT_PORT = 80
+Trap = Callable[[Container], None]  # Runs a script's SIGTERM trap.
 
 
 class Process(msgspec.Struct):
@@ -58,7 +62,15 @@ class Process(msgspec.Struct):
 
     exit_timer: asyncio.TimerHandle | None = None
     oom_timer: asyncio.TimerHandle | None = None
+    trap_timer: asyncio.TimerHandle | None = None
+    stop_timer: asyncio.TimerHandle | None = None  # The exit that a signal has caused.
     ended: asyncio.Future[None] | None = None
+
+    def cancel_timers(self) -> None:
+        """Cancels all timers."""
+        for timer in (self.exit_timer, self.oom_timer, self.trap_timer, self.stop_timer):
+            if timer is not None:
+                timer.cancel()
 
 
 class Processes:
@@ -80,7 +92,6 @@ class Processes:
         self._tell = tell
         self._jitter = jitter
         self._processes: dict[str, Process] = {}
-        self._ending: dict[str, asyncio.TimerHandle] = {}  # Pending exits caused by signals sent from inside.
 
     def start(self, container: Container) -> None:
         """Starts the container's process and schedules its exit."""
@@ -133,52 +144,55 @@ class Processes:
             self._processes[container.id] = Process(self._sim.loop.call_later(left, self._exit_by_itself, container))
         self.limits_changed(container)
 
-    async def stop(self, container: Container, timeout_seconds: float, trap: Callable[[Container], None]) -> None:
-        """Sends SIGTERM, then SIGKILL after `timeout_seconds`. Returns when the container has exited."""
+    async def stop(self, container: Container, timeout_seconds: float, trap: Trap) -> None:
+        """Sends SIGTERM, then SIGKILL after `timeout_seconds`. Returns when the container has exited.
+
+        If the call is cancelled or the daemon crashes, there is no SIGKILL, but the process continues to shut down.
+        """
         container.received_sigterm = True
         behaviour = container.behaviour
-        stop_seconds = behaviour.stop_seconds
-        is_heard = stop_seconds is not None or behaviour.has_trap
-        late = (
-            self._jitter.uniform(0, behaviour.stop_jitter_seconds) if is_heard and behaviour.stop_jitter_seconds else 0
-        )
-        if stop_seconds is not None:
-            stop_seconds += late
-        if behaviour.has_trap and late < timeout_seconds:
-            self._sim.loop.call_later(late, trap, container)
+        loop = self._sim.loop
+        delay_seconds = 0.0
+        if behaviour.stop_jitter_seconds and (behaviour.stop_seconds is not None or behaviour.has_trap):
+            delay_seconds = self._jitter.uniform(0, behaviour.stop_jitter_seconds)
         if stop_signal(container) == "SIGKILL":
-            stop_seconds = None
             timeout_seconds = 0.0
-        killed = stop_seconds is None or stop_seconds > timeout_seconds
+        else:
+            self._begin_shutdown(container, delay_seconds, trap)
         process = self._processes.setdefault(container.id, Process())
         if process.ended is None:
-            process.ended = self._sim.loop.create_future()
-        code = EXIT_CODE_KILLED if killed else behaviour.stop_exit_code
-        wait_seconds = timeout_seconds if killed or stop_seconds is None else stop_seconds
-        timer = self._sim.loop.call_later(wait_seconds, self.exit, container, code, "", "")
-        told = False
+            process.ended = loop.create_future()
+        kill_timer = None
+        if (
+            process.stop_timer is None
+            or (behaviour.stop_seconds or 0) + behaviour.stop_jitter_seconds > timeout_seconds
+        ):
+            kill_timer = loop.call_later(timeout_seconds, self.exit, container, EXIT_CODE_KILLED, "", "")
         try:
             await asyncio.shield(process.ended)
-        except CriError:
-            told = not killed  # The daemon crashed, but the process received SIGTERM and will exit.
-            raise
         finally:
-            if not told:
-                timer.cancel()
+            if kill_timer is not None:
+                kill_timer.cancel()
 
-    def signal(self, container: Container, number: int) -> None:
+    def _begin_shutdown(self, container: Container, delay_seconds: float, trap: Trap | None) -> None:
+        """Schedules the trap and the exit that a signal causes. A repeated signal has no effect."""
+        behaviour = container.behaviour
+        loop = self._sim.loop
+        process = self._processes.setdefault(container.id, Process())
+        if trap is not None and behaviour.has_trap and process.trap_timer is None:
+            process.trap_timer = loop.call_later(delay_seconds, trap, container)
+        if behaviour.stop_seconds is not None and process.stop_timer is None:
+            seconds = behaviour.stop_seconds + delay_seconds
+            process.stop_timer = loop.call_later(seconds, self.exit, container, behaviour.stop_exit_code, "", "")
+
+    def signal(self, container: Container, number: int, trap: Trap) -> None:
         """Delivers a signal sent from inside the container.
 
         Only SIGINT, SIGQUIT and SIGTERM terminate it. SIGKILL and SIGSTOP do not reach process 1, and signals such as
         SIGHUP are used for reloading.
         """
-        behaviour = container.behaviour
-        if number not in ENDING_SIGNALS or behaviour.stop_seconds is None or container.id in self._ending:
-            return
-        if container.state is ContainerState.RUNNING:
-            code = behaviour.stop_exit_code
-            timer = self._sim.loop.call_later(behaviour.stop_seconds, self.exit, container, code, "", "")
-            self._ending[container.id] = timer
+        if number in ENDING_SIGNALS and container.state is ContainerState.RUNNING:
+            self._begin_shutdown(container, 0.0, trap if number == SIGTERM else None)
 
     def exit(self, container: Container, code: int, reason: str, message: str) -> None:
         """Terminates the container, unless it has already exited."""
@@ -203,15 +217,10 @@ class Processes:
         """Cancels the container's timers and wakes the callers that wait for its exit."""
         if (queue := self._queues.pop(container.id, None)) is not None:
             queue.close()
-        ending = self._ending.pop(container.id, None)
-        if ending is not None:
-            ending.cancel()
         process = self._processes.pop(container.id, None)
         if process is None:
             return
-        for timer in (process.exit_timer, process.oom_timer):
-            if timer is not None:
-                timer.cancel()
+        process.cancel_timers()
         if process.ended is not None and not process.ended.done():
             process.ended.set_result(None)
 
@@ -222,13 +231,8 @@ class Processes:
         for queue in self._queues.values():
             queue.close()
         self._queues.clear()
-        for ending in self._ending.values():
-            ending.cancel()
-        self._ending.clear()
         for process in self._processes.values():
-            for timer in (process.exit_timer, process.oom_timer):
-                if timer is not None:
-                    timer.cancel()
+            process.cancel_timers()
         self._processes.clear()
 
     def fail_stops(self, error: CriError) -> None:
@@ -281,7 +285,10 @@ class Processes:
             self.count_cpu(container, milliseconds)
         last = behaviour.exit_after_requests
         if last is not None and container.requests >= last:
-            self._sim.loop.call_soon(self._exit_by_itself, container)  # The response is sent first.
+            if behaviour.answer_seconds:  # In both cases, the response is sent first.
+                self._sim.loop.call_later(behaviour.answer_seconds + SEND_SECONDS, self._exit_by_itself, container)
+            else:
+                self._sim.loop.call_soon(self._exit_by_itself, container)
         elif behaviour.request_leak_bytes:
             self.check_memory(container)
 
@@ -412,13 +419,14 @@ class PodMemory:
         self._timers: dict[str, asyncio.TimerHandle] = {}
 
     def changed(self, pod_uid: str) -> None:
-        """Reschedules the OOM kill after a container has started or exited, or a limit has changed."""
+        """Reschedules the OOM kill when a container starts, exits or allocates memory, or a limit changes."""
         self.forget(pod_uid)
         running = self._pods[pod_uid].running() if pod_uid in self._pods else []
         limit = next((each.pod_limits["memory"] for each in running if "memory" in each.pod_limits), None)
         if limit is None or len(running) < 2:  # A single container is already checked against the Pod's limit.
             return
-        seconds = seconds_until_over(running, value(limit), self._sim.clock.now_ns())
+        remaining = value(limit) - sum(map(added_memory, running))
+        seconds = seconds_until_over(running, remaining, self._sim.clock.now_ns())
         if seconds is not None:
             wait_seconds = max(seconds, OOM_SECONDS_MIN)
             self._timers[pod_uid] = self._sim.loop.call_later(wait_seconds, self._out_of_memory, pod_uid)
@@ -481,7 +489,9 @@ class Dependencies:
         if container.state is ContainerState.RUNNING and sandbox is not None and container.id not in self._tasks:
             container.lacks = container.behaviour.depends_on[0].service
             watch = self._watch(container, sandbox)
-            self._tasks[container.id] = self._sim.loop.create_task(watch, name=f"dependencies/{container.name}")
+            # An empty context keeps the task alive when the kubelet that started the container crashes.
+            task = self._sim.loop.create_task(watch, name=f"dependencies/{container.name}", context=Context())
+            self._tasks[container.id] = task
         elif container.state is ContainerState.EXITED:
             self._forget(container.id)
 
@@ -520,6 +530,8 @@ class Dependencies:
         if network.handler(kernel) is None or not sandbox.ip:
             return True
         name, _, port = service.partition(":")
+        if port and not port.isdecimal():
+            return False
         try:
             async with asyncio.timeout(PATIENCE_SECONDS):
                 question = Name(name, sandbox.ip, sandbox.namespace)

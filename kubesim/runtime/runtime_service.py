@@ -20,7 +20,6 @@ from msgspec import structs
 
 from kubesim.api.traffic import program_of
 from kubesim.api.views import Container as ContainerSpec
-from kubesim.api.views.core_container import EphemeralContainer
 from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.capabilities import capabilities_of
 from kubesim.containers.entrypoint import TERMINATION_LOG, MainProcess, has_termination_message, main_process
@@ -57,6 +56,7 @@ from kubesim.runtime.cri import (
 )
 from kubesim.runtime.disks import Disks, Mount, WrittenVolumes
 from kubesim.runtime.image_service import ImageService
+from kubesim.runtime.pid_namespaces import killed_with, validate_target_container, visible_containers
 from kubesim.runtime.pod_network import PodNetwork
 from kubesim.runtime.processes import (
     EXIT_CODE_KILLED,
@@ -82,9 +82,6 @@ KILL = 9
 ENDED_BY_SIGTERM = 143
 # The time to tear down a sandbox and its network. A real node needs 0.5 s when idle and up to 10 s when busy.
 TEARDOWN_SECONDS = 1.0
-# The PID ranges of the containers in a Pod with a shared process namespace.
-FIRST_SHARED_PID = 20
-SHARED_PIDS = 40
 
 
 class RuntimeService(ImageService):
@@ -156,7 +153,7 @@ class RuntimeService(ImageService):
         self._check()
         if 0 < config.memory_bytes < RUNC_BYTES:
             self.check_small_sandbox(sandbox_id)
-        ip = "" if config.host_network else self._network.allocate()
+        ip = "" if config.host_network else self._network.allocate(sandbox_id)
         sandbox = Sandbox(
             sandbox_id, config.pod_uid, config.attempt, ip, namespace=config.namespace, name=config.name,
             limits=config.limits, created_ns=self._sim.clock.now_ns(), shares_processes=config.shares_processes,
@@ -228,6 +225,7 @@ class RuntimeService(ImageService):
         container.explains_empty_log = self._is_undescribed(sandbox, spec, annotations.get(BEHAVIOUR_ANNOTATION, ""))
         self._give_workload(container)
         pod = self._pods[sandbox.pod_uid]
+        validate_target_container(pod, container)
         starts = [known for known in pod.containers if known.name == spec.name]
         for old in starts[:-1]:  # A kubelet keeps one dead container, for `lastState` and `logs --previous`.
             self.remove_container(old)
@@ -365,19 +363,11 @@ class RuntimeService(ImageService):
         elif effect.number == KILL and effect.pid > 1:
             self.kill(inside.container, EXIT_CODE_KILLED, "")
         else:
-            self._processes.signal(inside.container, effect.number)
+            self._processes.signal(inside.container, effect.number, self.on_trap)
 
     def first_processes(self, container: Container) -> dict[int, RunningContainer]:
         """The containers whose processes are visible, by the PID of their main process."""
-        pod = self.pod_status(container.pod_uid)
-        sandbox = pod.sandbox()
-        spec = container.spec
-        found = {1: container}
-        if sandbox is not None and sandbox.shares_processes:
-            numbered = enumerate(pod.containers)
-            found = {FIRST_SHARED_PID + SHARED_PIDS * at: each for at, each in numbered if each in pod.running()}
-        elif isinstance(spec, EphemeralContainer) and (target := pod.latest(spec.target_container_name)) is not None:
-            found = {1: target, SHARED_PIDS: container}
+        found = visible_containers(self.pod_status(container.pod_uid), container)
         return {pid: self.running_container(each) for pid, each in found.items()}
 
     def sizes_changed(self, container: Container) -> None:
@@ -389,6 +379,7 @@ class RuntimeService(ImageService):
         if container.state is ContainerState.RUNNING:
             container.is_growing = True
             self._processes.check_memory(container)
+            self._pod_memory.changed(container.pod_uid)
             self.on_growth(container)
 
     def volume_bytes(self, pod_uid: str) -> dict[str, int]:
@@ -412,6 +403,10 @@ class RuntimeService(ImageService):
         """Calls `listener(pod_uid, container)` when a container starts or exits. Returns a function to unsubscribe."""
         self._listeners.append(listener)
         return lambda: self._listeners.remove(listener)
+
+    def on_exit(self, container: Container, callback: Callable[[], None]) -> Callable[[], None]:
+        """Calls `callback` when `container` exits. Returns a function to unsubscribe."""
+        return self.subscribe(lambda _, changed: callback() if changed is container and changed.finished_at else None)
 
     def running_container(self, container: Container) -> RunningContainer:
         """The container's internal state: its files, its log and the programs that run in it."""
@@ -560,20 +555,27 @@ class RuntimeService(ImageService):
     def _message_source(self, container: Container) -> RunningContainer | None:
         """The container from which to read the termination message; None if it has none or it is already set."""
         spec = container.spec
-        if (
-            container.message
-            or spec is None
-            or not self._profile.interprets_commands
-            or not has_termination_message(spec)
-        ):
+        if container.message or spec is None or not self._profile.interprets_commands:
             return None
-        if container.is_live or (container.behaviour.has_trap and container.id in self._running_containers):
-            return self.running_container(container)
-        return self._new_running_container(container)  # A temporary instance, not cached.
+        inside = self._running_containers.get(container.id)
+        if inside is not None and inside.has_log:
+            is_written = inside.files.read(spec.termination_message_path or TERMINATION_LOG)
+            return inside if is_written or has_termination_message(spec) else None
+        return self._temporary_instance(container) if has_termination_message(spec) else None
+
+    def _temporary_instance(self, container: Container) -> RunningContainer:
+        """An instance in which process 1 can run without an effect on `kubectl logs`."""
+        inside = self._new_running_container(container)
+        if (sandbox := self.pod_status(container.pod_uid).sandbox()) is not None:
+            inside.bare.hostname = inside.bare.variables.get("HOSTNAME", sandbox.name)
+            inside.bare.pod_ip = sandbox.ip
+        return inside
 
     def _tell(self, container: Container) -> None:
         if container.state is ContainerState.EXITED:
             self._add_message(container)
+            for debugger in killed_with(self.pod_status(container.pod_uid), container):
+                self.kill(debugger, EXIT_CODE_KILLED, "")
         if "memory" in container.pod_limits:
             self._pod_memory.changed(container.pod_uid)
         if container.behaviour.depends_on:

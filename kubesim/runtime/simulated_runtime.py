@@ -36,6 +36,7 @@ from kubesim.runtime.cri import (
     Credentials,
     Deferred,
     EnvironmentOf,
+    ExecError,
     ExecProbeResult,
     ExecResult,
     ProbeResponse,
@@ -50,6 +51,7 @@ from kubesim.runtime.layers import Manifest
 from kubesim.runtime.live_programs import LivePrograms, reads_volumes
 from kubesim.runtime.log_reader import LogReader, Options
 from kubesim.runtime.port_forward import forward, page_at
+from kubesim.runtime.processes import EXIT_CODE_KILLED
 from kubesim.runtime.registry import Registries
 from kubesim.runtime.request_queue import Handling
 from kubesim.runtime.runtime_service import RuntimeService
@@ -202,12 +204,20 @@ class SimulatedRuntime(RuntimeService):
     async def exec_sync(
         self, container: Container, words: Sequence[str], environment: ContainerEnvironment
     ) -> ExecResult:
-        """Runs a command to completion; raises ExecError if the program does not exist."""
+        """Runs a command to completion, or until its container exits; raises ExecError if it cannot start."""
         inside = self.running_container(container)
         await self.catch_up.wait(inside.log(environment))
-        return await exec_sync(
-            inside, words, environment, self._sockets, lambda effect: self.control(container, effect)
-        )
+        if container.state is not ContainerState.RUNNING:
+            raise ExecError(f"failed to exec in container: container is in CONTAINER_{container.state.name} state")
+        deadline = asyncio.timeout(None)
+        unsubscribe = self.on_exit(container, lambda: deadline.reschedule(0))
+        try:
+            async with deadline:
+                return await exec_sync(inside, words, environment, self._sockets, partial(self.control, container))
+        except TimeoutError:
+            return ExecResult(EXIT_CODE_KILLED, b"", b"")
+        finally:
+            unsubscribe()
 
     async def exec(
         self, container: Container, words: Sequence[str], environment: ContainerEnvironment, session: Session, *,
@@ -257,10 +267,7 @@ class SimulatedRuntime(RuntimeService):
         """Runs a terminated container's program in a temporary instance; None if the result could differ."""
         if self.is_hollow or needs_pod_details(container):
             return None
-        inside = self._new_running_container(container)
-        sandbox = self.pod_status(container.pod_uid).sandbox()
-        inside.bare.hostname = inside.bare.variables.get("HOSTNAME", "")
-        inside.bare.pod_ip = sandbox.ip if sandbox is not None else ""
+        inside = self._temporary_instance(container)
         inside.log(inside.bare)
         return inside
 
@@ -363,7 +370,12 @@ class SimulatedRuntime(RuntimeService):
             return HttpAnswer(501, {}, f"{protocol_notice(port)}\n".encode()) if is_open else None
         if self.running_container(found[0]).binds_to_loopback(port):
             return None
+        earliest = self._sim.clock.now() + found[0].behaviour.answer_seconds
         if await self.wait_for_cpu(found[0]) is not Handling.DONE:
+            return None
+        if (seconds := earliest - self._sim.clock.now()) > 0:
+            await asyncio.sleep(seconds)
+        if found[0].state is not ContainerState.RUNNING:
             return None
         return await answer_http(self._sim.clock, self, *found, request, self._sockets)
 

@@ -6,22 +6,25 @@ Upstream: k8s.io/kubelet/pkg/cri/streaming, which containerd and CRI-O use.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
+
+from msgspec.structs import replace
 
 from kubesim.api import json_codec
 from kubesim.api.session import ERROR, STDOUT, SUCCESS, Session
 from kubesim.containers.entrypoint import interactive_command
 from kubesim.containers.environment import ContainerEnvironment
+from kubesim.containers.program import ResourceUse
 from kubesim.containers.running_container import ExecError
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.terminal import Terminal
 from kubesim.runtime.cri import Container, ContainerState
 from kubesim.runtime.log_reader import LogReader
+from kubesim.runtime.processes import EXIT_CODE_KILLED
 from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.sim import Clock
 
-KILLED = 137
 SERVER_ERROR = 500
 
 
@@ -41,8 +44,10 @@ class StreamingServer:
         inside = self._runtime.running_container(container)
         await self._runtime.catch_up.wait(inside.log(environment), is_abandoned=lambda: session.outgoing.is_closed)
         if session.outgoing.is_closed or container.finished_at:
-            end(session, exit_status(container.exit_code or KILLED))
+            end(session, exit_status(EXIT_CODE_KILLED))
             return
+        if tty:
+            environment = replace(environment, variables=environment.variables | {"TERM": "xterm"})
         try:
             program = inside.program(words, environment, tty=tty)
         except ExecError as error:
@@ -56,15 +61,16 @@ class StreamingServer:
             session, stdin=stdin, tty=tty, sockets=self._sockets,
             control=lambda effect: self._runtime.control(container, effect),
         )  # fmt: skip
-        unsubscribe = self._on_end(container, terminal.hang_up)
+        unsubscribe = self._runtime.on_exit(container, terminal.hang_up)
         held_bytes = container.held_bytes
         try:
             code = await terminal.run(program)
         finally:
-            container.held_bytes = min(held_bytes, container.held_bytes)  # Free the memory that the command allocated.
+            if container.held_bytes > held_bytes:  # Free the memory that the command allocated.
+                self._runtime.control(container, ResourceUse(0, held_bytes))
             unsubscribe()
         if container.state is not ContainerState.RUNNING:
-            code = container.exit_code or KILLED
+            code = EXIT_CODE_KILLED  # When process 1 exits, the kernel kills the other processes.
         end(session, exit_status(code))
 
     async def attach(
@@ -73,26 +79,24 @@ class StreamingServer:
         """Streams new output of process 1. If it is an interactive shell, also forwards the client's input."""
         spec = container.spec
         assert spec is not None, "a started container has a specification"
-        if spec.stdin and interactive_command(container.main):
-            await self._type_into(container, environment, session, stdin=stdin)
+        if stdin and spec.stdin and interactive_command(container.main):
+            await self._type_into(container, environment, session)
             return
         inside = self._runtime.running_container(container)
         reader = LogReader(self._clock, self._runtime, container, lambda: inside.log(environment), {"tailLines": 0})
         await reader.send(session, follow=True)
         end(session, SUCCESS)
 
-    async def _type_into(
-        self, container: Container, environment: ContainerEnvironment, session: Session, *, stdin: bool
-    ) -> None:
+    async def _type_into(self, container: Container, environment: ContainerEnvironment, session: Session) -> None:
         """Runs the shell that is process 1 while a client is attached. The container exits when the shell does."""
         inside = self._runtime.running_container(container)
         spec = container.spec
         assert spec is not None, "a started container has a specification"
         terminal = Terminal(
-            session, stdin=stdin, tty=spec.tty, log=inside.log(environment), unix_ns=self._clock.unix_ns,
+            session, stdin=True, tty=spec.tty, log=inside.log(environment), unix_ns=self._clock.unix_ns,
             sockets=self._sockets, control=lambda effect: self._runtime.control(container, effect),
         )  # fmt: skip
-        unsubscribe = self._on_end(container, terminal.hang_up)
+        unsubscribe = self._runtime.on_exit(container, terminal.hang_up)
         try:
             code = await terminal.run(inside.main_shell(environment))
         finally:
@@ -100,13 +104,6 @@ class StreamingServer:
         if container.state is ContainerState.RUNNING and (spec.stdin_once or not terminal.is_hung_up):
             self._runtime.exit(container, code)
         end(session, SUCCESS)
-
-    def _on_end(self, container: Container, then: Callable[[], None]) -> Callable[[], None]:
-        def changed(_: str, other: Container) -> None:
-            if other is container and other.state is ContainerState.EXITED:
-                then()
-
-        return self._runtime.subscribe(changed)
 
 
 def end(session: Session, status: dict[str, Any]) -> None:

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from kubesim.runtime.cri import Image
+from kubesim.runtime.cri import CriError, Image
 from kubesim.runtime.image_store import ImageStore
 from kubesim.runtime.layers import Manifest, library_manifest
 from kubesim.runtime.pod_network import PodNetwork
@@ -93,16 +93,15 @@ def test_an_alpine_variant_is_smaller() -> None:
     assert library_manifest("nginx:1.27-alpine").size_bytes < library_manifest("nginx:1.27").size_bytes / 2
 
 
-def test_running_out_of_pod_ips_is_an_assertion_error() -> None:
-    """max-pods is below the number of addresses in a /24, so this would be a bug in kubesim."""
+def test_running_out_of_pod_ips_is_an_error_of_the_runtime() -> None:
     network = PodNetwork("10.0.0.0/29")
-    assert [network.allocate() for _ in range(5)] == [f"10.0.0.{number}" for number in range(2, 7)]
-    with pytest.raises(AssertionError):
-        network.allocate()
+    assert [network.allocate("id") for _ in range(5)] == [f"10.0.0.{number}" for number in range(2, 7)]
+    with pytest.raises(CriError):
+        network.allocate("id")
     network.release("10.0.0.4")
-    assert network.allocate() == "10.0.0.4"
+    assert network.allocate("id") == "10.0.0.4"
 
 
 def test_a_large_pod_network_allocates_more_than_254_addresses() -> None:
     network = PodNetwork("10.8.0.0/16")
-    assert [network.allocate() for _ in range(256)][-1] == "10.8.1.1"
+    assert [network.allocate("id") for _ in range(256)][-1] == "10.8.1.1"

@@ -76,3 +76,60 @@ async def test_a_program_keeps_running_without_its_kubelet(cluster: SimCluster) 
     cluster.faults.restart(f"kubelet/{node}")
     await cluster.run_for(5)
     assert (await cluster.client.logs("client")).count("served") - before == 5
+
+
+async def test_sigterm_from_inside_runs_the_trap(cluster: SimCluster) -> None:
+    await cluster.apply(pod("trap 'echo bye; exit 0' TERM; sleep 99 & wait"))
+    await cluster.run_for(5)
+    await cluster.client.execute("client", ["kill", "1"])
+    await cluster.run_for(5)
+    assert (phase(cluster), await cluster.client.logs("client")) == ("Succeeded", "bye\n")
+
+
+async def test_a_probe_sees_the_token_and_the_variables_of_services(cluster: SimCluster) -> None:
+    await cluster.apply(WEB)
+    scripts = {"a": "cat /var/run/secrets/kubernetes.io/serviceaccount/token", "b": "printenv WEB_SERVICE_HOST"}
+    containers = [
+        {
+            "name": name,
+            "image": "busybox",
+            "args": ["sleep", "99"],
+            "readinessProbe": {"exec": {"command": text.split()}},
+        }
+        for name, text in scripts.items()
+    ]
+    await cluster.apply(pod("", containers=containers))
+    await cluster.run_for(15)
+    assert "2/2" in str(await cluster.kubectl("get pod client"))
+
+
+async def test_the_termination_message_has_the_startup_error_of_a_server(cluster: SimCluster) -> None:
+    server = {"image": "nginx", "terminationMessagePolicy": "FallbackToLogsOnError"}
+    await cluster.apply(pod("", containers=[{"name": name, **server} for name in "ab"]))
+    await cluster.run_for(10)
+    assert "Address already in use" in str(await cluster.kubectl("get pod client -o json"))
+
+
+async def start_web(cluster: SimCluster, behavior: str) -> None:
+    metadata = {"name": "web", "labels": {"app": "web"}, "annotations": {"kubesim.dev/behavior": behavior}}
+    await cluster.apply(
+        pod("", nodeName="node-1", containers=[{"name": "c", "image": "nginx"}]) | {"metadata": metadata}
+    )
+    await cluster.apply(pod("sleep 99"))
+    await cluster.run_for(10)
+
+
+async def test_a_program_retries_its_dependency_after_a_kubelet_restart(cluster: SimCluster) -> None:
+    await start_web(cluster, '{"dependsOn": [{"service": "web"}]}')
+    cluster.faults.crash("kubelet/node-1")
+    cluster.faults.restart("kubelet/node-1")
+    await cluster.apply(WEB)
+    await cluster.run_for(10)
+    assert (await cluster.client.execute("client", ["wget", "-qO-", "web"])).code == 0
+
+
+async def test_a_slow_server_sends_its_last_response_before_it_exits(cluster: SimCluster) -> None:
+    await cluster.apply(WEB)
+    await start_web(cluster, '{"answerTime": "2s", "exitAfterRequests": 1}')
+    assert (await cluster.client.execute("client", ["wget", "-qO-", "web"])).code == 0
+    assert (await cluster.client.execute("client", ["wget", "-qO-", "web"])).code == 1
