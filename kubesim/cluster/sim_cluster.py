@@ -54,6 +54,7 @@ from kubesim.proxy import PodNetwork, ProxyConfig
 from kubesim.runtime import ContainerRuntime, Disks, PodPorts, Profile, make_registries, make_runtime
 from kubesim.runtime.registry_tracer import RegistryTracer
 from kubesim.scheduler import Scheduler, SchedulerConfiguration
+from kubesim.scheduler.config.configuration import LEASE_NAME, LEASE_NAMESPACE
 from kubesim.sim import Chance, Host, Process, Simulation, resume
 from kubesim.sim.clock import VIRTUAL_EPOCH
 from kubesim.sim.trace import Origin
@@ -451,6 +452,7 @@ class SimCluster(ClusterReader):
         election = self.extra_config.scheduler
         elects = self.scheduler_configuration.leader_elect and election.leader_elect
         config = replace(self.scheduler_configuration, leader_elect=elects, election=election)
+        config = replace(config, lease_namespace=LEASE_NAMESPACE, lease_name=LEASE_NAME)  # RBAC allows only this Lease.
         return Scheduler(sim, client, config=config)
 
     def _make_apiserver(self, sim: Simulation, etcd: Etcd, name: str) -> ApiServer:

@@ -86,6 +86,7 @@ class Scheduler:
                 [(plugin.make(handle), plugin.weight) for plugin in profile.plugins],
                 nominator,
                 points=profile.points,
+                waiting=handle.waiting_pods,
                 percentage_of_nodes_to_score=profile.percentage_of_nodes_to_score,
             )
             for profile in self.config.profiles
@@ -142,7 +143,8 @@ class Scheduler:
             elector = LeaderElector(
                 self._sim,
                 self._client,
-                name=NAME,
+                name=self.config.lease_name,
+                namespace=self.config.lease_namespace,
                 identity=identity,
                 lease_seconds=election.lease_duration,
                 renew_deadline_seconds=election.renew_deadline,

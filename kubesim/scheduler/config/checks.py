@@ -14,6 +14,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api.durations import parse_go_duration
+from kubesim.api.validation.metadata import label_value, qualified_name
 from kubesim.api.views import NodeAffinity
 from kubesim.scheduler.config.problems import Problems, join
 from kubesim.scheduler.plugins.resource_strategies import (
@@ -24,13 +25,6 @@ from kubesim.scheduler.plugins.resource_strategies import (
 )
 
 Check = Callable[[Problems, str, Any], Any]
-QUALIFIED = re.compile(r"([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]")
-SUBDOMAIN = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
-QUALIFIED_RULE = (
-    "must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character"
-)
-NAME_EXAMPLE = "(e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"  # fmt: skip  # noqa: E501
-SUBDOMAIN_RULE = "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*')"  # fmt: skip  # noqa: E501
 OPERATORS = ("In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt")
 
 
@@ -53,33 +47,11 @@ def duration(problems: Problems, path: str, value: Any) -> float:
         return 0.0
 
 
-def qualified_name_problems(name: str) -> list[str]:
-    """The validation errors of a qualified name such as `example.com/gpu` or `cpu`."""
-    parts = name.split("/")
-    if len(parts) > 2:
-        return [
-            f"a qualified name {QUALIFIED_RULE} {NAME_EXAMPLE} with an optional DNS subdomain prefix and '/' "
-            "(e.g. 'example.com/MyName')"
-        ]
-    found = []
-    if len(parts) == 2 and not parts[0]:
-        found.append("prefix part must be non-empty")
-    elif len(parts) == 2 and not SUBDOMAIN.fullmatch(parts[0]):
-        found.append(f"prefix part {SUBDOMAIN_RULE}")
-    if not parts[-1]:
-        found.append("name part must be non-empty")
-    elif len(parts[-1]) > 63:
-        found.append("name part must be no more than 63 characters")
-    if not QUALIFIED.fullmatch(parts[-1]):
-        found.append(f"name part {QUALIFIED_RULE} {NAME_EXAMPLE}")
-    return found
-
-
 def label_names(problems: Problems, path: str, value: Any) -> tuple[str, ...]:
     """Reads a list of qualified names."""
     read = [problems.text(f"{path}[{number}]", each) for number, each in enumerate(problems.items(path, value))]
     for number, name in enumerate(read):
-        _label_name(problems, f"{path}[{number}]", name)
+        label_name(problems, f"{path}[{number}]", name)
     return tuple(read)
 
 
@@ -210,7 +182,7 @@ def _check_term(problems: Problems, path: str, value: Any) -> None:
         if operator not in OPERATORS[:2]:
             problems.unsupported(join(at, "operator"), operator, OPERATORS[:2])
         elif len(values) != 1:
-            problems.invalid(join(at, "values"), _GoStringSlice(values), "must have one element")
+            problems.invalid(join(at, "values"), condition.get("values"), "must have one element")
 
 
 def _check_expression(problems: Problems, path: str, value: Any) -> None:
@@ -219,32 +191,26 @@ def _check_expression(problems: Problems, path: str, value: Any) -> None:
     if operator not in OPERATORS:
         problems.unsupported(join(path, "operator"), operator, OPERATORS)
         return
-    _label_name(problems, join(path, "key"), problems.text(join(path, "key"), condition.get("key")))
+    key = problems.text(join(path, "key"), condition.get("key"))
+    label_name(problems, join(path, "key"), key)
     here = join(path, "values")
     values = problems.items(here, condition.get("values"))
     if operator in ("In", "NotIn") and not values:
-        problems.invalid(here, _GoStringSlice(values), "for 'in', 'notin' operators, values set can't be empty")
+        problems.invalid(here, condition.get("values"), "for 'in', 'notin' operators, values set can't be empty")
     elif operator in ("Exists", "DoesNotExist") and values:
-        problems.invalid(here, _GoStringSlice(values), "values set must be empty for exists and does not exist")
+        problems.invalid(here, condition.get("values"), "values set must be empty for exists and does not exist")
     elif operator in ("Gt", "Lt"):
         if len(values) != 1:
-            problems.invalid(here, _GoStringSlice(values), "for 'Gt', 'Lt' operators, exactly one value is required")
+            problems.invalid(here, condition.get("values"), "for 'Gt', 'Lt' operators, exactly one value is required")
         elif not re.fullmatch(r"[-+]?[0-9]+", str(values[0])):
             why = "for 'Gt', 'Lt' operators, the value must be an integer"
             problems.invalid(f"{here}[0]", str(values[0]), why)
+    for number, each in enumerate(values):
+        if errors := label_value(problems.text(f"{here}[{number}]", each)):
+            problems.invalid(f"{here}[{number}][{key}]", each, "; ".join(errors))
 
 
-def _label_name(problems: Problems, path: str, name: str) -> None:
-    for why in qualified_name_problems(name):
+def label_name(problems: Problems, path: str, name: str) -> None:
+    """Checks a qualified name such as `example.com/gpu` or `cpu`."""
+    for why in qualified_name(name):
         problems.invalid(path, name, why)
-
-
-class _GoStringSlice:
-    """Formats a list as Go prints a string slice."""
-
-    def __init__(self, values: Any) -> None:
-        self._values = values
-
-    def __str__(self) -> str:
-        inside = ", ".join(f'"{each}"' for each in self._values)
-        return f"[]string{{{inside}}}" if self._values else "[]string(nil)"

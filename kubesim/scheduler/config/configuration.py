@@ -12,6 +12,9 @@ from kubesim.scheduler.extenders.config import ExtenderConfig
 from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
 from kubesim.scheduler.pod_info import DEFAULT_SCHEDULER_NAME
 
+LEASE_NAMESPACE = "kube-system"
+LEASE_NAME = "kube-scheduler"
+
 
 class Profile(msgspec.Struct, frozen=True):
     """A scheduling profile: a set of plugins that Pods select with `spec.schedulerName`."""
@@ -41,3 +44,5 @@ class SchedulerConfiguration(msgspec.Struct, frozen=True):
     extenders: tuple[ExtenderConfig, ...] = ()
     annotates: bool = False
     election: LeaderElectionConfiguration = LeaderElectionConfiguration()  # Its times. A cluster sets them from flags.
+    lease_namespace: str = LEASE_NAMESPACE
+    lease_name: str = LEASE_NAME

@@ -7,10 +7,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubesim.scheduler.config.checks import (
-    duration,
-    qualified_name_problems,
-)
+from kubesim.api.validation.metadata import qualified_name
+from kubesim.scheduler.config.checks import duration
 from kubesim.scheduler.config.plugins import PluginFinder
 from kubesim.scheduler.config.problems import Problems, join
 from kubesim.scheduler.extenders.config import ExtenderConfig
@@ -20,12 +18,12 @@ EXTENDER_FIELDS = (
     "urlPrefix", "filterVerb", "preemptVerb", "prioritizeVerb", "weight", "bindVerb", "enableHTTPS", "tlsConfig",
     "httpTimeout", "nodeCacheCapable", "managedResources", "ignorable",
 )  # fmt: skip
-TLS_FIELDS = ("insecure", "serverName", "certFile", "keyFile", "caFile", "certData", "keyData", "caData")
+TLS_STRINGS = ("serverName", "certFile", "keyFile", "caFile", "certData", "keyData", "caData")
 HTTP = ("http://", "https://")
 
 
 def read_extenders(problems: Problems, given: Any, finder: PluginFinder) -> tuple[ExtenderConfig, ...]:
-    """Reads the extenders, in the order in which they are called."""
+    """Reads the extenders."""
     found: list[ExtenderConfig] = []
     seen: list[str] = []
     for number, each in enumerate(problems.items("extenders", given)):
@@ -40,13 +38,14 @@ def read_extenders(problems: Problems, given: Any, finder: PluginFinder) -> tupl
     return tuple(found)
 
 
-def ignored_resources(problems: Problems, given: Any) -> tuple[str, ...]:
+def ignored_resources(given: Any) -> tuple[str, ...]:
     """The resources with `ignoredByScheduler`: NodeResourcesFit does not count them."""
+    problems = Problems()  # Discarded, because `read_extenders` reports the same problems.
     listed = [
         one
         for each in problems.items("extenders", given)
         if isinstance(each, dict)
-        for one in each.get("managedResources") or ()
+        for one in problems.items("managedResources", each.get("managedResources"))
         if isinstance(one, dict)
     ]
     return tuple(str(one.get("name")) for one in listed if one.get("ignoredByScheduler") is True)
@@ -66,14 +65,17 @@ def _read_extender(
     if text("prioritizeVerb") and weight <= 0:
         problems.invalid(join(path, "weight"), weight, "must have a positive weight applied to it")
     call = None
-    if not prefix:
+    if not prefix and any(read.get(name) for name in EXTENDER_FIELDS if name.endswith("Verb")):
         problems.required(join(path, "urlPrefix"))
-    elif not prefix.startswith(HTTP):
+    elif prefix and not prefix.startswith(HTTP):
         call = finder.find_callable(problems, join(path, "urlPrefix"), prefix)
     seconds = 0.0
     if read.get("httpTimeout") is not None:
         seconds = duration(problems, join(path, "httpTimeout"), read["httpTimeout"])
-    tls = problems.mapping(join(path, "tlsConfig"), read.get("tlsConfig"), TLS_FIELDS)
+    tls = problems.mapping(join(path, "tlsConfig"), read.get("tlsConfig"), ("insecure", *TLS_STRINGS))
+    problems.flag(join(path, "tlsConfig.insecure"), tls.get("insecure"), default=False)
+    for name in TLS_STRINGS:
+        problems.text(join(path, f"tlsConfig.{name}"), tls.get(name))
     return ExtenderConfig(
         prefix,
         text("filterVerb"),
@@ -98,7 +100,7 @@ def _read_managed_resources(problems: Problems, path: str, given: Any, seen: lis
         item = problems.mapping(here, each, ("name", "ignoredByScheduler"))
         name = problems.text(join(here, "name"), item.get("name"))
         problems.flag(join(here, "ignoredByScheduler"), item.get("ignoredByScheduler"), default=False)
-        wrong = qualified_name_problems(name)
+        wrong = qualified_name(name)
         for why in wrong:
             problems.invalid(join(here, "name"), name, why)
         if not wrong and not is_extended(name):

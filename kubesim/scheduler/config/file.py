@@ -1,6 +1,6 @@
 """Reads a KubeSchedulerConfiguration v1: the same file that `kube-scheduler --config` takes.
 
-Fields that configure the process (addresses, profiling, the client connection) are accepted but have no effect. All
+Fields that configure the process (parallelism, profiling, the client connection) are accepted but have no effect. All
 errors are reported together, each with its field path, before the scheduler starts.
 
 Upstream: pkg/scheduler/apis/config/types.go and validation/validation.go.
@@ -8,6 +8,7 @@ Upstream: pkg/scheduler/apis/config/types.go and validation/validation.go.
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
@@ -17,15 +18,16 @@ import yaml
 
 from kubesim.api import go_yaml
 from kubesim.api.consent import TRUSTED, Consent
+from kubesim.api.durations import go_duration
 from kubesim.api.files import read_file
-from kubesim.scheduler.config.configuration import Profile, SchedulerConfiguration
+from kubesim.flags.configuration import LeaderElectionConfiguration
+from kubesim.scheduler.config.checks import duration
+from kubesim.scheduler.config.configuration import LEASE_NAME, LEASE_NAMESPACE, Profile, SchedulerConfiguration
 from kubesim.scheduler.config.extenders import (
     ignored_resources,
     read_extenders,
 )
-from kubesim.scheduler.config.plugin_args import (
-    read_arguments,
-)
+from kubesim.scheduler.config.plugin_args import ARGUMENTS, read_arguments
 from kubesim.scheduler.config.plugins import ChosenPlugins, PluginFinder, choose_plugins
 from kubesim.scheduler.config.problems import ConfigurationError, Problems, join
 from kubesim.scheduler.plugins.registry import Registration
@@ -37,6 +39,10 @@ FIELDS = (
     "apiVersion", "kind", "parallelism", "leaderElection", "clientConnection", "enableProfiling",
     "enableContentionProfiling", "percentageOfNodesToScore", "podInitialBackoffSeconds", "podMaxBackoffSeconds",
     "profiles", "extenders", "delayCacheUntilActive",
+)  # fmt: skip
+CONNECTION_FIELDS = ("kubeconfig", "acceptContentTypes", "contentType", "qps", "burst")
+ELECTION_FIELDS = (
+    "leaderElect", "leaseDuration", "renewDeadline", "retryPeriod", "resourceLock", "resourceName", "resourceNamespace",
 )  # fmt: skip
 PROFILE_FIELDS = ("schedulerName", "percentageOfNodesToScore", "plugins", "pluginConfig")
 
@@ -78,24 +84,62 @@ def parse_configuration(
 
 def _read(problems: Problems, document: Mapping[str, Any], finder: PluginFinder) -> SchedulerConfiguration:
     problems.unknown_fields("", document, FIELDS)
-    positive = "should be an integer value greater than zero"
-    problems.integer("parallelism", document.get("parallelism"), 16, least=1, why=positive)
+    _check_process_fields(problems, document)
     first = problems.integer(
         "podInitialBackoffSeconds", document.get("podInitialBackoffSeconds"), 1, least=1, why="must be greater than 0"
     )
-    most = problems.integer("podMaxBackoffSeconds", document.get("podMaxBackoffSeconds"), max(10, first))
+    most = problems.integer("podMaxBackoffSeconds", document.get("podMaxBackoffSeconds"), 10)
     if most < first:
         problems.invalid("podMaxBackoffSeconds", most, "must be greater than or equal to PodInitialBackoffSeconds")
-    ignored = ignored_resources(problems, document.get("extenders"))
-    election = problems.mapping("leaderElection", document.get("leaderElection"))
+    ignored = ignored_resources(document.get("extenders"))
+    election = problems.mapping("leaderElection", document.get("leaderElection"), ELECTION_FIELDS)
+    elects = problems.flag("leaderElection.leaderElect", election.get("leaderElect"), default=True)
+    namespace = problems.text("leaderElection.resourceNamespace", election.get("resourceNamespace"))
     return SchedulerConfiguration(
         profiles=_read_profiles(problems, document, finder, ignored),
         percentage_of_nodes_to_score=_percentage(problems, "", document),
         pod_initial_backoff_seconds=first,
         pod_max_backoff_seconds=most,
-        leader_elect=problems.flag("leaderElection.leaderElect", election.get("leaderElect"), default=True),
+        leader_elect=elects,
+        election=_read_election(problems, election) if elects else LeaderElectionConfiguration(),
+        lease_namespace=namespace or LEASE_NAMESPACE,
+        lease_name=problems.text("leaderElection.resourceName", election.get("resourceName")) or LEASE_NAME,
         extenders=read_extenders(problems, document.get("extenders"), finder),
     )
+
+
+def _check_process_fields(problems: Problems, document: Mapping[str, Any]) -> None:
+    """Validates the fields that have no effect in kubesim."""
+    positive = "should be an integer value greater than zero"
+    problems.integer("parallelism", document.get("parallelism"), 16, least=1, why=positive)
+    connection = problems.mapping("clientConnection", document.get("clientConnection"), CONNECTION_FIELDS)
+    problems.integer("clientConnection.burst", connection.get("burst"), 0, least=0, why="must be non-negative")
+    for name in ("enableProfiling", "enableContentionProfiling", "delayCacheUntilActive"):
+        problems.flag(name, document.get(name), default=False)
+
+
+def _read_election(problems: Problems, given: Mapping[str, Any]) -> LeaderElectionConfiguration:
+    def seconds(name: str) -> float:
+        path = join("leaderElection", name)
+        read = 0 if given.get(name) is None else duration(problems, path, given[name])
+        if read < 0:
+            problems.invalid(path, given[name], "must be greater than zero")
+        return max(read, 0)
+
+    defaults = LeaderElectionConfiguration()
+    lease = seconds("leaseDuration") or defaults.lease_duration
+    renew = seconds("renewDeadline") or defaults.renew_deadline
+    retry = seconds("retryPeriod") or defaults.retry_period
+    if given.get("resourceLock") not in (None, "", "leases"):
+        problems.invalid("leaderElection.resourceLock", given["resourceLock"], 'resourceLock value must be "leases"')
+    if lease <= renew:  # Upstream also prints the value of `renewDeadline` here.
+        problems.invalid("leaderElection.leaseDuration", go_duration(renew), "must be greater than `RenewDeadline`")
+        return defaults
+    try:
+        return LeaderElectionConfiguration(lease_duration=lease, renew_deadline=renew, retry_period=retry)
+    except ValueError as error:
+        problems.found.append(f"leaderElection: {error}")
+        return defaults
 
 
 def _percentage(problems: Problems, path: str, given: Mapping[str, Any]) -> int:
@@ -124,10 +168,9 @@ def _read_profiles(
         given_here = read.get("percentageOfNodesToScore") is not None
         percentage = _percentage(problems, path, read) if given_here else None
         chosen = choose_plugins(problems, join(path, "plugins"), read.get("plugins"), finder)
-        keywords = _read_plugin_config(problems, join(path, "pluginConfig"), read.get("pluginConfig"), chosen)
-        if ignored:
-            fit = keywords.setdefault("NodeResourcesFit", {})
-            fit["ignored_resources"] = (*fit.get("ignored_resources", ()), *ignored)
+        keywords = _read_plugin_config(problems, join(path, "pluginConfig"), read.get("pluginConfig"), chosen, finder)
+        if ignored:  # As upstream, the extenders' list replaces `ignoredResources`.
+            keywords.setdefault("NodeResourcesFit", {})["ignored_resources"] = ignored
         profiles.append(Profile(name, _registrations(chosen, keywords), chosen.points, percentage))
         sorters.append(chosen.points["queueSort"])
         if sorters[0] != sorters[-1]:
@@ -143,18 +186,26 @@ def _registrations(chosen: ChosenPlugins, keywords: Mapping[str, Mapping[str, An
     )
 
 
-def _read_plugin_config(problems: Problems, path: str, given: Any, chosen: ChosenPlugins) -> dict[str, dict[str, Any]]:
+def _read_plugin_config(
+    problems: Problems, path: str, given: Any, chosen: ChosenPlugins, finder: PluginFinder
+) -> dict[str, dict[str, Any]]:
     keywords: dict[str, dict[str, Any]] = {}
     for number, each in enumerate(problems.items(path, given)):
         here = f"{path}[{number}]"
         item = problems.mapping(here, each, ("name", "args"))
-        name = problems.text(join(here, "name"), item.get("name"))
+        name = finder.name_of(problems.text(join(here, "name"), item.get("name")))
         if not name:
             problems.required(join(here, "name"))
         elif name in keywords:
             problems.found.append(f'{here}: Duplicate value: "{name}"')
-        elif name not in chosen.makers:
+        elif name not in chosen.makers and name not in ARGUMENTS:
             keywords[name] = {}  # The plugin is disabled, so its arguments are not used.
         else:
-            keywords[name] = read_arguments(problems, join(here, "args"), name, item.get("args"), chosen.makers[name])
+            make = chosen.makers.get(name)
+            keywords[name] = read_arguments(problems, join(here, "args"), name, item.get("args"), make)
+    for name, constructor in chosen.makers.items():
+        try:
+            inspect.signature(constructor).bind("handle", **keywords.get(name, {}))
+        except TypeError as error:
+            problems.found.append(f'{path}: initializing plugin "{name}": {error}')
     return keywords

@@ -20,14 +20,15 @@ from kubesim.scheduler.config.checks import (
     duration,
     flag,
     integer,
+    label_name,
     label_names,
     no_shape,
-    qualified_name_problems,
     resource_groups,
     strategy,
 )
 from kubesim.scheduler.config.problems import Problems, join
 
+ARGS_VERSION = "kubescheduler.config.k8s.io/v1"
 ACTIONS = ("DoNotSchedule", "ScheduleAnyway")
 POLICIES = ("Honor", "Ignore")
 CONSTRAINT_FIELDS = (
@@ -38,7 +39,7 @@ CONSTRAINT_FIELDS = (
 
 def defaulting(problems: Problems, path: str, value: Any) -> str:
     """Reads `defaultingType`: "System" for the built-in default constraints, or "List" for the configured ones."""
-    read = problems.text(path, value, "System")
+    read = problems.text(path, value) or "System"
     if read not in ("System", "List"):
         problems.unsupported(path, read, ("System", "List"))
     return read
@@ -93,8 +94,7 @@ def _topology_key(problems: Problems, path: str, value: Any) -> str:
     if not key:
         problems.required(path, "can not be empty")
         return key
-    for why in qualified_name_problems(key):
-        problems.invalid(path, key, why)
+    label_name(problems, path, key)
     return key
 
 
@@ -135,39 +135,42 @@ def read_arguments(problems: Problems, path: str, plugin: str, given: Any, make:
             problems, path, plugin, {k: v for k, v in read.items() if k not in ("apiVersion", "kind")}, make
         )
     read = problems.mapping(path, given, ("apiVersion", "kind", *known))
-    if read.get("kind") not in (None, f"{plugin}Args"):
-        problems.invalid(join(path, "kind"), read["kind"], f'must be "{plugin}Args"')
+    for field, expected in (("apiVersion", ARGS_VERSION), ("kind", f"{plugin}Args")):
+        if read.get(field) not in (None, "", expected):
+            problems.invalid(join(path, field), read[field], f'must be "{expected}"')
     values = {
         name: check(problems, join(path, name), read[name])
         for name, check in known.items()
         if read.get(name) is not None
     }
-    _check_together(problems, path, values)
+    _check_together(problems, path, read, values)
     return {snake_case(name): value for name, value in values.items() if name not in WITHOUT_EFFECT}
 
 
-def _check_together(problems: Problems, path: str, values: Mapping[str, Any]) -> None:
+def _check_together(problems: Problems, path: str, given: Mapping[str, Any], values: Mapping[str, Any]) -> None:
     """Checks arguments that depend on each other."""
-    if values.get("minCandidateNodesPercentage") == 0 and values.get("minCandidateNodesAbsolute") == 0:
+    if given.get("minCandidateNodesPercentage") == 0 and given.get("minCandidateNodesAbsolute") == 0:
         for name, other in (("Percentage", "Absolute"), ("Absolute", "Percentage")):
             why = f"cannot be zero at the same time as minCandidateNodes{other}"
             problems.invalid(join(path, f"minCandidateNodes{name}"), 0, why)
     if values.get("defaultConstraints") and values.get("defaultingType", "System") == "System":
         problems.invalid(join(path, "defaultingType"), "System", "when .defaultConstraints are not empty")
     if values.get("filterTimeout", 0) < 0:
-        problems.invalid(join(path, "filterTimeout"), values["filterTimeout"], "must be zero or positive")
+        problems.invalid(join(path, "filterTimeout"), given["filterTimeout"], "must be zero or positive")
     if values.get("bindingTimeout", 1) < 1:
-        problems.invalid(join(path, "bindingTimeout"), values["bindingTimeout"], "must be at least 1 second")
+        problems.invalid(join(path, "bindingTimeout"), given["bindingTimeout"], "must be at least 1 second")
 
 
 def _custom_plugin_arguments(
     problems: Problems, path: str, plugin: str, values: Mapping[str, Any], make: Any
 ) -> dict[str, Any]:
     parameters = inspect.signature(make).parameters
+    takes_any = any(each.kind is each.VAR_KEYWORD for each in parameters.values())
+    by_letters = {name.replace("_", "").lower(): name for name in parameters}  # So that `maxCPU` finds `max_cpu`.
     keywords = {}
     for name, value in values.items():
-        keyword = snake_case(name)
-        if keyword in parameters:
+        keyword = by_letters.get(name.lower(), snake_case(name))
+        if takes_any or keyword in parameters:
             keywords[keyword] = value
         else:
             problems.invalid(join(path, name), value, f"the plugin {plugin} does not take this argument")

@@ -15,8 +15,10 @@ from __future__ import annotations
 
 import importlib
 import importlib.util
-from collections.abc import Callable, Mapping, Sequence
+import sys
+from collections.abc import Callable, Sequence
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 import msgspec
@@ -49,6 +51,15 @@ POINTS: dict[str, type] = {
     "postBind": PostBindPlugin,
 }  # fmt: skip
 ALL = "*"
+POD_GROUP_POINTS = ("placementGenerate", "placementScore")  # Only used with a feature gate that is disabled.
+# Upstream's plugins also run at these extension points. In kubesim they have no work there, so enabling has no effect.
+WITHOUT_EFFECT = {
+    "TaintToleration": ("preScore",),
+    "NodeResourcesFit": ("preFilter", "preScore"),
+    "VolumeBinding": ("preScore", "score"),
+    "DynamicResources": ("preEnqueue", "filter", "reserve", "preBind"),
+    "NodeDeclaredFeatures": (MULTI_POINT, "preFilter", "filter"),
+}
 
 
 class EnabledPlugin(msgspec.Struct, frozen=True):
@@ -74,6 +85,11 @@ class PluginFinder:
         self._consent = consent
         self._found: dict[str, Any] = {row.name: row.make for row in DEFAULT_PLUGINS}
         self._found |= {each.name: each for each in classes}
+        self._files: dict[Path, ModuleType] = {}
+
+    def name_of(self, reference: str) -> str:
+        """The `name` of the plugin that was loaded as `file.py:Class`. Any other text is returned unchanged."""
+        return getattr(self._found.get(reference), "name", reference)
 
     def find(self, problems: Problems, path: str, name: str) -> Any:
         """Returns the plugin's class. If it cannot be loaded, records a problem and returns None."""
@@ -85,7 +101,7 @@ class PluginFinder:
         """Loads a callable such as `file.py:function`. If that fails, records a problem and returns None."""
         self._check_consent(reference)
         try:
-            found = _import_object(self._directory, reference) if ":" in reference else None
+            found = self._import_object(reference) if ":" in reference else None
         except Exception as error:
             problems.invalid(path, reference, f"the extender cannot be loaded: {error}")
             return None
@@ -102,7 +118,7 @@ class PluginFinder:
     def _load(self, problems: Problems, path: str, name: str) -> Any:
         self._check_consent(name)
         try:
-            found = _import_object(self._directory, name) if ":" in name else _from_entry_point(name)
+            found = self._import_object(name) if ":" in name else _from_entry_point(name)
         except Exception as error:
             problems.invalid(path, name, f"the plugin cannot be loaded: {error}")
             return None
@@ -116,20 +132,29 @@ class PluginFinder:
         elif not hasattr(found, "name"):
             problems.invalid(path, name, 'the plugin has no name: set `name = "…"` in its class')
             return None
+        elif missing := sorted(getattr(found, "__abstractmethods__", ())):
+            problems.invalid(path, name, f"the plugin does not implement {', '.join(missing)}")
+            return None
         return found
 
+    def _import_object(self, reference: str) -> Any:
+        module_name, _, attribute = reference.rpartition(":")
+        if not module_name.endswith(".py"):
+            return getattr(importlib.import_module(module_name), attribute)
+        file = self._directory / module_name
+        if file not in self._files:
+            self._files[file] = _import_file(file)
+        return getattr(self._files[file], attribute)
 
-def _import_object(directory: Path, reference: str) -> Any:
-    module_name, _, class_name = reference.rpartition(":")
-    if not module_name.endswith(".py"):
-        return getattr(importlib.import_module(module_name), class_name)
-    file = directory / module_name
-    spec = importlib.util.spec_from_file_location(file.stem, file)
+
+def _import_file(file: Path) -> ModuleType:
+    spec = importlib.util.spec_from_file_location(f"kubesim_plugin_{file.stem}", file)
     assert spec is not None, "a name that ends in .py has a loader"
     assert spec.loader is not None, "a name that ends in .py has a loader"
     module = importlib.util.module_from_spec(spec)
+    sys.modules[spec.name] = module  # `dataclasses` looks up a class's module there.
     spec.loader.exec_module(module)
-    return getattr(module, class_name)
+    return module
 
 
 def _from_entry_point(name: str) -> Any:
@@ -151,29 +176,30 @@ class ChosenPlugins(msgspec.Struct, frozen=True):
 
 def choose_plugins(problems: Problems, path: str, given: Any, finder: PluginFinder) -> ChosenPlugins:
     """Resolves `profiles[].plugins` to the enabled plugins."""
-    read = problems.mapping(path, given, (*POINTS, MULTI_POINT))
+    read = problems.mapping(path, given, (*POINTS, *POD_GROUP_POINTS, MULTI_POINT))
     sets = {point: _read_set(problems, join(path, point), read.get(point), finder) for point in (MULTI_POINT, *POINTS)}
     multi = _merge_defaults(sets[MULTI_POINT])
     makers: dict[str, Any] = {}
     weights: dict[str, int] = {}
     points: dict[str, tuple[str, ...]] = {}
     for point, kind in POINTS.items():
-        chosen = _at_point(problems, join(path, point), kind, sets[point], multi)
-        points[point] = tuple(each.make.name for each in chosen)
+        chosen = _at_point(kind, sets[point], multi)
+        points[point] = tuple(each.name for each in chosen)
         for each in chosen:
-            makers[each.make.name] = each.make
+            makers[each.name] = each.make
             if point == "score":
-                weights[each.make.name] = each.weight or 1
+                weights[each.name] = each.weight or 1
     for point, what in (("queueSort", "queue sort"), ("bind", "bind")):
         if not points[point] or (point == "queueSort" and len(points[point]) > 1):
             count = "exactly one" if point == "queueSort" else "at least one"
             problems.invalid(join(path, point), list(points[point]), f"{count} {what} plugin is needed")
-    order = [*(each.make.name for each in multi), *makers]  # Plugins are ordered as in `multiPoint`.
+    order = [*(each.name for each in multi), *makers]  # Plugins are ordered as in `multiPoint`.
     return ChosenPlugins({name: makers[name] for name in dict.fromkeys(order) if name in makers}, weights, points)
 
 
 def _read_set(problems: Problems, path: str, given: Any, finder: PluginFinder) -> PluginSet:
     read = problems.mapping(path, given, ("enabled", "disabled"))
+    point = path.rpartition(".")[2]
     enabled: list[EnabledPlugin] = []
     for number, each in enumerate(problems.items(join(path, "enabled"), read.get("enabled"))):
         here = f"{path}.enabled[{number}]"
@@ -182,15 +208,23 @@ def _read_set(problems: Problems, path: str, given: Any, finder: PluginFinder) -
         weight = problems.integer(join(here, "weight"), item.get("weight"), 0, least=0, why="must not be negative")
         if not name:
             problems.required(join(here, "name"))
-        elif any(known.name == name for known in enabled):
-            problems.found.append(f'{join(here, "name")}: Duplicate value: "{name}"')
-        elif (make := finder.find(problems, join(here, "name"), name)) is not None:
-            enabled.append(EnabledPlugin(name, weight, make))
+            continue
+        if point in WITHOUT_EFFECT.get(name, ()):
+            continue
+        make = finder.find(problems, join(here, "name"), name)
+        if make is None:
+            continue
+        if any(known.name == make.name for known in enabled):
+            problems.found.append(f'{join(here, "name")}: Duplicate value: "{make.name}"')
+        elif point != MULTI_POINT and not issubclass(make, POINTS[point]):
+            problems.invalid(join(here, "name"), name, f"plugin does not extend {point}")
+        else:
+            enabled.append(EnabledPlugin(make.name, weight, make))
     disabled = []
     for number, each in enumerate(problems.items(join(path, "disabled"), read.get("disabled"))):
         item = problems.mapping(f"{path}.disabled[{number}]", each, ("name", "weight"))
         disabled.append(problems.text(f"{path}.disabled[{number}].name", item.get("name")))
-    return PluginSet(tuple(enabled), frozenset(disabled))
+    return PluginSet(tuple(enabled), frozenset(map(finder.name_of, disabled)))
 
 
 def _merge_defaults(given: PluginSet) -> list[EnabledPlugin]:
@@ -203,21 +237,13 @@ def _merge_defaults(given: PluginSet) -> list[EnabledPlugin]:
     return [*kept, *again.values()]
 
 
-def _at_point(
-    problems: Problems, path: str, kind: type, given: PluginSet, multi: Sequence[EnabledPlugin]
-) -> list[EnabledPlugin]:
+def _at_point(kind: type, given: PluginSet, multi: Sequence[EnabledPlugin]) -> list[EnabledPlugin]:
     """The plugins of one extension point: overridden `multiPoint` plugins, the other ones, then additions."""
-
-    def implements(each: EnabledPlugin) -> bool:
-        return isinstance(each.make, type) and issubclass(each.make, kind)
-
-    point = path.rpartition(".")[2]
-    for number, each in enumerate(given.enabled):
-        if not implements(each):
-            problems.invalid(f"{path}.enabled[{number}].name", each.name, f"plugin does not extend {point}")
-    own = {each.name: each for each in given.enabled if implements(each)}
-    of_multi: Mapping[str, EnabledPlugin] = {each.name: each for each in multi if implements(each)}
-    disabled = of_multi if ALL in given.disabled else given.disabled
-    first = [each for name, each in own.items() if name in of_multi]
-    then = [each for name, each in of_multi.items() if name not in own and name not in disabled]
-    return [*first, *then, *(each for name, each in own.items() if name not in of_multi)]
+    if ALL in given.disabled:
+        return list(given.enabled)
+    inherited = {each.name: each for each in multi if issubclass(each.make, kind) and each.name not in given.disabled}
+    overridden = [each for each in given.enabled if each.name in inherited]
+    added = [each for each in given.enabled if each.name not in inherited]
+    for each in overridden:
+        del inherited[each.name]
+    return [*overridden, *inherited.values(), *added]

@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from kubesim.api import json_codec
+
 
 class ConfigurationError(Exception):
     """The configuration is invalid. `problems` has one message for each error."""
@@ -25,7 +27,7 @@ class Problems:
 
     def invalid(self, path: str, value: Any, why: str) -> None:
         """Records an invalid value."""
-        shown = f'"{value}"' if isinstance(value, str) else str(value)
+        shown = json_codec.dumps(value, default=str).decode()
         self.found.append(f"{path}: Invalid value: {shown}: {why}")
 
     def required(self, path: str, why: str = "") -> None:

@@ -15,9 +15,10 @@ from collections.abc import Mapping
 from typing import Any
 
 from kubesim.scheduler.explain.table import RULED_OUT, Explanation, NodeRow
+from kubesim.scheduler.framework.cluster_event import SIMULATOR_PREFIX
 from kubesim.scheduler.framework.runtime import Framework
 
-PREFIX = "kube-scheduler-simulator.sigs.k8s.io/"
+PREFIX = SIMULATOR_PREFIX
 HISTORY = f"{PREFIX}result-history"
 HISTORY_LENGTH_MAX = 128 * 1024  # The API server limits an object's annotations to 256 KiB in total.
 PREEMPTION = "DefaultPreemption"

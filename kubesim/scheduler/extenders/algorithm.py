@@ -8,6 +8,7 @@ Upstream: `findNodesThatPassExtenders`, `prioritizeNodes` and `extendersBinding`
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 
 from kubesim.scheduler.algorithm import ScheduleResult, SchedulingAlgorithm, prioritize_nodes
@@ -24,10 +25,10 @@ from kubesim.scheduler.preemption.selection import best_candidates
 
 
 class Extenders:
-    """The extenders of a scheduler, in the order in which they are called."""
+    """The extenders of a scheduler, in the order in which they are called: ignorable ones last."""
 
     def __init__(self, extenders: Sequence[Extender]) -> None:
-        self._all = tuple(extenders)
+        self._all = sorted(extenders, key=lambda extender: extender.config.ignorable)
 
     def __len__(self) -> int:
         return len(self._all)
@@ -62,7 +63,7 @@ class Extenders:
             [totals[number] for number in left] if totals else [],
             evaluated,
             lambda: diagnosis,
-            dict,
+            lambda: Counter(diagnosis.node_to_status.values()),
         )
         if not left:
             return ScheduleResult("", evaluation, state, diagnosis)
@@ -76,7 +77,7 @@ class Extenders:
         """Lets the extenders narrow the preemption candidates, then selects the best remaining one."""
         plan: Preemption | None = state.read(Preemption.KEY) if status is SUCCESS else None
         interested = [each for each in self._all if each.config.preempt_verb and each.is_interested(pod)]
-        if plan is None or not interested:
+        if plan is None or not plan.candidates or not interested:
             return nominated, status
         candidates = list(plan.candidates)
         state.write(Preemption.KEY, None)
@@ -85,9 +86,9 @@ class Extenders:
                 candidates = await extender.preempt(pod, candidates, nodes)
             except ExtenderError as error:
                 if not extender.config.ignorable:
-                    return None, failed(str(error))
+                    return None, failed(f"preemption: {error}")
             if not candidates:
-                return None, unschedulable("no candidate node for preemption")
+                return None, unschedulable("preemption: no candidate node for preemption")
         best = best_candidates(candidates)
         as_good = tuple((candidate.node, candidate.victims) for candidate in best)
         state.write(Preemption.KEY, Preemption(best[0].node, best[0].victims, as_good, tuple(candidates)))
@@ -121,11 +122,11 @@ class Extenders:
                 if extender.config.ignorable:
                     continue
                 raise
-            for name, why in result.unresolvable.items():
-                diagnosis.node_to_status[name] = unresolvable(why)
-            for name, why in result.failed.items():
-                if name not in result.unresolvable:
-                    diagnosis.node_to_status[name] = unschedulable(why)
+            for node in nodes:
+                if node.name in result.unresolvable:
+                    diagnosis.node_to_status[node.name] = unresolvable(result.unresolvable[node.name])
+                elif node.name in result.failed:
+                    diagnosis.node_to_status[node.name] = unschedulable(result.failed[node.name])
             nodes = result.nodes
         return nodes
 

@@ -16,6 +16,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api import json_codec
 from kubesim.api.stored import Stored
 from kubesim.scheduler.extenders.config import ExtenderConfig, ExtenderError
 from kubesim.scheduler.node_info import NodeInfo
@@ -69,17 +70,17 @@ class Extender:
         by_name = {node.name: node for node in nodes}
         names = self._field(response, "nodenames", list, None) if self.config.node_cache_capable else None
         if names is None:
-            items = self._field(response, "nodes", dict, None) or {}
+            items = self._field(response, "nodes", dict, None)
             names = [self._name_of(node) for node in self._field(items, "items", list, None) or ()]
         for name in names:
-            if name not in by_name:
+            if str(name) not in by_name:
                 raise ExtenderError(
                     f'extender "{self.name}" claims a filtered node "{name}" which is not found in the input node list'
                 )
         failed, unresolvable = (
             self._string_map(response, field) for field in ("failednodes", "failedandunresolvablenodes")
         )
-        return FilterResult([by_name[name] for name in names], failed, unresolvable)
+        return FilterResult([by_name[str(name)] for name in names], failed, unresolvable)
 
     async def prioritize(self, pod: PodInfo, nodes: Sequence[NodeInfo]) -> dict[str, int]:
         """Calls `prioritizeVerb`: scores by node, scaled and weighted like those of plugins."""
@@ -110,15 +111,14 @@ class Extender:
             for candidate in candidates
         }
         field = "NodeNameToMetaVictims" if self.config.node_cache_capable else "NodeNameToVictims"
-        response = await self._call(self.config.preempt_verb, {"Pod": pod.stored.object, field: victims})
+        arguments = {"Pod": pod.stored.object, "NodeNameToVictims": None, "NodeNameToMetaVictims": None}
+        response = await self._call(self.config.preempt_verb, {**arguments, field: victims})
         chosen: list[Candidate] = []
         for name, meta_victims in (self._field(response, "nodenametometavictims", dict, None) or {}).items():
             node = nodes.get(name)
             if node is None:
                 raise ExtenderError(f'nodeinfo not found for node name "{name}"')
-            uids = [
-                self._field(each, "uid", str, "") for each in self._field(meta_victims or {}, "pods", list, None) or ()
-            ]
+            uids = [self._field(each, "uid", str, "") for each in self._field(meta_victims, "pods", list, None) or ()]
             if missing := [uid for uid in uids if uid not in node.pods]:
                 raise ExtenderError(
                     f"extender: {self.name} claims to preempt pod (UID: {missing[0]}) on node: {name}, "
@@ -156,7 +156,7 @@ class Extender:
             raise ExtenderError(f'extender "{self.name}" failed to {verb}: {error!r}') from error
 
     def _name_of(self, node: Any) -> str:
-        name: str = self._field(self._field(node, "metadata", dict, None) or {}, "name", str, "")
+        name: str = self._field(self._field(node, "metadata", dict, None), "name", str, "")
         return name
 
     def _string_map(self, response: Any, field: str) -> dict[str, str]:
@@ -164,6 +164,8 @@ class Extender:
 
     def _field(self, response: Any, name: str, kind: type, default: Any) -> Any:
         """Reads a field case-insensitively, as Go's JSON decoder does. `name` is in lowercase."""
+        if response is None:
+            return default
         if not isinstance(response, dict):
             raise self._malformed("", "expected a JSON object")
         value = next((response[key] for key in response if str(key).lower() == name), None)
@@ -191,7 +193,7 @@ def make_extender(config: ExtenderConfig, find_node: FindNode) -> Extender:
         return Extender(config, post, find_node)
 
     async def call_python(verb: str, arguments: dict[str, Any]) -> Any:
-        response = call(verb, arguments)
+        response = call(verb, json_codec.loads(json_codec.dumps(arguments)))  # A copy, because objects are shared.
         return await response if inspect.isawaitable(response) else response
 
     return Extender(config, call_python, find_node)

@@ -86,13 +86,16 @@ def _tls(config: ExtenderConfig) -> ssl.SSLContext | bool:
         context.load_verify_locations(cadata=base64.b64decode(tls["caData"]).decode())
     elif tls.get("caFile"):
         context.load_verify_locations(tls["caFile"])
-    if tls.get("certData") and tls.get("keyData"):
+    if tls.get("certData") or tls.get("certFile"):
         with tempfile.TemporaryDirectory() as directory:  # Python loads a key from files only.
-            certificate = Path(directory, "tls.crt")
-            key = Path(directory, "tls.key")
-            certificate.write_bytes(base64.b64decode(tls["certData"]))
-            key.write_bytes(base64.b64decode(tls["keyData"]))
-            context.load_cert_chain(certificate, key)
-    elif tls.get("certFile"):
-        context.load_cert_chain(tls["certFile"], tls.get("keyFile") or None)
+            chain = Path(directory, "tls.pem")
+            chain.write_bytes(_read_pem(tls, "cert") + b"\n" + _read_pem(tls, "key"))
+            context.load_cert_chain(chain)
     return context
+
+
+def _read_pem(tls: dict[str, Any], name: str) -> bytes:
+    if data := tls.get(f"{name}Data"):
+        return base64.b64decode(data)
+    file = tls.get(f"{name}File")
+    return Path(file).read_bytes() if file else b""

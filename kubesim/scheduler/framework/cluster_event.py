@@ -18,6 +18,8 @@ import msgspec
 
 from kubesim.scheduler.pod_info import PodInfo
 
+SIMULATOR_PREFIX = "kube-scheduler-simulator.sigs.k8s.io/"  # Of the annotations that the scheduler itself can write.
+
 
 class ClusterEvent(Enum):
     """A kind of change. The value is upstream's label for it."""
@@ -64,3 +66,39 @@ class EventWithHint(msgspec.Struct, frozen=True):
 
     event: ClusterEvent
     hint: Hint = always
+
+
+HintMap = dict[ClusterEvent, dict[str, list[Hint]]]  # By event and plugin name.
+SPECIFIC_POD_UPDATES = (
+    ClusterEvent.POD_LABEL,
+    ClusterEvent.POD_TOLERATION,
+    ClusterEvent.POD_SCALE_DOWN,
+    ClusterEvent.POD_GATES_ELIMINATED,
+)
+
+
+def build_queueing_hint_map(registered: HintMap) -> HintMap:
+    """Adds the events that the registered ones imply."""
+    table = {event: dict(plugins) for event, plugins in registered.items()}
+    for plugin in registered.get(ClusterEvent.NODE_ADD, {}):  # A new node is only usable once its taints are removed.
+        table.setdefault(ClusterEvent.NODE_TAINT, {}).setdefault(plugin, [always])
+    for plugin, hints in registered.get(ClusterEvent.POD_UPDATE, {}).items():
+        for event in SPECIFIC_POD_UPDATES:
+            plugins = table.setdefault(event, {})
+            plugins[plugin] = [*plugins.get(plugin, ()), *hints]
+    return table
+
+
+def all_events() -> list[EventWithHint]:
+    """Every cluster event, except those that the Pod's failed attempt causes."""
+    hints: dict[ClusterEvent, Hint] = {
+        ClusterEvent.POD_UPDATE: was_edited,
+        ClusterEvent.ASSIGNED_POD_DELETE: lambda pod, old, _: old.uid != pod.uid,
+    }
+    return [EventWithHint(event, hints.get(event, always)) for event in ClusterEvent]
+
+
+def was_edited(pod: PodInfo, old: PodInfo, new: PodInfo) -> bool:
+    """Whether an update changed the spec, or an annotation that the scheduler does not write."""
+    changed = old.pod.metadata.annotations.items() ^ new.pod.metadata.annotations.items()
+    return old.pod.spec != new.pod.spec or any(not key.startswith(SIMULATOR_PREFIX) for key, _ in changed)

@@ -24,9 +24,10 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer
-from kubesim.scheduler.framework.cluster_event import ClusterEvent, EventWithHint
+from kubesim.scheduler.framework.cluster_event import EventWithHint, all_events
 from kubesim.scheduler.framework.cycle_state import CycleState
-from kubesim.scheduler.framework.status import SUCCESS, Code, Status, failed
+from kubesim.scheduler.framework.status import SKIP, SUCCESS, WAIT, Code, Status, failed
+from kubesim.scheduler.framework.waiting_pods import WaitingPod
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.preemption.preempting import Preempting
@@ -53,12 +54,10 @@ class Plugin:
     def events(self) -> Sequence[EventWithHint]:
         """The cluster events that may make a Pod schedulable after this plugin rejected it.
 
-        By default, a Filter plugin registers for all events, as upstream.
+        By default, a plugin that can reject Pods registers for all events, as upstream.
         """
-        if not isinstance(self, FilterPlugin):
-            return ()
-        # POD_UPDATE is excluded, because the scheduler's own status patch would trigger it.
-        return [EventWithHint(event) for event in ClusterEvent if event is not ClusterEvent.POD_UPDATE]
+        can_reject = isinstance(self, PreEnqueuePlugin | PreFilterPlugin | FilterPlugin | ReservePlugin | PermitPlugin)
+        return all_events() if can_reject else ()
 
     def explain_rejection(self, pod: PodInfo, node: NodeInfo) -> str:
         """Explains a rejection for `kubesim explain-schedule`. If this returns "", the status message is shown."""
@@ -261,7 +260,7 @@ class PermitPlugin(Plugin, ABC):
     def permit(self, state: CycleState, pod: PodInfo, node: str) -> tuple[Status, float]:
         """Returns SUCCESS, WAIT or a rejection, and the timeout for WAIT in seconds.
 
-        A waiting Pod is in the framework's `waiting`, where the plugin can allow or reject it.
+        A waiting Pod is in `handle.waiting_pods`, where the plugin can allow or reject it.
         """
 
 
@@ -303,6 +302,7 @@ class Handle(msgspec.Struct, frozen=True):
     preempting: Preempting | None = None
     find_pod: Callable[[str], Stored | None] | None = None  # Looks up a Pod in the informer by key.
     recorded_node: Callable[[str], str] = lambda _: ""  # See `kubesim.sim.Chance`.
+    waiting_pods: dict[str, WaitingPod] = msgspec.field(default_factory=dict)  # In the Permit phase, by UID.
 
 
 # Plugin errors, in kube-scheduler's wording for each extension point. Upstream:
@@ -310,6 +310,7 @@ class Handle(msgspec.Struct, frozen=True):
 
 SCORE_MIN = 0
 SCORE_MAX = 100
+POINTS_WITH_SKIP = ("PreFilter", "PreScore", "PreBind", "Bind")
 ERROR_TEMPLATES = {
     "Filter": 'running "{plugin}" filter plugin: {why}',
     "Score": 'running Score plugins: plugin "{plugin}" failed with: {why}',
@@ -339,12 +340,14 @@ class PluginError(Exception):
 
 def check_status(plugin: str, point: str, result: Any) -> Status:
     """Validates a plugin's result, and raises PluginError for an Error. None means success, like nil in Go."""
-    if result is None:
+    if result is SUCCESS or result is None:
         return SUCCESS
     if not isinstance(result, Status):
         raise PluginError(plugin, point, f"{result!r} is not a Status")
     if result.code is Code.ERROR:
         raise PluginError(plugin, point, result.message)
+    if (result is SKIP and point not in POINTS_WITH_SKIP) or (result is WAIT and point != "Permit"):
+        raise PluginError(plugin, point, f"{point} must not return {result.code.value}")
     return result
 
 

@@ -15,7 +15,7 @@ from typing import Any
 
 import msgspec
 
-from kubesim.scheduler.framework.cluster_event import ClusterEvent, Hint
+from kubesim.scheduler.framework.cluster_event import HintMap
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import (
     BindPlugin,
@@ -29,6 +29,7 @@ from kubesim.scheduler.framework.interface import (
     PreBindPlugin,
     PreEnqueuePlugin,
     PreFilterPlugin,
+    PreFilterResult,
     PreScorePlugin,
     QueueSortPlugin,
     ReservePlugin,
@@ -203,6 +204,7 @@ class Framework(BindingPoints):
         *,
         points: Mapping[str, Sequence[str]] | None = None,
         percentage_of_nodes_to_score: int | None = None,
+        waiting: dict[str, WaitingPod] | None = None,
     ) -> None:
         self.percentage_of_nodes_to_score = percentage_of_nodes_to_score
         self.profile = profile
@@ -217,7 +219,10 @@ class Framework(BindingPoints):
         for post_filter in self.post_filters:
             post_filter.filters = self
         self.pre_filter_extensions = [
-            plugin for plugin in self.pre_filters if type(plugin).add_pod is not PreFilterPlugin.add_pod
+            plugin
+            for plugin in self.pre_filters
+            if type(plugin).add_pod is not PreFilterPlugin.add_pod
+            or type(plugin).remove_pod is not PreFilterPlugin.remove_pod
         ]
         self.pre_scores = [plugin for plugin in self.plugins if isinstance(plugin, PreScorePlugin)]
         self.scores = [WeightedPlugin(plugin, weight) for plugin, weight in plugins if isinstance(plugin, ScorePlugin)]
@@ -226,7 +231,7 @@ class Framework(BindingPoints):
         self.pre_binds = [plugin for plugin in self.plugins if isinstance(plugin, PreBindPlugin)]
         self.binds = [plugin for plugin in self.plugins if isinstance(plugin, BindPlugin)]
         self.post_binds = [plugin for plugin in self.plugins if isinstance(plugin, PostBindPlugin)]
-        self.waiting: dict[str, WaitingPod] = {}
+        self.waiting = {} if waiting is None else waiting
         self.in_pre_bind = {}
         # Whether the profile disables or reorders plugins at individual Filter or Score extension points.
         self.has_custom_points = False
@@ -267,9 +272,9 @@ class Framework(BindingPoints):
         self.binds = at("bind", self.binds)
         self.post_binds = at("postBind", self.post_binds)
 
-    def hints(self) -> dict[ClusterEvent, dict[str, list[Hint]]]:
+    def hints(self) -> HintMap:
         """The queueing hints, by cluster event and plugin name."""
-        table: dict[ClusterEvent, dict[str, list[Hint]]] = {}
+        table: HintMap = {}
         for plugin in self.plugins:
             for registered in plugin.events():
                 table.setdefault(registered.event, {}).setdefault(plugin.name, []).append(registered.hint)
@@ -309,6 +314,7 @@ class Framework(BindingPoints):
             try:
                 result, status = plugin.pre_filter(state, pod, snapshot)
                 status = check_status(plugin.name, "PreFilter", status)
+                allowed = _node_names(result)
             except PluginError:
                 raise
             except Exception as error:
@@ -321,8 +327,8 @@ class Framework(BindingPoints):
                 continue
             if status.code is not Code.SUCCESS:
                 return PreFilterOutcome(status.by(plugin.name))
-            if result.node_names is not None:
-                names = result.node_names if names is None else names & result.node_names
+            if allowed is not None:
+                names = allowed if names is None else names & allowed
                 narrowed_by.append(plugin.name)
                 if not names:
                     return PreFilterOutcome(unresolvable(_no_nodes_message(narrowed_by)), names, tuple(narrowed_by))
@@ -393,10 +399,9 @@ class Framework(BindingPoints):
     def run_post_filter_plugins(
         self, state: CycleState, pod: PodInfo, snapshot: Snapshot, diagnosis: Diagnosis
     ) -> tuple[str | None, Status]:
-        """Returns the nominated node and status of the first plugin that succeeds, or else all reasons combined."""
+        """Returns the first success, error or unresolvable rejection with its node, or else all reasons combined."""
         node: str | None = None
         reasons: list[str] = []
-        code = Code.UNSCHEDULABLE
         for plugin in self.post_filters:
             try:
                 nominated, status = plugin.post_filter(state, pod, snapshot, diagnosis)
@@ -404,14 +409,11 @@ class Framework(BindingPoints):
                     nominated = None
             except Exception as error:
                 return None, PluginError(plugin.name, "PostFilter", error).status
-            if status.code in (Code.SUCCESS, Code.ERROR):
+            if status.code in (Code.SUCCESS, Code.ERROR, Code.UNSCHEDULABLE_AND_UNRESOLVABLE):
                 return nominated, status
             node = node if nominated is None else nominated
             reasons.extend(status.reasons)
-            if status.code is Code.UNSCHEDULABLE_AND_UNRESOLVABLE:
-                code = status.code
-                break
-        return node, Status(code, tuple(reasons))
+        return node, Status(Code.UNSCHEDULABLE, tuple(reasons))
 
     def run_pre_score_plugins(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> None:
         """Runs the PreScore plugins, and records which of them skip scoring for this Pod."""
@@ -458,15 +460,22 @@ class Framework(BindingPoints):
 def normalized_scores(plugin: ScorePlugin, state: CycleState, pod: PodInfo, raw: list[int]) -> list[int]:
     """Normalizes a plugin's raw scores. Raises PluginError if a result is not an integer from 0 to 100."""
     try:
-        normalized = plugin.normalize(state, pod, raw)
+        normalized = list(plugin.normalize(state, pod, raw))
     except Exception as error:
         raise PluginError(plugin.name, "Normalize", error) from error
+    if len(normalized) != len(raw):
+        raise PluginError(plugin.name, "Normalize", "normalize must return one score for each node")
     for score in normalized:
         check_score(plugin.name, score)
     return normalized
 
 
+def _node_names(result: PreFilterResult | None) -> frozenset[str] | None:
+    """A result of None means all nodes, like nil in Go."""
+    return None if result is None else result.node_names
+
+
 def _no_nodes_message(plugins: list[str]) -> str:
     if len(plugins) == 1:
         return f"node(s) didn't satisfy plugin {plugins[0]}"
-    return f"node(s) didn't satisfy plugin(s) [{' '.join(plugins)}] simultaneously"
+    return f"node(s) didn't satisfy plugin(s) [{' '.join(sorted(plugins))}] simultaneously"

@@ -1,6 +1,6 @@
 """Pods that wait in the Permit phase until every plugin that returned WAIT allows them.
 
-A plugin allows or rejects a Pod through the framework's `waiting`. A timeout counts as a rejection.
+A plugin allows or rejects a Pod through `handle.waiting_pods`. A timeout counts as a rejection.
 
 Upstream: pkg/scheduler/framework/runtime/waiting_pods_map.go.
 """
@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 
+from kubesim.api.durations import go_duration
 from kubesim.scheduler.framework.status import SUCCESS, Status, failed, unschedulable
 from kubesim.scheduler.pod_info import PodInfo
 
@@ -58,7 +59,7 @@ class WaitingPod:
                 timer.cancel()
 
     def _time_out(self, plugin: str, seconds: float) -> None:
-        self.reject(plugin, f"rejected due to timeout after waiting {seconds:g}s at plugin {plugin}")
+        self.reject(plugin, f"rejected due to timeout after waiting {go_duration(seconds)} at plugin {plugin}")
 
     def _decide(self, status: Status) -> None:
         if not self._verdict.done():

@@ -9,6 +9,9 @@ Upstream: pkg/scheduler/framework/plugins/dynamicresources.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
+from kubesim.scheduler.framework.cluster_event import EventWithHint
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import (
     ALL_NODES,
@@ -51,3 +54,7 @@ class DynamicResources(PreFilterPlugin, PostFilterPlugin, ScorePlugin):
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
         """Returns 0 for every node."""
         return 0
+
+    def events(self) -> Sequence[EventWithHint]:
+        """Registers for no events, because this plugin never rejects a Pod."""
+        return ()

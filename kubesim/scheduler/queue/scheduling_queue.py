@@ -18,7 +18,7 @@ from functools import partial
 from typing import Any
 
 from kubesim.scheduler.extenders.extender import NAME as EXTENDER
-from kubesim.scheduler.framework.cluster_event import ClusterEvent, Hint
+from kubesim.scheduler.framework.cluster_event import ClusterEvent, Hint, build_queueing_hint_map, was_edited
 from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.framework.status import SUCCESS, Status, unresolvable
 from kubesim.scheduler.plugins.pod_volumes import OWN_CLAIM_HINTS
@@ -62,9 +62,8 @@ class SchedulingQueue:
         self._on_gated = on_gated
         self.nominator = Nominator() if nominator is None else nominator
         self._frameworks = frameworks
-        self._hints: dict[str, dict[ClusterEvent, dict[str, list[Hint]]]] = {
-            profile: framework.hints() for profile, framework in frameworks.items()
-        }
+        self._registered = {profile: framework.hints() for profile, framework in frameworks.items()}
+        self._hints = {profile: build_queueing_hint_map(hints) for profile, hints in self._registered.items()}
         self._listeners: dict[ClusterEvent, list[dict[str, list[Hint]]]] = {
             event: listeners
             for event in ClusterEvent
@@ -203,7 +202,7 @@ class SchedulingQueue:
     def requeueing_events(self, queued: QueuedPod) -> list[ClusterEvent]:
         """The cluster events for which a plugin that rejected the Pod has a queueing hint."""
         rejectors = {*queued.unschedulable_plugins, *queued.pending_plugins}
-        hints = self._hints[profile_of(queued.info.pod)]
+        hints = self._registered[profile_of(queued.info.pod)]
         return [event for event, plugins in hints.items() if not rejectors.isdisjoint(plugins)]
 
     def backoff_seconds(self, queued: QueuedPod) -> float:
@@ -222,7 +221,9 @@ class SchedulingQueue:
 
     def _is_pod_worth_requeuing(self, queued: QueuedPod, event: ClusterEvent, old: Any, new: Any) -> bool:
         """Whether a queueing hint of a plugin that rejected the Pod asks for a retry."""
-        if not queued.was_rejected or (self._has_extenders and EXTENDER in queued.unschedulable_plugins):
+        if self._has_extenders and EXTENDER in queued.unschedulable_plugins:
+            return event is not ClusterEvent.POD_UPDATE or was_edited(queued.info, old, new)
+        if not queued.was_rejected:
             return True
         return self._run_hints(queued, (*queued.unschedulable_plugins, *queued.pending_plugins), event, old, new)
 

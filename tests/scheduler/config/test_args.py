@@ -99,16 +99,24 @@ NO_VALUES = {"key": "a", "operator": "In"}
          ["ARGS.bindTimeoutSeconds: Invalid value: -1: invalid BindTimeoutSeconds, should not be a negative value"]),
         ("NodeAffinity", {"addedAffinity": {REQUIRED: {"nodeSelectorTerms": [{"matchExpressions": [NO_VALUES]}]}}},
          [f"ARGS.addedAffinity.{REQUIRED}.nodeSelectorTerms[0].matchExpressions[0].values: "
-          "Invalid value: []string(nil): for 'in', 'notin' operators, values set can't be empty"]),
+          "Invalid value: null: for 'in', 'notin' operators, values set can't be empty"]),
         ("NodeAffinity", {"addedAffinity": {REQUIRED: {"nodeSelectorTerms": [
             {"matchExpressions": [{"key": "a", "operator": "Is"}],
              "matchFields": [{"key": "metadata.name", "operator": "In", "values": ["a", "b"]}]}]}}},
          [f"ARGS.addedAffinity.{REQUIRED}.nodeSelectorTerms[0].matchExpressions[0].operator: "
           'Unsupported value: "Is": supported values: "In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt"',
           f"ARGS.addedAffinity.{REQUIRED}.nodeSelectorTerms[0].matchFields[0].values: "
-          'Invalid value: []string{"a", "b"}: must have one element']),
+          'Invalid value: ["a","b"]: must have one element']),
         ("DynamicResources", {"filterTimeout": "-1s"},
-         ["ARGS.filterTimeout: Invalid value: -1.0: must be zero or positive"]),
+         ['ARGS.filterTimeout: Invalid value: "-1s": must be zero or positive']),
+        ("DefaultPreemption", {"minCandidateNodesPercentage": 101, "minCandidateNodesAbsolute": 0},
+         ["ARGS.minCandidateNodesPercentage: Invalid value: 101: not in valid range [0, 100]"]),
+        ("NodeResourcesFit", {"apiVersion": "v1"},
+         ['ARGS.apiVersion: Invalid value: "v1": must be "kubescheduler.config.k8s.io/v1"']),
+        ("NodeAffinity", {"addedAffinity": {REQUIRED: {"nodeSelectorTerms": [
+            {"matchExpressions": [{**NO_VALUES, "values": ["b" * 64]}]}]}}},
+         [f"ARGS.addedAffinity.{REQUIRED}.nodeSelectorTerms[0].matchExpressions[0].values[0][a]: "
+          f'Invalid value: "{"b" * 64}": must be no more than 63 bytes']),
         ("NodeName", {"anything": 1},
          ["ARGS.anything: Invalid value: 1: the plugin NodeName does not take this argument"]),
     ],
@@ -142,3 +150,7 @@ def test_arguments_reach_their_plugins(world: Any, node: Any, pod: Any) -> None:
     (profile,) = parse_configuration(config("NodeResourcesFit", **strategy(type="MostAllocated"))).profiles
     packing = world([node("a"), node("b")], [pod("there", requests={"cpu": "1"}, node="b")], plugins=profile.plugins)
     assert packing.schedule(pod(requests={"cpu": "1"})).node == "b"
+
+
+def test_an_empty_defaulting_type_is_accepted() -> None:
+    parse_configuration(config("PodTopologySpread", defaultingType=""))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gzip
+import json
 from pathlib import Path
 from typing import Any
 
@@ -130,6 +132,23 @@ def test_multi_point_sets_weights_and_disables_plugins_at_all_extension_points()
          "not in valid range [0, 100]"),
         ("profiles: [{pluginConfig: [{name: DefaultPreemption, args: {kind: NodeAffinityArgs}}]}]",
          'profiles[0].pluginConfig[0].args.kind: Invalid value: "NodeAffinityArgs": must be "DefaultPreemptionArgs"'),
+        ("podInitialBackoffSeconds: 20",
+         "podMaxBackoffSeconds: Invalid value: 10: must be greater than or equal to PodInitialBackoffSeconds"),
+        ("leaderElection: {leaderelect: false}", 'strict decoding error: unknown field "leaderElection.leaderelect"'),
+        ("leaderElection: {leaseDuration: 5s}",
+         'leaderElection.leaseDuration: Invalid value: "10s": must be greater than `RenewDeadline`'),
+        ("leaderElection: {retryPeriod: -5s}",
+         'leaderElection.retryPeriod: Invalid value: "-5s": must be greater than zero'),
+        ("leaderElection: {retryPeriod: 9s}",
+         "leaderElection: renewDeadline must be greater than retryPeriod*JitterFactor"),
+        ("leaderElection: {resourceLock: endpoints}",
+         'leaderElection.resourceLock: Invalid value: "endpoints": resourceLock value must be "leases"'),
+        ("clientConnection: {QPS: 1}", 'strict decoding error: unknown field "clientConnection.QPS"'),
+        ("clientConnection: {burst: -1}", "clientConnection.burst: Invalid value: -1: must be non-negative"),
+        ("enableProfiling: 3", "enableProfiling: Invalid value: 3: must be a boolean"),
+        ("profiles: [{plugins: {multiPoint: {disabled: [{name: NodeAffinity}]}},"
+         " pluginConfig: [{name: NodeAffinity, args: {a: 1}}]}]",
+         'strict decoding error: unknown field "profiles[0].pluginConfig[0].args.a"'),
         ("profiles: 3", "profiles: Invalid value: 3: must be a list"),
     ],
 )  # fmt: skip
@@ -163,6 +182,21 @@ class FewestPods(ScorePlugin):
         return 100 * (node.allowed_pods - len(node.pods)) // node.allowed_pods
 
 
+class Misspelled(ScorePlugin):
+    name = "Misspelled"
+
+
+class Limited(FewestPods):
+    name = "Limited"
+
+    def __init__(self, handle, max_cpu, **others):
+        self.arguments = (max_cpu, others)
+
+
+class Replacement(FewestPods):
+    name = "NodeAffinity"
+
+
 class Nameless(ScorePlugin):
     def score(self, state, pod, node):
         return 0
@@ -185,6 +219,8 @@ def test_a_custom_plugin_is_loaded_from_a_path_relative_to_the_configuration(tmp
         ("none.py:FewestPods", "cannot be loaded"),
         ("no.such.module:X", "cannot be loaded"),
         ("own.py:Nameless", "has no name"),
+        ("own.py:Misspelled", "does not implement score"),
+        ("own.py:Limited", "missing a required argument: 'max_cpu'"),
         ("os:getcwd", "is not a plugin"),
     ],
 )
@@ -193,3 +229,58 @@ def test_an_invalid_custom_plugin_is_rejected_at_startup(tmp_path: Path, name: s
     document: Any = yaml.safe_load(HEAD + f"profiles: [{{plugins: {{score: {{enabled: [{{name: '{name}'}}]}}}}}}]")
     with pytest.raises(ConfigurationError, match=why):
         parse_configuration(document, tmp_path)
+
+
+def custom(directory: Path, text: str, source: str = OWN) -> Framework:
+    (directory / "own.py").write_text(source)
+    (only,) = parse_configuration(yaml.safe_load(f"{HEAD}profiles: [{{{text}}}]"), directory).profiles
+    return framework(only)
+
+
+@pytest.mark.parametrize("name", ["Limited", "own.py:Limited"])
+def test_a_custom_plugin_is_configured_by_its_name_or_its_reference(tmp_path: Path, name: str) -> None:
+    plugins = {"multiPoint": {"enabled": [{"name": "own.py:Limited"}]}}
+    config = [{"name": name, "args": {"maxCPU": 2, "dryRun": True}}]
+    made = custom(tmp_path, f"plugins: {plugins}, pluginConfig: {config}")
+    assert vars(made.scores[-1].plugin) == {"arguments": (2, {"dry_run": True})}
+
+
+@pytest.mark.parametrize("name", ["FewestPods", "own.py:FewestPods"])
+def test_a_custom_plugin_is_disabled_by_its_name_or_its_reference(tmp_path: Path, name: str) -> None:
+    plugins = {"multiPoint": {"enabled": [{"name": "own.py:FewestPods"}]}, "score": {"disabled": [{"name": name}]}}
+    assert custom(tmp_path, f"plugins: {plugins}").scores[-1].plugin.name == "ImageLocality"
+
+
+def test_a_custom_plugin_replaces_the_default_plugin_of_the_same_name(tmp_path: Path) -> None:
+    made = custom(tmp_path, "plugins: {multiPoint: {enabled: [{name: 'own.py:Replacement'}]}}")
+    assert [type(each.plugin).__name__ for each in made.scores if each.plugin.name == "NodeAffinity"] == ["Replacement"]
+
+
+def test_a_plugin_file_can_define_a_dataclass(tmp_path: Path) -> None:
+    head = "from __future__ import annotations\nimport dataclasses\n@dataclasses.dataclass\nclass State:\n  pods: int\n"
+    custom(tmp_path, "plugins: {score: {enabled: [{name: 'own.py:FewestPods'}]}}", head + OWN)
+
+
+def test_the_plugins_of_one_file_share_its_module(tmp_path: Path) -> None:
+    source = OWN + "class Other(FewestPods):\n  name = 'Other'"
+    made = custom(
+        tmp_path, "plugins: {score: {enabled: [{name: 'own.py:FewestPods'}, {name: 'own.py:Other'}]}}", source
+    )
+    assert isinstance(made.scores[-1].plugin, type(made.scores[-2].plugin))
+
+
+def test_a_plugin_that_is_disabled_and_enabled_again_runs_last() -> None:
+    moved = framework(profile("{filter: {disabled: [{name: NodePorts}], enabled: [{name: NodePorts}]}}"))
+    assert moved.filters[-1].name == "NodePorts"
+    assert framework(profile("{filter: {enabled: [{name: NodePorts}]}}")).filters[0].name == "NodePorts"
+
+
+def test_the_defaults_of_a_real_scheduler_are_accepted_and_equal_ours() -> None:
+    recording = Path(__file__).parents[2] / "golden" / "scheduler-defaults.json.gz"
+    real = json.loads(gzip.decompress(recording.read_bytes()))
+    (written,) = parse_configuration(real["configuration"]).profiles
+    by_point = {point: {"enabled": each, "disabled": [{"name": "*"}]} for point, each in real["plugins"].items()}
+    default = profile()
+    for each in (written, profile(json.dumps(by_point))):
+        assert each.points == default.points
+        assert [row.weight for row in each.plugins] == [row.weight for row in default.plugins]

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from kubesim.api.resources import EVENTS, NODES, PODS
+from kubesim.api.resources import EVENTS, LEASES, NODES, PODS
 from kubesim.cluster import SimCluster
-from kubesim.scheduler import Profile, SchedulerConfiguration
-from kubesim.scheduler.config.file import read_configuration
+from kubesim.scheduler import Profile, Scheduler, SchedulerConfiguration
+from kubesim.scheduler.config.file import API_VERSION, KIND, parse_configuration, read_configuration
 from kubesim.scheduler.framework.cycle_state import CycleState
-from kubesim.scheduler.framework.interface import FilterPlugin
-from kubesim.scheduler.framework.status import SUCCESS, Status
+from kubesim.scheduler.framework.interface import ALL_NODES, FilterPlugin, PermitPlugin, PreFilterPlugin
+from kubesim.scheduler.framework.status import SUCCESS, WAIT, Status, unresolvable
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
 from kubesim.scheduler.pod_info import PodInfo
@@ -71,3 +72,68 @@ async def test_a_plugin_that_raises_is_named_and_does_not_affect_other_pods(clus
     told = [each.object for each in cluster.all(EVENTS) if each.object["reason"] == "FailedScheduling"]
     assert {each["message"] for each in told} == {'running "FailsOften" filter plugin: ZeroDivisionError("no luck")'}
     assert {each["involvedObject"]["name"] for each in told} == {"unlucky"}
+
+
+def with_plugin(plugin: Any, **fields: Any) -> SchedulerConfiguration:
+    return SchedulerConfiguration((Profile(plugins=(*DEFAULT_PLUGINS, Registration(plugin.name, plugin))),), **fields)
+
+
+class Pairs(PermitPlugin):
+    name = "Pairs"
+
+    def permit(self, state: CycleState, pod: PodInfo, node: str) -> tuple[Status, float]:
+        for waiting in self.handle.waiting_pods.values():
+            waiting.allow(self.name)
+        return (SUCCESS if self.handle.waiting_pods else WAIT), 60
+
+
+@pytest.mark.cluster(nodes=1, seed=1, scheduler=with_plugin(Pairs))
+async def test_a_permit_plugin_allows_waiting_pods_through_its_handle(cluster: SimCluster) -> None:
+    for name, expected in (("first", ""), ("second", "node-1")):
+        await cluster.apply(pod(name))
+        await cluster.run_for(1)
+        assert node_of(cluster, "default/first") == expected
+
+
+class Approved(PreFilterPlugin):
+    name = "Approved"
+
+    def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Any) -> Any:
+        metadata = pod.pod.metadata
+        is_approved = "approved" in (*metadata.labels, *metadata.annotations)
+        return ALL_NODES, SUCCESS if is_approved else unresolvable("not approved")
+
+
+@pytest.mark.cluster(nodes=1, seed=1, scheduler=with_plugin(Approved, annotates=True))
+@pytest.mark.parametrize("field", ["labels", "annotations"])
+async def test_a_pod_that_a_custom_plugin_rejected_is_retried_when_it_changes(cluster: SimCluster, field: str) -> None:
+    await cluster.apply(pod("web"))
+    await cluster.run_for(2)
+    assert node_of(cluster, "default/web") == ""
+    await cluster.client.merge_patch(PODS, "web", {"metadata": {field: {"approved": "yes"}}}, "default")
+    await cluster.run_for(1)
+    assert node_of(cluster, "default/web") == "node-1"
+
+
+@pytest.mark.cluster(nodes=1, seed=1)
+async def test_a_second_scheduler_uses_the_lease_of_its_configuration(cluster: SimCluster) -> None:
+    election = {"resourceName": "second", "resourceNamespace": "default", "leaseDuration": "30s"}
+    document = {"apiVersion": API_VERSION, "kind": KIND, "leaderElection": election}
+    second = asyncio.create_task(Scheduler(cluster.sim, cluster.client, config=parse_configuration(document)).run())
+    await cluster.run_for(1)
+    second.cancel()
+    lease = cluster.get(LEASES, "default/second")
+    assert lease is not None
+    assert lease.object["spec"]["leaseDurationSeconds"] == 30
+
+
+@pytest.mark.cluster(nodes=1, seed=1)
+async def test_a_plugin_that_registers_for_new_nodes_also_retries_after_a_taint_change(cluster: SimCluster) -> None:
+    web = pod("web")
+    web["spec"]["nodeSelector"] = {"disk": "ssd"}
+    await cluster.apply(web)
+    await cluster.run_for(2)
+    await cluster.client.merge_patch(NODES, "node-1", {"spec": {"taints": [{"key": "a", "effect": "NoSchedule"}]}})
+    await cluster.run_for(1)
+    (stored,) = cluster.all(PODS)
+    assert "untolerated taint" in stored.object["status"]["conditions"][0]["message"]

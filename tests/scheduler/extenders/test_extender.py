@@ -9,11 +9,13 @@ from typing import Any
 
 import pytest
 from aiohttp import web
+from msgspec.structs import replace
 
 from kubesim.api.resources import EVENTS, PODS
 from kubesim.cluster import SimCluster
 from kubesim.scheduler import ConfigurationError, SchedulerConfiguration
 from kubesim.scheduler.config.file import parse_configuration
+from kubesim.scheduler.extenders.algorithm import Extenders
 from kubesim.scheduler.extenders.config import ExtenderConfig, ExtenderError
 from kubesim.scheduler.extenders.http import send
 from kubesim.sim import Simulation
@@ -106,6 +108,8 @@ async def test_an_extender_is_called_only_for_pods_that_request_its_managed_reso
         ({"nodenames": 3}, f'extender "{URL}" returned a malformed response: nodenames is 3'),
         ({"nodenames": ["nowhere"]},
          f'extender "{URL}" claims a filtered node "nowhere" which is not found in the input node list'),
+        ({"nodenames": [{}]},
+         f'extender "{URL}" claims a filtered node "{{}}" which is not found in the input node list'),
         ({"error": "database is down"}, "database is down"),
         (lambda _: [][1], f"extender \"{URL}\" failed to filter: IndexError('list index out of range')"),
     ],
@@ -190,6 +194,8 @@ HEAD = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerCo
          "must be a URL, or a reference to a callable such as file.py:function"),
         ([{"urlPrefix": "none.py:f"}],
          'extenders[0].urlPrefix: Invalid value: "none.py:f": the extender cannot be loaded'),
+        ([{"urlPrefix": "http://x", "managedResources": 3}], "extenders[0].managedResources: Invalid value: 3"),
+        ([{"urlPrefix": "http://x", "tlsConfig": {"insecure": "false"}}], "extenders[0].tlsConfig.insecure: Invalid"),
         ([{"filterVerb": "f"}], "extenders[0].urlPrefix: Required value"),
         ([{"urlPrefix": "http://x", "verb": "f"}], 'strict decoding error: unknown field "extenders[0].verb"'),
     ],
@@ -270,3 +276,69 @@ async def test_http_requests_and_network_errors_of_a_real_extender(sim: Simulati
         waits.set()
         await runner.cleanup()
         loop.virtual()
+
+
+def test_an_extender_without_verbs_needs_no_url_and_replaces_the_ignored_resources() -> None:
+    extender = {"managedResources": [{"name": "a.b/new", "ignoredByScheduler": True}]}
+    profile = {"pluginConfig": [{"name": "NodeResourcesFit", "args": {"ignoredResources": ["a.b/old"]}}]}
+    (read,) = parse_configuration({**HEAD, "extenders": [extender], "profiles": [profile]}).profiles
+    fit: Any = next(row.make for row in read.plugins if row.name == "NodeResourcesFit")
+    assert fit.keywords == {"ignored_resources": ("a.b/new",)}
+
+
+async def test_ignorable_extenders_are_called_last() -> None:
+    answers = Answers(optional=keep("node-1"), required=keep("node-1"))
+    both = (
+        ExtenderConfig(URL, "optional", ignorable=True, call=answers),
+        ExtenderConfig(URL, "required", call=answers),
+    )
+    async with SimCluster(1, scheduler=SchedulerConfiguration(extenders=both)) as cluster:
+        await cluster.apply(pod())
+        await cluster.run_for(1)
+        assert [verb for verb, _ in answers.asked] == ["required", "optional"]
+
+
+async def test_a_python_extender_gets_copies_of_the_objects() -> None:
+    def answer(arguments: dict[str, Any]) -> Any:
+        arguments["Pod"]["metadata"]["labels"] = {"changed": "yes"}
+        return {"Nodes": arguments["Nodes"]}
+
+    async with SimCluster(1, scheduler=config(Answers(filter=answer))) as cluster:
+        await cluster.apply(pod())
+        await cluster.run_for(1)
+        assert [each.object["metadata"].get("labels") for each in cluster.all(PODS)] == [None]
+
+
+@pytest.mark.parametrize("answer", [None, {"failedNodes": {"unknown": "too far"}}])
+async def test_a_response_without_known_nodes_makes_the_pod_unschedulable(answer: Any) -> None:
+    async with SimCluster(1, scheduler=config(Answers(filter=answer))) as cluster:
+        await cluster.apply(pod())
+        await cluster.run_for(1)
+        assert told(cluster)[0].endswith("1 Preemption is not helpful for scheduling.")
+
+
+async def test_an_attempt_with_extenders_counts_the_rejected_nodes(world: Any, node: Any, info: Any) -> None:
+    two = world([node("a"), node("b", unschedulable=True)])
+    result = await Extenders([]).schedule(two.algorithm, two.framework, info())
+    assert result.evaluation is not None
+    assert [status.plugin for status in result.evaluation.rejections()] == ["NodeUnschedulable"]
+
+
+async def test_a_veto_of_all_candidates_is_reported_as_a_result_of_preemption() -> None:
+    answers = Answers(preempt={})
+    async with SimCluster(1, scheduler=config(answers, filter_verb="", preempt_verb="preempt")) as cluster:
+        big = [{"name": "c", "image": "nginx", "resources": {"requests": {"cpu": "1500m"}}}]
+        await cluster.apply(pod("old", containers=big))
+        await cluster.run_for(1)
+        await cluster.apply(pod("urgent", containers=big, priorityClassName="system-node-critical"))
+        await cluster.run_for(1)
+        assert told(cluster)[0].endswith(" preemption: no candidate node for preemption")
+        assert answers.asked[0][1]["NodeNameToMetaVictims"] is None
+
+
+async def test_the_annotations_of_an_attempt_do_not_retry_a_pod_that_an_extender_rejected() -> None:
+    answers = Answers(filter=keep())
+    async with SimCluster(1, scheduler=replace(config(answers), annotates=True)) as cluster:
+        await cluster.apply(pod())
+        await cluster.run_for(1)
+        assert len(answers.asked) == 1

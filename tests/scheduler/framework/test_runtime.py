@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from kubesim.api.stored import Stored
+from kubesim.scheduler.framework.cluster_event import ClusterEvent, EventWithHint, build_queueing_hint_map
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import (
     ALL_NODES,
@@ -28,6 +29,7 @@ from kubesim.scheduler.framework.interface import (
 )
 from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.framework.status import SKIP, SUCCESS, Code, Status, failed, unresolvable, unschedulable
+from kubesim.scheduler.framework.waiting_pods import WaitingPod
 from kubesim.scheduler.plugins.priority_sort import PrioritySort
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
@@ -83,7 +85,7 @@ def test_an_empty_pre_filter_result_is_unresolvable_and_names_the_plugins(
         plugin(PreFilterPlugin, f"P{number}", pre_filter=(PreFilterResult(frozenset(name)), SUCCESS))
         for number, name in enumerate(names)
     ]
-    result = framework(*plugins).run_pre_filter_plugins(CycleState(), info(), HANDLE.snapshot)
+    result = framework(*reversed(plugins)).run_pre_filter_plugins(CycleState(), info(), HANDLE.snapshot)
     assert (result.status.code, result.status.message) == (Code.UNSCHEDULABLE_AND_UNRESOLVABLE, message)
 
 
@@ -157,7 +159,7 @@ def test_post_filter_messages_are_joined_until_a_plugin_nominates_a_node(info: C
     run = lambda *plugins: framework(*plugins).run_post_filter_plugins(STATE, info(), HANDLE.snapshot, Diagnosis())  # noqa: E731
     assert run(one, two)[1].message == "no claims, no victims"
     assert run(one, room, two) == ("n1", SUCCESS)
-    assert run(final, room)[1].message == "hopeless"
+    assert run(one, final, room)[1].message == "hopeless"
 
 
 def test_scores_are_normalized_then_weighted(world: Any, node: Callable[..., Stored], info: Any) -> None:
@@ -213,3 +215,42 @@ def test_cycle_state_returns_what_a_plugin_wrote() -> None:
     state = CycleState()
     state.write("Plugin", [1])
     assert (state.read("Plugin"), state.read("Other")) == ([1], None)
+
+
+def test_a_pre_filter_result_of_none_means_all_nodes(info: Any) -> None:
+    one = framework(plugin(PreFilterPlugin, "One", pre_filter=(None, None)))
+    assert one.run_pre_filter_plugins(STATE, info(), HANDLE.snapshot).node_names is None
+    with pytest.raises(PluginError, match='running PreFilter plugin "Bad"'):
+        framework(plugin(PreFilterPlugin, "Bad", pre_filter=({"a"}, SUCCESS))).run_pre_filter_plugins(
+            STATE, info(), HANDLE.snapshot
+        )
+
+
+@pytest.mark.parametrize("result", [None, []])
+def test_normalize_must_return_a_score_for_each_node(info: Any, result: Any) -> None:
+    bad: Any = framework(plugin(ScorePlugin, "Bad", score=1, normalize=result))
+    with pytest.raises(PluginError, match="running Normalize on Score plugins"):
+        bad.run_score_plugins(STATE, info(), [None])
+
+
+def test_skip_is_an_error_at_an_extension_point_that_does_not_support_it(info: Any) -> None:
+    bad: Any = framework(plugin(FilterPlugin, "Bad", filter=SKIP))
+    with pytest.raises(PluginError, match="Filter must not return Skip"):
+        bad.run_filter_plugins(STATE, info(), None)
+
+
+def test_remove_pod_is_called_for_a_plugin_without_add_pod(info: Any) -> None:
+    methods = {"name": "Bad", "pre_filter": broken, "remove_pod": broken}
+    bad: Any = framework(type("Bad", (PreFilterPlugin,), methods)(HANDLE))
+    with pytest.raises(PluginError, match="running RemovePod"):
+        bad.run_pre_filter_extension_remove_pod(STATE, info(), info(), None)
+
+
+async def test_a_permit_timeout_is_reported_as_a_go_duration(info: Any) -> None:
+    status = await WaitingPod(info(), {"Gang": 60}).verdict()
+    assert status.message == "rejected due to timeout after waiting 1m0s at plugin Gang"
+
+
+def test_a_hint_for_pod_updates_also_receives_label_changes() -> None:
+    one = plugin(FilterPlugin, "One", filter=SUCCESS, events=[EventWithHint(ClusterEvent.POD_UPDATE)])
+    assert "One" in build_queueing_hint_map(framework(one).hints())[ClusterEvent.POD_LABEL]
