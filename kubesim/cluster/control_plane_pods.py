@@ -37,7 +37,8 @@ from kubesim.flags.command_line import flag_error, key_of, with_command
 from kubesim.flags.extra_config import DEFAULTS, ExtraConfig, similar_flag
 from kubesim.flags.table import FLAGS
 from kubesim.kubelet import Kubelet, NodeConfig
-from kubesim.kubelet.node_files import MANIFEST_ERRORS, PKI, parse_manifest, static_manifests, written_manifests
+from kubesim.kubelet.node_files import PKI, static_manifests, written_manifests
+from kubesim.kubelet.static_manifest import MANIFEST_ERRORS, parse_manifest
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.simulated_runtime import SimulatedRuntime
 from kubesim.sim import Process
@@ -121,11 +122,11 @@ def _with_suggestion(program: str, option: str) -> str:
 def edited_manifests(runtime: ContainerRuntime) -> dict[str, Object]:
     """The manifests of components that were written on the node, by the name of the Pod."""
     found = {}
-    for content in filter(None, written_manifests(runtime).values()):
+    for _, content in sorted(written_manifests(runtime).items()):
         try:
-            pod = parse_manifest(content)
+            pod = parse_manifest(content or b"")
         except MANIFEST_ERRORS:
-            continue  # The kubelet reports it.
+            continue  # The file was removed, or the kubelet reports it.
         if pod["metadata"]["name"] in HOST_PATHS:
             found[pod["metadata"]["name"]] = pod
     return found

@@ -22,13 +22,13 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import VolumeMount
 from kubesim.client.client import Client
-from kubesim.kubelet.downward_api import field_of, resource_of
+from kubesim.kubelet.downward_api import UnknownContainerError, default_limits, field_of, resource_of
 from kubesim.kubelet.env_files import EnvFileError, value_from_file
 from kubesim.kubelet.mounted_files import Values
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.pod_names import domain_of, host_aliases_of, hostname_of, resolver_of
 from kubesim.kubelet.service_links import service_links
-from kubesim.kubelet.volume_files import VolumeFiles, entries, is_in_memory, is_kubelet_managed
+from kubesim.kubelet.volume_files import VolumeFiles, clean_path, entries, is_in_memory, is_kubelet_managed
 from kubesim.kubelet.volume_sources import TOKEN_VOLUME
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import (
@@ -55,8 +55,11 @@ PLUGINS = {
 }  # fmt: skip
 ID_MAPS = ("uid_map", "gid_map")
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-SERVICE_HOST = "10.96.0.1"
-SERVICE_PORT = "443"
+API_VARIABLES = {
+    "KUBERNETES_SERVICE_HOST": "10.96.0.1", "KUBERNETES_SERVICE_PORT": "443", "KUBERNETES_SERVICE_PORT_HTTPS": "443",
+}  # fmt: skip
+REFERENCE = re.compile(r"\$\$|\$\(([^)]*)\)")  # An escaped dollar sign, or `$(NAME)`.
+SERVICE_REFERENCE = re.compile(r"\$\((\w+_(?:SERVICE_HOST|PORT\w*))\)")
 
 
 class ConfigError(Exception):
@@ -87,7 +90,7 @@ class ContainerEnvironments:
     ) -> ContainerEnvironment:
         """The environment of a process in container `spec`. `variables` are those resolved at its creation."""
         obj = pod.object
-        context = {**(obj["spec"].get("securityContext") or {}), **(spec.security_context or {})}
+        context = security_context_of(pod, spec)
         user, group, groups = user_of(self._runtime.image_config(spec.image), context)
         volumes = {each["name"]: each for each in obj["spec"].get("volumes") or ()}
         files = sysctls(obj["spec"])
@@ -102,7 +105,8 @@ class ContainerEnvironments:
         services = await self._services(pod)
         links = service_links(services if obj["spec"].get("enableServiceLinks", True) else [], started_at)
         if variables is None:
-            variables = await self.make_environment_variables(pod, status, spec, strict=False)
+            declared = await self.make_environment_variables(pod, status, spec, strict=False)
+            variables = self.with_runtime_variables(pod, spec, declared)
         paths = {each.mount_path.rstrip("/"): volumes.get(each.name, {}) for each in spec.volume_mounts}
         read_only = [each.mount_path.rstrip("/") for each in spec.volume_mounts if each.read_only]
         return ContainerEnvironment(
@@ -127,7 +131,7 @@ class ContainerEnvironments:
             group_id=group,
             groups=groups,
             capabilities=capabilities_of(context),
-            is_net_admin=is_net_admin(context),
+            is_net_admin="NET_ADMIN" in capabilities_of(context),
             is_privileged=bool(context.get("privileged")),
             may_become_root=context.get("allowPrivilegeEscalation") is not False,
             domain=domain_of(obj),
@@ -143,7 +147,7 @@ class ContainerEnvironments:
         sub_path_user = spec.name if mount.sub_path else ""
         content = await self._volumes.files_of(pod, status, volume, sub_path_user)
         if not sub_path_user and is_kubelet_managed(volume) and "image" not in volume:
-            content = atomic_writer_layout(content, pod.object["metadata"].get("creationTimestamp", ""))
+            content = atomic_writer_layout(content, pod.object["metadata"].get("creationTimestamp") or "")
         return files_at_mount(mount, content)
 
     def _programs(self, paths: Mapping[str, Object]) -> Programs:
@@ -179,33 +183,51 @@ class ContainerEnvironments:
     async def make_environment_variables(
         self, pod: Stored, status: Object, spec: ContainerSpec, *, strict: bool = True
     ) -> dict[str, str]:
-        """Resolves the environment variables. If `strict`, a missing required source raises ConfigError."""
-        found = {"PATH": PATH, "HOSTNAME": hostname_of(pod.object, self._node.name)}
-        if (known := self._runtime.image_config(spec.image)) is not None:
-            found |= (each.replace("{version}", known.version).partition("=")[::2] for each in known.env)
+        """The variables that `$(NAME)` can refer to. If `strict`, a missing required source raises ConfigError."""
+        found: dict[str, str] = {}
         for source in spec.env_from:
             reference, resource = (
                 (source.config_map_ref, CONFIG_MAPS) if source.config_map_ref else (source.secret_ref, SECRETS)
             )
             values = await self._source(resource, pod.namespace, reference or {}, strict=strict)
             found |= {source.prefix + key: value.decode(errors="replace") for key, value in values.items()}
+        links = await self._referenced_links(pod, spec, found)
         for variable in spec.env:
-            source_of = variable.value_from
-            value: str | None = variable.value
-            if source_of is not None:
-                value = await self._value(pod, status, spec, source_of, strict=strict)
-            if value is not None:
-                found[variable.name] = expand_variables(value, found)
-        host = {
-            "KUBERNETES_SERVICE_HOST": SERVICE_HOST,
-            "KUBERNETES_SERVICE_PORT": SERVICE_PORT,
-            "KUBERNETES_SERVICE_PORT_HTTPS": SERVICE_PORT,
-        }
-        return (
-            found
-            | {name: value for name, value in host.items() if name not in found}
-            | {"HOME": found.get("HOME", "/root")}
-        )
+            if variable.value_from is None:
+                found[variable.name] = expand_variables(variable.value, links | found)
+            elif (value := await self._value(pod, status, spec, variable.value_from, strict=strict)) is not None:
+                found[variable.name] = value
+        return found | {name: value for name, value in links.items() if name not in found}
+
+    async def _referenced_links(self, pod: Stored, spec: ContainerSpec, known: Collection[str]) -> Mapping[str, str]:
+        """The Service variables that a container needs at its creation. The others are computed on demand."""
+        texts = [*spec.command, *spec.args, *(each.value for each in spec.env)]
+        texts += (each.sub_path_expr for each in spec.volume_mounts)
+        names = set(SERVICE_REFERENCE.findall(" ".join(texts))).difference(known, API_VARIABLES)
+        if not names:
+            return API_VARIABLES
+        services = await self._services(pod) if pod.object["spec"].get("enableServiceLinks", True) else []
+        return API_VARIABLES | {name: value for name, value in service_links(services, "").items() if name in names}
+
+    def with_runtime_variables(self, pod: Stored, spec: ContainerSpec, variables: Mapping[str, str]) -> dict[str, str]:
+        """Adds the variables of the image and the runtime. A kubelet never sees them, so `$(PATH)` is not expanded."""
+        found = {"PATH": PATH, "HOSTNAME": hostname_of(pod.object, self._node.name)}
+        if (known := self._runtime.image_config(spec.image)) is not None:
+            found |= (each.replace("{version}", known.version).partition("=")[::2] for each in known.env)
+        found |= variables
+        user, _, _ = user_of(known, security_context_of(pod, spec))
+        found.setdefault("HOME", self._home_directory(spec.image, user))
+        return found
+
+    def _home_directory(self, image: str, user: int) -> str:
+        """A user's home directory in the image's /etc/passwd, or "/" if the user is not listed."""
+        if user == 0:
+            return "/root"
+        for line in self._runtime.image_files(image).get("/etc/passwd", File()).data.decode().splitlines():
+            _, _, number, *_, home, _ = line.split(":")
+            if int(number) == user:
+                return home
+        return "/"
 
     async def _value(
         self, pod: Stored, status: Object, spec: ContainerSpec, source: Object, *, strict: bool
@@ -221,34 +243,34 @@ class ContainerEnvironments:
                     where = f"{resource.kind} {pod.namespace}/{reference.get('name', '')}"
                     raise ConfigError(f"couldn't find key {key} in {where}", where)
                 return None
-        if reference := source.get("fileKeyRef"):
-            volumes = self._runtime.pod_status(pod.uid).volumes
-            try:
-                return value_from_file(reference, volumes.get(reference.get("volumeName", ""), {}), pod.uid)
-            except EnvFileError as error:
-                if strict:
-                    raise ConfigError(str(error)) from None
-                return None
         if reference := source.get("fieldRef"):
             return field_of(pod.object, {**status, "hostIP": self._node.internal_ip()}, reference["fieldPath"])
-        reference = source.get("resourceFieldRef") or {}
-        return resource_of(pod.object, spec.name, reference, self._node.allocatable_resources())
+        try:
+            if reference := source.get("fileKeyRef"):
+                volumes = self._runtime.pod_status(pod.uid).volumes
+                return value_from_file(reference, volumes.get(reference.get("volumeName", ""), {}), pod.uid)
+            limits = default_limits(pod.object, self._node.allocatable_resources())
+            return resource_of(pod.object, spec.name, source.get("resourceFieldRef") or {}, limits)
+        except (EnvFileError, UnknownContainerError) as error:
+            if strict:
+                raise ConfigError(str(error)) from None
+            return None
 
     async def _source(self, resource: Resource, namespace: str, reference: Object, *, strict: bool) -> Values:
-        """The data of the ConfigMap or Secret that a variable refers to."""
+        """The `data` of the ConfigMap or Secret that a variable refers to. `binaryData` is only for volumes."""
+        name = reference.get("name", "")
         try:
-            return await self._read(resource, namespace, reference.get("name", ""))
-        except (ApiError, TransportError) as error:
+            found = await self._client.get(resource, name, namespace)
+        except NotFoundError:
             if not strict or reference.get("optional"):
                 return {}
-            if isinstance(error, NotFoundError):
-                name = reference.get("name", "")
-                source = f"{resource.kind} {namespace}/{name}"
-                raise ConfigError(f'{resource.kind.lower()} "{name}" not found', source) from None
+            source = f"{resource.kind} {namespace}/{name}"
+            raise ConfigError(f'{resource.kind.lower()} "{name}" not found', source) from None
+        except (ApiError, TransportError) as error:
+            if not strict:
+                return {}
             raise ConfigError(f"failed to sync {resource.kind.lower()} cache: {error}") from None
-
-    async def _read(self, resource: Resource, namespace: str, name: str) -> Values:
-        return entries(resource, (await self._client.get(resource, name, namespace)).object)
+        return entries(resource, {"data": found.object.get("data")})
 
 
 def sysctls(spec: Object) -> dict[str, File]:
@@ -259,10 +281,9 @@ def sysctls(spec: Object) -> dict[str, File]:
     return {f"/proc/sys/{name.replace('.', '/')}": File(f"{value}\n".encode()) for name, value in found.items()}
 
 
-def is_net_admin(context: Object) -> bool:
-    """Whether a security context allows the container to configure its network."""
-    added = (context.get("capabilities") or {}).get("add") or ()
-    return bool(context.get("privileged")) or any(each in added for each in ("NET_ADMIN", "ALL"))
+def security_context_of(pod: Stored, spec: ContainerSpec) -> Object:
+    """The Pod's security context, overridden by the container's."""
+    return {**(pod.object["spec"].get("securityContext") or {}), **(spec.security_context or {})}
 
 
 def expand_variables(value: str, known: Mapping[str, str]) -> str:
@@ -271,7 +292,7 @@ def expand_variables(value: str, known: Mapping[str, str]) -> str:
     def substitute(match: re.Match[str]) -> str:
         return "$" if match[0] == "$$" else known.get(match[1], match[0])
 
-    return re.sub(r"\$\$|\$\(([A-Za-z_][\w.-]*)\)", substitute, value)
+    return REFERENCE.sub(substitute, value)
 
 
 def target_ports(pod: Object, services: Collection[Object]) -> tuple[int, ...]:
@@ -321,19 +342,24 @@ def files_at_mount(mount: VolumeMount, content: Mapping[str, File]) -> dict[str,
 
 
 def resolve_container_spec(
-    container: ContainerSpec, variables: Mapping[str, str], written: Collection[str]
+    container: ContainerSpec, variables: Mapping[str, str], read_only: Collection[str]
 ) -> ContainerSpec:
     """The container's spec as it is passed to the runtime. Raises ConfigError if a `subPath` is invalid.
 
-    `$(NAME)` is expanded in the command, the arguments and `subPathExpr`. Volumes that the kubelet manages are mounted
-    read-only.
+    `$(NAME)` is expanded in the command, the arguments and `subPathExpr`. The volumes in `read_only` are mounted
+    read-only, and a relative `mountPath` starts at the root.
     """
     return structs.replace(
         container,
         command=tuple(expand_variables(word, variables) for word in container.command),
         args=tuple(expand_variables(word, variables) for word in container.args),
         volume_mounts=tuple(
-            structs.replace(each, sub_path=_sub_path(each, variables), read_only=each.read_only or each.name in written)
+            structs.replace(
+                each,
+                mount_path=f"/{clean_path(each.mount_path)}",
+                sub_path=clean_path(_sub_path(each, variables)),
+                read_only=each.read_only or each.name in read_only,
+            )
             for each in container.volume_mounts
         ),
     )
@@ -343,7 +369,7 @@ def _sub_path(mount: VolumeMount, variables: Mapping[str, str]) -> str:
     """Resolves and validates the `subPath` or `subPathExpr` of a mount."""
     path = mount.sub_path
     if mount.sub_path_expr:
-        names = re.findall(r"(?<!\$)\$\(([A-Za-z_][\w.-]*)\)", mount.sub_path_expr)
+        names = filter(None, REFERENCE.findall(mount.sub_path_expr))
         if missing := sorted({name for name in names if not variables.get(name)}):
             raise ConfigError(f"missing value for {', '.join(missing)}")
         path = expand_variables(mount.sub_path_expr, variables)

@@ -27,7 +27,7 @@ from kubesim.kubelet.images import ImageManager, StartError
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
 from kubesim.kubelet.restart_reasons import back_off_decision, restart_decision
-from kubesim.kubelet.volume_files import is_kubelet_managed
+from kubesim.kubelet.volume_files import is_read_only
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container, ContainerState, CriError
 from kubesim.sim import NANOSECONDS_PER_SECOND, Effect, Rule, Simulation
@@ -155,14 +155,16 @@ class ContainerStarter:
         assert sandbox is not None, "a container is started in a sandbox"
         annotations = pod.stored.object["metadata"].get("annotations") or {}
         volumes = pod.stored.object["spec"].get("volumes") or ()
-        written = {each["name"] for each in volumes if is_kubelet_managed(each)}
+        read_only = {each["name"] for each in volumes if is_read_only(each)}
         common = pod.stored.object["spec"].get("securityContext") or {}
         if shared := {name: common[name] for name in POD_LEVEL_SECURITY_FIELDS if common.get(name) is not None}:
             container = structs.replace(container, security_context={**shared, **(container.security_context or {})})
         try:
-            spec = resolve_container_spec(container, environment, written) if environment is not None else container
+            spec = resolve_container_spec(container, environment, read_only) if environment is not None else container
         except ConfigError as error:
             raise self._config_error(pod, container, error) from None
+        if environment is not None:
+            environment = self._environments.with_runtime_variables(pod.stored, spec, environment)
         places = await self._environments.mount_volumes(pod.stored, pod.status, spec) if environment is not None else {}
         mounted = await self._environments.startup_files(pod.stored, pod.status, spec) if environment else {}
         try:

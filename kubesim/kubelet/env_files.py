@@ -7,6 +7,7 @@ Upstream: KEP-3721 and pkg/kubelet/util/env.
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections.abc import Mapping
 
@@ -24,12 +25,12 @@ class EnvFileError(Exception):
 
 def value_from_file(reference: Object, files: Mapping[str, File | None], pod_uid: str) -> str | None:
     """The value of a key, or None if it is optional and missing or empty. `files` has the volume's files."""
-    path = str(reference.get("path", ""))
+    path = posixpath.normpath(reference.get("path", "")).lstrip("/")
     key = str(reference.get("key", ""))
     file = files.get(path)
-    if file is None and not reference.get("optional"):
+    if file is None:  # `optional` applies only to the key, although the API reference also names the file.
         raise EnvFileError(UNREADABLE)
-    value = value_in(file.data.decode(errors="replace").replace("\r\n", "\n"), key) if file is not None else ""
+    value = value_in(file.data.decode(errors="replace").replace("\r\n", "\n"), key)
     if value or reference.get("optional"):
         return value or None
     where = f"/var/lib/kubelet/pods/{pod_uid}/volumes/kubernetes.io~empty-dir/{reference.get('volumeName', '')}/{path}"

@@ -67,7 +67,7 @@ class HookRunner:
     ) -> str:
         command = action.command
         environment = await self._environments.for_container(
-            pod.stored, pod.status, container.spec or spec, container.environment
+            pod.stored, pod.status, container.spec or spec, container.environment, started_at=container.started_at
         )
         try:
             execution = self._runtime.exec_sync(container, command, environment)

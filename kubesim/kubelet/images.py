@@ -5,7 +5,8 @@ image at a time (`serializeImagePulls`), so the Pulled event reports the time wi
 was pulled with credentials is reused only for Pods with the same credentials; other Pods pull it again
 (KubeletEnsureSecretPulledImages).
 
-Upstream: pkg/kubelet/images/image_manager.go.
+Upstream: pkg/kubelet/images/image_manager.go. Left out: `registryPullQPS`, the errors of all but the last credentials,
+and the reuse of an image after the password in its pull Secret has changed.
 """
 
 from __future__ import annotations
@@ -189,7 +190,9 @@ class ImageManager:
                 if place + 1 == len(credentials):
                     raise
                 continue
-            self._runtime.pull_records.setdefault(normalised(image), []).append(one)
+            record = self._runtime.pull_records.setdefault(normalised(image), [one])
+            if record and one not in record:  # An empty record stays empty, because the image is public.
+                record.append(one)
             return pulled, self._clock.now_ns() - began_ns
         pulled = await self._runtime.pull_image(image)
         self._runtime.pull_records[normalised(image)] = []  # Every Pod may use it.

@@ -81,7 +81,7 @@ class Kubelet:
         self._statuses = StatusManager(sim, client, self._tasks)
         files = MountedFiles(sim.clock, self.runtime.sub_path_data)
         environments = ContainerEnvironments(client, node, VolumeFiles(client, node, files, self.runtime), self.runtime)
-        sources = VolumeSources(client, self.runtime, files)
+        sources = VolumeSources(client, node, self.runtime, files)
         self._volumes = VolumeManager(sim, sources, events, self._decisions)
         self._create_pod_managers(client, events, environments)
         self._create_node_managers(client, events, environments)
@@ -173,6 +173,7 @@ class Kubelet:
             self._statuses,
             lambda: self._lease.node.uid if self._lease.node is not None else "",
             self._decisions,
+            self.runtime.journal.complain,
         )
         self._lease = NodeLease(sim, client, node.name, self._random, node.configuration.heartbeats)
 

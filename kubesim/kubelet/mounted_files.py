@@ -1,10 +1,10 @@
-"""Tracks which version of a ConfigMap or Secret is visible in a Pod's volume.
+"""Tracks which version of a ConfigMap, Secret or token is visible in a Pod's volume.
 
 The kubelet syncs each Pod once a minute, and changes reach the files only then. A file mounted with `subPath` keeps the
 content that it had when its container was created. kubesim writes nothing in advance: on each read it works out what
 the last sync would have written, from the time of the object's last change.
 
-Upstream: pkg/kubelet/util/manager. Left out: the jitter of up to 30 s.
+Upstream: pkg/kubelet/util/manager and pkg/kubelet/token. Left out: the jitter of up to 30 s.
 """
 
 from __future__ import annotations
@@ -17,6 +17,8 @@ from kubesim.sim import Clock
 
 Values = Mapping[str, bytes]
 SYNC_SECONDS = 60.0
+TOKEN_REFRESH_FRACTION = 0.8  # A token is replaced after this part of its lifetime.
+TOKEN_AGE_SECONDS_MAX = 24 * 3600
 Key = tuple[str, str, str]  # Pod UID, kind and name.
 
 
@@ -27,6 +29,8 @@ class MountedFiles:
         self._clock = clock
         self._known: dict[Key, tuple[Values, float]] = {}  # The current data, and the time of the first mount.
         self._kept = sub_path_data
+        # By Pod UID, then by audience and lifetime: a token, and the time at which it is replaced.
+        self._tokens: dict[str, dict[tuple[str, int], tuple[bytes, float]]] = {}
 
     def record_initial(self, key: Key, values: Values) -> None:
         """Records that an object's files were written for the first time, now."""
@@ -59,8 +63,19 @@ class MountedFiles:
         if (found := self._known.get(key)) is not None and self._clock.now() - found[1] >= SYNC_SECONDS:
             self._known[key] = ({}, found[1])
 
+    def token(self, pod_uid: str, audience: str, seconds: int) -> tuple[bytes, bool]:
+        """The Pod's current token with this audience and lifetime, and whether a new one must be requested."""
+        token, refresh_at = self._tokens.get(pod_uid, {}).get((audience, seconds), (b"", 0.0))
+        return token, self._clock.now() >= refresh_at
+
+    def record_token(self, pod_uid: str, audience: str, seconds: int, token: bytes) -> None:
+        """Records a token that was just issued."""
+        refresh_at = self._clock.now() + min(seconds * TOKEN_REFRESH_FRACTION, TOKEN_AGE_SECONDS_MAX)
+        self._tokens.setdefault(pod_uid, {})[audience, seconds] = (token, refresh_at)
+
     def forget(self, pod_uid: str) -> None:
         """Drops the data of a deleted Pod."""
+        self._tokens.pop(pod_uid, None)
         for key in [key for key in self._known if key[0] == pod_uid]:
             del self._known[key]
         for pod_and_container in [each for each in self._kept if each[0] == pod_uid]:

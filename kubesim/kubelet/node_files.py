@@ -17,19 +17,16 @@ import yaml
 
 from kubesim.api import go_yaml, yaml_writer
 from kubesim.api.durations import go_duration
-from kubesim.api.errors import ApiError
-from kubesim.api.resources import PODS
-from kubesim.api.schema import Schema
 from kubesim.api.stored import Object
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.pod_names import NODE_SERVERS
+from kubesim.kubelet.static_manifest import MANIFEST_ERRORS, parse_manifest
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import DIRECTORY, ContainerEnvironment, File, Resolver, generated_file
 
 MANIFESTS = "/etc/kubernetes/manifests"
 PKI = "/etc/kubernetes/pki"
 CONFIG = "/var/lib/kubelet/config.yaml"
-MANIFEST_ERRORS = (yaml.YAMLError, ValueError, TypeError, ApiError)
 PLACEHOLDER = "kubesim: the content of this file is not simulated. The cluster's CA is in the profile's directory.\n"
 # The kubelet's systemd unit, its drop-ins, the files with its flags, and its kubeconfig.
 KUBELET_FILES = re.compile(
@@ -67,10 +64,12 @@ def node_files(node: NodeConfig, runtime: ContainerRuntime) -> dict[str, File]:
 
 
 def certificate_paths(node: NodeConfig) -> list[str]:
-    """The certificates and keys that the flags of the node's initial static Pods name."""
+    """The certificates and keys that the node's initial static Pods name in flags, and the kubeconfigs they mount."""
     containers = (each for pod in node.configuration.static_pods for each in pod["spec"]["containers"])
     values = (word.partition("=")[2] for each in containers for word in each.get("command") or ())
-    return [value for value in values if value.startswith(f"{PKI}/")]
+    volumes = (each for pod in node.configuration.static_pods for each in pod["spec"].get("volumes") or ())
+    kubeconfigs = [each["hostPath"]["path"] for each in volumes if each["name"] == "kubeconfig" and "hostPath" in each]
+    return [value for value in values if value.startswith(f"{PKI}/")] + kubeconfigs
 
 
 def ignored_kubelet_settings(node: NodeConfig, runtime: ContainerRuntime) -> list[str]:
@@ -122,21 +121,13 @@ def static_manifests(node: NodeConfig, runtime: ContainerRuntime) -> list[Mappin
         except MANIFEST_ERRORS as error:
             why = " ".join(str(error).split())
             runtime.journal.complain(f'"Could not process manifest file" err="{why}" path="{MANIFESTS}/{name}"')
-    return list(found.values())
+    # If two files define the same Pod, such as a manifest and its backup, the last one by name is used.
+    winners = {_pod_key(found[name]): name for name in sorted(found)}
+    return [manifest for name, manifest in found.items() if name in winners.values()]
 
 
-def parse_manifest(content: bytes) -> Object:
-    """Parses a Pod manifest, and validates the fields that the kubelet relies on."""
-    pod = go_yaml.load(content, go_yaml.StrictLoader)
-    if not isinstance(pod, dict) or (pod.get("apiVersion"), pod.get("kind")) != ("v1", "Pod"):
-        raise ValueError("couldn't parse as pod, please check config file")
-    Schema.load().check(PODS, pod, "Ignore")
-    containers = (pod.get("spec") or {}).get("containers") or [{}]
-    if not (pod.get("metadata") or {}).get("name") or not all(
-        each.get("name") and each.get("image") for each in containers
-    ):
-        raise ValueError("invalid pod: a name, and containers with a name and an image, are required")
-    return pod
+def _pod_key(manifest: Mapping[str, Any]) -> tuple[str, str]:
+    return manifest["metadata"].get("namespace") or "default", manifest["metadata"]["name"]
 
 
 def os_release(image: str) -> str:

@@ -1,6 +1,7 @@
 """A Pod's hostname and DNS configuration: the content of /etc/hosts and /etc/resolv.conf in its containers.
 
 Upstream: `GeneratePodHostNameAndDomain` in pkg/kubelet/kubelet_pods.go, and `GetPodDNS` in pkg/kubelet/network/dns.
+Left out: the DNSConfigForming event about omitted nameservers and search domains.
 """
 
 from __future__ import annotations
@@ -10,6 +11,8 @@ from kubesim.runtime.cri import Resolver
 
 DOMAIN = "cluster.local"
 HOSTNAME_LENGTH_MAX = 63
+NAMESERVERS_MAX = 3
+SEARCHES_MAX = 32
 NODE_SERVERS = ("192.168.49.1",)  # The node's own DNS server.
 
 
@@ -49,9 +52,9 @@ def resolver_of(pod: Object) -> Resolver:
     if searches is None:
         searches = (f"{namespace}.svc.{DOMAIN}", f"svc.{DOMAIN}", DOMAIN)
     options = dict(option.partition(":")[::2] for option in found.options)
-    options |= {each["name"]: each.get("value") or "" for each in config.get("options") or ()}
+    options |= {each.get("name", ""): each.get("value") or "" for each in config.get("options") or ()}
     return Resolver(
-        tuple(dict.fromkeys((*found.servers, *(config.get("nameservers") or ())))),
-        tuple(dict.fromkeys((*searches, *(config.get("searches") or ())))),
+        tuple(dict.fromkeys((*found.servers, *(config.get("nameservers") or ()))))[:NAMESERVERS_MAX],
+        tuple(dict.fromkeys((*searches, *(config.get("searches") or ()))))[:SEARCHES_MAX],
         tuple(f"{name}:{value}" if value else name for name, value in options.items()),
     )

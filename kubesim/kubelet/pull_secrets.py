@@ -11,21 +11,26 @@ from __future__ import annotations
 
 import base64
 import binascii
-from collections.abc import Mapping
+import re
+from collections.abc import Iterable
+from fnmatch import fnmatchcase
 from typing import Any
 
 from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.image_names import (
     DEFAULT_REGISTRY,
-    covers,
     split_image,
 )
 from kubesim.api.resources import SECRETS
+from kubesim.api.stored import Object
 from kubesim.client.client import Client
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
 from kubesim.runtime.cri import Credentials
+
+CONFIG_KEYS = {"kubernetes.io/dockerconfigjson": ".dockerconfigjson", "kubernetes.io/dockercfg": ".dockercfg"}
+DOCKER_HUB = "index.docker.io"  # The name under which `docker login` stores the credentials of docker.io.
 
 
 class PullSecrets:
@@ -38,7 +43,7 @@ class PullSecrets:
     async def credentials_for(self, pod: PodState, image: str) -> tuple[list[Credentials], list[str]]:
         """The Pod's credentials for an image, most specific first, and the Secrets that could not be read."""
         names = [each["name"] for each in pod.stored.object["spec"].get("imagePullSecrets") or () if each.get("name")]
-        auths: dict[str, Credentials] = {}
+        auths: list[tuple[str, Credentials]] = []
         missing = []
         for name in names:
             try:
@@ -46,7 +51,7 @@ class PullSecrets:
             except (ApiError, TransportError):
                 missing.append(name)
                 continue
-            auths = docker_config(secret.get("data") or {}) | auths
+            auths += docker_config(secret).items()
         if missing:
             self._events.warning(
                 pod,
@@ -58,49 +63,49 @@ class PullSecrets:
         return matching_credentials(auths, image), missing
 
 
-def docker_config(data: dict[str, str]) -> dict[str, Credentials]:
-    """The credentials in a Secret's data, by registry. Malformed entries are skipped."""
+def docker_config(secret: Object) -> dict[str, Credentials]:
+    """The credentials in a Secret, by registry. Malformed entries and Secrets of other types are skipped."""
+    key = CONFIG_KEYS.get(secret.get("type", ""))
+    try:
+        config: Any = json_codec.loads(base64.b64decode((secret.get("data") or {}).get(key, "")) or b"{}")
+    except (binascii.Error, json_codec.JSONDecodeError):
+        return {}
+    auths = config.get("auths") if key == ".dockerconfigjson" and isinstance(config, dict) else config
     found: dict[str, Credentials] = {}
-    for key in (".dockerconfigjson", ".dockercfg"):
-        try:
-            config: Any = json_codec.loads(base64.b64decode(data.get(key, ""), validate=True) or b"{}")
-        except (binascii.Error, json_codec.JSONDecodeError):
-            continue
-        auths = config.get("auths") if key == ".dockerconfigjson" and isinstance(config, dict) else config
-        for registry, entry in (auths if isinstance(auths, dict) else {}).items():
-            if isinstance(entry, dict) and (credentials := _credentials(entry)) is not None:
-                found[registry] = credentials
+    for registry, entry in (auths if isinstance(auths, dict) else {}).items():
+        if isinstance(entry, dict) and (credentials := _credentials(entry)) is not None:
+            found[registry] = credentials
     return found
 
 
 def _credentials(entry: dict[str, Any]) -> Credentials | None:
-    """Reads `username` and `password`, or else `auth`, which is "user:password" in base64."""
-    if entry.get("username"):
-        return Credentials(str(entry["username"]), str(entry.get("password", "")))
+    """Reads `auth`, which is "user:password" in base64 with optional padding, or else `username` and `password`."""
+    if not entry.get("auth"):
+        return Credentials(str(entry["username"]), str(entry.get("password", ""))) if entry.get("username") else None
     try:
-        user, colon, password = base64.b64decode(str(entry.get("auth", "")), validate=True).decode().partition(":")
-    except (binascii.Error, UnicodeDecodeError):
+        user, colon, password = base64.b64decode(f"{entry['auth']}==").decode().partition(":")
+    except ValueError:
         return None
     return Credentials(user, password) if colon else None
 
 
-def matching_credentials(auths: Mapping[str, Credentials], image: str) -> list[Credentials]:
-    """The credentials of a Docker config that match an image, most specific first."""
+def matching_credentials(auths: Iterable[tuple[str, Credentials]], image: str) -> list[Credentials]:
+    """The credentials whose registry matches an image, most specific first."""
     registry, repository, _ = split_image(image)
-    found: list[tuple[int, Credentials]] = []
-    for key, credentials in auths.items():
-        name = key.removeprefix("https://").removeprefix("http://").rstrip("/")
-        if name in ("index.docker.io/v1", "index.docker.io", "registry-1.docker.io"):
-            name = DEFAULT_REGISTRY
-        if _host_matches(name.partition("/")[0], registry) and covers(
-            "/".join((registry, *name.split("/")[1:])), f"{registry}/{repository}"
-        ):
-            found.append((-len(name), credentials))
-    return [credentials for _, credentials in sorted(found, key=lambda each: each[0])]
+    keyring: dict[tuple[str, str], list[Credentials]] = {}
+    for url, credentials in auths:
+        host, _, path = url.removeprefix("https://").removeprefix("http://").partition("/")
+        keyring.setdefault((host, re.sub(r"^v[12]/", "", path)), []).append(credentials)
+    found: list[Credentials] = []
+    for host, path in sorted(keyring, reverse=True):
+        if _host_matches(host, registry) and repository.startswith(path):
+            found += keyring[host, path]
+    if not found and registry == DEFAULT_REGISTRY:
+        return keyring.get((DOCKER_HUB, ""), [])
+    return found
 
 
 def _host_matches(pattern: str, host: str) -> bool:
-    """Matches a registry host. In `*.example.com`, the wildcard matches one DNS label."""
-    wanted = pattern.split(".")
-    given = host.split(".")
-    return len(wanted) == len(given) and all(one in ("*", other) for one, other in zip(wanted, given, strict=True))
+    """Matches a registry host. In `*.example.com`, the wildcard matches one DNS label. The ports must be equal."""
+    has_same_port = pattern.partition(":")[2] == host.partition(":")[2]
+    return has_same_port and pattern.count(".") == host.count(".") and fnmatchcase(host, pattern)

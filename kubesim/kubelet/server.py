@@ -23,6 +23,7 @@ from kubesim.kubelet.metrics import (
     KubeletMetrics,
 )
 from kubesim.kubelet.node_config import NodeConfig
+from kubesim.kubelet.node_files import configuration
 from kubesim.kubelet.pod_state import PodState
 from kubesim.kubelet.stats_summary import summary
 from kubesim.runtime import ContainerRuntime
@@ -95,11 +96,9 @@ class KubeletServer:
         wanted = validate_container_log_status(
             call.pod, pod.status, call.container, previous=bool(options.get("previous"))
         )
-        if not self._runtime.is_up:
-            return _complete_response(TEXT_HEAD, f"unable to retrieve container logs for {wanted}".encode())
         container = self._by_id(pod, wanted)
-        if container is None:
-            raise KubeletError(SERVER_ERROR, f"failed to try resolving symlinks in path: no log of {wanted}")
+        if container is None or not self._runtime.is_up:
+            return _complete_response(TEXT_HEAD, f"unable to retrieve container logs for {wanted}".encode())
         environment = await self._environment(pod, spec, container)
         reader = self._runtime.read_log(container, environment, options)
         follow = bool(options.get("follow")) and not options.get("previous")
@@ -108,7 +107,7 @@ class KubeletServer:
     # -- exec and attach ------------------------------------------------------------------------------
 
     async def _exec(self, call: KubeletCall) -> Session:
-        pod, container, spec = self._running(call)
+        pod, container, spec = self._running(call, f'container not found ("{call.container}")')
         options = call.options
         environment = await self._environment(pod, spec, container)
 
@@ -121,7 +120,8 @@ class KubeletServer:
         return self._start(serve, f"exec/{call.pod}")
 
     async def _attach(self, call: KubeletCall) -> Session:
-        pod, container, spec = self._running(call)
+        missing = f"container {call.container} not found in pod {call.pod}_{call.namespace}"
+        pod, container, spec = self._running(call, missing)
         environment = await self._environment(pod, spec, container)
         stdin = bool(call.options.get("stdin"))
         serve = partial(self._runtime.attach, container, environment, stdin=stdin)
@@ -150,10 +150,11 @@ class KubeletServer:
 
     def _page(self, path: str) -> Session:
         path = path.partition("?")[0].strip("/")
-        if path in ("healthz", "healthz/ping", "healthz/syncloop"):
+        if path in ("healthz", "healthz/log", "healthz/ping", "healthz/syncloop"):
             return _complete_response(TEXT_HEAD, b"ok")
         if path in ("pods", "runningpods"):
-            items = [pod.stored.object for pod in self._pods()]
+            pods = [pod for pod in self._pods() if path == "pods" or self._has_ready_sandbox(pod)]
+            items = [{**pod.stored.object, "status": pod.status} for pod in pods]
             return _complete_response(
                 JSON_HEAD, json_codec.dumps({"kind": "PodList", "apiVersion": "v1", "metadata": {}, "items": items})
             )
@@ -168,14 +169,13 @@ class KubeletServer:
         raise KubeletError(NOT_FOUND, "404 page not found\n")
 
     def _configuration(self) -> dict[str, Any]:
-        """The response of /configz, with the settings that concern the runtime."""
+        """The response of /configz: the configuration file, and the settings for images."""
         return {
             "kubeletconfig": {
-                "cgroupDriver": self._runtime.cgroup_driver,
-                "containerRuntimeEndpoint": f"unix://{self._runtime.socket}",
-                "imageGCHighThresholdPercent": 85,
-                "imageGCLowThresholdPercent": 80,
-                "serializeImagePulls": True,
+                **configuration(self._node, self._runtime),
+                "imageGCHighThresholdPercent": self._node.image_gc_high_percent,
+                "imageGCLowThresholdPercent": self._node.image_gc_low_percent,
+                "serializeImagePulls": self._node.serialize_image_pulls,
             }
         }
 
@@ -187,7 +187,7 @@ class KubeletServer:
                 return pod
         raise KubeletError(NOT_FOUND, missing)
 
-    def _running(self, call: KubeletCall) -> tuple[PodState, Container, ContainerSpec]:
+    def _running(self, call: KubeletCall, missing: str) -> tuple[PodState, Container, ContainerSpec]:
         """Finds the running container for exec or attach."""
         if not self._runtime.is_up:
             raise KubeletError(
@@ -198,11 +198,12 @@ class KubeletServer:
         pod = self._pod(call, "pod does not exist")
         spec = spec_of(pod, call.container)
         container = self._runtime.pod_status(pod.uid).latest(call.container)
-        if spec is None or container is None or container.state is ContainerState.CREATED:
-            raise KubeletError(SERVER_ERROR, f'container not found ("{call.container}")')
-        if container.state is ContainerState.EXITED:
-            raise KubeletError(SERVER_ERROR, f'container not found ("{call.container}")')
+        if spec is None or container is None or container.state is not ContainerState.RUNNING:
+            raise KubeletError(SERVER_ERROR, missing)
         return pod, container, spec
+
+    def _has_ready_sandbox(self, pod: PodState) -> bool:
+        return any(each.ready for each in self._runtime.pod_status(pod.uid).sandboxes)
 
     def _by_id(self, pod: PodState, wanted: str) -> Container | None:
         short = wanted.rpartition("/")[2]

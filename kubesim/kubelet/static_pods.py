@@ -5,7 +5,8 @@ recreated immediately, and the containers are not affected. The static Pod's UID
 Pod has a different UID and shows the same status. The Pod terminates when its manifest is removed.
 
 Upstream: pkg/kubelet/config/file.go and common.go, pkg/kubelet/pod/mirror_client.go, and `tryReconcileMirrorPods`. Left
-out: manifests from a URL, and the defaults of Pod-level resources.
+out: manifests from a URL, a `uid` in a manifest, the defaults of Pod-level resources, and the API references of
+network volumes.
 """
 
 from __future__ import annotations
@@ -13,12 +14,11 @@ from __future__ import annotations
 import asyncio
 import hashlib
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from typing import Any
 
 from kubesim.api import json_codec
 from kubesim.api.container_defaults import default_host_network_ports, default_requests_from_limits
-from kubesim.api.errors import AlreadyExistsError, ApiError, TransportError
+from kubesim.api.errors import AlreadyExistsError, ApiError, ConflictError, NotFoundError, TransportError
 from kubesim.api.resources import PODS
 from kubesim.api.services import MIRROR_POD
 from kubesim.api.stored import Object, Stored
@@ -53,7 +53,9 @@ class StaticPods:
         statuses: StatusManager,
         node_uid: Callable[[], str],
         decisions: KubeletDecisions,
+        log_error: Callable[[str], None],
     ) -> None:
+        self._log_error = log_error
         self._decisions = decisions
         self._sim = sim
         self._client = client
@@ -80,7 +82,9 @@ class StaticPods:
                 self._tasks.spawn(self._read_again(), f"static {key}")  # The old Pod of this name must terminate first.
                 continue
             if needed := api_reference(stored.view(Pod).spec):
-                self._sim.trace.emit("static_pod_refused", pod=key, error=f"static pods may not reference {needed}")
+                error = f"static pods may not reference {needed}"
+                self._log_error(f'"Could not process manifest file" err="{error}" pod="{key}"')
+                self._sim.trace.emit("static_pod_refused", pod=key, error=error)
                 self._decisions.record_by_name(key, REFERS_TO_API(node=self._node.name, needed=needed))
             else:
                 self._decisions.record_by_name(key, RUN_FROM_MANIFEST(node=self._node.name))
@@ -136,8 +140,15 @@ class StaticPods:
             self._tasks.spawn(self._create_mirror_pod(pod), f"mirror {mirror.key}")
 
     async def _delete_mirror_pod(self, mirror: Stored) -> None:
-        with suppress(ApiError, TransportError):  # It is already deleted, or its next update causes a retry.
-            await self._client.delete(PODS, mirror.name, mirror.namespace, grace_period_seconds=0, uid=mirror.uid)
+        """Deletes the mirror Pod, and retries until it no longer exists."""
+        while True:
+            try:
+                await self._client.delete(PODS, mirror.name, mirror.namespace, grace_period_seconds=0, uid=mirror.uid)
+                return
+            except (NotFoundError, ConflictError):
+                return
+            except (ApiError, TransportError):
+                await asyncio.sleep(RETRY_SECONDS)
 
     async def _create_mirror_pod(self, pod: PodState) -> None:
         """Creates the mirror Pod, and retries until it exists."""
@@ -159,6 +170,7 @@ def static_pod(manifest: Mapping[str, Any], node: str, now: str) -> Stored:
     spec = with_defaults(manifest["spec"])
     uid = hashlib.md5(json_codec.dumps([node, manifest], sort_keys=True), usedforsecurity=False).hexdigest()
     annotations = {**(metadata.get("annotations") or {}), HASH: uid, SEEN: now, STATIC_SOURCE: "file"}
+    tolerations = [each for each in spec.get("tolerations") or () if not _tolerates_all(each)]
     obj: Object = {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -169,16 +181,22 @@ def static_pod(manifest: Mapping[str, Any], node: str, now: str) -> Stored:
             "uid": uid,
             "annotations": annotations,
         },
-        "spec": {**spec, "nodeName": node, "tolerations": [*(spec.get("tolerations") or ()), TOLERATES_ALL]},
+        "spec": {**spec, "nodeName": node, "tolerations": [*tolerations, TOLERATES_ALL]},
         "status": {"phase": "Pending"},
     }
     obj["status"]["qosClass"] = qos_class(Stored(0, obj).view(Pod).spec)
     return Stored(0, obj)
 
 
+def _tolerates_all(toleration: Object) -> bool:
+    return not toleration.get("key") and toleration.items() >= TOLERATES_ALL.items()
+
+
 def with_defaults(spec: Object) -> Object:
     """Sets the defaults that the kubelet relies on, because a static Pod does not pass the API server."""
     spec = {**spec, "restartPolicy": spec.get("restartPolicy") or "Always"}
+    if account := spec.get("serviceAccount"):  # The deprecated name of the field.
+        spec.setdefault("serviceAccountName", account)
     for name in ("initContainers", "containers"):
         if spec.get(name):
             spec[name] = [default_requests_from_limits(each) for each in spec[name]]

@@ -11,7 +11,9 @@ pkg/volume/volume_linux.go. Left out: data that already exists on PersistentVolu
 from __future__ import annotations
 
 import base64
+import posixpath
 from collections.abc import Iterable
+from contextlib import suppress
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.resources import (
@@ -25,7 +27,7 @@ from kubesim.api.resources import (
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request
 from kubesim.client.client import Client
-from kubesim.kubelet.downward_api import field_of, resource_of
+from kubesim.kubelet.downward_api import UnknownContainerError, field_of, resource_of
 from kubesim.kubelet.mounted_files import MountedFiles, Values
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.node_files import node_files
@@ -62,7 +64,7 @@ class VolumeFiles:
         if "hostPath" in volume:
             return found | self._host_path_files(volume["hostPath"]["path"].rstrip("/"))
         sources = (volume.get("projected") or {}).get("sources") or (volume,)
-        default = (volume.get("projected") or {}).get("defaultMode")
+        default = (volume.get("projected") or {}).get("defaultMode", FILE_MODE)
         for source in sources:
             found |= await self._source(pod, status, source, default, sub_path_user)
         if "image" in volume:
@@ -94,9 +96,7 @@ class VolumeFiles:
         volumes = pod.object["spec"].get("volumes") or ()
         on_node = node_files(self._node, self._runtime) if any("hostPath" in each for each in volumes) else {}
         for volume in volumes:
-            claim = (volume.get("persistentVolumeClaim") or {}).get("claimName")
-            if "ephemeral" in volume:
-                claim = f"{pod.name}-{volume['name']}"
+            claim = claim_name(pod, volume)
             if "hostPath" in volume:
                 found[volume["name"]] = place_of_host_path(volume["hostPath"], on_node)
             elif "nfs" in volume:
@@ -114,7 +114,7 @@ class VolumeFiles:
             return None
 
     async def _source(
-        self, pod: Stored, status: Object, source: Object, default: int | None, sub_path_user: str
+        self, pod: Stored, status: Object, source: Object, default: int, sub_path_user: str
     ) -> FilesByPath:
         if inner := source.get("configMap"):
             values = await self._values(CONFIG_MAPS, pod, inner.get("name", ""), inner, sub_path_user)
@@ -125,36 +125,49 @@ class VolumeFiles:
         if inner := source.get("image"):
             return {path.lstrip("/"): file for path, file in self._runtime.image_files(inner["reference"]).items()}
         if inner := source.get("serviceAccountToken"):
-            return {inner.get("path", "token"): await self._token(pod, inner, default)}
+            return {clean_path(inner.get("path", "token")): await self._token(pod, inner, default)}
         return self._downward(pod, status, source.get("downwardAPI") or {}, default)
 
-    def _downward(self, pod: Stored, status: Object, source: Object, default: int | None) -> FilesByPath:
+    def _downward(self, pod: Stored, status: Object, source: Object, default: int) -> FilesByPath:
         found: FilesByPath = {}
-        default_mode = source.get("defaultMode") or default or FILE_MODE
+        default_mode = source.get("defaultMode", default)
         for item in source.get("items") or ():
             if reference := item.get("fieldRef"):
                 value = field_of(pod.object, {**status, "hostIP": self._node.internal_ip()}, reference["fieldPath"])
             else:
                 reference = item.get("resourceFieldRef") or {}
-                value = resource_of(pod.object, "", reference, self._node.allocatable_resources())
-            found[item["path"]] = File(value.encode(), item.get("mode") or default_mode)
+                try:
+                    value = resource_of(pod.object, "", reference, self._node.allocatable_resources())
+                except UnknownContainerError:  # A hollow node does not check the volume before it starts the Pod.
+                    continue
+            found[clean_path(item["path"])] = File(value.encode(), item.get("mode", default_mode))
         return found
 
-    async def _token(self, pod: Stored, source: Object, default: int | None) -> File:
-        """Requests a service account token for the Pod. The file is empty if the request fails."""
-        spec = pod.object["spec"]
-        audiences = [source["audience"]] if source.get("audience") else []
+    async def _token(self, pod: Stored, source: Object, default: int) -> File:
+        """The file with a service account token for the Pod. If a request fails, it keeps its content."""
+        audience = source.get("audience", "")
+        seconds = source.get("expirationSeconds", 3600)
+        token, requires_refresh = self._mounted.token(pod.uid, audience, seconds)
+        if requires_refresh:
+            with suppress(ApiError, TransportError):
+                token = await self._request_token(pod, audience, seconds)
+                self._mounted.record_token(pod.uid, audience, seconds, token)
+        user = common_user(pod.object["spec"])
+        has_group = (pod.object["spec"].get("securityContext") or {}).get("fsGroup") is not None
+        return File(token, TOKEN_MODE if user is not None or has_group else default, user or 0)
+
+    async def _request_token(self, pod: Stored, audience: str, seconds: int) -> bytes:
         bound = {"kind": "Pod", "apiVersion": "v1", "name": pod.name, "uid": pod.uid}
         body = {
             "apiVersion": "authentication.k8s.io/v1",
             "kind": "TokenRequest",
             "spec": {
-                "audiences": audiences,
-                "expirationSeconds": source.get("expirationSeconds", 3600),
+                "audiences": [audience] if audience else [],
+                "expirationSeconds": seconds,
                 "boundObjectRef": bound,
             },
         }
-        account = spec.get("serviceAccountName", "default")
+        account = pod.object["spec"].get("serviceAccountName", "default")
         request = Request(
             "create",
             SERVICE_ACCOUNTS,
@@ -165,15 +178,9 @@ class VolumeFiles:
             credential=self._client.credential,
             user_agent=self._client.name,
         )
-        try:
-            response = await self._client.transport.request(request)
-        except (ApiError, TransportError):
-            return File()
+        response = await self._client.transport.request(request)
         answer = response.status or (response.stored.object if response.stored else {})
-        user = common_user(spec)
-        has_group = (spec.get("securityContext") or {}).get("fsGroup") is not None
-        mode = TOKEN_MODE if user is not None or has_group else default or FILE_MODE
-        return File(str((answer.get("status") or {}).get("token", "")).encode(), mode, user or 0)
+        return str((answer.get("status") or {}).get("token", "")).encode()
 
     async def _values(self, resource: Resource, pod: Stored, name: str, source: Object, sub_path_user: str) -> Values:
         """The mounted data of a ConfigMap or Secret."""
@@ -195,6 +202,25 @@ def is_kubelet_managed(volume: Object) -> bool:
     return any(volume.get(kind) for kind in WRITTEN)
 
 
+def is_read_only(volume: Object) -> bool:
+    """Whether all mounts of a volume are read-only: the kubelet manages it, or its source sets `readOnly`."""
+    return is_kubelet_managed(volume) or any(
+        isinstance(each, dict) and each.get("readOnly") for each in volume.values()
+    )
+
+
+def clean_path(path: str) -> str:
+    """A path without `.`, repeated slashes, and slashes at its ends."""
+    return posixpath.normpath(f"/{path}").lstrip("/")
+
+
+def claim_name(pod: Stored, volume: Object) -> str:
+    """The name of the PersistentVolumeClaim of a persistent or a generic ephemeral volume, or "" for any other."""
+    if "ephemeral" in volume:
+        return f"{pod.name}-{volume['name']}"
+    return str((volume.get("persistentVolumeClaim") or {}).get("claimName", ""))
+
+
 def is_in_memory(volume: Object) -> bool:
     """Whether a volume is a tmpfs."""
     return any(volume.get(kind) for kind in IN_MEMORY) or (volume.get("emptyDir") or {}).get("medium") == "Memory"
@@ -209,9 +235,9 @@ def directory_mode(volume: Object) -> int:
 
 def common_user(spec: Object) -> int | None:
     """The `runAsUser` that all containers of a Pod share, or None if it differs or is not set."""
-    default_mode = (spec.get("securityContext") or {}).get("runAsUser")
+    of_pod = (spec.get("securityContext") or {}).get("runAsUser")
     containers = (*(spec.get("initContainers") or ()), *spec["containers"])
-    users = {(each.get("securityContext") or {}).get("runAsUser", default_mode) for each in containers}
+    users = {(each.get("securityContext") or {}).get("runAsUser", of_pod) for each in containers}
     return users.pop() if len(users) == 1 else None
 
 
@@ -224,14 +250,14 @@ def entries(resource: Resource, obj: Object) -> Values:
     return values | binary
 
 
-def project_items(values: Values, source: Object, default: int | None) -> FilesByPath:
+def project_items(values: Values, source: Object, default: int) -> FilesByPath:
     """One file for each key, or only for the keys in `items`, at their paths."""
-    default_mode = source.get("defaultMode") or default or FILE_MODE
+    default_mode = source.get("defaultMode", default)
     items = source.get("items")
     if not items:
         return {key: File(value, default_mode) for key, value in values.items()}
     return {
-        item["path"]: File(values[item["key"]], item.get("mode") or default_mode)
+        clean_path(item["path"]): File(values[item["key"]], item.get("mode", default_mode))
         for item in items
         if item["key"] in values
     }

@@ -4,7 +4,7 @@ The root directory of a new file system on a block device belongs to root and ha
 that the runtime creates. `fsGroup` applies to block devices and `local` volumes, but never to a hostPath.
 
 Upstream: the `SetUp` and `GetAttributes` methods in pkg/volume/{hostpath,local,csi}. Left out: `fsGroupPolicy`,
-`fsGroupChangePolicy`, and the directory lost+found.
+`fsGroupChangePolicy`, the annotation `pv.beta.kubernetes.io/gid`, and the directory lost+found.
 """
 
 from __future__ import annotations
@@ -46,8 +46,10 @@ def place_of_nfs(source: Object) -> Place:
 
 
 def place_of_host_path(source: Object, node_files: Container[str]) -> Place:
-    """The place of a hostPath volume, which is created as a directory if its type allows it and it is missing."""
+    """The place of a hostPath volume, which is created if its type allows it and it is missing."""
     path = source["path"].rstrip("/")
     exists = not path or path in node_files or f"{path}/" in node_files or f"{path}/".startswith(SYSTEM_PATHS)
+    if source.get("type") == "FileOrCreate" and path not in node_files:
+        return Place(path, is_file=True)
     is_created = source.get("type", "") in CREATING_TYPES and not exists
     return Place(source["path"], DIRECTORY if is_created else None)

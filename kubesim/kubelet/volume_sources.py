@@ -2,13 +2,17 @@
 
 All nodes have the same host paths, apart from those that were created on a node.
 
-Upstream: pkg/volume/{configmap,secret,projected,hostpath}. Left out: failing CSI drivers, and block devices.
+Upstream: pkg/volume/{configmap,secret,projected,hostpath}. Left out: failing CSI drivers, block devices, huge pages,
+and the checks of a PersistentVolume's `claimRef` and of an ephemeral volume's owner.
 """
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Mapping, Sequence
 from typing import Any
+
+import msgspec
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.resources import (
@@ -19,10 +23,15 @@ from kubesim.api.resources import (
     SECRETS,
     Resource,
 )
+from kubesim.api.scheduling import compile_terms
 from kubesim.api.stored import Object, Stored
+from kubesim.api.views import Node, NodeSelector
 from kubesim.client.client import Client
+from kubesim.kubelet.downward_api import UnknownContainerError, resource_of
 from kubesim.kubelet.mounted_files import MountedFiles
-from kubesim.kubelet.volume_files import entries
+from kubesim.kubelet.node_config import NodeConfig
+from kubesim.kubelet.node_files import node_files
+from kubesim.kubelet.volume_files import claim_name, clean_path, entries
 from kubesim.runtime import ContainerRuntime
 
 Spec = Mapping[str, Any]
@@ -33,30 +42,43 @@ DIRECTORIES = (
     "/var/lib/docker", "/var/lib/containerd", "/lib/modules", "/etc/kubernetes", "/etc/cni/net.d",
 )  # fmt: skip
 FILES = ("/etc/hostname", "/etc/hosts", "/etc/localtime", "/etc/machine-id", "/etc/os-release", "/run/xtables.lock")
+MISSING_KEY = {
+    "ConfigMap": "configmap references non-existent config key",
+    "Secret": "references non-existent secret key",
+}
 NO_GIT_REPO = (
     "git-repo volume plugin has been disabled; if necessary, it may be re-enabled by enabling the feature-gate "
     "`GitRepoVolumeDriver`"
 )  # Upstream's wording, although v1.36 has locked the gate.
-# hostPath type → the existing paths of that type, and the error for other paths.
-HOST_PATH_CHECKS = {
-    "Directory": (DIRECTORIES, "is not a directory"),
-    "File": (FILES, "is not a file"),
-    "Socket": ((), "is not a socket file"),
-    "CharDevice": (("/dev/null", "/dev/zero", "/dev/random", "/dev/fuse", "/dev/kvm"), "is not a character device"),
-    "BlockDevice": (("/dev/sda", "/dev/vda"), "is not a block device"),
+# The type of the paths that every node has, in addition to those in `node_files.py`.
+PATH_TYPES = {
+    **dict.fromkeys(DIRECTORIES, "Directory"),
+    **dict.fromkeys(FILES, "File"),
+    **dict.fromkeys(("/dev/null", "/dev/zero", "/dev/random", "/dev/fuse", "/dev/kvm"), "CharDevice"),
+    **dict.fromkeys(("/dev/sda", "/dev/vda"), "BlockDevice"),
 }
+TYPE_NAMES = {
+    "Directory": "directory", "File": "file", "FileOrCreate": "file", "Socket": "socket file",
+    "CharDevice": "character device", "BlockDevice": "block device",
+}  # fmt: skip
 
 
 class MountError(Exception):
     """A volume cannot be set up now."""
 
-    def __init__(self, message: str, sources: Sequence[str] = ()) -> None:
+    def __init__(self, message: str, sources: Sequence[str] = (), *, step: str = "SetUp", volume: str = "") -> None:
         super().__init__(message)
+        self.step = step
+        self.volume = volume  # The name of the PersistentVolume, if there is one.
         self.sources = sources  # The objects that are missing or lack a key, such as `ConfigMap default/web`.
 
 
 class ClaimError(Exception):
-    """The PersistentVolumeClaim is missing or not bound: mounting is not tried."""
+    """The PersistentVolumeClaim is missing, not bound or of the wrong `volumeMode`: mounting is not tried."""
+
+    def __init__(self, message: str, *, is_bound: bool = False) -> None:
+        super().__init__(message)
+        self.is_bound = is_bound
 
 
 class WaitsForAttachError(Exception):
@@ -66,11 +88,13 @@ class WaitsForAttachError(Exception):
 class VolumeSources:
     """Checks the sources of the volumes of one node's Pods."""
 
-    def __init__(self, client: Client, runtime: ContainerRuntime, files: MountedFiles) -> None:
+    def __init__(self, client: Client, node: NodeConfig, runtime: ContainerRuntime, files: MountedFiles) -> None:
         self._client = client
+        self._node = node
         self._runtime = runtime
         self._files = files
         self.attached: Sequence[str] = ()  # `status.volumesAttached` of this node.
+        self.node_object: Object | None = None  # The Node as it was last observed.
 
     async def set_up(self, pod: Stored, volume: Object) -> str:
         """Returns the attached volume's name or "". Raises MountError, ClaimError or WaitsForAttachError."""
@@ -84,9 +108,19 @@ class VolumeSources:
         elif volume.get("gitRepo"):
             raise MountError(NO_GIT_REPO)
         elif source := volume.get("hostPath"):
-            self._host_path(source)
-        elif volume.get("persistentVolumeClaim") or volume.get("ephemeral"):
-            return await self._claim(pod, claim_name(pod, volume))
+            if error := self._host_path_error(source):
+                raise MountError(error)
+        elif source := volume.get("downwardAPI"):
+            if errors := _downward_api_errors(pod, source):
+                raise MountError(_aggregate(errors))
+        elif medium := (volume.get("emptyDir") or {}).get("medium"):
+            if medium != "Memory" and not medium.startswith("HugePages"):
+                raise MountError(f'unknown storage medium "{medium}"')
+        elif claim := claim_name(pod, volume):
+            bound = await self._bound_volume(pod, claim)
+            _check_volume_mode(pod, volume["name"], bound["spec"].get("volumeMode") or "Filesystem")
+            self._check_node(bound)
+            return await self._require_attached(bound)
         return ""
 
     def forget(self, pod_uid: str) -> None:
@@ -108,14 +142,14 @@ class VolumeSources:
         keys = {**(found.get("data") or {}), **(found.get("binaryData") or {})}
         for item in source.get("items") or ():
             if item["key"] not in keys and not source.get("optional"):
-                text = "config" if resource is CONFIG_MAPS else "secret"
-                raise MountError(f"{kind} references non-existent {text} key: {item['key']}", [subject])
+                raise MountError(f"{MISSING_KEY[resource.kind]}: {item['key']}", [subject])
         self._files.record_initial((pod.uid, resource.kind, name), entries(resource, found))
 
     async def _projected(self, pod: Stored, projected: Spec) -> None:
-        errors = []
+        errors: list[str] = []
         missing: list[str] = []
         for source in projected.get("sources") or ():
+            errors += _downward_api_errors(pod, source.get("downwardAPI") or {})
             for name, resource in (("configMap", CONFIG_MAPS), ("secret", SECRETS)):
                 if inner := source.get(name):
                     try:
@@ -124,20 +158,37 @@ class VolumeSources:
                         errors.append(str(error))
                         missing += error.sources
         if errors:
-            raise MountError(errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]", missing)
+            raise MountError(_aggregate(errors), missing)
 
-    def _host_path(self, source: Spec) -> None:
-        needed = HOST_PATH_CHECKS.get(source.get("type") or "")
-        if needed is None or self._runtime.assumes_healthy:
-            return  # The type needs no check, or the path is created.
-        existing, text = needed
-        path = source["path"].rstrip("/") or "/"
-        sockets = (self._runtime.socket, "/var/run/docker.sock") if source["type"] == "Socket" else ()
-        name = {"Directory": f"{path[1:]}/", "File": path[1:]}.get(source["type"], "")
-        if path not in existing and path not in sockets and self._runtime.written_files.get(name) is None:
-            raise MountError(f"hostPath type check failed: {source['path']} {text}")
+    def _host_path_error(self, source: Spec) -> str:
+        """Why a host path does not have its `type`, or ""."""
+        wanted = source.get("type", "")
+        if wanted not in TYPE_NAMES or self._runtime.assumes_healthy:
+            return ""  # The type needs no check, or the directory is created.
+        path = f"/{clean_path(source['path'])}"
+        found = self._path_type(path)
+        if found == wanted.removesuffix("OrCreate"):
+            return ""
+        if wanted == "FileOrCreate" and not found:  # The kubelet creates the file, but not its directory.
+            return "" if self._path_type(posixpath.dirname(path)) else f"open {path}: no such file or directory"
+        return f"hostPath type check failed: {source['path']} is not a {TYPE_NAMES[wanted]}"
 
-    async def _claim(self, pod: Stored, name: str) -> str:
+    def _path_type(self, path: str) -> str:
+        """The hostPath type of a path on the node, or "" if it does not exist."""
+        if path in PATH_TYPES:
+            return PATH_TYPES[path]
+        if path.removeprefix("/var") in (self._runtime.socket.removeprefix("/var"), "/run/docker.sock"):
+            return "Socket"  # /var/run is a symlink to /run.
+        written = {f"/{name}": file for name, file in self._runtime.written_files.items()}
+        existing = [
+            name for name, file in (node_files(self._node, self._runtime) | written).items() if file is not None
+        ]
+        if path in existing:
+            return "File"
+        return "Directory" if any(name.startswith(f"{path}/") for name in existing) else ""
+
+    async def _bound_volume(self, pod: Stored, name: str) -> Object:
+        """The PersistentVolume that a PersistentVolumeClaim is bound to."""
         try:
             claim = (await self._client.get(PERSISTENT_VOLUME_CLAIMS, name, pod.namespace)).object
         except (ApiError, TransportError) as error:
@@ -147,27 +198,64 @@ class VolumeSources:
         if not volume_name or (claim.get("status") or {}).get("phase") != "Bound":
             raise ClaimError(f"error processing PVC {pod.namespace}/{name}: PVC is not bound")
         try:
-            volume = (await self._client.get(PERSISTENT_VOLUMES, volume_name)).object
+            return (await self._client.get(PERSISTENT_VOLUMES, volume_name)).object
         except (ApiError, TransportError) as error:
             why = f"failed to fetch PV {volume_name} from API server: {error}"
             raise ClaimError(f"error processing PVC {pod.namespace}/{name}: {why}") from None
+
+    def _check_node(self, volume: Object) -> None:
+        """Checks that a PersistentVolume is on this node. A Pod with `nodeName` has not passed the scheduler."""
+        name = volume["metadata"]["name"]
+        required = (volume["spec"].get("nodeAffinity") or {}).get("required")
+        if required and self.node_object is not None:
+            matches = compile_terms(msgspec.convert(required, NodeSelector).node_selector_terms)
+            if not matches(Stored(0, self.node_object).view(Node)):
+                raise MountError("no matching NodeSelectorTerms", step="NodeAffinity check", volume=name)
+        if error := self._host_path_error(volume["spec"].get("hostPath") or {}):
+            raise MountError(error, volume=name)
+
+    async def _require_attached(self, volume: Object) -> str:
+        """The name under which a PersistentVolume is attached, or "" if it needs no attach."""
         source = volume["spec"].get("csi")
         if not source:
             return ""
         unique = f"kubernetes.io/csi/{source['driver']}^{source['volumeHandle']}"
-        if unique not in self.attached and await self._is_attached_by_controller(source["driver"]):
+        if unique in self.attached:
+            return unique
+        if await self._is_attached_by_controller(source["driver"]):
             raise WaitsForAttachError(unique)
-        return unique
+        return ""
 
     async def _is_attached_by_controller(self, driver: str) -> bool:
         try:
             found = (await self._client.get(CSI_DRIVERS, driver)).object
-        except (ApiError, TransportError):
+        except NotFoundError:
             return False
+        except (ApiError, TransportError):
+            return True  # The Pod waits, and the next attempt reads the CSIDriver again.
         return bool(found["spec"].get("attachRequired", True))
 
 
-def claim_name(pod: Stored, volume: Object) -> str:
-    """The name of the PersistentVolumeClaim of a persistent or a generic ephemeral volume."""
-    source = volume.get("persistentVolumeClaim")
-    return str(source["claimName"]) if source else f"{pod.name}-{volume['name']}"
+def _check_volume_mode(pod: Stored, name: str, mode: str) -> None:
+    """Raises ClaimError if a container mounts a block device, or uses a file system as a device."""
+    wrong_field = "volumeMounts" if mode == "Block" else "volumeDevices"
+    spec = pod.object["spec"]
+    for container in (*spec["containers"], *(spec.get("initContainers") or ())):
+        if any(each["name"] == name for each in container.get(wrong_field) or ()):
+            raise ClaimError(f"volume {name} has volumeMode {mode}, but is specified in {wrong_field}", is_bound=True)
+
+
+def _downward_api_errors(pod: Stored, source: Spec) -> list[str]:
+    errors = []
+    for item in source.get("items") or ():
+        try:
+            resource_of(pod.object, "", item.get("resourceFieldRef") or {}, {})
+        except UnknownContainerError as error:
+            errors.append(str(error))
+    return errors
+
+
+def _aggregate(errors: Sequence[str]) -> str:
+    """Joins the distinct errors, as upstream's aggregate errors do."""
+    distinct = list(dict.fromkeys(errors))
+    return distinct[0] if len(distinct) == 1 else f"[{', '.join(distinct)}]"

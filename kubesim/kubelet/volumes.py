@@ -21,12 +21,12 @@ from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
+from kubesim.kubelet.volume_files import claim_name
 from kubesim.kubelet.volume_sources import (
     ClaimError,
     MountError,
     VolumeSources,
     WaitsForAttachError,
-    claim_name,
 )
 from kubesim.sim import NANOSECONDS_PER_SECOND, Effect, Rule, Simulation
 
@@ -67,7 +67,7 @@ class VolumeManager:
         if not pod.spec.volumes:
             return 0
         known = self._pods.setdefault(pod.uid, PodVolumes())
-        if known.done:
+        if known.done and not pod.spec.ephemeral_containers:  # A new ephemeral container can mount an unused volume.
             return 0
         wanted = used_volumes(pod.spec)
         known.waits_for_attach = False
@@ -77,7 +77,7 @@ class VolumeManager:
                 wait_ns = await self._try_mount(pod, known, volume)
                 if wait_ns:
                     waits.append(wait_ns)
-        known.done = not waits and pod.spec.ephemeral_containers == ()
+        known.done = not waits
         return min(waits, default=0)
 
     async def _try_mount(self, pod: PodState, known: PodVolumes, volume: Object) -> int:
@@ -91,7 +91,8 @@ class VolumeManager:
         try:
             known.mounted[name] = await self._sources.set_up(pod.stored, volume)
         except MountError as error:
-            self._events.warning(pod, "", "FailedMount", f'MountVolume.SetUp failed for volume "{name}" : {error}')
+            message = f'MountVolume.{error.step} failed for volume "{error.volume or name}" : {error}'
+            self._events.warning(pod, "", "FailedMount", message)
             backoff_ns = retry.backoff_ns
             retry.backoff_ns = min(backoff_ns * 2, RETRY_NS_MAX)
             rule = MISSING_SOURCE if error.sources else MOUNT_FAILED
@@ -101,7 +102,10 @@ class VolumeManager:
             self._events.warning(pod, "", "FailedMount", self._claim_error_message(pod, known, name, str(error)))
             backoff_ns = CLAIM_RETRY_NS
             claim = f"PersistentVolumeClaim {pod.stored.namespace}/{claim_name(pod.stored, volume)}"
-            decision = CLAIM_NOT_READY(part=name, error=str(error), waits_for=[claim])
+            if error.is_bound:
+                decision = MOUNT_FAILED(part=name, error=str(error), wait_seconds=backoff_ns / NANOSECONDS_PER_SECOND)
+            else:
+                decision = CLAIM_NOT_READY(part=name, error=str(error), waits_for=[claim])
         except WaitsForAttachError:
             known.waits_for_attach = True
             self._decisions.record(pod, NOT_ATTACHED(part=name, node=pod.spec.node_name))
@@ -124,6 +128,7 @@ class VolumeManager:
 
     def update_attached(self, node: Object) -> list[str]:
         """Reads the node's `volumesAttached`. If it changed, returns the UIDs of the Pods that wait for an attach."""
+        self._sources.node_object = node
         attached = [each["name"] for each in (node.get("status") or {}).get("volumesAttached") or ()]
         if attached == list(self._sources.attached):
             return []

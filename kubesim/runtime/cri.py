@@ -165,6 +165,7 @@ class Place(msgspec.Struct, frozen=True):
     location: str  # A host path, or the name of a network disk.
     root: File | None = None  # Its root directory, which is created if it is missing.
     fs_group: int | None = None  # The group that gets its files when it is mounted.
+    is_file: bool = False  # Whether it is a single file, which is created if it is missing.
 
 
 class RuntimePod(msgspec.Struct):

@@ -55,6 +55,8 @@ class WrittenVolumes:
                 continue
             pod.places[name] = place.location
             folder, root = self.find(pod, name)
+            if place.is_file and folder.get(root) is None:
+                folder[root] = File()
             if place.root is not None:
                 make_directory(folder, root, place.root)
             if place.fs_group is not None:

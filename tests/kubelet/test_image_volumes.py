@@ -1,4 +1,4 @@
-"""Image volumes, hostPath volumes and Pod sysctls."""
+"""Image volumes, hostPath volumes, tokens and Pod sysctls."""
 
 from __future__ import annotations
 
@@ -38,3 +38,13 @@ async def test_a_host_path_volume_shows_the_files_of_the_node(cluster: SimCluste
     assert await run(cluster, "cat /volume; head -1 /etc/hosts", volumes=volumes, hostNetwork=True) == (
         "node-1\n# Kubernetes-managed hosts file (host network).\n"
     )
+
+
+async def test_a_token_is_replaced_only_after_most_of_its_lifetime(cluster: SimCluster) -> None:
+    source = {"serviceAccountToken": {"path": "token", "expirationSeconds": 600}}
+    await run(cluster, "sleep 1000", volumes=[{"name": "v", "projected": {"sources": [source]}}])
+    tokens = []
+    for seconds in (0, 400, 100):
+        await cluster.run_for(seconds)
+        tokens.append(await cluster.kubectl.run("exec a -- cat /volume/token"))
+    assert tokens[0] == tokens[1] != tokens[2]

@@ -24,6 +24,8 @@ def pod(**spec: Any) -> dict[str, Any]:
         ({"hostNetwork": True, "dnsPolicy": "ClusterFirstWithHostNet"}, ("10.96.0.10",), None, ("ndots:5",)),
         ({"dnsPolicy": "None", "dnsConfig": {"nameservers": ["1.1.1.1"], "searches": ["a.b"]}},
          ("1.1.1.1",), ("a.b",), ()),
+        ({"dnsConfig": {"nameservers": ["10.0.0.1", "10.0.0.2", "10.0.0.3"]}},
+         ("10.96.0.10", "10.0.0.1", "10.0.0.2"), CLUSTER, ("ndots:5",)),
         ({"dnsConfig": {"options": [{"name": "ndots", "value": "1"}, {"name": "edns0"}]}},
          ("10.96.0.10",), CLUSTER, ("ndots:1", "edns0")),
     ],

@@ -213,7 +213,12 @@ async def test_a_private_image_needs_an_image_pull_secret(sim: Simulation, new_w
     message = "Unable to retrieve some image pull secrets (regcred); attempting to pull the image may not succeed."
     assert ("Warning", "FailedToRetrieveImagePullSecret", message) in [each[1:] for each in world.events("wrong")]
     world.api.put(
-        SECRETS, {"metadata": {"name": "regcred", "namespace": "default"}, "data": {".dockerconfigjson": auth}}
+        SECRETS,
+        {
+            "metadata": {"name": "regcred", "namespace": "default"},
+            "type": "kubernetes.io/dockerconfigjson",
+            "data": {".dockerconfigjson": auth},
+        },
     )
     await world.run_until(40)
     assert "running" in world.container("wrong")["state"]

@@ -7,12 +7,15 @@ from typing import Any
 import msgspec
 import pytest
 
+from kubesim.api.errors import TransportError
 from kubesim.api.resources import PODS
 from kubesim.api.views import PodSpec
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import Kubelet, KubeletConfiguration, default_nodes
 from kubesim.kubelet.static_pods import api_reference, static_pod
 from kubesim.kubelet.status_manager import readiness
+from kubesim.runtime.cri import File
+from kubesim.sim import Simulation
 
 MANIFEST: dict[str, Any] = {
     "apiVersion": "v1",
@@ -142,3 +145,86 @@ async def test_the_ready_condition_of_a_mirror_pod_is_restored() -> None:
             assert pod is not None
             assert readiness(pod.object["status"]) == expected
             await own.run_for(11)
+
+
+def write_manifest(world: Any, more: str = "", name: str = "web.yaml") -> None:
+    """Writes a manifest that ends with the fields of its container, followed by `more`."""
+    head = "apiVersion: v1\nkind: Pod\nmetadata: {name: web, creationTimestamp: null}\n"
+    text = f"{head}spec:\n  containers:\n  - name: c\n    image: nginx:1.27\n{more}\n"
+    world.runtime.written_files[f"etc/kubernetes/manifests/{name}"] = File(text.encode())
+    world.kubelet.read_manifests()
+
+
+@pytest.mark.parametrize(
+    ("more", "error"),
+    [
+        ("  -", "spec.containers[1].name: Required value"),
+        ("    env: [null]", "spec.containers[0].env[0].name: Required value"),
+        ("    envFrom: [null]", "must specify one of: `configMapRef` or `secretRef`"),
+        ("    restartPolicyRules: [null]", "spec.containers[0].restartPolicyRules[0].action: Required value"),
+        ("    ports: [null]", "spec.containers[0].ports[0].containerPort: Required value"),
+        ("  volumes: [null]", "spec.volumes[0].name: Required value"),
+        ("  volumes: [{name: v, hostPath: {}}]", "spec.volumes[0].hostPath.path: Required value"),
+        ("  initContainers: [{name: i}]", "spec.initContainers[0].image: Required value"),
+        ("  - {name: c, image: redis}", 'spec.containers[1].name: Duplicate value: "c"'),
+        ("    volumeMounts: [{name: v, mountPath: /v}]", 'spec.containers[0].volumeMounts[0].name: Not found: "v"'),
+        ("  serviceAccountName: robot", "static pods may not reference serviceaccounts"),
+        ("  serviceAccount: robot", "static pods may not reference serviceaccounts"),
+    ],
+)
+async def test_an_invalid_manifest_is_skipped_with_an_error_in_the_journal(
+    sim: Simulation, new_world: Any, monkeypatch: pytest.MonkeyPatch, more: str, error: str
+) -> None:
+    world = new_world(sim, start=False)
+    lines: list[str] = []
+    monkeypatch.setattr(world.runtime.journal, "complain", lines.append)
+    world.start()
+    await world.run_until(1)
+    write_manifest(world, more)
+    assert not world.kubelet.pods
+    assert error in lines[0]
+
+
+@pytest.mark.parametrize(
+    "more",
+    [
+        "",
+        "---",
+        "    image: nginx:1.27",
+        "    env:",
+        "    command: [sh, -c, sleep 100, null]",
+        "    resources: {limits: {cpu: 0.5}}",
+    ],
+)
+async def test_a_manifest_is_decoded_like_a_request(sim: Simulation, new_world: Any, more: str) -> None:
+    world = new_world(sim)
+    await world.run_until(1)
+    write_manifest(world, more)
+    await world.run_until(3)
+    assert [pod.status["phase"] for pod in world.kubelet.pods.values()] == ["Running"]
+
+
+async def test_the_last_file_by_name_wins_if_two_define_the_same_pod(sim: Simulation, new_world: Any) -> None:
+    world = new_world(sim)
+    await world.run_until(1)
+    write_manifest(world, "  hostname: backup", "web.yaml.bak")
+    write_manifest(world, "  hostname: edited")
+    await world.run_until(10)
+    assert world.pod("web-node-1")["spec"]["hostname"] == "backup"
+
+
+async def test_the_deletion_of_an_outdated_mirror_pod_is_retried(sim: Simulation, new_world: Any) -> None:
+    world = new_world(sim)
+    await world.run_until(1)
+    write_manifest(world, "  hostname: old")
+    await world.run_until(3)
+    world.api.failing = lambda _: TransportError("refused", definite=True) if sim.clock.now() < 5 else None
+    write_manifest(world, "  hostname: new")
+    await world.run_until(20)
+    assert world.pod("web-node-1")["spec"]["hostname"] == "new"
+
+
+def test_the_toleration_of_a_static_pod_replaces_a_matching_one() -> None:
+    toleration = {"operator": "Exists", "effect": "NoExecute"}
+    spec = {**MANIFEST["spec"], "tolerations": [{**toleration, "tolerationSeconds": 5}]}
+    assert static_pod({**MANIFEST, "spec": spec}, "node-1", "").object["spec"]["tolerations"] == [toleration]

@@ -7,15 +7,17 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.meta import merged
 from kubesim.api.resources import (
     CONFIG_MAPS,
     CSI_DRIVERS,
     NODES,
     PERSISTENT_VOLUME_CLAIMS,
     PERSISTENT_VOLUMES,
+    PODS,
     SECRETS,
 )
-from kubesim.api.session import STDOUT
+from kubesim.api.session import STDERR, STDOUT
 from kubesim.api.wire import EXEC, KubeletCall
 from kubesim.sim import Simulation
 
@@ -88,6 +90,13 @@ async def test_a_missing_config_map_keeps_the_pod_in_container_creating(sim: Sim
          '[secret "s" not found, configmap "c" not found]'),
         ({"hostPath": {"path": "/data", "type": "Directory"}}, "hostPath type check failed: /data is not a directory"),
         ({"hostPath": {"path": "/data/x", "type": "File"}}, "hostPath type check failed: /data/x is not a file"),
+        ({"hostPath": {"path": "/etc", "type": "FileOrCreate"}}, "hostPath type check failed: /etc is not a file"),
+        ({"hostPath": {"path": "/data/x", "type": "FileOrCreate"}}, "open /data/x: no such file or directory"),
+        ({"secret": {"secretName": "there", "items": [{"key": "x", "path": "x"}]}},
+         "references non-existent secret key: x"),
+        ({"emptyDir": {"medium": "memory"}}, 'unknown storage medium "memory"'),
+        ({"downwardAPI": {"items": [{"path": "x", "resourceFieldRef": {"containerName": "x"}}]}},
+         "container x not found"),
     ],
 )  # fmt: skip
 async def test_failed_mount_names_the_missing_source(
@@ -95,6 +104,7 @@ async def test_failed_mount_names_the_missing_source(
 ) -> None:
     world = new_world(sim)
     put(world, CONFIG_MAPS, "there", data={"a": "1"})
+    put(world, SECRETS, "there")
     bind(world, source)
     await world.run_until(5)
     assert failures(world)[0] == (0.0, f'MountVolume.SetUp failed for volume "v" : {words}')
@@ -112,6 +122,9 @@ async def test_failed_mount_names_the_missing_source(
         {"hostPath": {"path": "/data", "type": "DirectoryOrCreate"}},
         {"hostPath": {"path": "/var/log", "type": "Directory"}},
         {"hostPath": {"path": "/run/containerd/containerd.sock", "type": "Socket"}},
+        {"hostPath": {"path": "/var/run/containerd/containerd.sock", "type": "Socket"}},
+        {"hostPath": {"path": "/etc/kubernetes/manifests", "type": "Directory"}},
+        {"hostPath": {"path": "/var/lib/kubelet/config.yaml", "type": "File"}},
         {"downwardAPI": {"items": [{"path": "name", "fieldRef": {"fieldPath": "metadata.name"}}]}},
     ],
 )
@@ -256,3 +269,117 @@ async def test_the_hostname_follows_the_pod_spec(
     world.bind(**spec)
     await world.run_until(5)
     assert await cat(world, "/etc/hostname") == f"{hostname}\n"
+
+
+async def shell(world: Any, script: str) -> str:
+    """The output and the errors of a script in the container."""
+    session = await world.kubelet._server.handle(
+        KubeletCall(EXEC, "default", "web", "c", {"command": ["sh", "-c", script]})
+    )
+    text = b""
+    while (frame := await session.receive()) is not None:
+        if frame.channel in (STDOUT, STDERR):
+            text += frame.data
+    return text.decode().strip()
+
+
+def put_claim(world: Any, **volume: Any) -> None:
+    put(world, PERSISTENT_VOLUMES, "pv", spec=volume)
+    put(world, PERSISTENT_VOLUME_CLAIMS, "data", spec={"volumeName": "pv"}, status={"phase": "Bound"})
+
+
+@pytest.mark.parametrize("read_only", [False, True])
+@pytest.mark.parametrize(
+    ("kind", "source"), [("persistentVolumeClaim", {"claimName": "data"}), ("nfs", {"server": "s", "path": "/"})]
+)
+async def test_a_read_only_source_makes_its_mounts_read_only(
+    sim: Simulation, new_world: NewWorld, kind: str, source: dict[str, Any], read_only: bool
+) -> None:
+    world = new_world(sim)
+    put_claim(world, hostPath={"path": "/data"})
+    bind(world, {kind: {**source, "readOnly": read_only}})
+    await world.run_until(2)
+    assert ("Read-only file system" in await shell(world, "touch /etc/v/a")) is read_only
+
+
+@pytest.mark.parametrize(
+    ("item", "mount", "path"),
+    [
+        ("./a", {}, "/etc/v/a"),
+        ("a", {"mountPath": "etc/v"}, "/etc/v/a"),
+        ("a", {"mountPath": "./etc//v/"}, "/etc/v/a"),
+        ("a", {"subPath": "./a"}, "/etc/v"),
+        ("a", {"subPath": "."}, "/etc/v/a"),
+    ],
+)
+async def test_the_paths_of_mounts_and_items_are_normalized(
+    sim: Simulation, new_world: NewWorld, item: str, mount: dict[str, str], path: str
+) -> None:
+    world = new_world(sim)
+    put(world, CONFIG_MAPS, "settings", data={"a": "1"})
+    bind(world, {"configMap": {"name": "settings", "items": [{"key": "a", "path": item}]}}, **mount)
+    await world.run_until(2)
+    assert await cat(world, path) == "1"
+
+
+async def test_a_file_can_have_the_mode_zero(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    put(world, CONFIG_MAPS, "settings", data={"a": "1"})
+    bind(world, {"configMap": {"name": "settings", "defaultMode": 0}}, subPath="a")
+    await world.run_until(2)
+    assert (await shell(world, "ls -l /etc/v")).startswith("----------")
+
+
+async def test_file_or_create_creates_a_file(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    bind(world, {"hostPath": {"path": "/var/log/audit.log", "type": "FileOrCreate"}})
+    await world.run_until(2)
+    assert await shell(world, "test -f /etc/v && echo x >> /etc/v && cat /etc/v") == "x"
+    assert world.runtime.written_files["var/log/audit.log"].data == b"x\n"
+
+
+def only_on(node: str) -> dict[str, Any]:
+    term = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]}
+    return {"local": {"path": "/mnt"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}
+
+
+@pytest.mark.parametrize(
+    ("volume", "error"),
+    [
+        (only_on("node-1"), ""),
+        (only_on("node-2"), 'MountVolume.NodeAffinity check failed for volume "pv" : no matching NodeSelectorTerms'),
+        ({"volumeMode": "Block"}, "volume v has volumeMode Block, but is specified in volumeMounts"),
+        ({"hostPath": {"path": "/data", "type": "Directory"}},
+         'MountVolume.SetUp failed for volume "pv" : hostPath type check failed: /data is not a directory'),
+    ],
+)  # fmt: skip
+async def test_a_persistent_volume_must_fit_the_node_and_the_mount(
+    sim: Simulation, new_world: NewWorld, volume: dict[str, Any], error: str
+) -> None:
+    world = new_world(sim)
+    await world.run_until(1)
+    put_claim(world, **volume)
+    bind(world, {"persistentVolumeClaim": {"claimName": "data"}})
+    await world.run_until(2)
+    assert world.status()["phase"] == ("Pending" if error else "Running")
+    assert {message.endswith(error) for _, message in failures(world)} == ({True} if error else set())
+
+
+async def test_a_volume_that_needs_no_attach_is_not_reported_in_use(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    put(world, CSI_DRIVERS, "files.example.com", spec={"attachRequired": False})
+    put_claim(world, csi={"driver": "files.example.com", "volumeHandle": "h"})
+    bind(world, {"persistentVolumeClaim": {"claimName": "data"}})
+    await world.run_until(25)
+    assert world.status()["phase"] == "Running"
+    assert "volumesInUse" not in world.node_object()["status"]
+
+
+async def test_an_ephemeral_container_waits_for_a_volume_that_was_unused(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(volumes=[{"name": "v", "configMap": {"name": "none"}}])
+    await world.run_until(2)
+    spec = {"ephemeralContainers": [{**mounting()[0], "name": "debug"}]}
+    world.api.put(PODS, merged(world.pod(), {"metadata": {"generation": 2}, "spec": spec}))
+    await world.run_until(3)
+    assert failures(world)[0] == (2.0, 'MountVolume.SetUp failed for volume "v" : configmap "none" not found')

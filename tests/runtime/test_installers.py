@@ -27,7 +27,7 @@ def pod(name: str, script: str, **reference: object) -> Object:
 
 async def test_a_variable_comes_from_a_file_that_an_init_container_writes(cluster: SimCluster) -> None:
     await cluster.apply(pod("a", "echo \"COLOR='green' # A note.\nno more is read\" > /data/app.env"))
-    await cluster.apply(pod("b", "true", optional=True))
+    await cluster.apply(pod("b", "touch /data/app.env", optional=True))
     await cluster.run_for(20)
     assert await cluster.client.logs("a") == "COLOR is green\n"
     assert await cluster.client.logs("b") == "COLOR is\n"

@@ -10,6 +10,7 @@ from pydantic import Field, model_validator
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.kubelet import KubeletConfiguration, PriorityGrace
+from kubesim.kubelet.static_manifest import MANIFEST_ERRORS, decode_pod
 from kubesim.kubelet.thresholds import RESOURCES, amount_is_valid
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.values import Quantity, Seconds
@@ -114,4 +115,7 @@ def manifest(path: Path, consent: Consent) -> dict[str, Any]:
         raise ValueError(f"static Pod {path.name}: expected a Pod with a name")
     if not (found.get("spec") or {}).get("containers"):
         raise ValueError(f"static Pod {path.name}: it has no containers")
-    return found
+    try:
+        return decode_pod(found)
+    except MANIFEST_ERRORS as error:
+        raise ValueError(f"static Pod {path.name}: {error}") from None
