@@ -50,6 +50,7 @@ from kubesim.flags.delays import extra_delays
 from kubesim.flags.extra_config import ExtraConfig, notices_for
 from kubesim.kubectl import Kubectl
 from kubesim.kubelet import Kubelet, NodeConfig, default_nodes
+from kubesim.kubelet.node_config import with_distinct_addresses
 from kubesim.proxy import PodNetwork, ProxyConfig
 from kubesim.runtime import ContainerRuntime, Disks, PodPorts, Profile, make_registries, make_runtime
 from kubesim.runtime.registry_tracer import RegistryTracer
@@ -134,7 +135,7 @@ class SimCluster(ClusterReader):
         set_flags(self, _checked_flags(extra_config, etcd_members))
         self.faults = self.sim.faults
         self.behavior = behavior
-        self.nodes = tuple(map(self._with_flags, default_nodes(nodes) if isinstance(nodes, int) else nodes))
+        self.nodes = self._node_configs(nodes)
         self.without = without = checked_names(without, self.nodes)
         self._writes_policy = writes_policy
         self._rate_limits = rate_limits
@@ -235,7 +236,7 @@ class SimCluster(ClusterReader):
     def add_node(self, node: NodeConfig) -> None:
         """Adds the node that `node` configures and powers it on. Its kubelet registers the Node object."""
         assert node.name not in self.faults.hosts, "host names are unique"
-        node = self._with_flags(node)
+        node = self._with_flags(with_distinct_addresses((*self.nodes, node))[-1])
         self._build_node(node)
         self.nodes = (*self.nodes, node)
         if node.name in self.faults.removed_while_down:
@@ -493,6 +494,10 @@ class SimCluster(ClusterReader):
             field_manager="kube-controller-manager",
             is_built_in=True,
         )
+
+    def _node_configs(self, nodes: int | Sequence[NodeConfig]) -> tuple[NodeConfig, ...]:
+        configs = default_nodes(nodes) if isinstance(nodes, int) else with_distinct_addresses(nodes)
+        return tuple(map(self._with_flags, configs))
 
     def _with_flags(self, node: NodeConfig) -> NodeConfig:
         return replace(node, configuration=replace(node.configuration, heartbeats=self.extra_config.kubelet))

@@ -4,7 +4,8 @@ The scheduler should never bind a Pod that does not fit, but a stale cache, a se
 `spec.nodeName` can. Such a Pod fails immediately and permanently, with a reason such as OutOfcpu, NodeAffinity,
 NodePorts or TaintToleration. The kubelet checks only NoExecute taints.
 
-Upstream: pkg/kubelet/lifecycle/predicate.go. Left out: device plugins, and preemption by critical Pods.
+Upstream: pkg/kubelet/lifecycle/predicate.go. Left out: device plugins, preemption by critical Pods, and reading the
+Node again before a NodeAffinity rejection.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from collections.abc import Sequence
 from fnmatch import fnmatchcase
 from typing import Any
 
-from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity
+from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, value
 from kubesim.api.scheduling import Amounts, amounts, compile_terms, is_extended, pod_requests, tolerates
 from kubesim.api.stored import Object
 from kubesim.api.views import Node, PodSpec
@@ -30,7 +31,8 @@ NO_EXECUTE = "NoExecute"
 SAFE_SYSCTLS = (
     "kernel.shm_rmid_forced", "net.ipv4.ip_local_port_range", "net.ipv4.ip_local_reserved_ports",
     "net.ipv4.ip_unprivileged_port_start", "net.ipv4.ping_group_range", "net.ipv4.tcp_fin_timeout",
-    "net.ipv4.tcp_keepalive_*", "net.ipv4.tcp_[rw]mem", "net.ipv4.tcp_syncookies",
+    "net.ipv4.tcp_keepalive_intvl", "net.ipv4.tcp_keepalive_probes", "net.ipv4.tcp_keepalive_time",
+    "net.ipv4.tcp_rmem", "net.ipv4.tcp_wmem", "net.ipv4.tcp_syncookies",
 )  # fmt: skip
 OS_LABEL = "kubernetes.io/os"
 LINUX = "linux"
@@ -43,13 +45,13 @@ class Admission:
     def __init__(self, node: NodeConfig) -> None:
         self._name = node.name
         self._allocatable = amounts(node.allocatable_resources())
-        self._sysctls = (*SAFE_SYSCTLS, *node.configuration.allowed_unsafe_sysctls)
+        self._sysctls = (*SAFE_SYSCTLS, *map(normalize_sysctl, node.configuration.allowed_unsafe_sysctls))
         self._reserved: dict[PodState, Amounts] = {}
         self._used: Amounts = {}
         self._node: Node | None = None
 
     def set_node(self, node: Node) -> None:
-        """Stores the latest Node object, whose labels and taints admission checks."""
+        """Stores the latest Node object, whose labels, taints and extended resources admission checks."""
         self._node = node
 
     def admit(self, pod: PodState) -> Rejection | None:
@@ -69,11 +71,13 @@ class Admission:
             return Rejection(reason, f"{REJECTED}{message}", TOO_MANY_PODS(node=self._name, limit=pods_max))
         requests = pod_requests(pod.spec)
         for name in (*CHECKED_FIRST, *(each for each in requests if each not in CHECKED_FIRST)):
+            capacity = self._allocatable.get(name, 0)
             if is_extended(name) and name not in self._allocatable:
-                continue  # An extended resource that this node does not report may be a cluster-level resource.
+                if self._node is None or name not in self._node.status.allocatable:
+                    continue  # An extended resource that this node does not report may be a cluster-level resource.
+                capacity = value(self._node.status.allocatable[name])
             count = requests.get(name, 0)
             used = self._used.get(name, 0)
-            capacity = self._allocatable.get(name, 0)
             if count and used + count > capacity:
                 reason, message = insufficient_resource(name, count, used, capacity)
                 decision = OUT_OF_RESOURCE(node=self._name, **shortage_values(name, count, used, capacity))
@@ -134,10 +138,15 @@ class Admission:
 def forbidden_sysctl(spec: Object, allowed: Sequence[str]) -> str:
     """Why one of the Pod's sysctls is forbidden, or "" if all are allowed."""
     for each in (spec.get("securityContext") or {}).get("sysctls") or ():
-        name = each["name"].replace("/", ".")
+        name = normalize_sysctl(each["name"])
         if not any(fnmatchcase(name, pattern) for pattern in allowed):
             return f'"{name}" not allowlisted'
     return ""
+
+
+def normalize_sysctl(name: str) -> str:
+    """The name with dots as separators. If the first separator is a slash, dots and slashes are swapped."""
+    return name.translate(str.maketrans("./", "/.")) if "/" in name.partition(".")[0] else name
 
 
 def check_app_armor(pod: PodState, runtime: ContainerRuntime) -> Rejection | None:
@@ -165,7 +174,7 @@ def check_pod_os(pod: PodState) -> tuple[str, str] | None:
 
 def matches_node_affinity(spec: PodSpec, node: Node) -> bool:
     """Whether the node matches the Pod's nodeSelector and required node affinity."""
-    if any(node.metadata.labels.get(name) != value for name, value in spec.node_selector.items()):
+    if any(node.metadata.labels.get(name) != label for name, label in spec.node_selector.items()):
         return False
     affinity = spec.affinity.node_affinity if spec.affinity else None
     required = affinity.required_during_scheduling_ignored_during_execution if affinity else None

@@ -3,7 +3,7 @@
 A resize that does not fit on the node is Deferred, and is retried whenever another Pod terminates or shrinks. Until
 then the Pod keeps its resources: the spec shows the desired values and the status the allocated ones. The API server
 rejects a resize beyond the node's allocatable resources, so Infeasible occurs only with the static CPU or memory
-manager.
+manager. Deferred resizes are retried by priority, then Guaranteed Pods first, then the oldest first.
 
 The PodResizeInProgress condition is set until the containers have the allocated resources. A container is restarted
 only if its `resizePolicy` for the resource is RestartContainer. A memory limit cannot be lowered below the current
@@ -16,23 +16,25 @@ in pkg/kubelet/kuberuntime/kuberuntime_manager.go.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
-import msgspec
+from msgspec.structs import replace
 
 from kubesim.api import json_codec
+from kubesim.api.conditions import condition
 from kubesim.api.quantity import value
 from kubesim.api.views import Container as ContainerSpec
-from kubesim.api.views import PodSpec
+from kubesim.api.views import Pod, PodSpec
+from kubesim.api.views.core_pod import PodStatus
 from kubesim.kubelet.admission import (
     Admission,
 )
 from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.pod_actions import resize_requires_restart
 from kubesim.kubelet.pod_events import PodEvents
-from kubesim.kubelet.pod_resources import allocated_status, limits_of, pod_level_limits
-from kubesim.kubelet.pod_state import PodState
+from kubesim.kubelet.pod_resources import allocated_status, limits_of, pod_level_limits, qos_class
+from kubesim.kubelet.pod_state import PodState, Rejection, Stage
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container
 from kubesim.sim import Effect, Rule
@@ -54,6 +56,7 @@ class Resizer:
         self._runtime = runtime
         self._admission = admission
         self._events = events
+        self._deferred: list[PodState] = []  # Oldest first. `retry` drops the Pods that no longer wait.
 
     def handle_pod_update(self, pod: PodState, before: PodSpec) -> None:
         """Allocates or defers the resize, if the Pod's resources differ from those in `before`."""
@@ -68,24 +71,56 @@ class Resizer:
         if shortage is None:
             self._allocate(pod, wanted)
             return
-        pod.spec = with_old_resources(before, wanted)
-        pod.desired_spec = wanted
-        reason, message, decision = shortage
-        self._decisions.record(pod, decision)
-        if pod.resize_pending != (DEFERRED, message):
-            pod.resize_pending = (DEFERRED, message)
-            self._events.warning(
-                pod, "", "ResizeDeferred", self._event_message(pod, wanted, f"Pod resize {reason}", message)
-            )
+        self._defer(pod, with_old_resources(before, wanted))
+        self._report_shortage(pod, wanted, shortage, is_new=True)
 
-    def retry(self, pods: Iterable[PodState]) -> list[PodState]:
-        """Retries deferred resizes; returns the Pods whose resize was allocated."""
-        found = []
-        for pod in pods:
-            if pod.desired_spec is not None and self._admission.check_resize(pod, pod.desired_spec) is None:
+    def restore_allocation(self, pod: PodState) -> None:
+        """Finds a resize that the previous kubelet missed or did not finish, and queues it for `retry`.
+
+        Upstream reads the allocated resources from a checkpoint file. Here they come from the Pod's status.
+        """
+        if self._runtime.is_hollow or not self._runtime.pod_status(pod.uid).sandboxes:
+            return
+        pending = condition(pod.stored.object, "PodResizePending")
+        is_observed = pod.status.get("observedGeneration", pod.generation) == pod.generation
+        if is_observed and not pending and not condition(pod.stored.object, "PodResizeInProgress"):
+            return
+        allocated = with_reported_resources(pod.spec, pod.stored.view(Pod).status)
+        if resources_differ(allocated, pod.spec):
+            self._defer(pod, allocated)
+            pod.resize_pending = (DEFERRED, pending.get("message", "")) if pending else None
+
+    def retry(self) -> list[PodState]:
+        """Retries deferred resizes; returns the Pods whose status has changed."""
+        if not self._deferred:
+            return []
+        self._deferred = [pod for pod in self._deferred if _is_waiting(pod)]
+        changed = []
+        for pod in sorted(self._deferred, key=_retry_order):
+            assert pod.desired_spec is not None, "only waiting Pods were kept"
+            shortage = self._admission.check_resize(pod, pod.desired_spec)
+            if shortage is None:
                 self._allocate(pod, pod.desired_spec)
-                found.append(pod)
-        return found
+                changed.append(pod)
+            elif pod.resize_pending != (DEFERRED, shortage.message):
+                self._report_shortage(pod, pod.desired_spec, shortage, is_new=pod.resize_pending is None)
+                changed.append(pod)
+        if any(pod.desired_spec is None for pod in changed):  # A resize may have freed resources for an earlier Pod.
+            changed += self.retry()
+        return changed
+
+    def _defer(self, pod: PodState, allocated: PodSpec) -> None:
+        pod.desired_spec = pod.spec
+        pod.spec = allocated
+        if pod not in self._deferred:
+            self._deferred.append(pod)
+
+    def _report_shortage(self, pod: PodState, wanted: PodSpec, shortage: Rejection, *, is_new: bool) -> None:
+        self._decisions.record(pod, shortage.decision)
+        pod.resize_pending = (DEFERRED, shortage.message)
+        if is_new:
+            message = self._event_message(pod, wanted, f"Pod resize {shortage.reason}", shortage.message)
+            self._events.warning(pod, "", "ResizeDeferred", message)
 
     def _allocate(self, pod: PodState, wanted: PodSpec) -> None:
         self._decisions.record(pod, RESIZE_ALLOCATED())
@@ -109,6 +144,8 @@ class Resizer:
                     pod, "", "ResizeError", self._event_message(pod, pod.spec, "Pod resize error", error)
                 )
             return RETRY_NS
+        if (sandbox := self._runtime.pod_status(pod.uid).sandbox()) is not None:
+            sandbox.limits = pod_level_limits(pod.spec)  # For containers that start later.
         for container in running:
             spec = specs[container.name]
             if container.spec is not None and not resize_requires_restart(container.spec, spec):
@@ -148,8 +185,16 @@ class Resizer:
         return f"{prefix}: {json_codec.dumps(details).decode()}"
 
 
+def _is_waiting(pod: PodState) -> bool:
+    return pod.desired_spec is not None and pod.stage is Stage.SYNC and not pod.gone and pod.rejection is None
+
+
+def _retry_order(pod: PodState) -> tuple[int, bool]:
+    return -(pod.spec.priority or 0), qos_class(pod.spec) != "Guaranteed"
+
+
 def _memory(limits: Mapping[str, str | float]) -> int | None:
-    return value(limits["memory"]) if "memory" in limits else None
+    return value(limits.get("memory", 0)) or None
 
 
 def _is_lower(new: int | None, old: int | None) -> bool:
@@ -187,13 +232,31 @@ def with_old_resources(old: PodSpec, new: PodSpec) -> PodSpec:
 
     def restore(before: Sequence[ContainerSpec], after: Sequence[ContainerSpec]) -> tuple[ContainerSpec, ...]:
         known = {each.name: each.resources for each in before}
-        return tuple(msgspec.structs.replace(each, resources=known.get(each.name, each.resources)) for each in after)
+        return tuple(replace(each, resources=known.get(each.name, each.resources)) for each in after)
 
-    return msgspec.structs.replace(
+    return replace(
         new,
         resources=old.resources,
         containers=restore(old.containers, new.containers),
         init_containers=restore(old.init_containers, new.init_containers),
+    )
+
+
+def with_reported_resources(spec: PodSpec, status: PodStatus) -> PodSpec:
+    """The spec with the allocated requests and the actual limits that the status reports."""
+    statuses = {each.name: each for each in (*status.container_statuses, *status.init_container_statuses)}
+
+    def restore(container: ContainerSpec) -> ContainerSpec:
+        known = statuses.get(container.name)
+        if known is None or known.resources is None:
+            return container
+        return replace(container, resources=replace(known.resources, requests=known.allocated_resources))
+
+    return replace(
+        spec,
+        resources=status.resources if spec.resources is not None else None,
+        containers=tuple(map(restore, spec.containers)),
+        init_containers=tuple(map(restore, spec.init_containers)),
     )
 
 

@@ -8,7 +8,7 @@ No timer runs while no resource can run out (`pressure_risk.py`). When checks re
 those of a loop that started with the kubelet. `oom_killer.py` handles memory that runs out between two checks.
 
 Upstream: pkg/kubelet/eviction/eviction_manager.go and helpers.go. Left out: swap, a separate image filesystem, kernel
-memcg notifications (disabled by default), and per-Pod PID limits.
+memcg notifications (disabled by default), per-Pod PID limits, and the annotations of the event Evicted.
 """
 
 from __future__ import annotations
@@ -18,14 +18,15 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from kubesim.api.quantity import BINARY_SI, canonical_resource, format_quantity, value
+from kubesim.api.scheduling import tolerates
 from kubesim.api.views import Container as ContainerSpec
-from kubesim.api.views import PodSpec
+from kubesim.api.views import PodSpec, Taint
 from kubesim.kubelet import eviction_rules
 from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.oom_killer import OomKiller
 from kubesim.kubelet.pod_events import PodEvents
-from kubesim.kubelet.pod_resources import qos_class
+from kubesim.kubelet.pod_resources import ephemeral_storage_limit, qos_class
 from kubesim.kubelet.pod_state import PodState, Rejection, Stage
 from kubesim.kubelet.pod_usage import (
     BYTES_PER_FILE,
@@ -34,9 +35,7 @@ from kubesim.kubelet.pod_usage import (
     PodUsage,
     container_amount,
     eviction_rank,
-    has_local_limit,
     is_critical,
-    main_containers,
     pod_usage,
     rank_for_eviction,
     system_memory,
@@ -58,16 +57,17 @@ from kubesim.kubelet.thresholds import (
     Pressure,
     Threshold,
     by_eviction_priority,
+    thresholds_met,
 )
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import NODE_MEMORY, Container, ContainerState, CriError
-from kubesim.sim import Decision, Simulation, because
+from kubesim.runtime.cri import NODE_MEMORY, Container, ContainerState
+from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Simulation, because
 
 CLEANUP_POLL_NS = 1_000_000_000
 CLEANUP_NS_MAX = 30_000_000_000
 HARD_GRACE_SECONDS = 1.0
 TERMINATION_BY_KUBELET = "TerminationByKubelet"
-MEMORY_PRESSURE_TAINT = "node.kubernetes.io/memory-pressure"
+MEMORY_PRESSURE_TAINT = Taint(key="node.kubernetes.io/memory-pressure", effect="NoSchedule")
 
 Kill = Callable[[PodState, tuple[str, str], float, str, Decision], None]
 EVICTED = "Evicted"
@@ -169,28 +169,24 @@ class EvictionManager:
         if container.state is ContainerState.RUNNING:
             self._risk.add(container)
             self._schedule_monitoring()
-            if self._risk.memory_at_risk:
-                self._oom.predict_oom()
         else:
             self._risk.remove(container)
 
     def _usage_grew(self, container: Container) -> None:
-        """Handles a container that uses more memory or disk than its behaviour predicted."""
+        """Handles a container that was resized, or uses more memory or disk than its behaviour predicted."""
         self._risk.remove(container)
         self._risk.add(container)
-        if self._is_risky():
-            self._container_changed(container.pod_uid, container)
+        self._schedule_monitoring()
 
     def _schedule_monitoring(self) -> None:
-        """Sets the timer for the next check, unless no threshold can be reached."""
-        if self._timer is not None or not (self._pressure.is_active or self._is_risky()):
-            return
-        now_ns = self._sim.clock.now_ns()
-        wait_ns = INTERVAL_NS - (now_ns - self._began_ns) % INTERVAL_NS
-        self._timer = self._sim.loop.call_at_ns(now_ns + wait_ns, self._monitor)
-
-    def _is_risky(self) -> bool:
-        return self._risk.is_any(system_memory(self._memory), self._runtime.disk.used_bytes(), SYSTEM_PROCESSES)
+        """Sets the timers of the next check and of the OOM killer, unless no threshold can be reached."""
+        is_risky = self._risk.is_any(system_memory(self._memory), self._runtime.disk.used_bytes(), SYSTEM_PROCESSES)
+        if self._timer is None and (is_risky or self._pressure.is_active):
+            now_ns = self._sim.clock.now_ns()
+            wait_ns = INTERVAL_NS - (now_ns - self._began_ns) % INTERVAL_NS
+            self._timer = self._sim.loop.call_at_ns(now_ns + wait_ns, self._monitor)
+        if self._risk.memory_at_risk:
+            self._oom.predict_oom()
 
     def _monitor(self) -> None:
         self._timer = None
@@ -199,18 +195,17 @@ class EvictionManager:
         if victim is not None:
             if victim.stage is not Stage.FINISHED and not victim.gone and now_ns < self._victim_until_ns:
                 self._timer = self._sim.loop.call_at_ns(now_ns + CLEANUP_POLL_NS, self._monitor)
+                self._schedule_monitoring()
                 return
             self._victim = None
         with because(f"timer kubelet/eviction {self._node.name}"):
             self._victim = self._synchronize(now_ns)
         if self._victim is not None:
-            self._victim_until_ns = now_ns + CLEANUP_NS_MAX
+            self._victim_until_ns = now_ns + round(self._victim.grace_seconds * NANOSECONDS_PER_SECOND) + CLEANUP_NS_MAX
             self._timer = self._sim.loop.call_at_ns(now_ns + CLEANUP_POLL_NS, self._monitor)
         elif victim is not None:
             self._began_ns = now_ns  # The loop sleeps only when no Pod was evicted.
         self._schedule_monitoring()
-        if self._risk.memory_at_risk:
-            self._oom.predict_oom()
 
     # -- checking the thresholds -----------------------------------------------------------------------
 
@@ -225,7 +220,9 @@ class EvictionManager:
             self._decisions.record_for_node(self._pressure.explain(condition, now_ns))
         if self.conditions != before:
             self._on_change()
-        candidates = [pod for pod in active if pod.stage is Stage.SYNC and pod.failure is None]
+        if not self._runtime.is_up:
+            return None
+        candidates = [pod for pod in active if not pod.gone and (pod.stage is Stage.SYNC or usage[pod].processes)]
         if (over := self._local_storage_eviction(candidates, usage)) is not None:
             return over
         if not thresholds:
@@ -233,7 +230,7 @@ class EvictionManager:
         thresholds = by_eviction_priority(thresholds)
         worst = thresholds[0]
         self._warn("EvictionThresholdMet", f"Attempting to reclaim {worst.resource}")
-        if worst.resource in ("ephemeral-storage", "inodes") and self._reclaim_node_level_resources(worst, usage):
+        if worst.resource in ("ephemeral-storage", "inodes") and self._reclaim_node_level_resources(usage):
             return None
         ranked = [pod for pod in rank_for_eviction(candidates, usage, worst.resource) if not is_critical(pod)]
         if not ranked:
@@ -265,14 +262,10 @@ class EvictionManager:
             found |= {NODEFS: disk, IMAGEFS: disk, NODEFS_INODES: free, IMAGEFS_INODES: free}
         return found
 
-    def _reclaim_node_level_resources(self, threshold: Threshold, usage: dict[PodState, PodUsage]) -> bool:
+    def _reclaim_node_level_resources(self, usage: dict[PodState, PodUsage]) -> bool:
         """Removes all unused images, and returns whether that resolves the pressure."""
-        try:
-            self._free_images(self._disk)
-        except CriError:
-            return False
-        observations = self._observe(usage)
-        return not threshold.is_met(observations[threshold.signal], with_reclaim=True)
+        self._free_images(self._disk)
+        return not thresholds_met(self._pressure.thresholds, self._observe(usage), with_reclaim=True)
 
     # -- evicting ---------------------------------------------------------------------------------------
 
@@ -280,7 +273,7 @@ class EvictionManager:
         """Evicts the Pods that exceed their local storage limits. Returns the last one evicted."""
         found = None
         for pod in pods:
-            if has_local_limit(pod.spec) and usage[pod].disk and not is_critical(pod):
+            if usage[pod].disk and not is_critical(pod):
                 message = local_storage_message(pod.spec, usage[pod])
                 if message:
                     decision = eviction_rules.EVICT_FOR_LOCAL_STORAGE(message=message.strip())
@@ -311,7 +304,7 @@ class EvictionManager:
         if conditions == ("MemoryPressure",):
             if qos_class(pod.spec) != "BestEffort":
                 return None
-            if any(_tolerates(each.key, each.operator, each.effect) for each in pod.spec.tolerations):
+            if any(tolerates(each, MEMORY_PRESSURE_TAINT) for each in pod.spec.tolerations):
                 return None
         message = f"Pod was rejected: The node had condition: [{' '.join(conditions)}]. "
         decision = eviction_rules.REJECT_UNDER_PRESSURE(node=self._node.name, conditions=list(conditions))
@@ -346,13 +339,6 @@ def eviction_decision(
     return rule(**values, priority=first.priority, runner_up=ranked[1].stored.name, runner_up_priority=second.priority)
 
 
-def _tolerates(key: str, operator: str, effect: str) -> bool:
-    """Whether a toleration matches the memory-pressure taint."""
-    if effect not in ("", "NoSchedule"):
-        return False
-    return key == MEMORY_PRESSURE_TAINT or (not key and operator == "Exists")
-
-
 def format_bytes(amount: int) -> str:
     """Formats bytes as a BinarySI quantity."""
     return format_quantity(amount * 1000, BINARY_SI)
@@ -371,18 +357,18 @@ def eviction_message(
     threshold = next((each for each in thresholds if each.resource == resource), None)
     if threshold is not None:
         observed = observations[threshold.signal]
-        wanted = (
-            threshold.amount
-            if not threshold.amount.endswith("%")
-            else format_bytes(threshold.quantity(observed.capacity))
-        )
-        available = format_bytes(observed.available) if resource not in ("inodes", "pids") else str(observed.available)
+        if threshold.amount.endswith("%"):
+            wanted = format_bytes(threshold.quantity(observed.capacity))
+        else:
+            wanted = canonical_resource(threshold.amount)
+        is_count = resource in ("inodes", "pids")
+        available = format_quantity(observed.available * 1000) if is_count else format_bytes(observed.available)
         message += f"Threshold quantity: {wanted}, available: {available}. "
     pod_request = spec.resources.requests.get(resource) if resource == "memory" and spec.resources else None
     if pod_request is not None:
         message += f"Pod {name} was using {format_bytes(usage.memory)}, request is {canonical_resource(pod_request)}, "
         message += f"has larger consumption of {resource}. "
-    known = {each.name: each for each in main_containers(spec)}
+    known = {each.name: each for each in (*spec.containers, *spec.init_containers)}
     for used in usage.containers:
         amount = {"memory": used.memory, "ephemeral-storage": 0 if used.volume else used.disk}.get(resource)
         container = known.get(used.name)
@@ -407,20 +393,15 @@ def local_storage_message(spec: PodSpec, usage: PodUsage) -> str:
         written[used.volume] = written.get(used.volume, 0) + used.disk
     for volume in spec.volumes:
         limit = (volume.empty_dir or {}).get("sizeLimit")
-        if limit is not None and _bytes(limit) and written.get(volume.name, 0) > _bytes(limit):
+        if limit is not None and 0 < value(limit) < written.get(volume.name, 0):
             return f'Usage of EmptyDir volume "{volume.name}" exceeds the limit "{canonical_resource(limit)}". '
-    containers = main_containers(spec)
-    limits = [container_amount(each, "limits", "ephemeral-storage") for each in containers]
-    total = sum(limit or 0 for limit in limits)
-    if any(limit is not None for limit in limits) and usage.disk > total:
-        return f"Pod ephemeral local storage usage exceeds the total limit of containers {format_bytes(total)}. "
-    for container, limit in zip(containers, limits, strict=True):
+    total = ephemeral_storage_limit(spec)
+    if total is not None and usage.disk > value(total):
+        return f"Pod ephemeral local storage usage exceeds the total limit of containers {total}. "
+    for container in spec.containers:
+        limit = container_amount(container, "limits", "ephemeral-storage")
         own = sum(each.disk for each in usage.containers if each.name == container.name and not each.volume)
-        if limit is not None and own > limit:
+        if limit and own > limit:
             text = canonical_resource((container.resources.limits if container.resources else {})["ephemeral-storage"])
             return f'Container {container.name} exceeded its local ephemeral storage limit "{text}". '
     return ""
-
-
-def _bytes(quantity: str | int) -> int:
-    return value(quantity)

@@ -5,15 +5,18 @@ used first, until usage is at the low threshold (80%). It keeps the pause image 
 minutes. If that frees too little, it records the event FreeDiskSpaceFailed, and also ImageGCFailed if the previous run
 failed too.
 
-Upstream: pkg/kubelet/images/image_gc_manager.go. Left out: imageMaximumGCAge.
+Upstream: pkg/kubelet/images/image_gc_manager.go. Left out: imageMaximumGCAge. The last use of an image is the creation
+of a container here; upstream, it is the last run that found a container with that image.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
+from kubesim.kubelet.container_starter import image_volumes
 from kubesim.kubelet.node_config import NodeConfig
+from kubesim.kubelet.pod_state import PodState
 from kubesim.runtime import ContainerRuntime
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 
@@ -25,19 +28,26 @@ class ImageGarbageCollector:
     """Removes one node's unused images. `warn(reason, message)` records a Warning event for the node."""
 
     def __init__(
-        self, sim: Simulation, runtime: ContainerRuntime, node: NodeConfig, warn: Callable[[str, str], None]
+        self,
+        sim: Simulation,
+        runtime: ContainerRuntime,
+        node: NodeConfig,
+        pods: Callable[[], Iterable[PodState]],
+        warn: Callable[[str, str], None],
     ) -> None:
         self._sim = sim
         self._runtime = runtime
         self._node = node
+        self._pods = pods
         self._warn = warn
         self._started_ns = sim.clock.now_ns()
         self._failed = False  # Whether the previous run freed too little.
         self._timer: asyncio.TimerHandle | None = None
 
     def start(self) -> None:
-        """Schedules the first run, five minutes from now."""
-        self._schedule_next_run()
+        """Schedules the first run, five minutes from now. A high threshold of 100% disables the runs."""
+        if self._node.image_gc_high_percent < 100:
+            self._schedule_next_run()
 
     def stop(self) -> None:
         """Cancels the timer."""
@@ -105,11 +115,15 @@ class ImageGarbageCollector:
         return freed
 
     def _images_in_use(self) -> list[str]:
-        """The full names of the sandbox image and the images of all containers, including exited ones."""
+        """The full names of the sandbox image, and the images and image volumes of all containers, even exited ones."""
         found = [self._runtime.pause_image]
         for uid in self._runtime.pods():
             containers = self._runtime.pod_status(uid).containers
             found += [self._runtime.full_name(each.spec.image) for each in containers if each.spec is not None]
+        for pod in self._pods():
+            for container in self._runtime.pod_status(pod.uid).containers:
+                if container.spec is not None:
+                    found += [self._runtime.full_name(each.image) for each in image_volumes(pod, container.spec)]
         return found
 
 

@@ -135,7 +135,7 @@ class Kubelet:
         """Creates the parts that monitor the node, report its status and serve its API."""
         sim = self._sim
         node = self.node
-        self._images = ImageGarbageCollector(sim, self.runtime, node, self._warn)
+        self._images = ImageGarbageCollector(sim, self.runtime, node, self._workers.pods.values, self._warn)
         self._eviction = EvictionManager(
             sim,
             self.runtime,
@@ -202,12 +202,15 @@ class Kubelet:
             self._tasks.spawn(self._reporter.run(), "node-status")
             if not self._reporter.is_new:  # A new node has no Pods that this could delay.
                 await asyncio.sleep(SYNC_LOOP_SECONDS)
-            pods = self.informers.of(PODS, field_selector=f"spec.nodeName={name}")
-            pods.add_handler(on_add=self._add_pod, on_update=self._update_pod, on_delete=self._remove_pod)
             node = self.informers.of(NODES, field_selector=f"metadata.name={name}")
             node.add_handler(on_add=self._handle_node_update, on_update=lambda _, new: self._handle_node_update(new))
             self._tasks.spawn(self.informers.run(), "informers")
+            await node.wait_synced()  # Admission needs the Node's labels and taints.
+            pods = self.informers.of(PODS, field_selector=f"spec.nodeName={name}")
+            pods.add_handler(on_add=self._add_pod, on_update=self._update_pod, on_delete=self._remove_pod)
             await pods.wait_synced()
+            self._reporter.knows_volumes = True
+            self._workers.retry_deferred_resizes()
             self._sim.network.attach(f"kubelet/{name}", name, self._server.handle)
             self._static.create_mirror_pods()
             self._workers.remove_orphans(self.runtime)

@@ -3,7 +3,7 @@
 A container's usage comes from its simulated behaviour. CPU time is accumulated from one scrape to the next.
 
 Upstream: pkg/kubelet/metrics, and github.com/google/cadvisor/metrics. Left out: /metrics/probes, network and disk I/O,
-and CPU throttling.
+CPU throttling, and the timestamps of samples.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.pod_state import PodState
 from kubesim.kubelet.pod_usage import (
     container_usage,
+    pod_usage,
     system_memory,
 )
 from kubesim.kubelet.stats_summary import SYSTEM_CPU_MILLI
@@ -54,6 +55,9 @@ class KubeletMetrics:
         self._node = node
         self._pods = pods
         self._cpu: dict[str, tuple[float, float]] = {}  # By container ID: CPU seconds, and the time of that sample.
+        # These counters include containers that have exited.
+        self._pod_cpu_seconds: dict[PodState, float] = {}
+        self._node_cpu_seconds = 0.0
 
     def page(self, path: str) -> bytes | None:
         """The response for a path below /metrics, or None if the path is unknown."""
@@ -65,7 +69,7 @@ class KubeletMetrics:
         return generate_latest(Page(collect))
 
     def _kubelet_metrics(self) -> Iterator[Metric]:
-        pods = list(self._pods())
+        pods = [pod for pod in self._pods() if pod_usage(self._runtime, pod).known]
         volumes = sum(len(pod.spec.volumes) for pod in pods)
         running = sum(len(self._runtime.pod_status(pod.uid).running()) for pod in pods)
         yield gauge("kubelet_node_name", "The node's name. The count is always 1.", [((self._node.name,), 1)], "node")
@@ -92,11 +96,12 @@ class KubeletMetrics:
         yield counter("container_cpu_usage_seconds", help_text.format("container"), cpu, *RESOURCE)
         yield gauge(MEMORY, "Current working set of the container in bytes", memory, *RESOURCE)
         yield gauge(STARTED, "Start time of the container since unix epoch in seconds", started, *RESOURCE)
-        yield counter("pod_cpu_usage_seconds", help_text.format("pod"), by_pod(cpu), *RESOURCE[1:])
+        pod_cpu = {resource_labels(each)[1:]: self._pod_cpu_seconds[each.pod] for each in used}
+        yield counter("pod_cpu_usage_seconds", help_text.format("pod"), pod_cpu.items(), *RESOURCE[1:])
         yield gauge(
             "pod_memory_working_set_bytes", "Current working set of the pod in bytes", by_pod(memory), *RESOURCE[1:]
         )
-        seconds = self._clock.now() * SYSTEM_CPU_MILLI / 1000 + sum(each.cpu_seconds for each in used)
+        seconds = self._clock.now() * SYSTEM_CPU_MILLI / 1000 + self._node_cpu_seconds
         memory_bytes = system_memory(value(self._node.capacity["memory"])) + sum(each.memory_bytes for each in used)
         yield counter("node_cpu_usage_seconds", help_text.format("node"), [((), seconds)])
         yield gauge("node_memory_working_set_bytes", "Current working set of the node in bytes", [((), memory_bytes)])
@@ -129,11 +134,15 @@ class KubeletMetrics:
         now = self._clock.now()
         before = self._cpu
         self._cpu = {}
+        self._pod_cpu_seconds = {pod: self._pod_cpu_seconds.get(pod, 0.0) for pod in self._pods()}
         used = []
         for pod, container in found:
             cores = self._runtime.container_stats(container).cpu_milli / 1000
             seconds, at = before.get(container.id, (0.0, container.started_ns / NANOSECONDS_PER_SECOND))
-            seconds += cores * (now - at)
+            added_seconds = cores * (now - at)
+            seconds += added_seconds
+            self._pod_cpu_seconds[pod] += added_seconds
+            self._node_cpu_seconds += added_seconds
             self._cpu[container.id] = seconds, now
             used.append(ContainerSample(pod, container, seconds, container_usage(self._runtime, container).memory))
         return used

@@ -33,6 +33,8 @@ DEFAULT_EVICTION_HARD: Mapping[str, str] = MappingProxyType(
         "imagefs.inodesFree": "5%",
     }
 )
+DEFAULT_TRANSITION_SECONDS = 300.0
+DISABLED_THRESHOLDS = ("0%", "100%")
 RESERVED_BY_EVICTION = {"memory.available": "memory", "nodefs.available": "ephemeral-storage"}
 
 
@@ -50,7 +52,7 @@ class KubeletConfiguration(msgspec.Struct, frozen=True):
     eviction_soft: Mapping[str, str] = NOTHING
     eviction_soft_grace_period: Mapping[str, float] = MappingProxyType({})
     eviction_minimum_reclaim: Mapping[str, str] = NOTHING
-    eviction_pressure_transition_period: float = 300.0
+    eviction_pressure_transition_period: float = DEFAULT_TRANSITION_SECONDS  # As upstream, 0 means the default.
     eviction_max_pod_grace_period: int = 0
     kube_reserved: Mapping[str, str] = NOTHING
     system_reserved: Mapping[str, str] = NOTHING
@@ -69,7 +71,7 @@ class KubeletConfiguration(msgspec.Struct, frozen=True):
 
 
 def allocatable(capacity: Mapping[str, str], configuration: KubeletConfiguration) -> dict[str, str]:
-    """The node's allocatable resources: its capacity minus reserved resources and hard eviction thresholds.
+    """The node's allocatable resources: its capacity minus reservations, hard eviction thresholds and huge pages.
 
     This matches a kubelet with kubeadm's defaults. On minikube, allocatable equals capacity, because its `evictionHard`
     has only disk thresholds of 0%. That also disables eviction for memory pressure.
@@ -80,19 +82,21 @@ def allocatable(capacity: Mapping[str, str], configuration: KubeletConfiguration
         reserved = (configuration.kube_reserved, configuration.system_reserved)
         taken = sum(count(each[resource]) for each in reserved if resource in each)
         for signal, threshold in configuration.eviction_hard.items():
-            if RESERVED_BY_EVICTION.get(signal) == resource:
-                taken += (
-                    int(value(total) * parse_percentage(threshold)) if threshold.endswith("%") else value(threshold)
-                )
+            if RESERVED_BY_EVICTION.get(signal) == resource and threshold not in DISABLED_THRESHOLDS:
+                taken += threshold_quantity(threshold, value(total))
+        if resource == "memory":
+            taken += sum(value(size) for name, size in capacity.items() if name.startswith("hugepages-"))
         if taken:
             left[resource] = quantity(resource, max(0, count(total) - taken))
     return left
 
 
-def parse_percentage(percentage: str) -> float:
-    """Parses a percentage such as `10%` in single precision, as upstream. The rounding is visible in disk sizes."""
-    single: float = struct.unpack("f", struct.pack("f", float(percentage[:-1]) / 100))[0]
-    return single
+def threshold_quantity(threshold: str, capacity: int) -> int:
+    """A threshold as an absolute amount. A percentage has single precision, as upstream, which shows in disk sizes."""
+    if not threshold.endswith("%"):
+        return value(threshold)
+    (fraction,) = struct.unpack("f", struct.pack("f", float(threshold[:-1]) / 100))
+    return int(capacity * fraction)
 
 
 def quantity(resource: str, amount: int) -> str:
@@ -165,6 +169,24 @@ class NodeConfig(msgspec.Struct, frozen=True):
         if self.zone:
             labels["topology.kubernetes.io/zone"] = self.zone
         return labels | dict(self.labels)
+
+
+def with_distinct_addresses(nodes: Sequence[NodeConfig]) -> list[NodeConfig]:
+    """Assigns a free address and Pod CIDR to each node whose name yields those of an earlier one: `a-1` and `b-1`."""
+    addresses = {node.internal_ip() for node in nodes}
+    if len(addresses) == len(nodes):
+        return list(nodes)
+    free = (each for each in default_nodes(len(nodes)) if each.internal_ip() not in addresses)
+    seen: set[str] = set()
+    found = []
+    for node in nodes:
+        if not node.address and node.internal_ip() in seen:
+            other = next(free)
+            pod_cidr = node.pod_cidr or other.pod_network()
+            node = msgspec.structs.replace(node, address=other.internal_ip(), pod_cidr=pod_cidr)
+        seen.add(node.internal_ip())
+        found.append(node)
+    return found
 
 
 def format_ipv4(address: int) -> str:

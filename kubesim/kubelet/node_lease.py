@@ -7,8 +7,8 @@ Renewals are the most frequent write in an idle cluster. Each is a single PUT of
 `renewTime`; the Lease is read again only after an error.
 
 Upstream: k8s.io/component-helpers/apimachinery/lease/controller.go. It draws the jitter for every renewal;
-here a kubelet draws it once, so that idle time can be skipped. It also keeps the duration of an existing Lease; here a
-kubelet updates it, because that duration shows when a heartbeat is overdue.
+here a kubelet draws it once, so that idle time can be skipped. After five failed updates, upstream retries with a
+backoff of up to 7 s; here the next heartbeat tries again.
 """
 
 from __future__ import annotations

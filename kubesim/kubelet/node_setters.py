@@ -26,6 +26,14 @@ KUBELET_FIELDS = (
     "capacity", "allocatable", "conditions", "addresses", "daemonEndpoints", "nodeInfo", "images", "volumesInUse",
     "runtimeHandlers", "features", "declaredFeatures",
 )  # fmt: skip
+# The kubelet restores these labels with every status update.
+REQUIRED_LABELS = ("kubernetes.io/arch", "kubernetes.io/os")
+# It restores these when it starts. Other configured labels are set only on a new Node.
+DEFAULT_LABELS = (
+    *REQUIRED_LABELS, "beta.kubernetes.io/arch", "beta.kubernetes.io/instance-type", "beta.kubernetes.io/os",
+    "failure-domain.beta.kubernetes.io/region", "failure-domain.beta.kubernetes.io/zone", "kubernetes.io/hostname",
+    "node.kubernetes.io/instance-type", "topology.kubernetes.io/region", "topology.kubernetes.io/zone",
+)  # fmt: skip
 
 
 class ConditionValue(NamedTuple):
@@ -55,8 +63,11 @@ STARTING = ConditionValue("False", "KubeletNotReady", "CSINode is not yet initia
 def initial_node(config: NodeConfig, runtime: ContainerRuntime, now: str) -> Object:
     """The Node object that the kubelet registers. It is not Ready yet."""
     metadata: Object = {"name": config.name, "labels": config.all_labels()}
-    if config.annotations:
-        metadata["annotations"] = dict(config.annotations)
+    annotations = dict(config.annotations)
+    if not runtime.is_hollow:
+        annotations["volumes.kubernetes.io/controller-managed-attach-detach"] = "true"
+    if annotations:
+        metadata["annotations"] = annotations
     spec: Object = {}
     if config.provider_id:
         spec["providerID"] = config.provider_id
@@ -64,6 +75,23 @@ def initial_node(config: NodeConfig, runtime: ContainerRuntime, now: str) -> Obj
         spec["taints"] = [dict(taint) for taint in config.taints]
     status = node_status(config, runtime, {}, STARTING, now)
     return {"apiVersion": "v1", "kind": "Node", "metadata": metadata, "spec": spec, "status": status}
+
+
+def missing_labels(config: NodeConfig, node: Object, names: Sequence[str]) -> dict[str, str]:
+    """The kubelet's values for those of the named labels that differ on the Node."""
+    labels = node["metadata"].get("labels") or {}
+    return {name: each for name, each in config.all_labels().items() if name in names and labels.get(name) != each}
+
+
+def watched_fields(node: Object) -> list[object]:
+    """The fields of a Node, apart from its conditions, whose changes the kubelet reverts or reacts to."""
+    labels = node["metadata"].get("labels") or {}
+    status = node.get("status") or {}
+    return [
+        node["spec"].get("unschedulable"),
+        *map(labels.get, REQUIRED_LABELS),
+        *map(status.get, ("capacity", "allocatable", "addresses", "nodeInfo")),
+    ]
 
 
 def node_status(
@@ -77,12 +105,12 @@ def node_status(
     """The node's status at `now`. Conditions whose status is unchanged keep their `lastTransitionTime`."""
     known = {each["type"]: each for each in old.get("conditions") or ()}
     values = {**NO_PRESSURE, **{name: UNDER_PRESSURE[name] for name in pressures}, "Ready": ready}
-    others = [each for name, each in known.items() if name not in values]
+    conditions = known | {name: condition(name, value, known.get(name), now) for name, value in values.items()}
     devices = extended_resources(config, old.get("capacity"))
     status: Object = {
         "capacity": {**config.capacity, **devices},
         "allocatable": {**config.allocatable_resources(), **devices},
-        "conditions": others + [condition(name, value, known.get(name), now) for name, value in values.items()],
+        "conditions": list(conditions.values()),
         "addresses": [
             {"type": "InternalIP", "address": config.internal_ip()},
             {"type": "Hostname", "address": config.name},
@@ -151,12 +179,12 @@ def changed_conditions(old: Mapping[str, Any], new: Mapping[str, Any]) -> list[t
 
 
 def node_status_has_changed(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
-    """Whether two statuses differ in anything other than heartbeat times."""
+    """Whether two statuses differ in the kubelet's fields, apart from heartbeat times."""
     return _without_heartbeats(old) != _without_heartbeats(new)
 
 
 def _without_heartbeats(status: Mapping[str, Any]) -> Object:
-    copy = {name: value for name, value in status.items() if value not in (None, [], {})}
+    copy = {name: value for name, value in status.items() if value and name in KUBELET_FIELDS}
     for field in ("capacity", "allocatable"):  # The API server stores 4091904Ki as 3996Mi.
         copy[field] = {name: canonical(amount) for name, amount in copy.get(field, {}).items()}
     copy["conditions"] = [
@@ -177,7 +205,10 @@ def node_patch(old: Object, new: Object) -> Object:
             known = old.get("conditions") or ()
             value = [condition for condition in value if condition not in known]
         elif name == "addresses":
-            status["$setElementOrder/addresses"] = [{"type": address["type"]} for address in value]
+            types = [address["type"] for address in value]
+            status["$setElementOrder/addresses"] = [{"type": each} for each in types]
+            others = [address["type"] for address in old.get(name) or () if address["type"] not in types]
+            value = [*value, *({"type": each, "$patch": "delete"} for each in others)]
         elif name == "allocatable":
             value = {**dict.fromkeys(each for each in old.get(name) or () if each not in value), **value}
         status[name] = value

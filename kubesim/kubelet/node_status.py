@@ -16,7 +16,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from random import Random
 
-from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
+from kubesim.api.errors import AlreadyExistsError, ApiError, ForbiddenError, NotFoundError, TransportError
 from kubesim.api.resources import NODES
 from kubesim.api.stored import Object, Stored
 from kubesim.client.client import Client
@@ -24,16 +24,19 @@ from kubesim.client.events import NORMAL, WARNING, EventRecorder
 from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.node_setters import (
+    DEFAULT_LABELS,
     NO_PRESSURE,
     READY,
+    REQUIRED_LABELS,
     STARTING,
     ConditionValue,
     changed_conditions,
-    extended_resources,
     initial_node,
+    missing_labels,
     node_patch,
     node_status,
     node_status_has_changed,
+    watched_fields,
 )
 from kubesim.kubelet.runtime_state import RuntimeState
 from kubesim.runtime import ContainerRuntime
@@ -89,6 +92,7 @@ class NodeReporter:
         self._random = random
         self._pressures = pressures  # Returns the pressure conditions that are true.
         self._volumes = volumes  # Returns the volumes in use.
+        self.knows_volumes = False  # Until the kubelet has read its Pods, it keeps the Node's `volumesInUse`.
         self._volumes_reported: tuple[str, ...] = ()
         self._pressures_reported: tuple[str, ...] = ()
         self._reference: Object = {"kind": "Node", "name": config.name, "uid": config.name, "apiVersion": "v1"}
@@ -99,7 +103,10 @@ class NodeReporter:
         self._ready = STARTING
         self.shutting_down = False
         self._ready_reported = STARTING
-        self._overwritten = False  # Another component has overwritten fields that the kubelet owns.
+        self._overwritten = False  # Another component has changed the conditions or the `watched_fields`.
+        self._node: Stored | None = None  # The latest Node from the informer.
+        self._fields_reported: list[object] = []
+        self._was_unschedulable = False
         self.is_new = True  # The Node did not exist before this kubelet registered it.
         self._loop = sim.loop
         self._due = asyncio.Event()
@@ -177,14 +184,14 @@ class NodeReporter:
         return ConditionValue("False", "KubeletNotReady", errors) if errors else READY
 
     def observe_node(self, node: Stored) -> None:
-        """Compares the Node from the informer with the kubelet's own view, to detect overwritten conditions."""
+        """Compares the Node from the informer with the kubelet's own view, to detect changes by other clients."""
+        self._node = node
         status = node.object.get("status") or {}
         known = {each["type"]: each["status"] for each in status.get("conditions") or ()}
         ours = {name: "True" if name in self._pressures_reported else "False" for name in NO_PRESSURE}
         ours[READY_CONDITION] = self._ready.status
-        capacity = extended_resources(self._config, status.get("capacity"))
-        allocatable = extended_resources(self._config, status.get("allocatable"))
-        self._overwritten = any(known.get(name) != each for name, each in ours.items()) or capacity != allocatable
+        is_edited = watched_fields(node.object) != self._fields_reported
+        self._overwritten = is_edited or any(known.get(name) != each for name, each in ours.items())
 
     def event(self, reason: str, message: str, kind: str = NORMAL) -> None:
         """Records an event for the node. A hollow kubelet records none."""
@@ -195,21 +202,19 @@ class NodeReporter:
         node = initial_node(self._config, self._runtime, self._clock.timestamp())
         try:
             stored = await self._client.create(NODES, node)
-        except AlreadyExistsError:
+        except (AlreadyExistsError, ForbiddenError):
+            stored = await self._reconcile_existing_node(await self._client.get(NODES, self._config.name))
             self.is_new = False
-            return await self._reconcile_existing_node(await self._client.get(NODES, self._config.name))
         self._record_node_status_events({}, node["status"])
         return stored
 
     async def _reconcile_existing_node(self, stored: Stored) -> Stored:
-        """Updates the labels of an existing Node, and records an event if the machine has rebooted."""
+        """Updates the well-known labels of an existing Node, and records an event if the machine has rebooted."""
         old_boot = (stored.object["status"].get("nodeInfo") or {}).get("bootID", "")
         if old_boot and old_boot != self._runtime.boot_id:
             message = f"Node {self._config.name} has been rebooted, boot id: {self._runtime.boot_id}"
             self.event("Rebooted", message, WARNING)
-        labels = stored.object["metadata"].get("labels") or {}
-        missing = {name: value for name, value in self._config.all_labels().items() if labels.get(name) != value}
-        if missing:
+        if missing := missing_labels(self._config, stored.object, DEFAULT_LABELS):
             return await self._client.patch(NODES, stored.name, {"metadata": {"labels": missing}})
         return stored
 
@@ -250,14 +255,18 @@ class NodeReporter:
         self._skipped_report_ns = None
         timestamp = format_seconds((self._clock.unix_ns() - age_ns) // NANOSECONDS_PER_SECOND)
         new = node_status(self._config, self._runtime, old, ready, timestamp, pressures)
-        volumes = tuple(self._volumes())
+        volumes = tuple(self._volumes() if self.knows_volumes else old.get("volumesInUse") or ())
         if volumes:
             new["volumesInUse"] = list(volumes)
         new["nodeInfo"]["containerRuntimeVersion"] = self._state.version()
-        changed = node_status_has_changed(old, new)
+        labels = missing_labels(self._config, stored.object, REQUIRED_LABELS)
+        changed = bool(labels) or node_status_has_changed(old, new)
         if changed or self._loop.now_ns >= self._report_due_ns:
+            patch = node_patch(old, new)
+            if labels:
+                patch["metadata"] = {"labels": labels}
             with as_heartbeat(not changed):
-                await self._client.patch(NODES, self._config.name, node_patch(old, new), subresource="status")
+                stored = await self._client.patch(NODES, self._config.name, patch, subresource="status")
             self._record_node_status_events(old, new)
             offset_ns = round(self._report_ns * (self._random.random() - 0.5)) if changed else 0
             self._report_due_ns = self._loop.now_ns - age_ns + self._report_ns + offset_ns
@@ -267,6 +276,17 @@ class NodeReporter:
         self._ready_reported = ready
         self._pressures_reported = pressures
         self._volumes_reported = volumes
+        self._fields_reported = watched_fields(stored.object)
+        self._record_node_schedulable_event(stored)
+        if self._overwritten and self._node is not None:
+            self.observe_node(self._node)  # No further watch event may follow that would clear the flag.
+
+    def _record_node_schedulable_event(self, node: Stored) -> None:
+        is_unschedulable = bool(node.object["spec"].get("unschedulable"))
+        if is_unschedulable != self._was_unschedulable:
+            self._was_unschedulable = is_unschedulable
+            reason = "NodeNotSchedulable" if is_unschedulable else "NodeSchedulable"
+            self.event(reason, f"Node {node.name} status is now: {reason}")
 
     def _explain_readiness(self, ready: ConditionValue) -> None:
         if ready is READY:

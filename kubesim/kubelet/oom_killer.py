@@ -74,6 +74,7 @@ class OomKiller:
         capacity = self._capacity
         running = self._running()
         if sum(self._runtime.memory_at(each, now_ns) for _, each in running) <= capacity - system_memory(capacity):
+            self.predict_oom()  # Memory was freed since the prediction, but it may still run out.
             return
 
         def score(found: tuple[PodState, Container]) -> int:

@@ -4,7 +4,8 @@ Pod-level resources (`spec.resources`) take precedence over the sum of the conta
 container without a limit of its own, and to all containers together.
 
 Upstream: `convertToAPIPodLevelResourcesStatus` in pkg/kubelet/kubelet_pods.go, `GetLimits` in pkg/kubelet/util, and
-pkg/apis/core/helper/qos.
+pkg/apis/core/helper/qos. `status.resources` always has the values of a running Pod's cgroup; in other phases, upstream
+reports the sums for all resources.
 """
 
 from __future__ import annotations
@@ -25,14 +26,7 @@ def allocated_status(spec: PodSpec) -> dict[str, Any]:
     everything = (*spec.containers, *spec.init_containers)
     if not spec.resources and not spec.overhead and not any(each.resources for each in everything):
         return {"resources": {}}
-    pod = {
-        "spec": {
-            "containers": [_plain(each) for each in spec.containers],
-            "initContainers": [_plain(each) for each in spec.init_containers],
-            "overhead": spec.overhead,
-            **_plain(spec),
-        }
-    }
+    pod = _plain_pod(spec)
     requests = texts(pod_requests(pod))
     limits = texts(pod_limits(pod))
     # The Pod's cgroup has a limit only if there is one for each of its containers.
@@ -43,6 +37,22 @@ def allocated_status(spec: PodSpec) -> dict[str, Any]:
     parts["requests"] = {name: requests[name] for name in QOS_RESOURCES if name in requests}
     status: dict[str, Any] = {"resources": {name: amounts for name, amounts in parts.items() if amounts}}
     return {"allocatedResources": requests, **status} if requests else status
+
+
+def ephemeral_storage_limit(spec: PodSpec) -> str | None:
+    """The total ephemeral-storage limit of the Pod's containers, if any of them has one."""
+    return texts(pod_limits(_plain_pod(spec))).get("ephemeral-storage")
+
+
+def _plain_pod(spec: PodSpec) -> dict[str, Any]:
+    return {
+        "spec": {
+            "containers": [_plain(each) for each in spec.containers],
+            "initContainers": [_plain(each) for each in spec.init_containers],
+            "overhead": spec.overhead,
+            **_plain(spec),
+        }
+    }
 
 
 def _plain(holder: Container | PodSpec) -> dict[str, Any]:
@@ -82,8 +92,10 @@ def qos_class(spec: PodSpec) -> str:
         requests = {} if holder.resources is None else holder.resources.requests
         limits = {} if holder.resources is None else holder.resources.limits
         for name in QOS_RESOURCES:
-            has_resources |= name in requests or name in limits
-            is_guaranteed &= name in limits and milli(requests.get(name, limits[name])) == milli(limits[name])
+            limit = milli(limits.get(name, 0))
+            request = milli(requests[name]) if name in requests else limit
+            has_resources |= request > 0 or limit > 0
+            is_guaranteed &= limit > 0 and request == limit
     if not has_resources:
         return "BestEffort"
     return "Guaranteed" if is_guaranteed else "Burstable"

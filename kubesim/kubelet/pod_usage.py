@@ -1,8 +1,8 @@
 """Measures the resource usage of Pods, and ranks them for node-pressure eviction.
 
 For memory and disk, Pods whose usage exceeds their requests are evicted first, then those of lower priority, then those
-that exceed their requests the most. The QoS class is not used directly. For PIDs, only priority and usage count. Pods
-without statistics come before all others.
+that exceed their requests the most. The QoS class is not used directly. Pods without statistics come before all others.
+For PIDs, only priority and usage count.
 
 Upstream: pkg/kubelet/stats, and `podMemoryUsage`, `podDiskUsage` and the rank functions in
 pkg/kubelet/eviction/helpers.go.
@@ -19,7 +19,6 @@ from kubesim.api.quantity import value
 from kubesim.api.scheduling import pod_level_requests, pod_requests
 from kubesim.api.services import MIRROR_POD
 from kubesim.api.views import Container as ContainerSpec
-from kubesim.api.views import PodSpec
 from kubesim.kubelet.pod_actions import is_sidecar
 from kubesim.kubelet.pod_resources import qos_class
 from kubesim.kubelet.pod_state import PodState
@@ -93,22 +92,10 @@ def pod_usage(runtime: ContainerRuntime, pod: PodState) -> PodUsage:
     return PodUsage((*(container_usage(runtime, each) for each in found.running()), *volumes), True)
 
 
-def main_containers(spec: PodSpec) -> tuple[ContainerSpec, ...]:
-    """The Pod's regular containers and sidecars."""
-    return (*spec.containers, *(each for each in spec.init_containers if is_sidecar(each)))
-
-
 def container_amount(container: ContainerSpec, kind: str, resource: str) -> int | None:
     """A container's request or limit for a resource, or None if it is not set."""
     found: Mapping[str, str | float] = getattr(container.resources, kind) if container.resources else {}
     return value(found[resource]) if resource in found else None
-
-
-def has_local_limit(spec: PodSpec) -> bool:
-    """Whether the Pod has an emptyDir `sizeLimit` or an ephemeral-storage limit."""
-    if any((volume.empty_dir or {}).get("sizeLimit") for volume in spec.volumes):
-        return True
-    return any(container_amount(each, "limits", "ephemeral-storage") is not None for each in main_containers(spec))
 
 
 class EvictionRank(NamedTuple):
@@ -131,7 +118,10 @@ def usage_and_request(pod: PodState, used: PodUsage, resource: str) -> tuple[int
 def eviction_rank(pod: PodState, used: PodUsage, resource: str) -> EvictionRank:
     """Ranks one Pod for the eviction that reclaims `resource`."""
     amount, request = usage_and_request(pod, used, resource)
-    return EvictionRank(used.known, resource != "pids" and amount <= request, pod.spec.priority or 0, request - amount)
+    priority = pod.spec.priority or 0
+    if resource == "pids":
+        return EvictionRank(True, False, priority, -amount)
+    return EvictionRank(used.known, amount <= request, priority, request - amount)
 
 
 def rank_for_eviction(pods: Sequence[PodState], usage: Mapping[PodState, PodUsage], resource: str) -> list[PodState]:
@@ -148,16 +138,19 @@ def is_critical(pod: PodState) -> bool:
 
 def oom_score_adjustment(pod: PodState, container: str, capacity: int) -> int:
     """The container's `oom_score_adj`, from -997 to 1000. The OOM killer prefers processes with higher values."""
-    if (pod.spec.priority or 0) >= SYSTEM_CRITICAL:
+    if is_critical(pod) and pod.spec.priority_class_name == "system-node-critical":
         return GUARANTEED_SCORE
     qos = qos_class(pod.spec)
     if qos != "Burstable":
         return GUARANTEED_SCORE if qos == "Guaranteed" else BEST_EFFORT_SCORE
-    spec = next((each for each in main_containers(pod.spec) if each.name == container), None)
-    request = 0 if spec is None else container_amount(spec, "requests", "memory") or 0
+    everything = (*pod.spec.containers, *pod.spec.init_containers)
+    requests = {each.name: container_amount(each, "requests", "memory") or 0 for each in everything}
+    request = requests.get(container, 0)
+    if any(each.name == container and is_sidecar(each) for each in pod.spec.init_containers):
+        # A sidecar is at least as protected as the smallest regular container.
+        request = max(request, min(requests[each.name] for each in pod.spec.containers))
     pod_request = pod_level_requests(pod.spec).get("memory", 0)
     if pod_request:  # The part of the Pod-level request that no container requests is divided evenly.
-        everything = (*pod.spec.containers, *pod.spec.init_containers)
         rest = pod_request - pod_requests(structs.replace(pod.spec, resources=None, overhead={})).get("memory", 0)
         request += rest // len(everything)
     return min(999, max(1000 + GUARANTEED_SCORE, 1000 - 1000 * request // capacity))

@@ -55,6 +55,7 @@ class PodWorkers:
         clock = self._sim.clock
         pod = self.pods[stored.uid] = new_pod_state(stored, clock.now_ns(), clock.timestamp())
         pod.is_static = is_static
+        self._resizer.restore_allocation(pod)
         self._syncer.statuses.track(pod)
         if pod.status.get("phase") in TERMINAL:
             pod.stage = Stage.TERMINATING  # The Pod is terminal, but may still need cleanup.
@@ -79,7 +80,7 @@ class PodWorkers:
         pod.update_from(stored)
         if pod.spec is not before and pod.stage is Stage.SYNC and not pod.rejection:
             self._resizer.handle_pod_update(pod, before)
-            self._retry_deferred_resizes()
+            self.retry_deferred_resizes()
         newly_deleted = pod.deleting and "deletionTimestamp" not in old.object["metadata"]
         shorter = pod.deleting and self._grace_seconds(pod) < pod.grace_seconds
         must_stop = newly_deleted or shorter or (pod.stage is Stage.SYNC and pod.api_phase in TERMINAL)
@@ -101,15 +102,19 @@ class PodWorkers:
         if pod.stage is Stage.FINISHED:
             self._forget(pod)
             return
-        self._retry_deferred_resizes()
+        self.retry_deferred_resizes()
         self._handle_deletion(pod)
         self.wake(pod)
 
     def kill(
         self, pod: PodState, failure: tuple[str, str], grace_seconds: float, disruption: str, decision: Decision
     ) -> None:
-        """Terminates a Pod permanently with a reason and message, as for an eviction."""
-        if pod.stage is not Stage.SYNC:
+        """Terminates a Pod permanently with a reason and message, as for an eviction.
+
+        If the Pod is already being deleted or evicted, this can only shorten its grace period.
+        """
+        is_stopping = pod.stage is Stage.TERMINATING and (pod.deleting or pod.failure is not None)
+        if pod.stage is not Stage.SYNC and not (is_stopping and grace_seconds < pod.grace_seconds):
             return
         self._syncer.decisions.record(pod, decision)
         pod.failure = failure
@@ -211,7 +216,7 @@ class PodWorkers:
             await self._syncer.sync_terminating_pod(pod)
             self._admission.release(pod)
             # Do this now, before the scheduler can give the freed resources to another Pod.
-            self._retry_deferred_resizes()
+            self.retry_deferred_resizes()
             pod.stage = Stage.TERMINATED
         if pod.stage is Stage.TERMINATED:
             await self._syncer.sync_terminated_pod(pod)
@@ -222,10 +227,9 @@ class PodWorkers:
             elif pod.deleting:
                 self._syncer.statuses.push(pod)
 
-    def _retry_deferred_resizes(self) -> None:
-        """Retries deferred resizes after a Pod ended or shrank."""
-        active = (pod for pod in self.pods.values() if pod.stage is Stage.SYNC and not pod.gone)
-        for pod in self._resizer.retry(active):
+    def retry_deferred_resizes(self) -> None:
+        """Retries deferred resizes after a Pod ended or shrank, or the kubelet restarted."""
+        for pod in self._resizer.retry():
             self.wake(pod)
 
     def _on_timer(self, pod: PodState) -> None:

@@ -1,6 +1,7 @@
 """Determines whether a node could come under pressure at all, from the peak usage of its containers.
 
-This is an optimization without an upstream equivalent: while all peaks fit, the eviction manager sets no timer.
+This is an optimization without an upstream equivalent: while all peaks fit, the eviction manager sets no timer. It is
+evaluated when a container starts or grows, so a new image counts from the next start of a container.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The kubelet's Summary API (/stats/summary): resource usage of the node, its Pods and their containers.
 
-Upstream: pkg/kubelet/server/stats. Left out: network and disk I/O.
+Upstream: pkg/kubelet/server/stats. Left out: network and disk I/O, system containers, logs and single volumes.
 """
 
 from __future__ import annotations
@@ -15,12 +15,11 @@ from kubesim.kubelet.pod_usage import (
     BYTES_PER_FILE,
     BYTES_PER_INODE,
     SYSTEM_PROCESSES,
-    ContainerUsage,
-    container_usage,
+    PodUsage,
+    pod_usage,
     system_memory,
 )
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import Container
 from kubesim.sim import Clock
 
 NANOCORES_PER_MILLI = 1_000_000
@@ -28,18 +27,13 @@ SYSTEM_CPU_MILLI = 60  # Used by the kubelet, the container runtime and the oper
 
 
 def summary(clock: Clock, runtime: ContainerRuntime, node: NodeConfig, pods: Iterable[PodState]) -> Object:
-    """The response: statistics for the node, and for each Pod with its running containers."""
+    """The response: statistics for the node, and for each Pod with a sandbox and its running containers."""
     now = clock.timestamp()
-    running = [
-        (pod, [(each, container_usage(runtime, each)) for each in found])
-        for pod, found in ((pod, runtime.pod_status(pod.uid).running()) for pod in pods)
-    ]
-    used = [usage for _, found in running for _, usage in found]
+    running = {pod: each for pod in pods if (each := pod_usage(runtime, pod)).known}
+    used = running.values()
     runtime.disk.container_bytes = sum(each.disk for each in used)
-    pod_stats = [_pod_stats(pod, found, runtime, now) for pod, found in running]
-    nanocores = SYSTEM_CPU_MILLI * NANOCORES_PER_MILLI + sum(
-        container["cpu"]["usageNanoCores"] for pod in pod_stats for container in pod["containers"]
-    )
+    pod_stats = [_pod_stats(pod, each, runtime, now) for pod, each in running.items()]
+    nanocores = SYSTEM_CPU_MILLI * NANOCORES_PER_MILLI + sum(pod["cpu"]["usageNanoCores"] for pod in pod_stats)
     capacity = value(node.capacity["memory"])
     memory = system_memory(capacity) + sum(each.memory for each in used)
     usage = _usage(now, nanocores, memory)
@@ -57,22 +51,24 @@ def summary(clock: Clock, runtime: ContainerRuntime, node: NodeConfig, pods: Ite
     }
 
 
-def _pod_stats(
-    pod: PodState, running: list[tuple[Container, ContainerUsage]], runtime: ContainerRuntime, now: str
-) -> Object:
+def _pod_stats(pod: PodState, total: PodUsage, runtime: ContainerRuntime, now: str) -> Object:
     containers = []
-    for container, usage in running:
+    by_name = {each.name: each for each in total.containers}
+    for container in runtime.pod_status(pod.uid).running():
+        usage = by_name[container.name]
         cpu_milli = runtime.container_stats(container).cpu_milli
         used = _usage(now, cpu_milli * NANOCORES_PER_MILLI, usage.memory)
         written = 0 if usage.volume else usage.disk
         root = {**_fs_stats(now, runtime, written), "inodesUsed": written // BYTES_PER_FILE}
         containers.append({"name": container.name, "startTime": container.started_at, **used, "rootfs": root})
-    reference = {"name": pod.stored.name, "namespace": pod.stored.namespace, "uid": pod.uid}
-    found: Object = {"podRef": reference, "startTime": pod.start_time, "containers": containers}
-    if containers:
-        found["ephemeral-storage"] = _fs_stats(now, runtime, sum(usage.disk for _, usage in running))
-        found["process_stats"] = {"process_count": sum(usage.processes for _, usage in running)}
-    return found
+    return {
+        "podRef": {"name": pod.stored.name, "namespace": pod.stored.namespace, "uid": pod.uid},
+        "startTime": pod.start_time,
+        "containers": containers,
+        **_usage(now, sum(each["cpu"]["usageNanoCores"] for each in containers), total.memory),
+        "ephemeral-storage": _fs_stats(now, runtime, total.disk),
+        "process_stats": {"process_count": total.processes},
+    }
 
 
 def _fs_stats(now: str, runtime: ContainerRuntime, used: int) -> Object:

@@ -15,7 +15,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kubesim.api.quantity import value
-from kubesim.kubelet.node_config import KubeletConfiguration
+from kubesim.kubelet.node_config import (
+    DEFAULT_TRANSITION_SECONDS,
+    DISABLED_THRESHOLDS,
+    KubeletConfiguration,
+    threshold_quantity,
+)
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Effect, Rule
 
 INTERVAL_NS = 10_000_000_000  # The time between two checks.
@@ -48,7 +53,6 @@ class Threshold(NamedTuple):
     signal: str
     amount: str  # `100Mi` or `10%`.
     grace_seconds: float = 0.0
-    is_hard: bool = True
     min_reclaim: str = ""
 
     @property
@@ -56,23 +60,24 @@ class Threshold(NamedTuple):
         """The resource that the signal measures."""
         return RESOURCES[self.signal]
 
+    @property
+    def is_hard(self) -> bool:
+        """Whether the threshold has no grace period."""
+        return not self.grace_seconds
+
     def quantity(self, capacity: int) -> int:
         """The threshold as an absolute amount, for this capacity."""
-        return _of(self.amount, capacity)
+        return threshold_quantity(self.amount, capacity)
 
     def is_met(self, observation: Observation, *, with_reclaim: bool = False) -> bool:
         """Whether too little is available. `with_reclaim` adds the minimum reclaim to the threshold."""
         wanted = self.quantity(observation.capacity)
         if with_reclaim and self.min_reclaim:
-            wanted += _of(self.min_reclaim, observation.capacity)
+            wanted += threshold_quantity(self.min_reclaim, observation.capacity)
         return observation.available < wanted
 
 
 Observations = Mapping[str, Observation]
-
-
-def _of(amount: str, capacity: int) -> int:
-    return int(capacity * (float(amount[:-1]) / 100)) if amount.endswith("%") else value(amount)
 
 
 def thresholds_of(configuration: KubeletConfiguration) -> tuple[Threshold, ...]:
@@ -82,15 +87,15 @@ def thresholds_of(configuration: KubeletConfiguration) -> tuple[Threshold, ...]:
         for signal, amount in sorted(amounts.items()):
             if signal not in RESOURCES:
                 raise ValueError(f'unknown eviction signal "{signal}"')
-            if amount in ("0%", "100%"):
+            if amount in DISABLED_THRESHOLDS:
                 continue
             if not hard and signal not in configuration.eviction_soft_grace_period:
                 raise ValueError(f"grace period must be specified for the soft eviction threshold {signal}")
             grace_seconds = 0.0 if hard else configuration.eviction_soft_grace_period[signal]
             reclaim = configuration.eviction_minimum_reclaim.get(signal, "")
-            found.append(Threshold(signal, amount, grace_seconds, hard, reclaim))
-            if signal == MEMORY and hard:
-                found.append(Threshold(ALLOCATABLE_MEMORY, amount, grace_seconds, hard, reclaim))
+            found.append(Threshold(signal, amount, grace_seconds, reclaim))
+            if signal == MEMORY and not grace_seconds:
+                found.append(Threshold(ALLOCATABLE_MEMORY, amount, grace_seconds, reclaim))
     return tuple(found)
 
 
@@ -131,7 +136,8 @@ class Pressure:
     def __init__(self, configuration: KubeletConfiguration) -> None:
         self.thresholds = thresholds_of(configuration)
         self.conditions: tuple[str, ...] = ()
-        self._transition_ns = round(configuration.eviction_pressure_transition_period * NANOSECONDS_PER_SECOND)
+        transition_seconds = configuration.eviction_pressure_transition_period or DEFAULT_TRANSITION_SECONDS
+        self._transition_ns = round(transition_seconds * NANOSECONDS_PER_SECOND)
         self._met: list[Threshold] = []
         self._first_observed_ns: dict[Threshold, int] = {}
         self._last_observed_ns: dict[str, int] = {}  # By condition.

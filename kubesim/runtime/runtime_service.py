@@ -127,7 +127,7 @@ class RuntimeService(ImageService):
         self._boot()
         self._listeners: list[Listener] = []
         self._health: list[HealthListener] = []
-        self.on_growth: Callable[[Container], None] = lambda _: None  # Called when a program allocates memory or disk.
+        self.on_growth: Callable[[Container], None] = lambda _: None  # Called when a container's peak usage changes.
         self.on_trap: Callable[[Container], None] = lambda _: None  # Runs a script's SIGTERM trap.
         self._untold: dict[str, Container] = {}  # The containers that changed while the daemon was down.
 
@@ -327,14 +327,13 @@ class RuntimeService(ImageService):
     def update_container_resources(
         self, container: Container, spec: ContainerSpec, pod_limits: Mapping[str, str | float]
     ) -> None:
-        """Applies the resources of `spec` to a container, and the given limits to its Pod."""
+        """Applies the resources of `spec` and the limits of its Pod to a container."""
         assert container.spec is not None, "a created container has a spec"
         container.pod_limits = pod_limits
-        if (sandbox := self.pod_status(container.pod_uid).sandbox()) is not None:
-            sandbox.limits = pod_limits
         container.spec = structs.replace(container.spec, resources=spec.resources)
         self._processes.limits_changed(container)
         self._pod_memory.changed(container.pod_uid)
+        self.on_growth(container)
 
     def kill(self, container: Container, code: int, reason: str) -> None:
         """Kills a container with SIGKILL, sent from outside or by the OOM killer."""

@@ -11,7 +11,7 @@ import pytest
 from kubesim.api.scheduling import pod_requests
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, PodSpec
-from kubesim.kubelet import NodeConfig
+from kubesim.kubelet import KubeletConfiguration, NodeConfig
 from kubesim.kubelet.admission import Admission
 from kubesim.kubelet.pod_state import PodState, new_pod_state
 from kubesim.sim import Simulation
@@ -168,3 +168,30 @@ async def test_a_force_deleted_pod_does_not_block_admission(sim: Simulation, new
     world.bind("b", containers)
     await world.run_until(10)
     assert world.status("b")["phase"] == "Running"
+
+
+async def test_a_starting_kubelet_reads_its_node_before_it_admits_pods(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, start=False)
+    world.bind("linux", nodeSelector={"kubernetes.io/os": "linux"})
+    world.bind("ssd", nodeSelector={"disk": "ssd"})
+    world.start()
+    await world.run_until(2)
+    assert [world.status(name).get("reason") for name in ("linux", "ssd")] == [None, "NodeAffinity"]
+
+
+def test_an_extended_resource_that_was_added_to_the_node_is_checked() -> None:
+    admission = Admission(NODE)
+    admission.set_node(msgspec.convert({"metadata": {}, "status": {"allocatable": {"x.io/dongle": "1"}}}, Node))
+    spec = {"containers": [{"name": "c", "resources": {"requests": {"x.io/dongle": "1"}}}]}
+    assert admission.admit(pod_of(spec)) is None
+    assert admission.admit(pod_of(spec)).reason == "OutOfx.io/dongle"
+
+
+@pytest.mark.parametrize(
+    ("name", "is_allowed"),
+    [("net.core.somaxconn", True), ("net/ipv4/tcp_keepalive_time", True), ("net.ipv4.tcp_keepalive_interval", False)],
+)
+def test_sysctls_are_matched_exactly_with_dots_or_slashes(name: str, is_allowed: bool) -> None:
+    node = NodeConfig("node-1", configuration=KubeletConfiguration(allowed_unsafe_sysctls=("net/core/*",)))
+    pod = pod_of({"securityContext": {"sysctls": [{"name": name, "value": "1"}]}})
+    assert (Admission(node).admit(pod) is None) == is_allowed

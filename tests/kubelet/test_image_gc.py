@@ -6,6 +6,8 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+import msgspec
+
 from kubesim.kubelet import NodeConfig
 from kubesim.sim import Simulation
 
@@ -65,3 +67,21 @@ async def test_a_recently_pulled_image_is_not_removed(sim: Simulation, new_world
     world.runtime.disk.other_bytes = 10 * GIBIBYTE
     await world.run_until(320)
     assert names(world) == ["pause:3.10.2", "python:3.14"]
+
+
+async def test_the_image_of_an_image_volume_is_in_use(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=small("nginx:1.27", "alpine:3.22"))
+    container = {"name": "c", "image": "nginx:1.27", "volumeMounts": [{"name": "v", "mountPath": "/v"}]}
+    world.bind(containers=[container], volumes=[{"name": "v", "image": {"reference": "alpine:3.22"}}])
+    await world.run_until(250)
+    world.runtime.disk.other_bytes = 10 * GIBIBYTE
+    await world.run_until(320)
+    assert names(world) == ["alpine:3.22", "nginx:1.27", "pause:3.10.2"]
+
+
+async def test_a_high_threshold_of_100_disables_image_garbage_collection(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=msgspec.structs.replace(small(), image_gc_high_percent=100))
+    await world.run_until(250)
+    world.runtime.disk.other_bytes = 10 * GIBIBYTE
+    await world.run_until(320)
+    assert "busybox:1.36" in names(world)

@@ -6,8 +6,11 @@ import itertools
 from collections.abc import Callable
 from typing import Any
 
-from kubesim.api.errors import ServiceUnavailableError
+import pytest
+
+from kubesim.api.errors import ForbiddenError, ServiceUnavailableError
 from kubesim.api.resources import LEASES, NODES
+from kubesim.cluster import SimCluster
 from kubesim.kubelet import HOLLOW, NodeConfig
 from kubesim.kubelet.node_setters import node_images, node_patch, node_status_has_changed
 from kubesim.runtime.cri import Image
@@ -255,3 +258,106 @@ async def test_an_extended_resource_is_copied_from_capacity_to_allocatable(
         await world.run_until(sim.clock.now() + 11)
         status = world.node_object()["status"]
         assert status["capacity"].get("x.io/dongle") == status["allocatable"].get("x.io/dongle") == allocatable
+
+
+async def test_cordon_and_uncordon_are_recorded_as_events(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    for second, unschedulable in ((20, True), (31, None)):
+        await world.run_until(second)
+        await world.client.patch(NODES, "node-1", {"spec": {"unschedulable": unschedulable}})
+    await world.run_until(42)
+    assert world.reasons("node-1")[-3:] == ["NodeReady", "NodeNotSchedulable", "NodeSchedulable"]
+    assert world.kubelet._reporter._is_idle()
+
+
+async def test_a_node_declares_that_the_controller_attaches_its_volumes(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    await world.run_until(1)
+    annotations = world.node_object()["metadata"].get("annotations")
+    assert annotations == {"volumes.kubernetes.io/controller-managed-attach-detach": "true"}
+
+
+async def restart(world: Any) -> None:
+    await world.crash_kubelet()
+    world.start()
+    await world.run_until(world.sim.clock.now() + 0.5)
+
+
+async def test_a_restarted_kubelet_restores_only_well_known_labels(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=NodeConfig("node-1", zone="a", labels={"disk": "ssd"}))
+    await world.run_until(1)
+    zone = "topology.kubernetes.io/zone"
+    await world.client.patch(NODES, "node-1", {"metadata": {"labels": {zone: "b", "disk": "hdd"}}})
+    await restart(world)
+    labels = world.node_object()["metadata"]["labels"]
+    assert (labels[zone], labels["disk"]) == ("a", "hdd")
+
+
+async def test_a_restarted_kubelet_records_its_initial_conditions(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    await world.run_until(1)
+    await restart(world)
+    assert world.reasons("node-1").count("NodeHasSufficientMemory") == 2
+
+
+async def test_a_kubelet_that_may_not_create_nodes_uses_an_existing_one(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    await world.run_until(1)
+    world.api.failing = lambda each: ForbiddenError("no") if (each.verb, each.resource) == ("create", NODES) else None
+    await restart(world)
+    assert node_writes(world)[-1] > 1
+
+
+async def test_volumes_stay_in_use_until_a_restarted_kubelet_knows_its_pods(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    await world.run_until(1)
+    await world.client.patch(NODES, "node-1", {"status": {"volumesInUse": ["disk"]}})
+    await restart(world)
+    assert world.node_object()["status"].get("volumesInUse") == ["disk"]
+    await world.run_until(13)
+    assert "volumesInUse" not in world.node_object()["status"]
+
+
+@pytest.mark.parametrize(
+    ("part", "field", "edit"),
+    [
+        ("metadata", "labels", {"kubernetes.io/os": None}),
+        ("status", "allocatable", {"cpu": "64"}),
+        ("status", "addresses", [{"type": "ExternalIP", "address": "192.0.2.1"}]),
+    ],
+)
+async def test_the_next_check_reverts_an_edit_of_the_kubelets_fields(
+    sim: Simulation, new_world: NewWorld, part: str, field: str, edit: Any
+) -> None:
+    world = new_world(sim)
+    await world.run_until(20)
+    before = world.node_object()[part][field]
+    await world.client.patch(NODES, "node-1", {part: {field: edit}})
+    await world.run_until(31)
+    assert world.node_object()[part][field] == before
+    assert world.kubelet._reporter._is_idle()
+
+
+def test_a_node_status_patch_removes_other_addresses() -> None:
+    own = {"type": "Hostname", "address": "node-1"}
+    patch = node_patch({"addresses": [own, {"type": "ExternalIP", "address": "192.0.2.1"}]}, {"addresses": [own]})
+    assert {"type": "ExternalIP", "$patch": "delete"} in patch["status"]["addresses"]
+
+
+def test_attached_volumes_are_not_a_status_change() -> None:
+    assert not node_status_has_changed({"volumesAttached": [{"name": "disk"}]}, {})
+
+
+async def test_a_custom_condition_keeps_its_position(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    await world.run_until(1)
+    await world.client.patch(NODES, "node-1", {"status": {"conditions": [{"type": "Custom", "status": "True"}]}})
+    await restart(world)
+    assert world.node_object()["status"]["conditions"][-1]["type"] == "Custom"
+
+
+async def test_nodes_without_distinct_numbers_get_distinct_addresses() -> None:
+    nodes = SimCluster(nodes=[NodeConfig(name) for name in ("small", "large", "a-1", "b-1")]).nodes
+    assert len({node.internal_ip() for node in nodes}) == len({node.pod_network() for node in nodes}) == 4

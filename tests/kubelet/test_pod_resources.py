@@ -112,3 +112,29 @@ def test_the_pod_status_sums_the_resources_of_its_containers() -> None:
         "resources": {"requests": {"cpu": "450m"}, "limits": {"cpu": "1200m"}},
     }
     assert allocated_status(spec_of()) == {"resources": {}}
+
+
+@pytest.mark.parametrize(("memory", "expected"), [("0", "BestEffort"), ("1Gi", "Burstable")])
+def test_an_amount_of_zero_does_not_count_for_the_qos_class(memory: str, expected: str) -> None:
+    assert qos_class(spec_of(containers=[{"name": "a", "resources": whole("0", memory)}])) == expected
+
+
+@pytest.mark.parametrize(("name", "expected"), [("system-node-critical", -997), ("system-cluster-critical", 1000)])
+def test_only_node_critical_pods_are_protected_from_the_oom_killer(name: str, expected: int) -> None:
+    pod = state_of("p", priority=2_000_000_000, priorityClassName=name)
+    assert oom_score_adjustment(pod, "a", 1000 * MI) == expected
+
+
+def test_init_containers_and_sidecars_have_an_oom_score_adjustment() -> None:
+    """A sidecar is at least as protected as the smallest regular container."""
+    init = [{"name": "init", "resources": whole("1", "100Mi")}, {"name": "sidecar", "restartPolicy": "Always"}]
+    pod = state_of("p", containers=[{"name": "a", "resources": whole("1", "300Mi")}], initContainers=init)
+    assert [oom_score_adjustment(pod, name, 1000 * MI) for name in ("init", "sidecar", "a")] == [900, 700, 700]
+
+
+def test_priority_counts_before_missing_statistics_only_for_pids() -> None:
+    starting = state_of("starting", priority=10)
+    running = state_of("running")
+    usage = {starting: PodUsage(), running: PodUsage((ContainerUsage("a", MI, 0, "", 100),), True)}
+    assert rank_for_eviction([starting, running], usage, "memory")[0] is starting
+    assert rank_for_eviction([starting, running], usage, "pids")[0] is running

@@ -6,6 +6,8 @@ import json
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from kubesim.api.resources import PODS
 from kubesim.runtime import Behaviour
 from kubesim.sim import Simulation
@@ -179,3 +181,80 @@ async def test_a_force_deletion_allows_a_deferred_resize_immediately(sim: Simula
     await world.delete("other", grace=0)
     await world.run_until(7)
     assert cpu(world, "web") == "1500m"
+
+
+@pytest.mark.parametrize(("priority", "winner"), [(0, "b"), (10, "c")])
+async def test_deferred_resizes_are_retried_by_priority_and_then_by_age(
+    sim: Simulation, new_world: NewWorld, priority: int, winner: str
+) -> None:
+    world = new_world(sim)
+    world.bind("other", asking("1"))
+    for name in "abc":
+        world.bind(name, asking("100m"), priority=priority if name == "c" else 0)
+    for second, name in enumerate("bac", start=2):
+        await world.run_until(second)
+        resize(world, name, asking("1500m"))
+    await world.delete("other")
+    await world.run_until(8)
+    assert [name for name in "abc" if cpu(world, name) == "1500m"] == [winner]
+    assert "used: 1600" in pending(world, "a")["message"]
+    assert world.reasons("a").count("ResizeDeferred") == 1
+
+
+async def test_a_resize_stays_deferred_after_a_kubelet_restart(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind("web", asking("500m"))
+    world.bind("other", asking("1"))
+    await world.run_until(2)
+    resize(world, "web", asking("1500m"))
+    await world.run_until(3)
+    before = pending(world, "web")
+    await world.crash_kubelet()
+    world.start()
+    await world.run_until(5)
+    assert (world.container()["allocatedResources"]["cpu"], pending(world, "web")) == ("500m", before)
+    await world.delete("other")
+    await world.run_until(8)
+    assert cpu(world, "web") == "1500m"
+
+
+async def test_a_restarted_kubelet_applies_a_resize_that_it_missed(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind("web", asking("500m"))
+    await world.run_until(2)
+    await world.crash_kubelet()
+    resize(world, "web", asking("1"))
+    world.start()
+    await world.run_until(4)
+    assert cpu(world, "web") == "1"
+
+
+async def test_a_memory_limit_of_zero_does_not_block_a_resize(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind("web", asking("500m", "0"))
+    await world.run_until(2)
+    resize(world, "web", asking("1", "0"))
+    await world.run_until(3)
+    assert cpu(world, "web") == "1"
+
+
+async def test_a_higher_limit_can_lead_to_memory_pressure(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    grows = {"usage": [{"afterSeconds": 5, "cpuMilli": 1, "memoryBytes": 3600 * MI}]}
+    world.bind("web", asking("1"), annotations={"kubesim.dev/behavior": json.dumps(grows)})
+    await world.run_until(2)
+    resize(world, "web", asking("1", "3900Mi"))
+    await world.run_until(13)
+    assert "Evicted" in world.reasons()
+
+
+async def test_a_pod_level_limit_can_be_raised_during_a_crash_loop(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    behaviour = {"kubesim.dev/behavior": json.dumps({"memoryBytes": 200 * MI})}
+    world.bind(resources={"limits": {"memory": "100Mi"}}, annotations=behaviour)
+    await world.run_until(8)
+    assert "waiting" in world.container()["state"]
+    patch = {"metadata": {"generation": 2}, "spec": {"resources": {"limits": {"memory": "300Mi"}}}}
+    await world.client.patch(PODS, "web", patch, namespace="default")
+    await world.run_until(30)
+    assert "running" in world.container()["state"]

@@ -59,3 +59,36 @@ async def test_the_summary_reports_the_memory_disk_and_process_usage_that_evicti
     assert container["cpu"]["usageNanoCores"] == 250_000_000
     assert container["rootfs"]["usedBytes"] == pod["ephemeral-storage"]["usedBytes"] == 50 * MI
     assert pod["process_stats"] == {"process_count": 5}
+
+
+async def test_a_completed_pod_is_not_reported_as_running(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(annotations={"kubesim.dev/behavior": '{"runSeconds": 1}'}, restartPolicy="Never")
+    await world.run_until(5)
+    assert "kubelet_running_pods 0.0" in await read(world, "metrics")
+    assert json.loads(await read(world, "stats/summary"))["pods"] == []
+
+
+async def test_the_cpu_counters_of_nodes_and_pods_include_exited_containers(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    world.bind(annotations={"kubesim.dev/behavior": '{"runSeconds": 20, "cpuMilli": 500}'})
+    series = re.compile(r"^(?:node|pod)_cpu_usage_seconds_total\S* (\S+)$", re.MULTILINE)
+    await world.run_until(20)
+    before = series.findall(await read(world, "metrics/resource"))
+    await world.run_until(25)
+    after = series.findall(await read(world, "metrics/resource"))
+    assert [float(new) > float(old) for old, new in zip(before, after, strict=True)] == [True, True]
+
+
+async def test_the_summary_has_pod_totals_that_include_empty_dirs(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    command = ["sh", "-c", "dd if=/dev/zero of=/v/file bs=1M count=50; sleep 3600"]
+    mounts = [{"name": "v", "mountPath": "/v"}]
+    container = {"name": "c", "image": "busybox:1.36", "command": command, "volumeMounts": mounts}
+    world.bind(containers=[container], volumes=[{"name": "v", "emptyDir": {}}])
+    await world.run_until(5)
+    (pod,) = json.loads(await read(world, "stats/summary"))["pods"]
+    assert pod["ephemeral-storage"]["usedBytes"] == 50 * MI
+    assert (pod["cpu"], pod["memory"]) == (pod["containers"][0]["cpu"], pod["containers"][0]["memory"])

@@ -38,7 +38,9 @@ class KubeletSettings(Model):
     eviction_minimum_reclaim: dict[str, str] = Field(
         default={}, description="How much beyond the threshold an eviction reclaims."
     )
-    eviction_pressure_transition_period: Seconds = Field(300, description="Delay before a pressure condition clears.")
+    eviction_pressure_transition_period: Seconds = Field(
+        300, description="Delay before a pressure condition clears; 0 means the default."
+    )
     eviction_max_pod_grace_period: int = Field(0, ge=0, description="Maximum grace period in a soft eviction.")
     kube_reserved: dict[str, Quantity] = Field(default={}, description="Reserved for Kubernetes daemons.")
     system_reserved: dict[str, Quantity] = Field(default={}, description="Reserved for system daemons.")

@@ -7,8 +7,12 @@ from collections.abc import Callable
 from typing import Any
 
 import msgspec
+import pytest
 
+from kubesim.api.views import PodSpec
 from kubesim.kubelet import KubeletConfiguration, NodeConfig
+from kubesim.kubelet.eviction_manager import local_storage_message
+from kubesim.kubelet.pod_usage import ContainerUsage, PodUsage
 from kubesim.sim import Simulation
 
 NewWorld = Callable[..., Any]
@@ -51,7 +55,7 @@ async def test_disk_pressure_evicts_the_pod_that_fills_the_disk_and_rejects_new_
     await world.run_until(45)
     status = world.status("logger")
     assert status["reason"] == "Evicted"
-    begin = "The node was low on resource: ephemeral-storage. Threshold quantity: 1536Mi, available: "
+    begin = "The node was low on resource: ephemeral-storage. Threshold quantity: 1610612800, available: "
     assert status["message"].startswith(begin)
     assert "request is 0, has larger consumption of ephemeral-storage. " in status["message"]
     assert world.status("calm")["phase"] == "Running"
@@ -96,7 +100,7 @@ async def test_a_fork_bomb_causes_pid_pressure_and_is_evicted(sim: Simulation, n
     world.bind("calm")
     await world.run_until(25)
     assert world.status("bomb")["reason"] == "Evicted"
-    begin = "The node was low on resource: pids. Threshold quantity: 1000, available: "
+    begin = "The node was low on resource: pids. Threshold quantity: 1k, available: "
     assert world.status("bomb")["message"].startswith(begin)
     assert pressures(world) == ["PIDPressure", "Ready"]
     assert world.status("calm")["phase"] == "Running"
@@ -110,3 +114,22 @@ async def test_a_threshold_of_zero_disables_eviction(sim: Simulation, new_world:
     world.bind("logger", annotations=writing(diskBytesPerSecond=GI))
     await world.run_until(60)
     assert world.status("logger")["phase"] == "Running"
+
+
+@pytest.mark.parametrize(("gibibytes", "is_evicted"), [(2, False), (4, True)])
+@pytest.mark.parametrize("containers", [limited(disk="1Gi"), [{"name": "c"}]])
+def test_the_storage_limit_of_an_init_container_counts(containers: Any, gibibytes: int, is_evicted: bool) -> None:
+    init = {**limited(disk="3Gi")[0], "name": "init"}
+    spec = msgspec.convert({"containers": containers, "initContainers": [init]}, PodSpec)
+    usage = PodUsage((ContainerUsage("init", 0, gibibytes * GI, "", 1),), True)
+    assert bool(local_storage_message(spec, usage)) == is_evicted
+
+
+async def test_removing_images_must_resolve_every_threshold(sim: Simulation, new_world: NewWorld) -> None:
+    configuration = KubeletConfiguration(eviction_minimum_reclaim={"nodefs.available": "3Gi"})
+    node = msgspec.structs.replace(SMALL, images=("nginx:1.27", "mysql:8.4"), configuration=configuration)
+    world = new_world(sim, node=node)
+    await world.run_until(125)
+    world.bind(annotations=writing(diskBytes=world.runtime.disk.available_bytes() - int(1.4 * GI)))
+    await world.run_until(135)
+    assert "Evicted" in world.reasons()

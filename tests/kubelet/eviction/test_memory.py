@@ -189,3 +189,110 @@ def test_default_eviction_thresholds_are_subtracted_from_allocatable() -> None:
     assert allocatable(capacity, KubeletConfiguration()) == left
     as_minikube = KubeletConfiguration(eviction_hard={"nodefs.available": "0%", "imagefs.available": "0%"})
     assert allocatable(capacity, as_minikube) == capacity
+
+
+def test_a_threshold_of_100_percent_reserves_nothing() -> None:
+    assert allocatable(CAPACITY, KubeletConfiguration(eviction_hard={"memory.available": "100%"})) == CAPACITY
+
+
+def test_huge_pages_are_subtracted_from_allocatable_memory() -> None:
+    left = allocatable({"memory": "1Gi", "hugepages-2Mi": "424Mi"}, KubeletConfiguration())
+    assert left == {"memory": f"{500 * 1024}Ki", "hugepages-2Mi": "424Mi"}
+
+
+async def test_a_transition_period_of_zero_means_the_default(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=configured(eviction_pressure_transition_period=0))
+    world.bind(annotations=using(850))
+    await world.run_until(25)
+    assert node_condition(world, "MemoryPressure")["status"] == "True"
+
+
+async def test_a_toleration_with_a_value_does_not_match_memory_pressure(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=SMALL)
+    world.bind(annotations=using(850))
+    await world.run_until(12)
+    world.bind("late", tolerations=[{"key": "node.kubernetes.io/memory-pressure", "value": "true"}])
+    await world.run_until(13)
+    assert world.status("late")["phase"] == "Failed"
+
+
+def slow_to_stop(mebibytes: int) -> dict[str, str]:
+    return {"kubesim.dev/behavior": json.dumps({"memoryBytes": mebibytes * MI, "stopSeconds": 50})}
+
+
+def with_soft_threshold(grace_seconds: float) -> NodeConfig:
+    return configured(
+        eviction_soft={"memory.available": "300Mi"},
+        eviction_soft_grace_period={"memory.available": grace_seconds},
+        eviction_max_pod_grace_period=60,
+    )
+
+
+async def test_a_terminating_pod_is_evicted_if_it_ranks_first(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=SMALL)
+    world.bind("large", annotations=slow_to_stop(800))
+    world.bind("small", annotations=using(20))
+    await world.run_until(5)
+    await world.delete("large")
+    await world.run_until(16)
+    assert (world.pod("large"), world.status("small")["phase"]) == (None, "Running")
+
+
+async def test_the_next_eviction_waits_for_a_long_grace_period(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=with_soft_threshold(10))
+    world.bind("large", annotations=slow_to_stop(650), terminationGracePeriodSeconds=60)
+    world.bind("small", annotations=using(20))
+    await world.run_until(75)
+    assert world.reasons("").count("Evicted") == 1
+
+
+async def test_a_soft_threshold_without_a_grace_period_is_hard(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=with_soft_threshold(0))
+    world.bind(annotations=slow_to_stop(650))
+    await world.run_until(14)
+    assert world.status()["phase"] == "Failed"
+
+
+async def test_the_oom_killer_acts_while_an_evicted_pod_terminates(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=with_soft_threshold(10))
+    world.bind("large", annotations=slow_to_stop(650))
+    world.bind("leak", annotations=leaking(6))
+    await world.run_until(42)
+    assert "SystemOOM" in world.reasons("node-1")
+
+
+async def test_the_oom_killer_acts_on_a_node_whose_disk_is_monitored(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=SMALL)
+    world.bind("writer", annotations={"kubesim.dev/behavior": json.dumps({"diskBytes": MI})})
+    await world.run_until(2)
+    world.bind("burst", annotations=using(2000))
+    await world.run_until(4)
+    assert "SystemOOM" in world.reasons("node-1")
+
+
+async def test_the_oom_killer_acts_later_if_memory_was_freed(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=SMALL)
+    world.bind("calm", annotations=using(400))
+    world.bind("burst", annotations=leaking(200))
+    await world.run_until(2)
+    await world.delete("calm")
+    await world.run_until(7)
+    assert "SystemOOM" in world.reasons("node-1")
+
+
+async def test_the_eviction_message_names_an_init_container(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=SMALL)
+    behaviour = {"kubesim.dev/behavior": json.dumps({"memoryBytes": 850 * MI, "runSeconds": 60})}
+    world.bind(initContainers=[{"name": "init", "image": "nginx:1.27"}], annotations=behaviour)
+    await world.run_until(14)
+    assert "Container init was using 850Mi" in world.status()["message"]
+
+
+async def test_no_pod_is_evicted_while_the_runtime_is_down(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, node=SMALL)
+    daemon = sim.loop.create_task(world.runtime.run())
+    world.bind(annotations=using(850))
+    await world.run_until(5)
+    daemon.cancel()
+    await world.run_until(12)
+    assert "Evicted" not in world.reasons()
