@@ -194,7 +194,7 @@ class ContainerEnvironments:
         links = await self._referenced_links(pod, spec, found)
         for variable in spec.env:
             if variable.value_from is None:
-                found[variable.name] = expand_variables(variable.value, links | found)
+                found[variable.name] = expand_variables(variable.value, {**links, **found})
             elif (value := await self._value(pod, status, spec, variable.value_from, strict=strict)) is not None:
                 found[variable.name] = value
         return found | {name: value for name, value in links.items() if name not in found}

@@ -134,7 +134,7 @@ def reported_failure(facts: PodFacts, phase: str) -> tuple[str, str] | None:
 
 def rejected_status(old: Status, generation: int, start_time: str, reason: str, message: str) -> Status:
     """The status of a Pod that admission rejected. It has no container statuses and no conditions of the kubelet."""
-    status = {name: old[name] for name in ("qosClass", "resourceClaimStatuses") if name in old}
+    status: Status = {name: old[name] for name in ("qosClass", "resourceClaimStatuses") if name in old}
     status["conditions"] = [each for each in old.get("conditions") or () if each["type"] not in OWNED_CONDITIONS]
     status["observedGeneration"] = generation
     return status | {"phase": FAILED, "reason": reason, "message": message, "startTime": start_time}
