@@ -199,6 +199,23 @@ class CustomVersions(NamedTuple):
     convert: Callable[[Sequence[Object], str], Awaitable[list[Object]]]  # To an apiVersion.
 
 
+class ScaleView(NamedTuple):
+    """How policies and webhooks see an object that is updated through its `scale` subresource."""
+
+    to_scale: Callable[[Object], Object]
+    replicas_path: str
+
+
+class Reinvocation(NamedTuple):
+    """The result of the first round of mutating policies."""
+
+    is_needed: bool  # A policy changed the object, so the mutating plugins run once more.
+    policies: Sequence[str]  # The keys of the invocations that ran and have reinvocationPolicy IfNeeded.
+
+
+NO_REINVOCATION = Reinvocation(False, ())
+
+
 class RequestContext:
     """One request, its authenticated user, and the warnings collected so far."""
 
@@ -207,8 +224,10 @@ class RequestContext:
         "managed_fields_updated",
         "mutations",
         "progress",
+        "reinvocation",
         "rejection",
         "request",
+        "scale",
         "sim",
         "user",
         "versions",
@@ -221,6 +240,8 @@ class RequestContext:
         self.request = request
         self.user = user
         self.versions: CustomVersions | None = None  # Set if the request is for a custom resource with several.
+        self.scale: ScaleView | None = None
+        self.reinvocation = NO_REINVOCATION
         self.warnings: list[str] = []
         self.empty_fields: tuple[EmptyField, ...] = ()  # Those that decoding has dropped from the body.
         self.webhook_results: list[WebhookResult] = []  # Kept across the retries of an update.

@@ -13,7 +13,7 @@ Upstream: k8s.io/apiserver/pkg/server, pkg/controlplane.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Coroutine, Iterable, Sequence
+from collections.abc import Callable, Collection, Coroutine, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -43,7 +43,7 @@ from kubesim.api.resources import (
     SERVICE_ACCOUNTS,
     Resource,
 )
-from kubesim.api.schema import Schema
+from kubesim.api.schema import Node, Schema
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
 from kubesim.api.tokens import Trust, virtual_trust
@@ -151,10 +151,11 @@ class ApiServer:
             self.latest,
             self.all_latest,
             self.replace,
-            self._authorizer.authorize,
+            self._authorizer.decide,
             self._served_resources,
             self.schema,
             self._kind_of,
+            self._type_of,
             config or ApiServerConfiguration(),
         )
         self._plugins = [make(context) for make in plugins] + authorizing_plugins(context, self._authorizer)
@@ -333,6 +334,14 @@ class ApiServer:
         registry = self.registries.get((resource.group, resource.plural)) if resource.custom else None
         return kind_of(resource) if registry is None else custom_kind(registry, resource)
 
+    def _type_of(self, resource: Resource) -> Node | None:
+        return next((each.decoder.node for each in self._versions() if each.resource.gvk == resource.gvk), None)
+
+    def _versions(self) -> Iterator[Registry]:
+        """Yields the registries, with one for each served version of a custom resource."""
+        for registry in self.registries.values():
+            yield from (registry,) if registry.custom is None else registry.custom.versions.values()
+
     def install(self, resource: Resource) -> Registry:
         """Adds the registry and routes of a resource. On a running server, call `_start_watch_cache` next."""
         kind = kind_of(resource)
@@ -406,7 +415,7 @@ class ApiServer:
             raise conflict(resource, current.name) from error
 
     def _served_resources(self) -> list[Resource]:
-        return [registry.resource for registry in self.registries.values()]
+        return [registry.resource for registry in self._versions()]
 
     def _watch_caches(self) -> list[WatchCache]:
         return [registry.cache for registry in self.registries.values()]

@@ -92,7 +92,12 @@ class AdmissionChain:
         if phase is None:
             phase = self._mutating[key] = self._build_phase("mutate", *key)
         if steps := phase.active_steps():
-            obj = _run_mutating_steps(Attributes(context, obj, old), steps)
+            attributes = Attributes(context, obj, old)
+            _mutate_once(attributes, steps)
+            if context.reinvocation.is_needed and not self._webhook_configurations:  # Or else after the webhooks.
+                attributes.is_reinvocation = True
+                _mutate_once(attributes, steps)
+            obj = attributes.obj
         if context.progress is not None:
             context.progress.stage = Stage.VALIDATION
         if old is not None and self._webhook_configurations:
@@ -119,17 +124,22 @@ class AdmissionChain:
 
     async def call_mutating_webhooks(self, context: RequestContext, obj: Object, old: Object | None) -> Object:
         """Calls the mutating webhooks and returns the resulting object."""
-        if self._mutating_webhooks is None or not self._webhook_configurations:
+        if not self._webhook_configurations:
             return obj
         attributes = Attributes(context, obj, old)
-        if await _dispatch(self._mutating_webhooks, attributes):
-            # A webhook changed the object: run the built-in plugins again, then the webhooks with reinvocationPolicy
-            # IfNeeded.
-            attributes.is_reinvocation = True
-            if phase := self._mutating.get((old is None, context.request.subresource)):
-                _mutate_once(attributes, phase.active_steps())
-            await _dispatch(self._mutating_webhooks, attributes)
+        phase = self._mutating[old is None, context.request.subresource]
+        await self._dispatch_and_reinvoke(attributes, phase.active_steps())
         return attributes.obj
+
+    async def _dispatch_and_reinvoke(self, attributes: Attributes, steps: Sequence[Step[Object]]) -> None:
+        """Calls the mutating webhooks. If they or a policy changed the object, runs `steps` and them once more."""
+        before = attributes.obj
+        outputs: dict[str, Object] = {}
+        await _dispatch(self._mutating_webhooks, attributes, outputs)
+        if attributes.obj is not before or attributes.context.reinvocation.is_needed:
+            attributes.is_reinvocation = True
+            _mutate_once(attributes, steps)
+            await _dispatch(self._mutating_webhooks, attributes, outputs)
 
     def validate(self, context: RequestContext, obj: Object, old: Object | None) -> None:
         """Runs the validating plugins. Raises the error of the first one that rejects the object."""
@@ -152,19 +162,16 @@ class AdmissionChain:
         for step in phase.active_steps():
             await _reserve(step, Attributes(context, obj, old))
 
-    def validate_deletion(self, context: RequestContext, stored: Stored) -> None:
-        """Runs the validating plugins for a delete."""
-        if self._deletion_plugins:
-            attributes = Attributes(context, stored.object, stored.object, is_deletion=True)
-            _validate(attributes, [Step(plugin.name, plugin.validate_deletion) for plugin in self._deletion_plugins])
-
-    async def call_deletion_webhooks(self, context: RequestContext, stored: Stored) -> None:
-        """Calls the mutating and validating webhooks for a delete."""
+    async def admit_deletion(self, context: RequestContext, stored: Stored) -> None:
+        """Runs the plugins, policies and webhooks for a delete."""
         attributes = Attributes(context, stored.object, stored.object, is_deletion=True)
-        if self._mutating_webhooks is not None and self._webhook_configurations:
-            await _dispatch(self._mutating_webhooks, attributes)
-        for plugin in self._validating_webhooks:
-            await _reserve(Step(plugin.name, plugin.reserve), attributes)
+        for plugin in self._deletion_plugins:
+            if isinstance(plugin, ValidatingWebhooks):
+                await _reserve(Step(plugin.name, plugin.reserve), attributes)
+            elif not isinstance(plugin, MutatingWebhooks):
+                _validate(attributes, [Step(plugin.name, plugin.validate_deletion)])
+            elif self._webhook_configurations:
+                await _dispatch(plugin, attributes, {})
 
     async def admit_unstored(self, context: RequestContext, obj: Object) -> Object:
         """Runs all phases for the creation of a Binding or an Eviction, and returns the mutated object."""
@@ -177,11 +184,9 @@ class AdmissionChain:
         """Runs the policies and webhooks for a CONNECT operation, such as exec. Returns the mutated options."""
         attributes = Attributes(context, options, None, is_connection=True)
         policies = [plugin for plugin in self._plugins if isinstance(plugin, PolicyPlugin)]
-        _run_mutating_steps(attributes, [Step(plugin.name, plugin.mutate) for plugin in policies])
-        attributes.is_reinvocation = False
-        if self._mutating_webhooks is not None and await _dispatch(self._mutating_webhooks, attributes):
-            attributes.is_reinvocation = True
-            await _dispatch(self._mutating_webhooks, attributes)
+        steps = [Step(plugin.name, plugin.mutate) for plugin in policies]
+        _mutate_once(attributes, steps)
+        await self._dispatch_and_reinvoke(attributes, steps)
         _validate(attributes, [Step(plugin.name, plugin.validate) for plugin in policies])
         for plugin in self._validating_webhooks:
             await _reserve(Step(plugin.name, plugin.reserve), attributes)
@@ -196,14 +201,6 @@ class AdmissionChain:
                 objects = None if plugin.idle_without is None else plugin.lookup_all(plugin.idle_without)
                 steps.append((Step(plugin.name, getattr(plugin, method)), objects))
         return Phase(steps)
-
-
-def _run_mutating_steps(attributes: Attributes, steps: Sequence[Step[Object]]) -> Object:
-    _mutate_once(attributes, steps)
-    if attributes.must_reinvoke:
-        attributes.is_reinvocation = True
-        _mutate_once(attributes, steps)
-    return attributes.obj
 
 
 def _mutate_once(attributes: Attributes, steps: Sequence[Step[Object]]) -> None:
@@ -241,16 +238,17 @@ async def _reserve(step: Step[Awaitable[None]], attributes: Attributes) -> None:
         progress.plugin_ran(Stage.VALIDATING, step.plugin, attributes.obj, attributes.obj)
 
 
-async def _dispatch(webhooks: MutatingWebhooks, attributes: Attributes) -> bool:
+async def _dispatch(webhooks: MutatingWebhooks | None, attributes: Attributes, outputs: dict[str, Object]) -> None:
+    if webhooks is None:
+        return
     before = attributes.obj
     try:
-        changed = await webhooks.dispatch(attributes)
+        await webhooks.dispatch(attributes, outputs)
     except ApiError as error:
         _note_rejection(attributes, Stage.MUTATING, webhooks.name, error)
         raise
     if progress := attributes.context.progress:
         progress.plugin_ran(Stage.MUTATING, webhooks.name, before, attributes.obj)
-    return changed
 
 
 def _note_rejection(attributes: Attributes, stage: Stage, plugin: str, error: ApiError) -> None:

@@ -18,24 +18,37 @@ from typing import Any
 import msgspec
 
 from kubesim.api.errors import ApiError, ForbiddenError
-from kubesim.api.patch import apply_json_patch
 from kubesim.api.resources import MUTATING_POLICIES, MUTATING_POLICY_BINDINGS
-from kubesim.api.schema import Schema
+from kubesim.api.schema import STRICT
 from kubesim.api.stored import Object
+from kubesim.apiserver.access import Reinvocation
 from kubesim.apiserver.admission.apply_configuration import (
     STRUCTS,
     as_json,
     check_type_names,
     merge_configuration,
 )
+from kubesim.apiserver.admission.mutation import PatchError, PatchTestError, apply_operations, decode_mutated
 from kubesim.apiserver.admission.plugin import Attributes, Target
-from kubesim.apiserver.admission.policy import Invocation, PolicyPlugin, conditions_hold
-from kubesim.apiserver.admission.policy_expressions import Compiler, Variables, bindings_of, evaluate
-from kubesim.apiserver.cel import COST_MAX, Budget, EvaluationError, Program
-from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.admission.policy import Invocation, PolicyPlugin
+from kubesim.apiserver.admission.policy_expressions import (
+    POLICY_COST_MAX,
+    Compiled,
+    Compiler,
+    Conditions,
+    conditions_hold,
+    evaluate,
+)
+from kubesim.apiserver.admission.review import request_view
+from kubesim.apiserver.cel import Budget, EvaluationError
+from kubesim.apiserver.cel.values import Literal
 from kubesim.sim import Effect, Rule
 
-Compiled = Program | str
+
+class MutationFailedError(ForbiddenError):
+    """An expression or its patch failed. As upstream, the code is 403 although the reason is Invalid."""
+
+    reason = "Invalid"
 
 
 class Mutation(msgspec.Struct, frozen=True):
@@ -49,7 +62,7 @@ class Mutation(msgspec.Struct, frozen=True):
 class CompiledPolicy(msgspec.Struct, frozen=True):
     """A policy's expressions."""
 
-    conditions: list[tuple[str, Compiled]]
+    conditions: Conditions
     variables: dict[str, Compiled]
     mutations: list[Mutation]
 
@@ -67,116 +80,89 @@ class MutatingPolicies(PolicyPlugin[CompiledPolicy]):
 
     def mutate(self, attributes: Attributes) -> Object:
         """Applies every matching policy to the object."""
-        errors: list[str] = []
+        context = attributes.context
+        before = attributes.obj
+        errors: list[tuple[Invocation[CompiledPolicy], str]] = []
+        reinvocable: list[str] = []
         for invocation in list(self.invocations(attributes)):
-            spec = invocation.policy.object["spec"]
-            if attributes.is_reinvocation and spec.get("reinvocationPolicy") != "IfNeeded":
+            if attributes.is_reinvocation and invocation.key not in context.reinvocation.policies:
                 continue
-            problems = self._apply_policy(attributes, invocation)
+            problems = self._apply_policy(attributes, invocation, reinvocable)
             if invocation.fails_closed:
-                errors += [_denial_message(invocation, problem) for problem in problems]
+                errors += [(invocation, problem) for problem in problems]
         if errors:
-            raise _forbidden_error(attributes, errors)
+            raise _denial_error(attributes, errors)
+        context.reinvocation = Reinvocation(attributes.obj != before, reinvocable)
         return attributes.obj
 
-    def _apply_policy(self, attributes: Attributes, invocation: Invocation[CompiledPolicy]) -> list[str]:
-        """Applies one policy to `attributes.obj`, and returns the errors."""
+    def _apply_policy(
+        self, attributes: Attributes, invocation: Invocation[CompiledPolicy], reinvocable: list[str]
+    ) -> list[str]:
+        """Applies one policy to `attributes.obj`, and returns the errors. Adds it to `reinvocable` if it may rerun."""
         if invocation.problem:
             return [invocation.problem]
         compiled = invocation.compiled
-        budget = Budget(COST_MAX)
-        bindings = self._bindings(attributes, invocation, budget)
         try:
-            if not conditions_hold(compiled.conditions, bindings, budget, evaluate):
+            if not conditions_hold(compiled.conditions, self.activation(attributes, invocation, {}, Budget(0))):
                 return []
         except EvaluationError as error:
             return [error.text]
+        if invocation.policy.object["spec"].get("reinvocationPolicy") == "IfNeeded":
+            reinvocable.append(invocation.key)
         problems = []
         before = attributes.obj
-        kind = self.kind_of(attributes.context.request.resource)
         for mutation in compiled.mutations:
-            bindings = self._bindings(attributes, invocation, budget)
             try:
-                found = evaluate(mutation.program, bindings, budget, mutation.expression)
-                attributes.obj = _apply_mutation(attributes, found, self.schema, kind, is_patch=mutation.is_patch)
+                attributes.obj = self._apply_mutation(attributes, invocation, mutation)
             except EvaluationError as error:
                 problems.append(error.text)
-            except (ApiError, ValueError) as error:
-                problems.append(str(error))
         if attributes.obj != before:
-            attributes.must_reinvoke = True
             name = invocation.policy.name
             attributes.note_mutation(MUTATED(policy=name, part=f"MutatingAdmissionPolicy {name}"))
         return problems
 
-    def _bindings(
-        self, attributes: Attributes, invocation: Invocation[CompiledPolicy], budget: Budget
-    ) -> dict[str, Any]:
-        bindings = bindings_of(attributes, self.namespace_object(attributes), self.authorize)
-        bindings["params"] = invocation.params
-        bindings["variables"] = Variables(invocation.compiled.variables, bindings, budget)
-        return bindings
+    def _apply_mutation(
+        self, attributes: Attributes, invocation: Invocation[CompiledPolicy], mutation: Mutation
+    ) -> Object:
+        """Returns the object after one mutation. An undecodable result fails the request under any failurePolicy."""
+        budget = Budget(POLICY_COST_MAX)
+        bindings = self.activation(attributes, invocation, invocation.compiled.variables, budget)
+        found = evaluate(mutation.program, bindings, budget, mutation.expression)
+        resource = attributes.context.request.resource
+        seen = request_view(attributes, attributes.obj)
+        if mutation.is_patch:
+            mutated = _apply_json_patch(seen, found)
+        else:
+            check_type_names(found)
+            node = self.schema.kind(seen.get("apiVersion", ""), seen.get("kind", "")) or self.type_of(resource)
+            mutated = merge_configuration(seen, as_json(found), node)
+        return decode_mutated(attributes, seen, mutated, self.kind_of(resource), STRICT)
 
     def compile_policy(self, spec: Object) -> CompiledPolicy:
         """Compiles all expressions of a policy."""
-        has_params = spec.get("paramKind") is not None
-        plain = Compiler(has_params=has_params)
-        conditions = [
-            (one["expression"], _compile_or_error(plain, one["expression"].strip()))
-            for one in spec.get("matchConditions") or ()
-        ]
-        compiler = Compiler(has_params=has_params, structs=STRUCTS)
-        variables: dict[str, Compiled] = {}
-        for one in spec.get("variables") or ():
-            try:
-                variables[one["name"]] = compiler.store(one["name"], one["expression"])
-            except ValueError as error:
-                variables[one["name"]] = str(error)
+        compiler = Compiler(has_params=spec.get("paramKind") is not None, structs=STRUCTS)
+        conditions = compiler.compile_conditions(spec)
+        variables = compiler.store_all(spec)
         mutations = []
         for one in spec.get("mutations") or ():
             is_patch = one.get("patchType") == "JSONPatch"
             expression = (one.get("jsonPatch" if is_patch else "applyConfiguration") or {}).get("expression", "")
-            mutations.append(Mutation(expression, _compile_or_error(compiler, expression.strip()), is_patch))
+            mutations.append(Mutation(expression, compiler.compile_or_error(expression.strip()), is_patch))
         return CompiledPolicy(conditions, variables, mutations)
 
 
-def _compile_or_error(compiler: Compiler, expression: str) -> Compiled:
-    try:
-        return compiler.compile(expression)
-    except ValueError as error:
-        return str(error)
-
-
-def _apply_mutation(attributes: Attributes, found: Any, schema: Schema, kind: Kind, *, is_patch: bool) -> Object:
-    """Returns the object after one mutation, defaulted again and with a copy of its metadata."""
-    resource = attributes.context.request.resource
-    if is_patch:
-        patched = _apply_json_patch(attributes.obj, found)
-    else:
-        check_type_names(found)
-        patch = as_json(found)
-        node = schema.kind(*resource.gvk)
-        patched = merge_configuration(attributes.obj, patch, node)
-    if attributes.has_other_kind:
-        return patched
-    patched = kind.with_defaults({**patched, "metadata": dict(patched.get("metadata") or {})})
-    return {**patched, "kind": resource.kind, "apiVersion": resource.api_version}
-
-
 def _apply_json_patch(obj: Object, found: Any) -> Object:
-    if not isinstance(found, list):
+    if not isinstance(found, list) or not all(isinstance(one, Literal) for one in found):
         raise EvaluationError("type mismatch: JSONPatchType.expression should evaluate to array")
-    operations = [as_json(one) for one in found]
-    for operation in operations:
-        if operation.get("op") == "test":
-            try:
-                apply_json_patch(obj, [operation])
-            except ApiError:
-                return obj
+    for operation in found:
+        if isinstance(value := operation.get("value"), Literal):
+            check_type_names(value, value.name)
     try:
-        return apply_json_patch(obj, operations)
-    except ApiError as error:
-        raise EvaluationError(f"JSONPath: {error.__cause__ or error}") from None
+        return apply_operations(obj, as_json(found))
+    except PatchTestError:
+        return obj
+    except PatchError as error:
+        raise EvaluationError(f"JSON Patch: {error}") from None
 
 
 def _denial_message(invocation: Invocation[Any], problem: str) -> str:
@@ -186,9 +172,12 @@ def _denial_message(invocation: Invocation[Any], problem: str) -> str:
     return f"policy {names} denied request: {problem}"
 
 
-def _forbidden_error(attributes: Attributes, errors: list[str]) -> ApiError:
+def _denial_error(attributes: Attributes, errors: list[tuple[Invocation[CompiledPolicy], str]]) -> ApiError:
+    messages = [_denial_message(invocation, problem) for invocation, problem in errors]
     details: Mapping[str, Any] = attributes.refuse("").details or {}
-    return ForbiddenError(errors[0], {**details, "causes": [{"message": text} for text in errors]})
+    first, _ = errors[0]
+    error_type = ForbiddenError if first.problem else MutationFailedError
+    return error_type(messages[0], {**details, "causes": [{"message": text} for text in messages]})
 
 
 MUTATED = Rule(

@@ -14,11 +14,11 @@ from typing import ClassVar, NamedTuple
 import msgspec
 
 from kubesim.api.errors import ForbiddenError, forbidden
-from kubesim.api.resources import Resource
-from kubesim.api.schema import Schema
+from kubesim.api.resources import NAMESPACES, Resource
+from kubesim.api.schema import Node, Schema
 from kubesim.api.stored import Object, Stored
-from kubesim.api.wire import Request
 from kubesim.apiserver.access import RequestContext
+from kubesim.apiserver.auth import attributes as authorization
 from kubesim.apiserver.auth.users import User
 from kubesim.apiserver.explanation import Explanation
 from kubesim.apiserver.kinds.kind import Kind
@@ -49,7 +49,6 @@ class Attributes(msgspec.Struct, eq=False):
     old: Object | None  # None on create.
     is_deletion: bool = False
     is_connection: bool = False  # For exec, attach and the like, `obj` is the request's options.
-    must_reinvoke: bool = False  # A policy changed the object, so the mutating plugins run once more.
     is_reinvocation: bool = False
     explanation: Explanation | None = None  # Set by the plugin that rejects the request.
 
@@ -76,6 +75,12 @@ class Attributes(msgspec.Struct, eq=False):
         name: str = self.context.request.name or (self.obj.get("metadata") or {}).get("name") or ""
         return name
 
+    @property
+    def namespace(self) -> str:
+        """The request's namespace. For a Namespace object, that is its name."""
+        request = self.context.request
+        return self.name if request.resource == NAMESPACES else request.namespace
+
     def refuse(self, why: str, explanation: Explanation | None = None) -> ForbiddenError:
         """Returns a `pods "x" is forbidden: …` error. An object without a name is identified by its generateName."""
         self.explanation = explanation
@@ -99,7 +104,7 @@ Lookup = Callable[[Resource, str, str], Stored | None]
 LookupAll = Callable[[Resource], Collection[Stored]]
 # Updates another object. Raises ConflictError if the given revision is outdated.
 Write = Callable[[RequestContext, Resource, Stored, Object], Awaitable[Stored]]
-Authorize = Callable[[User, Request], None]
+Authorize = Callable[[User, authorization.Attributes], authorization.Decision]
 
 
 class PluginContext(msgspec.Struct, frozen=True):
@@ -108,10 +113,11 @@ class PluginContext(msgspec.Struct, frozen=True):
     lookup: Lookup
     lookup_all: LookupAll
     write: Write
-    authorize: Authorize  # Raises ForbiddenError.
+    authorize: Authorize
     served: Callable[[], Iterable[Resource]]  # The kinds that are served now.
     schema: Schema
     kind_of: Callable[[Resource], Kind]
+    type_of: Callable[[Resource], Node | None]  # Unlike `schema`, it also knows custom resources.
     config: ApiServerConfiguration = ApiServerConfiguration()
 
 
@@ -130,6 +136,7 @@ class AdmissionPlugin:
         self.served = context.served
         self.schema = context.schema
         self.kind_of = context.kind_of
+        self.type_of = context.type_of
 
     def in_namespace(self, resource: Resource, namespace: str) -> list[Stored]:
         """Returns the objects of a resource in one namespace, sorted by name."""

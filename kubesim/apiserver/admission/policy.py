@@ -8,18 +8,29 @@ Upstream: k8s.io/apiserver/pkg/admission/plugin/policy/generic.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, ClassVar, Generic, NamedTuple, TypeVar
 
 from kubesim.api.errors import not_found
-from kubesim.api.resources import NAMESPACES, Resource
+from kubesim.api.resources import (
+    MUTATING_POLICIES,
+    MUTATING_POLICY_BINDINGS,
+    NAMESPACES,
+    VALIDATING_POLICIES,
+    VALIDATING_POLICY_BINDINGS,
+    Resource,
+)
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
-from kubesim.apiserver.admission.matching import is_exempt, matches_resources
+from kubesim.apiserver.admission.matching import match_resources
 from kubesim.apiserver.admission.plugin import AdmissionPlugin, Attributes, Target
-from kubesim.apiserver.cel import Budget, EvaluationError
+from kubesim.apiserver.admission.policy_expressions import Variables, bindings_of
+from kubesim.apiserver.admission.review import admission_request
+from kubesim.apiserver.cel import Budget, Program
+from kubesim.apiserver.managed_fields.applying import gvk_text
 
 Compiled = TypeVar("Compiled")
+EXEMPT = (MUTATING_POLICIES, MUTATING_POLICY_BINDINGS, VALIDATING_POLICIES, VALIDATING_POLICY_BINDINGS)
 NAMESPACE_FIELDS = ("metadata", "spec", "status")
 NO_PARAMS = "no params found for policy binding with `Deny` parameterNotFoundAction"
 NO_NAMESPACE = "cannot use namespaced paramRef in policy binding that matches cluster-scoped resources"
@@ -36,7 +47,14 @@ class Invocation(NamedTuple, Generic[Compiled]):
     binding: Stored | None
     params: Object | None
     compiled: Compiled
+    resource: Resource  # In the version that the policy matches.
     problem: str = ""
+
+    @property
+    def key(self) -> str:
+        """Identifies the binding and the parameter object within one request."""
+        binding = "" if self.binding is None else self.binding.name
+        return binding if self.params is None else f"{binding}/{self.params['metadata']['name']}"
 
     @property
     def fails_closed(self) -> bool:
@@ -55,8 +73,8 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
         self._compiled: dict[str, tuple[int, Compiled]] = {}
 
     def handles(self, target: Target) -> bool:
-        """Everything except admission policies and webhook configurations."""
-        return not is_exempt(target.resource)
+        """Everything except policies and their bindings: otherwise a mistake in one could not be corrected."""
+        return target.resource not in EXEMPT
 
     def compile_policy(self, spec: Object) -> Compiled:
         """Compiles the policy's expressions."""
@@ -69,15 +87,18 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
             by_policy.setdefault((binding.object.get("spec") or {}).get("policyName", ""), []).append(binding)
         for name in sorted(by_policy):
             policy = self.lookup(self.policies, name, "")
-            if policy is None or not matches_resources(attributes, _spec(policy).get("matchConstraints"), self.lookup):
+            if policy is None:
                 continue
-            compiled = self._compile(policy)
+            resource = match_resources(attributes, _spec(policy).get("matchConstraints") or {}, self.lookup)
+            if resource is None:
+                continue
+            unbound = Invocation(policy, None, None, self._compile(policy), resource)
             if problem := self._param_kind_error(_spec(policy).get("paramKind")):
-                yield Invocation(policy, None, None, compiled, f"failed to configure policy: {problem}")
+                yield unbound._replace(problem=f"failed to configure policy: {problem}")
                 continue
             for binding in sorted(by_policy[name], key=lambda one: one.name):
-                if matches_resources(attributes, _spec(binding).get("matchResources"), self.lookup):
-                    yield from self._with_params(attributes, policy, binding, compiled)
+                if match_resources(attributes, _spec(binding).get("matchResources") or {}, self.lookup) is not None:
+                    yield from self._with_params(attributes, unbound, binding)
 
     def _compile(self, policy: Stored) -> Compiled:
         cached = self._compiled.get(policy.name)
@@ -86,15 +107,15 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
         return cached[1]
 
     def _with_params(
-        self, attributes: Attributes, policy: Stored, binding: Stored, compiled: Compiled
+        self, attributes: Attributes, unbound: Invocation[Compiled], binding: Stored
     ) -> Iterator[Invocation[Compiled]]:
         try:
-            found = self._params(attributes, _spec(policy).get("paramKind"), _spec(binding).get("paramRef"))
+            found = self._params(attributes, _spec(unbound.policy).get("paramKind"), _spec(binding).get("paramRef"))
         except ValueError as error:
-            yield Invocation(policy, binding, None, compiled, f"failed to configure binding: {error}")
+            yield unbound._replace(binding=binding, problem=f"failed to configure binding: {error}")
             return
         for params in found:
-            yield Invocation(policy, binding, params, compiled)
+            yield unbound._replace(binding=binding, params=params)
 
     def _params(self, attributes: Attributes, kind: Object | None, ref: Object | None) -> list[Object | None]:
         """Returns the parameter objects, or [None] if the policy takes none. Raises ValueError if they are missing."""
@@ -113,7 +134,7 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
             found = [one for one in found if one.namespace == namespace]
         if not found and ref.get("parameterNotFoundAction") == "Deny":
             raise ValueError(NO_PARAMS)
-        return [one.object for one in found]
+        return [{**one.object, "apiVersion": resource.api_version} for one in found]
 
     def _kind(self, kind: Object) -> Resource | None:
         wanted = kind.get("apiVersion"), kind.get("kind")
@@ -122,8 +143,7 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
     def _param_kind_error(self, kind: Object | None) -> str:
         if kind is None or self._kind(kind) is not None:
             return ""
-        name = f"{kind.get('apiVersion')}, Kind={kind.get('kind')}"
-        return f"failed to find resource referenced by paramKind: '{name}'"
+        return f"failed to find resource referenced by paramKind: '{gvk_text(kind)}'"
 
     def _params_namespace(self, attributes: Attributes, resource: Resource, ref: Object) -> str:
         given: str = ref.get("namespace") or ""
@@ -131,36 +151,34 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
             if given:
                 raise ValueError(SUPERFLUOUS_NAMESPACE)
             return ""
-        namespace = given or attributes.context.request.namespace
+        namespace = given or attributes.namespace
         if not namespace:
             raise ValueError(NO_NAMESPACE)
         return namespace
 
-    def namespace_object(self, attributes: Attributes) -> Object | None:
+    def activation(
+        self,
+        attributes: Attributes,
+        invocation: Invocation[Compiled],
+        variables: Mapping[str, Program | str],
+        budget: Budget,
+    ) -> dict[str, Any]:
+        """The values of all names that a policy's expressions can use."""
+        values = bindings_of(attributes, admission_request(attributes, invocation.resource), self.authorize)
+        values["namespaceObject"] = self._namespace_object(attributes)
+        values["params"] = invocation.params
+        values["variables"] = Variables(variables, values, budget)
+        return values
+
+    def _namespace_object(self, attributes: Attributes) -> Object | None:
         """The variable `namespaceObject`; None for a cluster-scoped object."""
         request = attributes.context.request
-        if not request.resource.namespaced or request.resource == NAMESPACES:
+        if not request.resource.namespaced:
             return None
         namespace = self.lookup(NAMESPACES, request.namespace, "")
         if namespace is None:
             raise not_found(NAMESPACES, request.namespace)
         return {name: namespace.object[name] for name in NAMESPACE_FIELDS if name in namespace.object}
-
-
-def conditions_hold(
-    conditions: list[tuple[str, Any]], bindings: Mapping[str, Any], budget: Budget, evaluate: Callable[..., Any]
-) -> bool:
-    """Whether all matchConditions are true. If none is false, the first error is raised."""
-    problem: EvaluationError | None = None
-    for expression, program in conditions:
-        try:
-            if evaluate(program, bindings, budget, expression) is not True:
-                return False
-        except EvaluationError as error:
-            problem = problem or error
-    if problem is not None:
-        raise problem
-    return True
 
 
 def _spec(stored: Stored) -> Object:

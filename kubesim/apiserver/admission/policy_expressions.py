@@ -10,13 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from kubesim.api.errors import ApiError
-from kubesim.api.resources import SERVED, Resource
 from kubesim.api.stored import Object
-from kubesim.api.wire import Request
 from kubesim.apiserver.admission.plugin import Attributes, Authorize
-from kubesim.apiserver.admission.review import admission_request, request_view
-from kubesim.apiserver.auth.users import MASTERS, service_account_user
+from kubesim.apiserver.auth import attributes as authorization
+from kubesim.apiserver.auth.users import service_account_user
 from kubesim.apiserver.cel import (
     BOOL,
     DYN,
@@ -82,6 +79,10 @@ NAMESPACE_TYPE = object_type(
     },
 )
 VARIABLES_TYPE = "kubernetes.variables"
+POLICY_COST_MAX = 10_000_000  # For all validations of a policy, or for one mutation.
+CONDITIONS_COST_MAX = 2_500_000
+Compiled = Program | str  # A string is a compile error.
+Conditions = list[tuple[str, Compiled]]  # Each with its expression.
 
 
 class Compiler:
@@ -93,7 +94,7 @@ class Compiler:
         has_params: bool,
         structs: Mapping[str, Type] | None = None,
         object_type_: Type = DYN,
-        composes: bool = True,
+        params_type: Type = DYN,
     ) -> None:
         self._names: dict[str, Type] = {
             "object": object_type_,
@@ -102,41 +103,61 @@ class Compiler:
             "namespaceObject": NAMESPACE_TYPE,
         }
         if has_params:
-            self._names["params"] = DYN
-        self._structs = structs
+            self._names["params"] = params_type
+        self._structs = structs  # The literals that only mutations can use.
         self._stored: dict[str, Type] = {}
-        self._composes = composes
 
-    def compile(self, expression: str, results: Sequence[Type] = (), *, authorizes: bool = True) -> Program:
+    def compile(
+        self, expression: str, results: Sequence[Type] = (), *, authorizes: bool = True, is_variable: bool = False
+    ) -> Program:
         """Compiles an expression. Raises ValueError if it does not compile or its type is not one of `results`."""
         names = dict(self._names)
-        if self._composes and self._stored:
+        if self._stored or is_variable:
             names["variables"] = object_type(VARIABLES_TYPE, self._stored)
         if authorizes:
             names["authorizer"] = Type(AUTHORIZER)
             names["authorizer.requestResource"] = Type(RESOURCE_CHECK)
         try:
-            program = compile(expression, names, self._structs)
+            program = compile(expression, names, None if is_variable else self._structs)
         except CompileError as error:
             raise ValueError(f"compilation failed: {error.text}") from None
         if results and program.result_type not in results:
-            wanted = str(results[0]) if len(results) == 1 else f"one of [{' '.join(_go_name(one) for one in results)}]"
-            raise ValueError(f"must evaluate to {wanted} but got {_go_name(program.result_type)}")
+            wanted = str(results[0]) if len(results) == 1 else f"one of [{' '.join(str(one) for one in results)}]"
+            raise ValueError(f"must evaluate to {wanted} but got {program.result_type}")
         return program
 
     def store(self, name: str, expression: str) -> Program:
         """Compiles a variable and declares it."""
         try:
-            program = self.compile(expression)
+            program = self.compile(expression, is_variable=True)
         except ValueError:
             self._stored[name] = DYN
             raise
-        self._stored[name] = program.result_type
+        # As upstream, a variable whose value is an object has no static type.
+        self._stored[name] = program.result_type if program.result_type.fields is None else DYN
         return program
 
+    def store_all(self, spec: Object) -> dict[str, Compiled]:
+        """Compiles and declares the variables of a stored policy."""
+        variables: dict[str, Compiled] = {}
+        for one in spec.get("variables") or ():
+            try:
+                variables[one["name"]] = self.store(one["name"], one["expression"])
+            except ValueError as error:
+                variables[one["name"]] = str(error)
+        return variables
 
-def _go_name(type_: Type) -> str:
-    return "null_type" if type_.name == "null_type" else str(type_)
+    def compile_or_error(self, expression: str, *, authorizes: bool = True) -> Compiled:
+        """Compiles an expression of a stored object. That object was validated, so an error is unexpected."""
+        try:
+            return self.compile(expression, authorizes=authorizes)
+        except ValueError as error:
+            return str(error)
+
+    def compile_conditions(self, spec: Object) -> Conditions:
+        """Compiles the matchConditions of a stored policy or webhook."""
+        expressions = [one["expression"] for one in spec.get("matchConditions") or ()]
+        return [(expression, self.compile_or_error(expression)) for expression in expressions]
 
 
 class Variables(Mapping[str, Any]):
@@ -166,10 +187,8 @@ class Variables(Mapping[str, Any]):
         return len(self._programs)
 
 
-def bindings_of(attributes: Attributes, namespace: Object | None, authorize: Authorize) -> dict[str, Any]:
-    """The variables of every expression, except `params` and `variables`."""
-    request = admission_request(attributes)
-    del request["uid"]
+def bindings_of(attributes: Attributes, request: Object, authorize: Authorize) -> dict[str, Any]:
+    """The variables of every expression, for an AdmissionRequest. Only policies fill in `namespaceObject`."""
     decide = _decider(attributes, authorize)
     api_request = attributes.context.request
     question = AccessCheck(
@@ -178,41 +197,56 @@ def bindings_of(attributes: Attributes, namespace: Object | None, authorize: Aut
         api_request.resource.group,
         api_request.resource.plural,
         api_request.subresource,
-        api_request.namespace,
+        attributes.namespace,
         attributes.name,
     )
     return {
-        "object": request_view(attributes, attributes.new),
-        "oldObject": request_view(attributes, attributes.old),
+        "object": request["object"],
+        "oldObject": request["oldObject"],
         "request": request,
-        "namespaceObject": namespace,
+        "namespaceObject": None,
         "authorizer": authorizer(decide),
         "authorizer.requestResource": resource_check(decide, question),
     }
 
 
 def _decider(attributes: Attributes, authorize: Authorize) -> Decide:
-    def decide(question: AccessCheck) -> str | None:
+    def decide(question: AccessCheck) -> tuple[bool, str]:
         user = attributes.context.user
         if question.user:
             user = service_account_user(*question.user.split(":")[2:4])
-        if MASTERS in user.groups:
-            return None
-        if question.path:
-            return f'User "{user.name}" cannot {question.verb} path "{question.path}"'
-        matching = (one for one in SERVED if (one.group, one.plural) == (question.group, question.resource))
-        resource = next(matching, None) or Resource(question.group, "", "", question.resource)
-        request = Request(question.verb, resource, question.namespace, question.name, question.subresource)
-        try:
-            authorize(user, request)
-        except ApiError as error:
-            return error.message
-        return None
+        action = authorization.Attributes(
+            verb=question.verb,
+            namespace=question.namespace,
+            group=question.group,
+            resource=question.resource,
+            subresource=question.subresource,
+            name=question.name,
+            path=question.path,
+        )
+        decision = authorize(user, action)
+        return decision.allowed, decision.reason
 
     return decide
 
 
-def evaluate(program: Program | str, bindings: Mapping[str, Any], budget: Budget, expression: str) -> Any:
+def conditions_hold(conditions: Conditions, bindings: Mapping[str, Any]) -> bool:
+    """Whether all matchConditions are true. If none is false, their errors are raised."""
+    bindings = {**bindings, "namespaceObject": None}  # As upstream, it is declared for matchConditions but is null.
+    budget = Budget(CONDITIONS_COST_MAX)
+    errors: list[str] = []
+    for expression, program in conditions:
+        try:
+            if evaluate(program, bindings, budget, expression) is not True:
+                return False
+        except EvaluationError as error:
+            errors.append(error.text)
+    if errors:
+        raise EvaluationError(errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]")
+    return True
+
+
+def evaluate(program: Compiled, bindings: Mapping[str, Any], budget: Budget, expression: str) -> Any:
     """Evaluates a program, or raises EvaluationError. A string in place of a program is its compile error."""
     if isinstance(program, str):
         raise EvaluationError(f"compilation error: {program}")

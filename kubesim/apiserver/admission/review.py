@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubesim.api.resources import NAMESPACES, Resource
+from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import Request
 from kubesim.apiserver.admission.plugin import CONNECT, CREATE, DELETE, UNSTORED_KINDS, Attributes
@@ -18,48 +18,55 @@ from kubesim.apiserver.auth.users import user_info
 SCALE = ("autoscaling", "v1", "Scale")
 _OPTIONS = {CREATE: "CreateOptions", DELETE: "DeleteOptions"}
 _CONNECT_FIELDS = ("stdin", "stdout", "stderr", "tty", "container", "command")
-_COPIED = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp")
+_DELETE_FIELDS = ("gracePeriodSeconds", "preconditions", "orphanDependents", "propagationPolicy", "dryRun")
 
 
-def admission_request(attributes: Attributes, uid: str = "") -> Object:
-    """Returns an AdmissionRequest without `object` and `oldObject`."""
+def admission_request(attributes: Attributes, resource: Resource) -> Object:
+    """Returns an AdmissionRequest without `uid`, for a rule that matches this version of the resource."""
     request = attributes.context.request
-    resource = attributes.context.request.resource
-    subresource = request.subresource
-    kind = SCALE if subresource == "scale" else (resource.group, resource.version, resource.kind)
-    kind = UNSTORED_KINDS.get(subresource, kind)
-    if attributes.operation == CONNECT:
-        kind = (resource.group, resource.version, options_kind(resource, subresource))
-    kinds = dict(zip(("group", "version", "kind"), kind, strict=True))
-    resources = {"group": resource.group, "version": resource.version, "resource": resource.plural}
-    result: Object = {"uid": uid, "kind": kinds, "resource": resources}
-    if subresource:
-        result["subResource"] = subresource
-    result.update(requestKind=kinds, requestResource=resources)
-    if subresource:
-        result["requestSubResource"] = subresource
-    if name := attributes.name:
-        result["name"] = name
-    if namespace := _namespace(attributes):
-        result["namespace"] = namespace
-    result["operation"] = attributes.operation
-    result["userInfo"] = user_info(attributes.context.user)
-    result["dryRun"] = bool(request.options.dry_run)
-    result["options"] = None if attributes.operation == CONNECT else _options(attributes)
-    return result
-
-
-async def webhook_request(attributes: Attributes, resource: Resource, uid: str) -> Object:
-    """Returns the complete AdmissionRequest for a webhook that receives this version of the resource."""
-    request = admission_request(attributes, uid)
+    versions = attributes.context.versions
+    requested = request.resource if versions is None else versions.requested
+    options = _options(attributes)
+    result: Object = {
+        "kind": _group_version_kind(attributes, resource),
+        "resource": _group_version_resource(resource),
+        "subResource": request.subresource,
+        "requestKind": _group_version_kind(attributes, requested),
+        "requestResource": _group_version_resource(requested),
+        "requestSubResource": request.subresource,
+        "name": "" if request.verb == "deletecollection" else attributes.name,
+        "namespace": attributes.namespace,
+        "operation": attributes.operation,
+        "userInfo": user_info(attributes.context.user),
+        "dryRun": bool(options.get("dryRun")),
+        "options": None if attributes.operation == CONNECT else options,
+    }
+    version = {} if versions is None else {"apiVersion": resource.api_version}
     for name, obj in (("object", attributes.new), ("oldObject", attributes.old)):
-        request[name] = request_view(attributes, obj and await in_version(attributes, obj, resource.api_version))
-    if (versions := attributes.context.versions) is not None:
-        request["resource"] = {**request["resource"], "version": resource.version}
-        request["requestResource"] = {**request["resource"], "version": versions.requested.version}
-        if attributes.context.request.subresource != "scale":
-            request["kind"] = {**request["kind"], "version": resource.version}
-            request["requestKind"] = {**request["kind"], "version": versions.requested.version}
+        result[name] = None if obj is None else request_view(attributes, {**obj, **version})
+    return {name: value for name, value in result.items() if value != ""}
+
+
+def _group_version_kind(attributes: Attributes, resource: Resource) -> Object:
+    subresource = attributes.context.request.subresource
+    kind = UNSTORED_KINDS.get(subresource, (resource.group, resource.version, resource.kind))
+    if subresource == "scale":
+        kind = SCALE
+    elif attributes.operation == CONNECT:
+        kind = (resource.group, resource.version, options_kind(resource, subresource))
+    return dict(zip(("group", "version", "kind"), kind, strict=True))
+
+
+def _group_version_resource(resource: Resource) -> Object:
+    return {"group": resource.group, "version": resource.version, "resource": resource.plural}
+
+
+async def webhook_request(attributes: Attributes, resource: Resource) -> Object:
+    """Like `admission_request`, but also calls the conversion webhook of a custom resource."""
+    request = admission_request(attributes, resource)
+    for name, obj in (("object", attributes.new), ("oldObject", attributes.old)):
+        if obj is not None and attributes.context.scale is None:
+            request[name] = await in_version(attributes, obj, resource.api_version)
     return request
 
 
@@ -87,17 +94,14 @@ def options_kind(resource: Resource, subresource: str) -> str:
     return f"{resource.kind}{name}Options"
 
 
-def _namespace(attributes: Attributes) -> str:
-    """The request's namespace. For a Namespace object, that is its name."""
-    request = attributes.context.request
-    return attributes.name if request.resource == NAMESPACES else request.namespace
-
-
 def _options(attributes: Attributes) -> Object:
-    options = attributes.context.request.options
-    verb = attributes.context.request.verb
-    kind = "PatchOptions" if verb == "patch" else _OPTIONS.get(attributes.operation, "UpdateOptions")
+    """The options of the operation. Those of a PATCH become CreateOptions or UpdateOptions."""
+    request = attributes.context.request
+    options = request.options
+    kind = _OPTIONS.get(attributes.operation, "UpdateOptions")
     result: dict[str, Any] = {"kind": kind, "apiVersion": "meta.k8s.io/v1"}
+    if attributes.is_deletion and request.body:
+        result.update({name: request.body[name] for name in _DELETE_FIELDS if request.body.get(name) is not None})
     if options.dry_run:
         result["dryRun"] = ["All"]
     if options.field_manager:
@@ -107,19 +111,7 @@ def _options(attributes: Attributes) -> Object:
     return result
 
 
-def request_view(attributes: Attributes, obj: Object | None) -> Object | None:
+def request_view(attributes: Attributes, obj: Object) -> Object:
     """Returns an object as the request addresses it: a Scale for the `scale` subresource."""
-    if obj is None or attributes.context.request.subresource != "scale":
-        return obj
-    metadata = {name: obj["metadata"][name] for name in _COPIED if name in obj["metadata"]}
-    replicas = (obj.get("spec") or {}).get("replicas", 1)
-    status = {"replicas": (obj.get("status") or {}).get("replicas", 0)}
-    api_version = f"{SCALE[0]}/{SCALE[1]}"
-    kind = SCALE[2]
-    return {
-        "kind": kind,
-        "apiVersion": api_version,
-        "metadata": metadata,
-        "spec": {"replicas": replicas},
-        "status": status,
-    }
+    scale = attributes.context.scale
+    return obj if scale is None else scale.to_scale(obj)

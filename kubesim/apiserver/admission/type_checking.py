@@ -55,13 +55,9 @@ class PolicyTypeChecker:
             object_type = self._type_of(resource)
             if object_type is None:
                 continue
-            has_params = self._type_of_params(spec) is not None
-            compiler = Compiler(has_params=has_params, object_type_=object_type)
-            for variable in spec.get("variables") or ():
-                try:
-                    compiler.store(variable["name"], variable["expression"])
-                except ValueError:
-                    continue  # The variable then has the type dyn.
+            has_params = spec.get("paramKind") is not None
+            compiler = Compiler(has_params=has_params, object_type_=object_type, params_type=self._type_of_params(spec))
+            compiler.store_all(spec)
             try:
                 compiler.compile(expression)
             except ValueError as error:
@@ -78,9 +74,12 @@ class PolicyTypeChecker:
         # Unlike the rules of a CRD, a policy sees all metadata.
         return None if fields is None else Type(resource.kind, (), {**fields, "metadata": DYN})
 
-    def _type_of_params(self, spec: Object) -> Node | None:
+    def _type_of_params(self, spec: Object) -> Type:
         kind = spec.get("paramKind") or {}
-        return self._schema.kind(kind.get("apiVersion", ""), kind.get("kind", "")) if kind else None
+        for resource in self._catalogue.ROWS:
+            if resource.gvk == (kind.get("apiVersion"), kind.get("kind")):
+                return self._type_of(resource) or DYN
+        return DYN
 
 
 def kinds_of(spec: Object, catalogue: Catalogue) -> list[Resource]:

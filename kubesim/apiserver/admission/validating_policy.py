@@ -17,9 +17,16 @@ from kubesim.api.errors import ApiError, ForbiddenError, InvalidError, RequestEn
 from kubesim.api.resources import VALIDATING_POLICIES, VALIDATING_POLICY_BINDINGS
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.admission.plugin import Attributes
-from kubesim.apiserver.admission.policy import Invocation, PolicyPlugin, conditions_hold
-from kubesim.apiserver.admission.policy_expressions import Compiler, Variables, bindings_of, evaluate
-from kubesim.apiserver.cel import COST_MAX, Budget, EvaluationError, Program
+from kubesim.apiserver.admission.policy import Invocation, PolicyPlugin
+from kubesim.apiserver.admission.policy_expressions import (
+    POLICY_COST_MAX,
+    Compiled,
+    Compiler,
+    Conditions,
+    conditions_hold,
+    evaluate,
+)
+from kubesim.apiserver.cel import Budget, EvaluationError, Program
 from kubesim.apiserver.explanation import Explanation
 from kubesim.sim import Effect, Rule, subject_name
 
@@ -30,7 +37,6 @@ REASONS: dict[str, type[ApiError]] = {
     "RequestEntityTooLarge": RequestEntityTooLargeError,
     "Unauthorized": UnauthorizedError,
 }
-Compiled = Program | str  # A string is a compile error.
 
 
 class CompiledValidation(NamedTuple):
@@ -44,7 +50,7 @@ class CompiledValidation(NamedTuple):
 class CompiledPolicy(msgspec.Struct, frozen=True):
     """A policy's expressions."""
 
-    conditions: list[tuple[str, Compiled]]
+    conditions: Conditions
     variables: dict[str, Compiled]
     rules: list[CompiledValidation]
     annotations: list[tuple[str, Compiled]]
@@ -101,12 +107,10 @@ class ValidatingPolicies(PolicyPlugin[CompiledPolicy]):
     ) -> tuple[list[Decision], list[Decision]]:
         """Returns the failed validations, and the errors of audit annotations."""
         compiled = invocation.compiled
-        budget = Budget(COST_MAX)
-        bindings = bindings_of(attributes, self.namespace_object(attributes), self.authorize)
-        bindings["params"] = invocation.params
-        bindings["variables"] = Variables(compiled.variables, bindings, budget)
+        budget = Budget(POLICY_COST_MAX)
+        bindings = self.activation(attributes, invocation, compiled.variables, budget)
         try:
-            if not conditions_hold(compiled.conditions, bindings, budget, evaluate):
+            if not conditions_hold(compiled.conditions, bindings):
                 return [], []
         except EvaluationError as error:
             return ([Decision(error.text)] if invocation.fails_closed else []), []
@@ -126,47 +130,29 @@ class ValidatingPolicies(PolicyPlugin[CompiledPolicy]):
                 evaluate(program, bindings, budget, expression)
             except EvaluationError as error:
                 if invocation.fails_closed:
-                    failures.append(Decision(error.text.replace("expression", "valueExpression", 1)))
+                    failures.append(Decision(error.text))
         return decisions, failures
 
     def compile_policy(self, spec: Object) -> CompiledPolicy:
         """Compiles all expressions of a policy."""
-        has_params = spec.get("paramKind") is not None
-        plain = Compiler(has_params=has_params)
-        conditions = [
-            (one["expression"], _compile_or_error(plain, one["expression"].strip()))
-            for one in spec.get("matchConditions") or ()
-        ]
-        compiler = Compiler(has_params=has_params)
-        variables: dict[str, Compiled] = {}
-        for one in spec.get("variables") or ():
-            try:
-                variables[one["name"]] = compiler.store(one["name"], one["expression"])
-            except ValueError as error:
-                variables[one["name"]] = str(error)
+        compiler = Compiler(has_params=spec.get("paramKind") is not None)
+        conditions = compiler.compile_conditions(spec)
+        variables = compiler.store_all(spec)
         rules = [
             CompiledValidation(
                 one,
-                _compile_or_error(compiler, one["expression"]),
-                _compile_or_error(compiler, one["messageExpression"], authorizes=False)
+                compiler.compile_or_error(one["expression"]),
+                compiler.compile_or_error(one["messageExpression"], authorizes=False)
                 if one.get("messageExpression")
                 else None,
             )
             for one in spec.get("validations") or ()
         ]
         annotations = [
-            (one["valueExpression"], _compile_or_error(compiler, one["valueExpression"]))
+            (one["valueExpression"], compiler.compile_or_error(one["valueExpression"]))
             for one in spec.get("auditAnnotations") or ()
         ]
         return CompiledPolicy(conditions, variables, rules, annotations)
-
-
-def _compile_or_error(compiler: Compiler, expression: str, *, authorizes: bool = True) -> Compiled:
-    """Compiles an expression, or returns the error. Stored policies are validated, so an error is unexpected."""
-    try:
-        return compiler.compile(expression, authorizes=authorizes)
-    except ValueError as error:
-        return str(error)
 
 
 def _message(rule: CompiledValidation, bindings: dict[str, Any], budget: Budget) -> str:

@@ -14,27 +14,41 @@ from __future__ import annotations
 import asyncio
 import base64
 import binascii
+import re
 from functools import partial
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from kubesim.api import json_codec
 from kubesim.api.certificates import bundle_of, go_problem
+from kubesim.api.go_json import syntax_error
+from kubesim.api.go_text import json_type
 from kubesim.api.resources import SERVICES
 from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, NO_TLS, UNTRUSTED, HttpCall
 from kubesim.apiserver.admission.plugin import Lookup, LookupAll
-from kubesim.apiserver.admission.webhook_errors import CallError, InvalidResponseError, status_message
+from kubesim.apiserver.admission.webhook_errors import SUCCESS_CODES, CallError, InvalidResponseError, status_message
 from kubesim.apiserver.service_call import endpoint_of, send
 from kubesim.sim import NetworkError, Simulation
 from kubesim.sim.clock import date_of
 
 API_SERVER = "apiserver"
 TIMEOUT_SECONDS = 10
-HTTP_OK = 200
 VERSIONS = ("v1", "v1beta1")
 GROUP = "admission.k8s.io"
 EXPIRED = "context deadline exceeded"
+# The Python and Go types of the fields of a response.
+_RESPONSE_TYPES: dict[str, tuple[type, str]] = {
+    "allowed": (bool, "bool"),
+    "status": (dict, "v1.Status"),
+    "patch": (str, "[]uint8"),
+    "warnings": (list, "[]string"),
+}
+_STATUS_TYPES: dict[str, tuple[type, str]] = {
+    "message": (str, "string"),
+    "details": (dict, "v1.StatusDetails"),
+    "code": (int, "int32"),
+}
 
 
 class AdmissionResponse(NamedTuple):
@@ -46,16 +60,29 @@ class AdmissionResponse(NamedTuple):
 
 
 async def call_webhook(
-    sim: Simulation, lookup: Lookup, lookup_all: LookupAll, hook: Object, request: Object
+    sim: Simulation, lookup: Lookup, lookup_all: LookupAll, hook: Object, request: Object, *, mutating: bool
 ) -> AdmissionResponse:
     """Calls one webhook. Raises CallError if the call fails, and InvalidResponseError if the response is invalid."""
     accepted = hook.get("admissionReviewVersions") or VERSIONS[:1]
     version = next((one for one in accepted if one in VERSIONS), VERSIONS[0])
     api_version = f"{GROUP}/{version}"
     review = {"kind": "AdmissionReview", "apiVersion": api_version, "request": request}
-    return _verify_admission_response(
-        await send_review(sim, lookup, lookup_all, hook, review), request["uid"], api_version
-    )
+    reply = await send_review(sim, lookup, lookup_all, hook, review)
+    response = reply.get("response") if isinstance(reply, dict) else None
+    if not isinstance(response, dict):
+        raise InvalidResponseError("received invalid webhook response: webhook response was absent")
+    _check_types(response, _RESPONSE_TYPES, "AdmissionResponse.response")
+    _check_types(response.get("status") or {}, _STATUS_TYPES, "Status.response.status")
+    patch = _decode_base64(response.get("patch") or "")
+    if version == "v1" and (problem := _verify_admission_response(reply, request["uid"], mutating=mutating)):
+        raise InvalidResponseError(f"received invalid webhook response: {problem}")
+    warnings = tuple(one for one in response.get("warnings") or () if isinstance(one, str))
+    if not response.get("allowed"):
+        return AdmissionResponse(response.get("status") or {}, [], warnings)
+    operations = _decode_patch(patch) if patch and mutating else []
+    if operations and version == "v1" and response["patchType"] != "JSONPatch":
+        raise InvalidResponseError(f'unsupported patch type "{response["patchType"]}"')
+    return AdmissionResponse(None, operations, warnings)
 
 
 async def send_review(sim: Simulation, lookup: Lookup, lookup_all: LookupAll, hook: Object, review: Object) -> Any:
@@ -66,7 +93,9 @@ async def send_review(sim: Simulation, lookup: Lookup, lookup_all: LookupAll, ho
     try:
         return await _send(sim, (lookup, lookup_all), hook, url, review, seconds)
     except CallError as error:
-        raise CallError(prefix + error.text if error.is_transport else error.text) from None
+        if not error.is_transport:
+            raise
+        raise CallError(prefix + error.text) from None
     except NetworkError as error:
         raise CallError(prefix + str(error)) from None
     except TimeoutError:
@@ -122,6 +151,8 @@ async def _post_to_service(
     service = lookup(SERVICES, name, config["service"].get("namespace"))
     if service is None:
         raise CallError(f'service "{name}" not found')
+    if not any(each["port"] == port for each in service.object["spec"].get("ports") or ()):
+        raise CallError(f'no service port {port} found for service "{name}"')
     endpoint = endpoint_of(lookup_all, service, port)
     if endpoint is None:
         raise CallError(f'no endpoints available for service "{name}"')
@@ -146,13 +177,15 @@ async def _post_to_service(
         raise CallError(f"dial tcp {endpoint.address}:{endpoint.port}: connect: connection refused")
     if reply.outcome == CONNECTED:
         raise CallError(reply.notice or "EOF")
-    if reply.code != HTTP_OK:
+    if reply.code not in SUCCESS_CODES:
         raise CallError(status_message(reply.code, reply.body), is_transport=False)
     return reply.body
 
 
 def decode_json(body: bytes) -> Any:
     """Decodes the body of a webhook's response. Raises CallError if it is not JSON."""
+    if not body:
+        raise CallError("0-length response with status code: 200", is_transport=False)
     try:
         return json_codec.loads(body)
     except json_codec.JSONDecodeError:
@@ -160,34 +193,48 @@ def decode_json(body: bytes) -> Any:
         raise CallError(message, is_transport=False) from None
 
 
-def _verify_admission_response(review: Any, uid: str, api_version: str) -> AdmissionResponse:
-    response = review.get("response") if isinstance(review, dict) else None
-    if not isinstance(response, dict):
-        raise InvalidResponseError("webhook response was absent")
-    if review.get("apiVersion") != api_version or review.get("kind") != "AdmissionReview":
+def _check_types(part: Object, types: dict[str, tuple[type, str]], path: str) -> None:
+    for name, (expected, go_type) in types.items():
+        value = part.get(name)
+        if value is not None and not isinstance(value, expected):
+            target = f"Go struct field {path}.{name} of type {go_type}"
+            raise CallError(f"json: cannot unmarshal {json_type(value)} into {target}")
+
+
+def _verify_admission_response(review: Object, uid: str, *, mutating: bool) -> str:
+    """Returns why an AdmissionReview of v1 is not a valid response, or "". These rules do not apply to v1beta1."""
+    response = review["response"]
+    if response.get("uid") != uid:
+        return f'expected response.uid="{uid}", got "{response.get("uid", "")}"'
+    if review.get("apiVersion") != f"{GROUP}/v1" or review.get("kind") != "AdmissionReview":
         got = f"{review.get('apiVersion') or '/'}, Kind={review.get('kind') or ''}"
-        raise InvalidResponseError(f"expected webhook response of {api_version}, Kind=AdmissionReview, got {got}")
-    if response.get("uid") != uid and api_version.endswith("/v1"):
-        raise InvalidResponseError(f'expected response.uid="{uid}", got "{response.get("uid", "")}"')
-    warnings = tuple(one for one in response.get("warnings") or () if isinstance(one, str))
-    if response.get("allowed") is not True:
-        return AdmissionResponse(response.get("status") or {}, [], warnings)
-    return AdmissionResponse(None, _decode_patch(response), warnings)
+        return f"expected webhook response of {GROUP}/v1, Kind=AdmissionReview, got {got}"
+    for name, other in (("patch", "patchType"), ("patchType", "patch")):
+        if response.get(name) and not mutating:
+            return f"validating webhook may not return response.{name}"
+        if response.get(name) and not response.get(other):
+            return f"webhook returned response.{name} but not response.{other}"
+    return ""
 
 
-def _decode_patch(response: Object) -> list[Any]:
-    patch = response.get("patch")
-    kind = response.get("patchType")
-    if not patch:
-        if kind:
-            raise InvalidResponseError("webhook returned response.patchType but not response.patch")
-        return []
-    if not kind:
-        raise InvalidResponseError("webhook returned response.patch but not response.patchType")
-    if kind != "JSONPatch":
-        raise InvalidResponseError(f'invalid value of response.patchType: "{kind}"')
+def _decode_base64(text: str) -> bytes:
+    if illegal := re.search(r"[^A-Za-z0-9+/=\r\n]", text):
+        raise CallError(f"illegal base64 data at input byte {illegal.start()}")
     try:
-        operations = json_codec.loads(base64.b64decode(patch))
-    except (binascii.Error, ValueError, TypeError):
-        raise InvalidResponseError("received undecodable patch in webhook response") from None
-    return operations if isinstance(operations, list) else []
+        return base64.b64decode(text)
+    except binascii.Error:  # The last group of four characters is incomplete.
+        raise CallError(f"illegal base64 data at input byte {len(text) // 4 * 4}") from None
+
+
+def _decode_patch(patch: bytes) -> list[Any]:
+    prefix = "received undecodable patch in webhook response"
+    try:
+        operations = json_codec.loads(patch)
+    except ValueError:
+        raise InvalidResponseError(f"{prefix}: {syntax_error(patch.decode(errors='replace'))}") from None
+    if operations is None:
+        return []
+    if not isinstance(operations, list) or not all(isinstance(one, dict) for one in operations):
+        problem = f"json: cannot unmarshal {json_type(operations)} into Go value of type jsonpatch.Patch"
+        raise InvalidResponseError(f"{prefix}: {problem}")
+    return operations

@@ -15,12 +15,11 @@ import ssl
 import threading
 from urllib.parse import urlsplit
 
-from kubesim.apiserver.admission.webhook_errors import CallError, status_message
+from kubesim.apiserver.admission.webhook_errors import SUCCESS_CODES, CallError, ClientError, status_message
 from kubesim.sim.wall_timers import wall_time
 
 RESPONSE_BYTES_MAX = 8 * 1024 * 1024
 DEFAULT_PORT = 443
-HTTP_OK = 200
 _CHUNK = 65536
 
 
@@ -41,6 +40,8 @@ async def post(loop: asyncio.AbstractEventLoop, url: str, body: bytes, ca_bundle
             result: bytes | CallError = _post(url, body, ca_bundle, wall_time() + seconds)
         except CallError as error:
             result = error
+        except (OSError, ValueError, http.client.HTTPException) as error:  # Such as a port that is out of range.
+            result = CallError(str(error))
         try:
             loop.call_soon_threadsafe(settle, result)
         except RuntimeError:
@@ -54,7 +55,7 @@ def _post(url: str, body: bytes, ca_bundle: str | None, deadline: float) -> byte
     parts = urlsplit(url)
     host = parts.hostname or ""
     port = parts.port or DEFAULT_PORT
-    context = ssl.create_default_context(cadata=base64.b64decode(ca_bundle).decode() if ca_bundle else None)
+    context = _tls_context(ca_bundle)
     connection = http.client.HTTPSConnection(host, port, timeout=_seconds_left(deadline), context=context)
     try:
         connection.request("POST", f"{parts.path}?{parts.query}", body, {"Content-Type": "application/json"})
@@ -63,6 +64,8 @@ def _post(url: str, body: bytes, ca_bundle: str | None, deadline: float) -> byte
     except ssl.SSLCertVerificationError as error:
         raise CallError(_certificate_error(error)) from None
     except ssl.SSLError as error:
+        if error.reason == "WRONG_VERSION_NUMBER":
+            raise CallError("http: server gave HTTP response to HTTPS client") from None
         raise CallError(f"tls: {(error.reason or 'handshake failure').lower().replace('_', ' ')}") from None
     except TimeoutError:
         raise CallError("context deadline exceeded") from None
@@ -74,6 +77,16 @@ def _post(url: str, body: bytes, ca_bundle: str | None, deadline: float) -> byte
         raise CallError("EOF" if isinstance(error, http.client.RemoteDisconnected) else str(error)) from None
     finally:
         connection.close()
+
+
+def _tls_context(ca_bundle: str | None) -> ssl.SSLContext:
+    if not ca_bundle:
+        return ssl.create_default_context()
+    try:
+        return ssl.create_default_context(cadata=base64.b64decode(ca_bundle).decode("ascii"))
+    except (ssl.SSLError, ValueError):
+        message = "could not get REST client: unable to load root certificates: unable to parse bytes as PEM block"
+        raise ClientError(message, is_transport=False) from None
 
 
 def _seconds_left(deadline: float) -> float:
@@ -93,7 +106,7 @@ def _read_body(response: http.client.HTTPResponse, connection: http.client.HTTPS
         if not chunk:
             break
         body += chunk
-    if response.status != HTTP_OK:
+    if response.status not in SUCCESS_CODES:
         raise CallError(status_message(response.status, body), is_transport=False)
     return body
 

@@ -1,8 +1,8 @@
 """MutatingAdmissionWebhook and ValidatingAdmissionWebhook: let external HTTPS servers modify or reject objects.
 
 Mutating webhooks are called in sequence, each with the result of the previous one. After a change, the built-in plugins
-and the webhooks with reinvocationPolicy IfNeeded run once more. Validating webhooks are called last. Upstream calls
-them in parallel; here they are called in sequence, so that the reported rejection is deterministic.
+run once more, and so does a webhook with reinvocationPolicy IfNeeded if the object has changed since its call.
+Validating webhooks are called last, in parallel.
 
 An update is computed synchronously (registry/update.py). If it needs mutating webhooks, WebhooksNeededError interrupts
 it, the results are fetched and cached in the request context, and the computation restarts. If the object has changed
@@ -13,28 +13,25 @@ Upstream: k8s.io/apiserver/pkg/admission/plugin/webhook/{mutating,validating,gen
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Awaitable, Callable, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
-from kubesim.api.errors import ApiError, BadRequestError, InternalError, forbidden
-from kubesim.api.patch import apply_json_patch
+from kubesim.api.errors import ApiError, forbidden
 from kubesim.api.resources import MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS, Resource
-from kubesim.api.schema import IGNORE, DecodeError, Schema
 from kubesim.api.stored import Object
-from kubesim.apiserver.admission.matching import is_exempt, matches_selectors, webhook_resource
+from kubesim.apiserver.admission.matching import EQUIVALENT, match_rules, matches_selectors
+from kubesim.apiserver.admission.mutation import PatchError, apply_operations, decode_mutated, internal_error
 from kubesim.apiserver.admission.plugin import DELETE, AdmissionPlugin, Attributes, Target
-from kubesim.apiserver.admission.policy import conditions_hold
-from kubesim.apiserver.admission.policy_expressions import Compiler, bindings_of, evaluate
+from kubesim.apiserver.admission.policy_expressions import Compiler, Conditions, bindings_of, conditions_hold
 from kubesim.apiserver.admission.review import in_version, webhook_request
 from kubesim.apiserver.admission.webhook_call import AdmissionResponse, call_webhook
-from kubesim.apiserver.admission.webhook_errors import CallError, InvalidResponseError
-from kubesim.apiserver.cel import COST_MAX, Budget, EvaluationError, Program
+from kubesim.apiserver.admission.webhook_errors import CallError, ClientError, InvalidResponseError
+from kubesim.apiserver.cel import EvaluationError
 from kubesim.apiserver.explanation import Explanation
-from kubesim.apiserver.kinds.kind import Kind
 from kubesim.sim import Decision, Effect, Rule, subject_name
 
 IF_NEEDED = "IfNeeded"
-DRY_RUN_SIDE_EFFECTS = ("None", "NoneOnDryRun")
 CODE_MIN = 400
 PATHS_MAX = 10  # How many paths of a patch a decision records.
 
@@ -47,6 +44,15 @@ class WebhooksNeededError(Exception):
         self.fetch = fetch
 
 
+class Invocation(NamedTuple):
+    """A webhook that matches a request."""
+
+    key: str  # Unique among all configurations.
+    hook: Object
+    resource: Resource  # In the version that the webhook receives.
+    request: Object  # The AdmissionRequest, without its uid.
+
+
 class _Webhooks(AdmissionPlugin):
     """The matching and calling that mutating and validating webhooks share."""
 
@@ -54,54 +60,56 @@ class _Webhooks(AdmissionPlugin):
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
-        self._conditions: dict[str, tuple[int, list[tuple[str, Program | str]]]] = {}
+        self._conditions: dict[str, tuple[int, Conditions]] = {}
 
     def handles(self, target: Target) -> bool:
-        """Everything except admission policies and webhook configurations."""
-        return not is_exempt(target.resource)
+        """Everything except policies and webhook configurations: otherwise a mistake could not be corrected."""
+        return target.resource.group != self.configurations.group
 
-    def matching_hooks(self, attributes: Attributes) -> Iterator[Object]:
-        """The webhooks that match the request, ordered by the names of their configurations."""
+    def hooks(self) -> Iterator[tuple[str, int, Object]]:
+        """Yields the key, revision and content of each webhook, ordered by the names of their configurations."""
         for configuration in sorted(self.lookup_all(self.configurations), key=lambda one: one.name):
             for index, hook in enumerate(configuration.object.get("webhooks") or ()):
-                if webhook_resource(attributes, hook) is None:
-                    continue
-                if not matches_selectors(attributes, hook, self.lookup):
-                    continue
-                key = f"{configuration.name}/{index}"
-                if self._conditions_hold(attributes, hook, key, configuration.revision):
-                    yield hook
+                yield f"{configuration.name}/{index}", configuration.revision, hook
 
-    def _conditions_hold(self, attributes: Attributes, hook: Object, key: str, revision: int) -> bool:
-        conditions = hook.get("matchConditions")
-        if not conditions:
+    async def should_call_hook(
+        self, attributes: Attributes, key: str, revision: int, hook: Object
+    ) -> Invocation | None:
+        """Returns the invocation if the webhook's rules, selectors and matchConditions match the request."""
+        resource = match_rules(attributes, hook.get("rules") or (), hook.get("matchPolicy") or EQUIVALENT)
+        if resource is None or not matches_selectors(attributes, hook, self.lookup):
+            return None
+        invocation = Invocation(key, hook, resource, await webhook_request(attributes, resource))
+        return invocation if self._conditions_hold(attributes, invocation, revision) else None
+
+    def _conditions_hold(self, attributes: Attributes, invocation: Invocation, revision: int) -> bool:
+        hook = invocation.hook
+        if not hook.get("matchConditions"):
             return True
-        cached = self._conditions.get(key)
+        cached = self._conditions.get(invocation.key)
         if cached is None or cached[0] != revision:
-            compiled = [(one["expression"], _compile_or_error(one["expression"].strip())) for one in conditions]
-            cached = self._conditions[key] = revision, compiled
-        bindings = bindings_of(attributes, None, self.authorize)
+            cached = self._conditions[invocation.key] = revision, Compiler(has_params=False).compile_conditions(hook)
         try:
-            return conditions_hold(cached[1], bindings, Budget(COST_MAX), evaluate)
+            return conditions_hold(cached[1], bindings_of(attributes, invocation.request, self.authorize))
         except EvaluationError as error:
             if hook.get("failurePolicy") == "Ignore":
                 return False
             raise forbidden(attributes.context.request.resource, attributes.name, error.text) from None
 
-    async def call_hook(self, attributes: Attributes, hook: Object) -> AdmissionResponse | None:
+    async def call_hook(self, attributes: Attributes, invocation: Invocation) -> AdmissionResponse | None:
         """Calls one webhook. Returns None if the call failed and failurePolicy is Ignore."""
+        hook = invocation.hook
         name = hook["name"]
         context = attributes.context
-        if context.request.options.dry_run and hook.get("sideEffects") not in DRY_RUN_SIDE_EFFECTS:
-            raise BadRequestError(f'admission webhook "{name}" does not support dry run')
-        request = await webhook_request(attributes, _resource_for(attributes, hook), context.sim.chance.uid())
+        request = {"uid": context.sim.chance.uid(), **invocation.request}
+        mutating = self.configurations == MUTATING_WEBHOOKS
         try:
-            response = await call_webhook(context.sim, self.lookup, self.lookup_all, hook, request)
+            response = await call_webhook(context.sim, self.lookup, self.lookup_all, hook, request, mutating=mutating)
+        except (ClientError, InvalidResponseError) as error:
+            self._apply_failure_policy(attributes, hook, str(error))
+            return None
         except CallError as error:
             self._apply_failure_policy(attributes, hook, f"failed to call webhook: {error.text}")
-            return None
-        except InvalidResponseError as error:
-            self._apply_failure_policy(attributes, hook, f"received invalid webhook response: {error}")
             return None
         attributes.trace(f"called {name}")
         context.warnings += [text for text in response.warnings if text not in context.warnings]
@@ -121,7 +129,7 @@ class _Webhooks(AdmissionPlugin):
         if service := (hook.get("clientConfig") or {}).get("service"):
             backends.append(f"Endpoints {service.get('namespace')}/{service.get('name')}")
         attributes.explanation = self._explain(hook, FAILED(webhook=name, message=why), *backends)
-        raise _internal_error(f'failed calling webhook "{name}": {why}')
+        raise internal_error(f'failed calling webhook "{name}": {why}')
 
     def _explain(self, hook: Object, decision: Decision, *depends_on: str) -> Explanation:
         configurations = [
@@ -139,10 +147,26 @@ class ValidatingWebhooks(_Webhooks):
     configurations = idle_without = VALIDATING_WEBHOOKS
 
     async def reserve(self, attributes: Attributes) -> None:
-        """Calls the matching webhooks. Raises the error of the first one that rejects the request."""
-        if self.lookup_all(self.configurations):
-            for hook in list(self.matching_hooks(attributes)):
-                await self.call_hook(attributes, hook)
+        """Calls the matching webhooks and waits for all of them. Raises the error that arrived first."""
+        if not self.lookup_all(self.configurations):
+            return
+        matches = [await self.should_call_hook(attributes, *each) for each in self.hooks()]
+        rejections: list[tuple[ApiError, Explanation | None]] = []
+
+        async def call(invocation: Invocation) -> None:
+            try:
+                await self.call_hook(attributes, invocation)
+            except ApiError as error:
+                rejections.append((error, attributes.explanation))
+
+        calls = [call(each) for each in matches if each is not None]
+        if len(calls) == 1:  # The usual case needs no task.
+            await calls[0]
+        else:
+            await asyncio.gather(*calls)
+        if rejections:
+            first, attributes.explanation = rejections[0]
+            raise first
 
 
 class MutatingWebhooks(_Webhooks):
@@ -151,67 +175,38 @@ class MutatingWebhooks(_Webhooks):
     name = "MutatingAdmissionWebhook"
     configurations = MUTATING_WEBHOOKS
 
-    async def dispatch(self, attributes: Attributes) -> bool:
-        """Applies the patches of the matching webhooks to `attributes.obj`. Returns whether it changed."""
-        changed = False
-        for hook in self._all_hooks():
-            # Match again for each webhook, because an earlier one may have changed the object.
-            if not any(one is hook for one in self.matching_hooks(attributes)):
+    async def dispatch(self, attributes: Attributes, outputs: dict[str, Object]) -> None:
+        """Applies the patches of the matching webhooks to `attributes.obj`.
+
+        `outputs` keeps, for the second round, the object after each webhook that has reinvocationPolicy IfNeeded.
+        """
+        for key, revision, hook in self.hooks():
+            if attributes.is_reinvocation and (key not in outputs or outputs[key] == attributes.obj):
                 continue
-            if attributes.is_reinvocation and hook.get("reinvocationPolicy") != IF_NEEDED:
+            invocation = await self.should_call_hook(attributes, key, revision, hook)
+            if invocation is None:
                 continue
-            response = await self.call_hook(attributes, hook)
+            response = await self.call_hook(attributes, invocation)
             if response is not None and response.patch:
-                if attributes.operation == DELETE:
-                    message = (
-                        f'admission webhook "{hook["name"]}" attempted to modify the object, which is not supported'
-                    )
-                    raise _internal_error(f"{message} for this operation")
-                resource = _resource_for(attributes, hook)
-                if await _apply_patch(attributes, response.patch, resource, self.kind_of(resource)):
-                    changed = True
-                    paths = [operation["path"] for operation in response.patch[:PATHS_MAX]]
-                    name = hook["name"]
-                    attributes.note_mutation(PATCHED(webhook=name, paths=paths, part=f"webhook {name}"))
-        return changed
+                await self._apply_patch(attributes, invocation, response.patch)
+            if hook.get("reinvocationPolicy") == IF_NEEDED:
+                outputs[key] = attributes.obj
 
-    def _all_hooks(self) -> list[Object]:
-        configurations = sorted(self.lookup_all(self.configurations), key=lambda one: one.name)
-        return [hook for one in configurations for hook in one.object.get("webhooks") or ()]
-
-
-def _compile_or_error(expression: str) -> Program | str:
-    try:
-        return Compiler(has_params=False).compile(expression)
-    except ValueError as error:
-        return str(error)
-
-
-def _resource_for(attributes: Attributes, hook: Object) -> Resource:
-    resource = webhook_resource(attributes, hook)
-    assert resource is not None, "only matching webhooks are called"
-    return resource
-
-
-async def _apply_patch(attributes: Attributes, operations: list[Any], resource: Resource, kind: Kind) -> bool:
-    """Applies a patch in the version of `resource`. Returns whether the object changed."""
-    seen = await in_version(attributes, attributes.obj, resource.api_version)
-    gvk = seen.get("apiVersion", ""), seen.get("kind", "")
-    try:
-        patched = apply_json_patch(seen, operations)
-        patched = Schema.load().decode(*gvk, patched, IGNORE).object
-    except (ApiError, DecodeError) as error:
-        raise _internal_error(str(error.__cause__ or error)) from None
-    if not attributes.has_other_kind:
-        patched = kind.with_defaults({**patched, "metadata": dict(patched.get("metadata") or {})})
-    if patched == seen:
-        return False
-    attributes.obj = await in_version(attributes, patched, attributes.obj.get("apiVersion", ""))
-    return True
-
-
-def _internal_error(why: str) -> InternalError:
-    return InternalError(f"Internal error occurred: {why}", {"causes": [{"message": why}]})
+    async def _apply_patch(self, attributes: Attributes, invocation: Invocation, operations: list[Any]) -> None:
+        name = invocation.hook["name"]
+        if attributes.operation == DELETE:
+            message = "attempted to modify the object, which is not supported for this operation"
+            raise internal_error(f'admission webhook "{name}" {message}')
+        seen = invocation.request["object"]
+        try:
+            patched = apply_operations(seen, operations)
+        except PatchError as error:
+            raise internal_error(str(error)) from None
+        patched = decode_mutated(attributes, seen, patched, self.kind_of(invocation.resource))
+        if patched not in (seen, attributes.obj):
+            attributes.obj = await in_version(attributes, patched, attributes.obj.get("apiVersion", ""))
+            paths = [operation["path"] for operation in operations[:PATHS_MAX]]
+            attributes.note_mutation(PATCHED(webhook=name, paths=paths, part=f"webhook {name}"))
 
 
 def _denial_error(name: str, status: Object) -> ApiError:

@@ -47,7 +47,7 @@ async def delete_collection(registry: Registry, context: RequestContext) -> Resp
             await _delete_key(registry, context, stored.key, options)
         except NotFoundError:
             continue  # Deleted meanwhile.
-    return listed
+    return msgspec.structs.replace(listed, warnings=tuple(context.warnings))
 
 
 async def _delete_key(registry: Registry, context: RequestContext, key: str, options: DeleteOptions) -> Response:
@@ -73,8 +73,7 @@ async def _delete_key(registry: Registry, context: RequestContext, key: str, opt
 
 
 async def _apply_plan(registry: Registry, context: RequestContext, current: Stored, options: DeleteOptions) -> Response:
-    registry.admission.validate_deletion(context, current)
-    await registry.admission.call_deletion_webhooks(context, current)
+    await registry.admission.admit_deletion(context, current)
     plan = registry.strategy.plan_deletion(current.object, options, context.sim.clock)
     dry_run = context.request.options.dry_run or "All" in options.dry_run
     if plan.update is not None:
@@ -83,14 +82,14 @@ async def _apply_plan(registry: Registry, context: RequestContext, current: Stor
     if not plan.removes:
         if not dry_run:
             record_pending_deletion(context, current)
-        return Response(200, current)
+        return Response(200, current, warnings=tuple(context.warnings))
     if not dry_run:
         current = await registry.storage.delete(current, context)
         registry.strategy.release(current.object, None)
         record_removal(context, current)
     if registry.strategy.returns_deleted:
-        return Response(200, current)
-    return Response(200, status=_success_status(registry.resource, current))
+        return Response(200, current, warnings=tuple(context.warnings))
+    return Response(200, status=_success_status(registry.resource, current), warnings=tuple(context.warnings))
 
 
 def _success_status(resource: Resource, stored: Stored) -> dict[str, Any]:

@@ -192,7 +192,10 @@ def _admit_and_validate(
     obj = prepare_metadata(registry, context, decoded, old)
     if not context.managed_fields_updated:
         registry.tracker.track_update(context, obj, old, same_metadata=same_metadata)
+    metadata = obj["metadata"]
     obj = registry.admission.mutate(context, obj, old)
+    if obj["metadata"] is not metadata and obj["metadata"] != metadata:
+        same_metadata = False
     dedup_owner_references(obj["metadata"], context, after_admission=True)
     prepare(obj, old)
     if problems := validate(obj, old):

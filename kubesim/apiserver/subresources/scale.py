@@ -25,7 +25,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import NOT_NEGATIVE
 from kubesim.api.validation.field import invalid as invalid_field
 from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, Response
-from kubesim.apiserver.access import RequestContext
+from kubesim.apiserver.access import RequestContext, ScaleView
 from kubesim.apiserver.crd.custom_object import CustomStrategy, value_at
 from kubesim.apiserver.decoding import check_kind
 from kubesim.apiserver.managed_fields.applying import apply
@@ -148,6 +148,7 @@ async def _update_replicas(registry: Registry, context: RequestContext, compute_
             metadata = {**metadata, "resourceVersion": current.metadata.resource_version}
         return with_fields(wanted, metadata_for_parent(context, metadata), "metadata")
 
+    context.scale = ScaleView(lambda obj: scale_of(registry, Stored(0, obj)), _replicas_path(registry))
     response = await guaranteed_update(registry, context, compute, before_update)
     assert response.stored is not None, "an update returns the object"
     return Response(200, _stored_scale(registry, response.stored), warnings=response.warnings)

@@ -16,7 +16,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
-from kubesim.apiserver.admission.webhook_errors import CallError, status_message
+from kubesim.apiserver.admission.webhook_errors import SUCCESS_CODES, CallError, status_message
 from kubesim.serve.profiles import certificates
 from kubesim.sim.clock import wall_now
 from kubesim.testing.hosting.container import HOST
@@ -25,7 +25,6 @@ DEFAULT_DIRECTORY = Path("k8s-webhook-server", "serving-certs")  # Of controller
 STATUS_LINE = re.compile(rb"HTTP/1\.[01] (\d{3})")
 PROBE_SECONDS = 10
 CHUNK_BYTES = 65536
-HTTP_OK = 200
 
 Result = TypeVar("Result")
 Exchange = Callable[[], Coroutine[Any, Any, bytes]]
@@ -57,9 +56,9 @@ class WebhookServer:
         self._context = ssl.create_default_context(cadata=authority_pem.decode())
 
     async def post(self, path: str, body: bytes) -> bytes:
-        """Returns the body of the response. Raises CallError if the status is not 200."""
+        """Returns the body of the response. Raises CallError if the status is not a success."""
         status, answer = await self._request("POST", path, body)
-        if status != HTTP_OK:
+        if status not in SUCCESS_CODES:
             raise CallError(status_message(status, answer), is_transport=False)
         return answer
 

@@ -9,7 +9,7 @@ Upstream: k8s.io/apiserver/pkg/cel/library/{authz,jsonpatch}.go.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from kubesim.apiserver.cel.functions.overload import Implementation
 from kubesim.apiserver.cel.values import Opaque
@@ -34,8 +34,8 @@ class AccessCheck(NamedTuple):
     verb: str = ""
 
 
-# Returns None if the access is allowed, and otherwise the reason.
-Decide = Callable[[AccessCheck], str | None]
+# Returns whether the access is allowed, and the reason.
+Decide = Callable[[AccessCheck], tuple[bool, str]]
 
 
 def authorizer(decide: Decide) -> Opaque:
@@ -75,10 +75,6 @@ def _escape_key(key: str) -> str:
     return key.replace("~", "~0").replace("/", "~1")
 
 
-def _reason(decision: Any) -> str:
-    return decision.value or ""
-
-
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     (f"{AUTHORIZER}::path(string): {PATH_CHECK}", _attribute_setter(PATH_CHECK, "path")),
     (f"{PATH_CHECK}::check(string): {DECISION}", _check),
@@ -94,7 +90,7 @@ FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     (f"{RESOURCE_CHECK}::check(string): {DECISION}", _check),
     (f"{DECISION}::errored(): bool", lambda _decision: False),
     (f"{DECISION}::error(): string", lambda _decision: ""),
-    (f"{DECISION}::allowed(): bool", lambda decision: decision.value is None),
-    (f"{DECISION}::reason(): string", _reason),
+    (f"{DECISION}::allowed(): bool", lambda decision: decision.value[0]),
+    (f"{DECISION}::reason(): string", lambda decision: decision.value[1]),
     ("jsonpatch.escapeKey(string): string", _escape_key),
 )

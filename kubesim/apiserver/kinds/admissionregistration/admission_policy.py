@@ -6,56 +6,48 @@ Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, pkg/regist
 from __future__ import annotations
 
 import re
-from typing import Any, ClassVar
+from typing import Any
 
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, invalid, not_supported, required
-from kubesim.api.validation.metadata import dns_subdomain, qualified_name
+from kubesim.api.validation.metadata import dns_1035_label, dns_subdomain, qualified_name
 from kubesim.apiserver.admission.apply_configuration import LIST_OF_PATCHES, OBJECT_TYPE, STRUCTS
 from kubesim.apiserver.admission.policy_expressions import Compiler
 from kubesim.apiserver.cel import BOOL, NULL, STRING
 from kubesim.apiserver.cel.escaping import RESERVED
-from kubesim.apiserver.defaulting import fill_defaults, map_field
+from kubesim.apiserver.defaulting import fill_unset, map_field
 from kubesim.apiserver.kinds.admissionregistration.rules import (
     FAILURE_POLICIES,
     Problems,
+    RegistrationStrategy,
     check_expression,
     default_match_resources,
     validate_match_conditions,
     validate_match_resources,
+    validate_mutating_operations,
 )
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of
 from kubesim.apiserver.kinds.kind import Kind
-from kubesim.apiserver.registry.strategy import Strategy
 
-REASONS = ("Forbidden", "Invalid", "RequestEntityTooLarge", "Unauthorized")
-MUTATING_OPERATIONS = ("*", "CONNECT", "CREATE", "UPDATE")  # A DELETE request has no object to mutate.
+REASONS = ("Forbidden", "Invalid", "RequestEntityTooLarge")
 REINVOCATIONS = ("IfNeeded", "Never")
 ANNOTATIONS_MAX = 20
 ANNOTATION_BYTES_MAX = 5 * 1024
 ONE_ITEM = "validations or auditAnnotations must contain at least one item"
 _IDENTIFIER = re.compile(r"[_a-zA-Z][_a-zA-Z0-9]*\Z")
-_VERSION = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
-LABEL_1035 = (
-    "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic character, "
-    "and end with an alphanumeric character (e.g. 'my-name',  or 'abc-123', regex used for validation is "
-    "'[a-z]([-a-z0-9]*[a-z0-9])?')"
-)
 
 
 def default_policy(obj: Object) -> Object:
     """Sets the defaults of a ValidatingAdmissionPolicy or MutatingAdmissionPolicy, which fail closed."""
 
     def spec(part: Object) -> Object:
-        return map_field(fill_defaults(part, {"failurePolicy": "Fail"}), "matchConstraints", default_match_resources)
+        return map_field(fill_unset(part, {"failurePolicy": "Fail"}), "matchConstraints", default_match_resources)
 
     return map_field(obj, "spec", spec)
 
 
-class PolicyStrategy(Strategy):
+class PolicyStrategy(RegistrationStrategy):
     """The validation that both kinds of policy share."""
-
-    allow_unconditional_update: ClassVar[bool] = False
 
     def validate(self, obj: Object) -> Problems:
         """Validates the match constraints and match conditions, and compiles all expressions."""
@@ -110,7 +102,7 @@ class ValidatingPolicyStrategy(PolicyStrategy):
             path = f"spec.auditAnnotations[{index}]"
             problems += _validate_audit_annotation(compiler, obj["metadata"].get("name", ""), annotation, path)
             if annotation.get("key", "") in seen:
-                problems.append(duplicate(f"{path}.key", annotation["key"]))
+                problems.append(duplicate(f"{path}.key", annotation.get("key", "")))
             seen.add(annotation.get("key", ""))
         return problems
 
@@ -125,12 +117,7 @@ class MutatingPolicyStrategy(PolicyStrategy):
     def validate_rules(self, obj: Object, spec: Object, compiler: Compiler) -> Problems:
         """Validates the mutations, their operations and the reinvocation policy."""
         del obj  # Only validating policies need the object's name.
-        problems = []
-        for rule in (spec.get("matchConstraints") or {}).get("resourceRules") or ():
-            for operation in rule.get("operations") or ():
-                if operation not in MUTATING_OPERATIONS:
-                    path = "spec.matchConstraints.resourceRules.operations"
-                    problems.append(not_supported(path, operation, MUTATING_OPERATIONS))
+        problems = validate_mutating_operations(spec.get("matchConstraints"), "spec.matchConstraints")
         mutations = spec.get("mutations") or ()
         if not mutations:
             problems.append(required("spec.mutations", "mutations must contain at least one item"))
@@ -159,12 +146,12 @@ def _validate_param_kind(kind: Object) -> Problems:
             problems += [invalid(f"{path}.apiVersion", group, message) for message in dns_subdomain(group)]
         if not version:
             problems.append(invalid(f"{path}.apiVersion", api_version, "version must be specified"))
-        elif not _VERSION.match(version):
-            problems.append(invalid(f"{path}.apiVersion", version, LABEL_1035))
+        elif messages := dns_1035_label(version):
+            problems.append(invalid(f"{path}.apiVersion", version, ",".join(messages)))
     if not name:
         problems.append(required(f"{path}.kind"))
-    elif not _VERSION.match(name.lower()):
-        message = f"may have mixed case, but should otherwise match: {LABEL_1035}"
+    elif messages := dns_1035_label(name.lower()):
+        message = f"may have mixed case, but should otherwise match: {','.join(messages)}"
         problems.append(invalid(f"{path}.kind", name, message))
     return problems
 
@@ -176,7 +163,7 @@ def _validate_variable(compiler: Compiler, variable: Object, path: str) -> Probl
     if not name.strip():
         problems.append(required(f"{path}.name", "name is not specified"))
     elif not _IDENTIFIER.match(name) or name in RESERVED:
-        problems.append(invalid(f"{path}.name", name, "name is not a valid CEL identifier"))
+        problems.append(invalid(f"{path}.name", name, "must be a valid CEL identifier"))
     if not expression.strip():
         problems.append(required(f"{path}.expression", "expression is not specified"))
         return problems
@@ -203,9 +190,9 @@ def _validate_validation(compiler: Compiler, validation: Object, path: str) -> P
     elif message_expression:
         problems.append(invalid(f"{path}.messageExpression", message_expression, "must be non-empty if specified"))
     if message and not message.strip():
-        problems.append(invalid(f"{path}.message", message, "message must be non-empty if specified"))
+        problems.append(invalid(f"{path}.message", message, "must be non-empty if specified"))
     elif any(sign in message.strip() for sign in "\r\n"):
-        problems.append(invalid(f"{path}.message", message, "message must not contain line breaks"))
+        problems.append(invalid(f"{path}.message", message, "must not contain line breaks"))
     if reason is not None and reason not in REASONS:
         problems.append(not_supported(f"{path}.reason", reason, REASONS))
     return problems
@@ -224,7 +211,7 @@ def _validate_audit_annotation(compiler: Compiler, name: str, annotation: Object
         return [*problems, required(here, "valueExpression is not specified")]
     if len(expression.encode()) > ANNOTATION_BYTES_MAX:
         return [*problems, required(here, f"must not exceed {ANNOTATION_BYTES_MAX} bytes in length")]
-    return problems + check_expression(compiler, expression, here, (STRING, NULL))
+    return problems + check_expression(compiler, annotation["valueExpression"], here, (STRING, NULL))
 
 
 def _validate_mutation(compiler: Compiler, mutation: Object, path: str) -> Problems:
@@ -241,12 +228,12 @@ def _validate_mutation(compiler: Compiler, mutation: Object, path: str) -> Probl
             message = f"must not be specified when patchType is {kind}"
             problems.append(invalid(f"{path}.{other}", f"{{{other}}}", message))
     if mutation.get(field) is None:
-        return [*problems, required(f"{path}.{field}", f"must be specified when patchType is {kind}")]
+        return [required(f"{path}.{field}", f"must be specified when patchType is {kind}"), *problems]
     expression = mutation[field].get("expression") or ""
     here = f"{path}.{field}.expression"
     if not expression.strip():
-        return [*problems, required(here)]
-    return problems + check_expression(compiler, expression.strip(), here, (result,))
+        return [required(here), *problems]
+    return check_expression(compiler, expression.strip(), here, (result,)) + problems
 
 
 def _validating_cells(policy: Object, _now: Moment) -> list[Any]:

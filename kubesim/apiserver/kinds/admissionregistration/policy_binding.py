@@ -6,21 +6,26 @@ Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, printValid
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, ClassVar
+from typing import Any
 
+import msgspec
+
+from kubesim.api.selectors import text_in_go
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_subdomain, path_segment
+from kubesim.api.views.meta import LabelSelector
 from kubesim.apiserver.defaulting import map_field
 from kubesim.apiserver.kinds.admissionregistration.rules import (
     Problems,
+    RegistrationStrategy,
     default_match_resources,
     validate_match_resources,
-    validate_selector,
+    validate_mutating_operations,
 )
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of
 from kubesim.apiserver.kinds.kind import Kind
-from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.validation.selectors import validate_label_selector
 
 ACTIONS = ("Audit", "Deny", "Warn")
 DENY_AND_WARN = (
@@ -35,10 +40,8 @@ def default_policy_binding(obj: Object) -> Object:
     return map_field(obj, "spec", lambda spec: map_field(spec, "matchResources", default_match_resources))
 
 
-class MutatingPolicyBindingStrategy(Strategy):
-    """The strategy for MutatingAdmissionPolicyBindings."""
-
-    allow_unconditional_update: ClassVar[bool] = False
+class PolicyBindingStrategy(RegistrationStrategy):
+    """The validation that both kinds of binding share."""
 
     def validate(self, obj: Object) -> Problems:
         """Validates the policy name, the parameter reference and the matched resources."""
@@ -54,7 +57,16 @@ class MutatingPolicyBindingStrategy(Strategy):
         return problems + validate_match_resources(spec.get("matchResources"), "spec.matchResources")
 
 
-class ValidatingPolicyBindingStrategy(MutatingPolicyBindingStrategy):
+class MutatingPolicyBindingStrategy(PolicyBindingStrategy):
+    """The strategy for MutatingAdmissionPolicyBindings."""
+
+    def validate(self, obj: Object) -> Problems:
+        """Also validates the operations."""
+        match = (obj.get("spec") or {}).get("matchResources")
+        return super().validate(obj) + validate_mutating_operations(match, "spec.matchResources")
+
+
+class ValidatingPolicyBindingStrategy(PolicyBindingStrategy):
     """The strategy for ValidatingAdmissionPolicyBindings, which also have validation actions."""
 
     def validate(self, obj: Object) -> Problems:
@@ -85,7 +97,7 @@ def _validate_param_ref(ref: Object) -> Problems:
         if selector is not None:
             problems.append(forbidden(f"{path}.name", EXCLUSIVE))
     if selector is not None:
-        problems += validate_selector(selector, f"{path}.selector")
+        problems += validate_label_selector(selector, f"{path}.selector")
         if name:
             problems.append(forbidden(f"{path}.selector", EXCLUSIVE))
     if not name and selector is None:
@@ -99,12 +111,12 @@ def _validate_param_ref(ref: Object) -> Problems:
 
 def _cells(binding: Object, _now: Moment) -> list[Any]:
     spec = spec_of(binding)
-    parameter = spec.get("paramRef")
+    ref = spec.get("paramRef") or {}
     text = "<unset>"
-    if parameter:
-        namespace = parameter.get("namespace")
-        name = parameter.get("name") or "*"
-        text = f"{namespace}/{name}" if namespace else name
+    if ref.get("name"):
+        text = f"{ref.get('namespace') or '*'}/{ref['name']}"
+    elif ref.get("selector") is not None:
+        text = text_in_go(msgspec.convert(ref["selector"], LabelSelector))
     return [spec.get("policyName", ""), text]
 
 

@@ -6,23 +6,45 @@ Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, k8s.io/api
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import duplicate, forbidden, invalid, not_supported, required
-from kubesim.api.validation.metadata import label_value, path_segment, qualified_name
+from kubesim.api.validation.field import duplicate, invalid, not_supported, required
+from kubesim.api.validation.metadata import path_segment, qualified_name
 from kubesim.apiserver.admission.policy_expressions import Compiler
 from kubesim.apiserver.cel import BOOL
-from kubesim.apiserver.defaulting import fill_defaults, map_field_items
+from kubesim.apiserver.defaulting import fill_unset, map_field_items
+from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.validation.selectors import validate_label_selector
 
 ANY = "*"
 OPERATIONS = (ANY, "CONNECT", "CREATE", "DELETE", "UPDATE")
+MUTATING_OPERATIONS = (ANY, "CONNECT", "CREATE", "UPDATE")
 SCOPES = (ANY, "Cluster", "Namespaced")
 MATCH_POLICIES = ("Equivalent", "Exact")
 FAILURE_POLICIES = ("Fail", "Ignore")
 CONDITIONS_MAX = 64
+STATIC_SUFFIX = ".static.k8s.io"
 Problems = list[FieldError]
+
+
+class RegistrationStrategy(Strategy):
+    """What the strategies of policies, bindings and webhook configurations share."""
+
+    allow_unconditional_update: ClassVar[bool] = False
+
+    def warnings_on_create(self, obj: Object) -> Sequence[str]:
+        """Warns about a reserved name."""
+        if not obj["metadata"]["name"].endswith(STATIC_SUFFIX):
+            return ()
+        reserved = "are reserved for static manifest-based configurations and cannot be managed via the API"
+        return [f'metadata.name: names ending with "{STATIC_SUFFIX}" {reserved}']
+
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """The same as on create."""
+        del old
+        return self.warnings_on_create(obj)
 
 
 def validate_rule(rule: Object, path: str) -> Problems:
@@ -75,7 +97,8 @@ def _validate_resources(resources: Sequence[str], path: str) -> Problems:
             everywhere.add(subresource)
     if len(resources) > 1 and "*/*" in resources:
         problems.append(invalid(path, resources, "if '*/*' is present, must not specify other resources"))
-    if ANY in resources and any("/" not in one and one != ANY for one in resources):
+    plain = [one for one in resources if one and "/" not in one]
+    if ANY in plain and plain[-1] != ANY:  # Upstream looks only at the last one.
         message = "if '*' is present, must not specify other resources without subresources"
         problems.append(invalid(path, resources, message))
     return problems
@@ -103,42 +126,21 @@ def validate_match_resources(match: Object | None, path: str) -> Problems:
     if policy not in MATCH_POLICIES:
         problems.append(not_supported(f"{path}.matchPolicy", policy, MATCH_POLICIES))
     for name in ("namespaceSelector", "objectSelector"):
-        problems += validate_selector(match.get(name) or {}, f"{path}.{name}")
+        problems += validate_label_selector(match.get(name) or {}, f"{path}.{name}")
     for name in ("resourceRules", "excludeResourceRules"):
         for index, rule in enumerate(match.get(name) or ()):
             problems += validate_named_rule(rule, f"{path}.{name}[{index}]")
     return problems
 
 
-def validate_selector(selector: Object, path: str) -> Problems:
-    """Validates a label selector."""
-    problems = []
-    for key, value in (selector.get("matchLabels") or {}).items():
-        problems += [invalid(f"{path}.matchLabels", key, message) for message in qualified_name(key)]
-        problems += [invalid(f"{path}.matchLabels", value, message) for message in label_value(value)]
-    for index, requirement in enumerate(selector.get("matchExpressions") or ()):
-        problems += _validate_requirement(requirement, f"{path}.matchExpressions[{index}]")
-    return problems
-
-
-def _validate_requirement(requirement: Object, path: str) -> Problems:
-    problems = []
-    key = requirement.get("key", "")
-    operator = requirement.get("operator", "")
-    values = requirement.get("values") or []
-    if operator in ("In", "NotIn"):
-        if not values:
-            problems.append(required(f"{path}.values", "must be specified when `operator` is 'In' or 'NotIn'"))
-    elif operator in ("Exists", "DoesNotExist"):
-        if values:
-            message = "may not be specified when `operator` is 'Exists' or 'DoesNotExist'"
-            problems.append(forbidden(f"{path}.values", message))
-    else:
-        problems.append(invalid(f"{path}.operator", operator, "not a valid selector operator"))
-    problems += [invalid(f"{path}.key", key, message) for message in qualified_name(key)]
-    for index, value in enumerate(values):
-        problems += [invalid(f"{path}.values[{index}]", value, message) for message in label_value(value)]
-    return problems
+def validate_mutating_operations(match: Object | None, path: str) -> Problems:
+    """Rejects rules for DELETE, which has no object to mutate."""
+    return [
+        not_supported(f"{path}.resourceRules.operations", operation, MUTATING_OPERATIONS)
+        for rule in (match or {}).get("resourceRules") or ()
+        for operation in rule.get("operations") or ()
+        if operation not in MUTATING_OPERATIONS
+    ]
 
 
 def validate_match_conditions(conditions: Sequence[Object] | None, path: str, *, has_params: bool) -> Problems:
@@ -181,10 +183,10 @@ def check_expression(
 
 def default_match_resources(match: Object) -> Object:
     """Sets the defaults of `matchConstraints` or `matchResources`."""
-    match = fill_defaults(match, {"matchPolicy": "Equivalent", "namespaceSelector": {}, "objectSelector": {}})
+    match = fill_unset(match, {"matchPolicy": "Equivalent", "namespaceSelector": {}, "objectSelector": {}})
     return map_field_items(map_field_items(match, "resourceRules", default_rule), "excludeResourceRules", default_rule)
 
 
 def default_rule(rule: Object) -> Object:
     """Sets the default scope of a rule."""
-    return fill_defaults(rule, {"scope": "*"})
+    return fill_unset(rule, {"scope": "*"})

@@ -7,25 +7,25 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import Any, ClassVar
+from typing import Any
 from urllib.parse import urlsplit
 
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, invalid, not_supported, required
-from kubesim.api.validation.metadata import dns_subdomain
-from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field, map_field_items
+from kubesim.api.validation.metadata import dns_1035_label, dns_subdomain
+from kubesim.apiserver.defaulting import add_missing_fields, fill_unset, map_field, map_field_items
 from kubesim.apiserver.kinds.admissionregistration.rules import (
     FAILURE_POLICIES,
     MATCH_POLICIES,
     Problems,
+    RegistrationStrategy,
     default_rule,
     validate_match_conditions,
     validate_rule,
-    validate_selector,
 )
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer
 from kubesim.apiserver.kinds.kind import Kind
-from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.validation.selectors import validate_label_selector
 
 TIMEOUT_SECONDS = 10
 HTTPS = 443
@@ -37,13 +37,6 @@ TIMEOUT_MIN = 1
 TIMEOUT_MAX = 30
 PORT_MAX = 65535
 FORM = "; desired format: https://host[/path]"
-_LABEL = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
-_SEGMENT = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\Z")
-LABEL_1035 = (
-    "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic character, "
-    "and end with an alphanumeric character (e.g. 'my-name',  or 'abc-123', regex used for validation is "
-    "'[a-z]([-a-z0-9]*[a-z0-9])?')"
-)
 
 
 def default_webhook_configuration(obj: Object) -> Object:
@@ -59,7 +52,7 @@ def default_webhook_configuration(obj: Object) -> Object:
     }
 
     def webhook(part: Object) -> Object:
-        part = map_field_items(fill_defaults(part, defaults), "rules", default_rule)
+        part = map_field_items(fill_unset(part, defaults), "rules", default_rule)
         return map_field(part, "clientConfig", lambda config: map_field(config, "service", _default_service))
 
     return map_field_items(obj, "webhooks", webhook)
@@ -69,10 +62,8 @@ def _default_service(service: Object) -> Object:
     return add_missing_fields(service, {"port": HTTPS})
 
 
-class WebhookConfigurationStrategy(Strategy):
+class WebhookConfigurationStrategy(RegistrationStrategy):
     """The strategy for both kinds of webhook configuration."""
-
-    allow_unconditional_update: ClassVar[bool] = False
 
     def validate(self, obj: Object) -> Problems:
         """Validates each webhook. Names must be unique."""
@@ -114,7 +105,7 @@ class WebhookConfigurationStrategy(Strategy):
             message = "the timeout value must be between 1 and 30 seconds"
             problems.append(invalid(f"{path}.timeoutSeconds", seconds, message))
         for name in ("namespaceSelector", "objectSelector"):
-            problems += validate_selector(hook.get(name) or {}, f"{path}.{name}")
+            problems += validate_label_selector(hook.get(name) or {}, f"{path}.{name}")
         problems += _validate_choice(hook, "reinvocationPolicy", REINVOCATIONS, path)
         problems += _validate_client_config(hook.get("clientConfig") or {}, f"{path}.clientConfig")
         conditions = hook.get("matchConditions")
@@ -145,8 +136,8 @@ def _validate_admission_review_versions(versions: Sequence[str], path: str) -> P
         here = f"{path}[{index}]"
         if version in versions[:index]:
             problems.append(invalid(here, version, "duplicate version"))
-        if not _LABEL.match(version):
-            problems.append(invalid(here, version, LABEL_1035))
+        else:
+            problems += [invalid(here, version, message) for message in dns_1035_label(version)]
     if not any(version in VERSIONS for version in versions):
         problems.append(invalid(path, versions, f"must include at least one of {', '.join(VERSIONS)}"))
     return problems
@@ -163,8 +154,9 @@ def _validate_client_config(config: Object, path: str) -> Problems:
 def _validate_url(url: str, path: str) -> Problems:
     try:
         parts = urlsplit(url)
+        _check_host(parts.netloc.rpartition("@")[2])
     except ValueError as error:
-        return [required(path, f"url must be a valid URL: {error}{FORM}")]
+        return [required(path, f'url must be a valid URL: parse "{url}": {error}{FORM}')]
     problems = []
     if parts.scheme != "https":
         problems.append(invalid(path, parts.scheme, f"'https' is the only allowed URL scheme{FORM}"))
@@ -180,12 +172,22 @@ def _validate_url(url: str, path: str) -> Problems:
     return problems
 
 
+def _check_host(host: str) -> None:
+    """Raises ValueError for a host or port that Python's URL parser accepts and Go's does not."""
+    _, colon, port = host.rpartition("]")[2].rpartition(":")
+    if colon and port and not port.isdigit():
+        raise ValueError(f'invalid port ":{port}" after host')
+    if found := re.search("[ {}|^`]", host):
+        raise ValueError(f'invalid character "{found[0]}" in host name')
+
+
 def _validate_service(service: Object, path: str) -> Problems:
     problems = []
-    if not service.get("name"):
-        problems.append(required(f"{path}.name", "service name is required"))
+    # Upstream swaps the two fields, so each error names the other one.
     if not service.get("namespace"):
-        problems.append(required(f"{path}.namespace", "service namespace is required"))
+        problems.append(required(f"{path}.name"))
+    if not service.get("name"):
+        problems.append(required(f"{path}.namespace"))
     port = service.get("port", 443)
     if not 1 <= port <= PORT_MAX:
         message = f"port is not valid: must be between 1 and {PORT_MAX}, inclusive"
@@ -198,14 +200,12 @@ def _validate_path(path: str | None, field: str) -> Problems:
         return []
     if path == "//":
         return [invalid(field, path, "segment[0] may not be empty")]
-    if not path.startswith("/"):
-        return [invalid(field, path, "must start with a '/'")]
-    problems = []
+    problems = [] if path.startswith("/") else [invalid(field, path, "must start with a '/'")]
     steps = path[1:].removesuffix("/").split("/")
     for index, step in enumerate(steps):
         if not step:
             problems.append(invalid(field, path, f"segment[{index}] may not be empty"))
-        elif not _SEGMENT.match(step):
+        else:
             problems += [invalid(field, path, f"segment[{index}]: {message}") for message in dns_subdomain(step)]
     return problems
 
