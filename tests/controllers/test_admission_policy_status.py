@@ -59,7 +59,13 @@ async def test_expressions_are_checked_against_the_schema_of_a_crd(cluster: SimC
     await cluster.client.create(
         VALIDATING_POLICIES, policy("p", *expressions, apiGroups=["example.com"], resources=["vases"])
     )
+    with_params = policy("q", "params.spec.size > 1", "params.spec.color == 'red'")
+    with_params["spec"]["paramKind"] = {"apiVersion": "example.com/v1", "kind": "Vase"}
+    await cluster.client.create(VALIDATING_POLICIES, with_params)
     await cluster.run_for(seconds=5)
+    status = (await cluster.client.get(VALIDATING_POLICIES, "q")).object["status"]
+    (found,) = status["typeChecking"]["expressionWarnings"]
+    assert "undefined field 'color'" in found["warning"]
     (found,) = (await cluster.client.get(VALIDATING_POLICIES, "p")).object["status"]["typeChecking"][
         "expressionWarnings"
     ]

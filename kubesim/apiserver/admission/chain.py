@@ -174,7 +174,7 @@ class AdmissionChain:
                 await _dispatch(plugin, attributes, {})
 
     async def admit_unstored(self, context: RequestContext, obj: Object) -> Object:
-        """Runs all phases for the creation of a Binding or an Eviction, and returns the mutated object."""
+        """Runs all phases for a Binding, an Eviction or a TokenRequest, and returns the mutated object."""
         obj = await self.call_mutating_webhooks(context, self.mutate(context, obj, None), None)
         self.validate(context, obj, None)
         await self.reserve(context, obj, None)

@@ -30,7 +30,11 @@ UPDATE = "UPDATE"
 DELETE = "DELETE"
 CONNECT = "CONNECT"
 # Subresource → the group, version and kind of the object that a client creates there.
-UNSTORED_KINDS = {"binding": ("", "v1", "Binding"), "eviction": ("policy", "v1", "Eviction")}
+UNSTORED_KINDS = {
+    "binding": ("", "v1", "Binding"),
+    "eviction": ("policy", "v1", "Eviction"),
+    "token": ("authentication.k8s.io", "v1", "TokenRequest"),
+}
 
 
 class Target(NamedTuple):

@@ -122,8 +122,8 @@ class Compiler:
         except CompileError as error:
             raise ValueError(f"compilation failed: {error.text}") from None
         if results and program.result_type not in results:
-            wanted = str(results[0]) if len(results) == 1 else f"one of [{' '.join(str(one) for one in results)}]"
-            raise ValueError(f"must evaluate to {wanted} but got {program.result_type}")
+            wanted = str(results[0]) if len(results) == 1 else f"one of [{' '.join(_go_name(one) for one in results)}]"
+            raise ValueError(f"must evaluate to {wanted} but got {_go_name(program.result_type)}")
         return program
 
     def store(self, name: str, expression: str) -> Program:
@@ -158,6 +158,10 @@ class Compiler:
         """Compiles the matchConditions of a stored policy or webhook."""
         expressions = [one["expression"] for one in spec.get("matchConditions") or ()]
         return [(expression, self.compile_or_error(expression)) for expression in expressions]
+
+
+def _go_name(type_: Type) -> str:
+    return "null_type" if type_.name == "null_type" else str(type_)
 
 
 class Variables(Mapping[str, Any]):

@@ -76,8 +76,9 @@ class PolicyTypeChecker:
 
     def _type_of_params(self, spec: Object) -> Type:
         kind = spec.get("paramKind") or {}
-        for resource in self._catalogue.ROWS:
-            if resource.gvk == (kind.get("apiVersion"), kind.get("kind")):
+        group, _, version = kind.get("apiVersion", "").rpartition("/")
+        for resource in self._catalogue.resources(group, version):
+            if resource.kind == kind.get("kind"):
                 return self._type_of(resource) or DYN
         return DYN
 

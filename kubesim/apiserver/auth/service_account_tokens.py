@@ -55,6 +55,7 @@ class ServiceAccountTokens:
     async def request(self, registry: Registry, context: RequestContext) -> Response:
         """Handles a TokenRequest: POST to serviceaccounts/NAME/token."""
         body, warnings = decode_unstored(TOKEN_REQUESTS, context.request)
+        body = await registry.admission.admit_unstored(context, body)
         name = context.request.name
         namespace = context.request.namespace
         given: Object = body.get("metadata") or {}
@@ -88,7 +89,7 @@ class ServiceAccountTokens:
             "spec": {**spec, "boundObjectRef": spec.get("boundObjectRef")},
             "status": {"token": make_token(self.signer, claims), "expirationTimestamp": expiry},
         }
-        return Response(201, status=token_request, warnings=warnings)
+        return Response(201, status=token_request, warnings=(*warnings, *context.warnings))
 
     def _bound_object_claims(self, account: str, namespace: str, reference: Object | None) -> dict[str, Object]:
         """The claims about the object that the token is bound to."""

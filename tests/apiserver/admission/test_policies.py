@@ -10,9 +10,11 @@ import pytest
 from kubesim.api.errors import ApiError, ForbiddenError, InvalidError
 from kubesim.api.resources import (
     CONFIG_MAPS,
+    CUSTOM_RESOURCE_DEFINITIONS,
     DEPLOYMENTS,
     MUTATING_POLICIES,
     MUTATING_POLICY_BINDINGS,
+    MUTATING_WEBHOOKS,
     NAMESPACES,
     NODES,
     PODS,
@@ -25,6 +27,7 @@ from kubesim.api.resources import (
 from kubesim.api.stored import Object
 from kubesim.api.wire import BearerToken, Request
 from kubesim.sim import Simulation
+from tests.apiserver.admission.test_webhooks import add, configure, hook, listen
 
 DEPLOYMENT_RULE = {
     "apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"],
@@ -199,7 +202,7 @@ INVALID: list[tuple[Object, str]] = [
     ({}, "spec.validations: Required value: validations or auditAnnotations must contain at least one item"),
     (
         {"validations": [{"expression": "true"}], "variables": [{"name": "a-b", "expression": "1"}]},
-        'spec.variables[0].name: Invalid value: "a-b": name is not a valid CEL identifier',
+        'spec.variables[0].name: Invalid value: "a-b": must be a valid CEL identifier',
     ),
     (
         {"validations": [{"expression": "variables.b == 1"}], "variables": [{"name": "a", "expression": "1"}]},
@@ -353,6 +356,7 @@ async def test_a_policy_sees_the_uid_and_extra_of_the_user(sim: Simulation, boot
         (NODES, "proxy", "CONNECT", "NodeProxyOptions"),
         (PODS, "eviction", "CREATE", "Eviction"),
         (PODS, "binding", "CREATE", "Binding"),
+        (SERVICE_ACCOUNTS, "token", "CREATE", "TokenRequest"),
     ],
 )
 async def test_a_policy_denies_requests_that_store_no_object(sim, boot, resource, subresource, operation, kind) -> None:
@@ -364,3 +368,72 @@ async def test_a_policy_denies_requests_that_store_no_object(sim, boot, resource
         request = Request("create", resource, namespace, "web", subresource, {}, credential=api.credential)
         send = api.server.connect if operation == "CONNECT" else api.server.handle
         assert (await refusal(send(request))).message.endswith(f"denied request: {kind}")
+
+
+async def test_the_result_of_a_mutation_is_decoded(sim: Simulation, boot: Any) -> None:
+    rows = [
+        (json_patch("[JSONPatch{op: 'add', path: '/data/a', value: 1}]"), "ConfigMap.data of type string"),
+        (
+            json_patch("[JSONPatch{op: 'add', path: '/extra', value: 1}]"),
+            'strict decoding error: unknown field "extra"',
+        ),
+        (json_patch("[JSONPatch{op: 'test', path: '/x/a', value: 1}]"), "JSON Patch: test operation does not apply"),
+        (apply("Object{data: {'a': 1}}"), ".data.a: expected string"),
+    ]
+    async with boot(sim) as api:
+        await mutation(api, "m", apply("Object{}"))
+        for change, text in rows:
+            await api.patch(MUTATING_POLICIES, "m", {"spec": {"mutations": [change]}})
+            assert text in (await refusal(api.create(CONFIG_MAPS, config("x", k="v")))).message
+
+
+async def test_a_test_operation_sees_the_earlier_operations(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        first = "JSONPatch{op: 'add', path: '/data/a', value: request.name}"
+        second = "JSONPatch{op: 'test', path: '/data/a', value: 'x'}"
+        await mutation(api, "m", json_patch(f"[{first}, {second}]"))
+        assert "a" in (await api.create(CONFIG_MAPS, config("x", k="v"))).object["data"]
+        assert "a" not in (await api.create(CONFIG_MAPS, config("y", k="v"))).object["data"]
+
+
+async def test_a_policy_is_reinvoked_once_after_the_webhooks(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await mutation(api, "m", apply("Object{data: {'k': object.data.k + 'p'}}"), policy="IfNeeded")
+        listen(sim, "a.b.c", lambda request: add("/data/k", request["object"]["data"]["k"] + "w"))
+        await configure(api, MUTATING_WEBHOOKS, hook("a.b.c"))
+        assert (await api.create(CONFIG_MAPS, config("x", k=""))).object["data"] == {"k": "pwp"}
+
+
+async def test_policies_use_the_versions_schema_and_scale_of_a_custom_resource(sim: Simulation, boot: Any) -> None:
+    tags = {"type": "array", "x-kubernetes-list-type": "set", "items": {"type": "string"}}
+    fields = {"type": "object", "properties": {"size": {"type": "integer"}, "tags": tags}}
+    shared = {
+        "served": True,
+        "schema": {"openAPIV3Schema": {"type": "object", "properties": {"spec": fields}}},
+        "subresources": {"scale": {"specReplicasPath": ".spec.size", "statusReplicasPath": ".status.size"}},
+    }
+    versions = [{"name": name, "storage": name == "v1", **shared} for name in ("v1", "v2")]
+    spec = {"group": "a.io", "scope": "Namespaced", "names": {"plural": "vases", "kind": "Vase"}, "versions": versions}
+    match = {"apiGroups": ["a.io"], "apiVersions": ["v2"], "operations": ["*"], "resources": ["vases"]}
+    async with boot(sim) as api:
+        await api.create(CUSTOM_RESOURCE_DEFINITIONS, {"metadata": {"name": "vases.a.io"}, "spec": spec})
+        await asyncio.sleep(0.01)
+        vases = api.server.catalogue.find("a.io/v1", "vases")
+        change = apply("Object{spec: Object.spec{tags: [object.apiVersion]}}")
+        await mutation(api, "m", change, matchConstraints={"resourceRules": [match]})
+        body = {"apiVersion": "a.io/v1", "kind": "Vase", "metadata": {"name": "x"}, "spec": {"size": 1, "tags": ["a"]}}
+        assert (await api.create(vases, body)).object["spec"]["tags"] == ["a", "a.io/v2"]
+        await rule(api, {"expression": "object.spec.replicas < 5"}, rules=[{**match, "resources": ["vases/scale"]}])
+        await bind(api, "p")
+        await api.patch(vases, "x", {"spec": {"replicas": 4}}, subresource="scale")
+        error = await refusal(api.patch(vases, "x", {"spec": {"replicas": 5}}, subresource="scale"))
+        assert "failed expression" in error.message
+
+
+async def test_a_policy_can_check_webhook_configurations_and_non_resource_urls(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        check = "authorizer.serviceAccount('a', 'b').path('/openid/v1/' + request.name).check('get').allowed()"
+        await rule(api, {"expression": check}, rules=[{**MAP_RULE, "apiGroups": ["*"], "resources": ["*"]}])
+        await bind(api, "p")
+        await api.create(CONFIG_MAPS, config("jwks"))
+        assert "failed expression" in (await refusal(configure(api, MUTATING_WEBHOOKS))).message

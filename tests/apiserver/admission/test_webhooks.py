@@ -21,6 +21,8 @@ from kubesim.api.resources import (
 )
 from kubesim.api.stored import Object
 from kubesim.api.wire import Request
+from kubesim.apiserver.admission.webhook_errors import CallError, status_message
+from kubesim.apiserver.admission.webhook_https import _tls_context
 from kubesim.sim import Simulation
 
 RULE = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["*"], "resources": ["configmaps"]}
@@ -148,6 +150,9 @@ async def test_a_webhook_with_a_missing_service_or_no_endpoints_fails_the_reques
         await api.create(SERVICES, {"metadata": {"name": "guard"}, "spec": {"ports": [{"port": 443}]}})
         error = await refusal(api.create(CONFIG_MAPS, config()))
         assert error.message.endswith('no endpoints available for service "guard"')
+        await api.patch(SERVICES, "guard", {"spec": {"ports": [{"port": 8443}]}})
+        error = await refusal(api.create(CONFIG_MAPS, config()))
+        assert error.message.endswith('no service port 443 found for service "guard"')
         listen(sim, "guard.default.svc", lambda _request: {})
         await api.create(CONFIG_MAPS, config())
 
@@ -179,6 +184,8 @@ INVALID: list[tuple[Object, str]] = [
     ({"sideEffects": "Some"}, 'Unsupported value: "Some": supported values: "None", "NoneOnDryRun"'),
     ({"admissionReviewVersions": []}, "admissionReviewVersions: Required value: must specify one of v1, v1beta1"),
     ({"timeoutSeconds": 31}, "Invalid value: 31: the timeout value must be between 1 and 30 seconds"),
+    ({"failurePolicy": ""}, 'failurePolicy: Unsupported value: ""'),
+    ({"clientConfig": {"url": "https://a.b:port"}}, 'invalid port ":port" after host'),
     ({"clientConfig": {}}, "clientConfig: Required value: exactly one of url or service is required"),
     (
         {"clientConfig": {"url": "http://a.b"}},
@@ -259,3 +266,76 @@ async def test_a_mutating_webhook_changes_the_delete_options_of_an_eviction(sim:
         await configure(api, MUTATING_WEBHOOKS, hook("a.b.c", rules=[{**RULE, "resources": ["pods/eviction"]}]))
         await api.server.handle(Request("create", PODS, "default", "web", "eviction", {}, credential=api.credential))
         assert api.server.latest(PODS, "web", "default").object["metadata"]["deletionGracePeriodSeconds"] == 7
+
+
+def add(path: str, value: Any) -> Object:
+    return patch({"op": "add", "path": path, "value": value})
+
+
+async def test_an_unusable_response_fails_the_request_with_its_cause(sim: Simulation, boot: Any) -> None:
+    rows: list[tuple[Object, str]] = [
+        ({"allowed": "true"}, "AdmissionResponse.response.allowed of type bool"),
+        ({"allowed": False, "status": "no"}, "AdmissionResponse.response.status of type v1.Status"),
+        ({"patchType": "JSONPatch", "patch": "[{}]"}, "illegal base64 data at input byte 0"),
+        ({"patchType": "JSONPatch", "patch": "e30="}, "cannot unmarshal object into Go value of type jsonpatch.Patch"),
+        (add("/metadata/labels/a", "b"), 'add operation does not apply: doc is missing path: "/metadata/labels/a"'),
+        (add("/metadata/labels", {"a": "b c"}), 'metadata.labels: Invalid value: "b c"'),
+        (add("/metadata/namespace", "other"), "does not match the namespace sent on the request"),
+    ]
+    async with boot(sim) as api:
+        await api.create(CONFIG_MAPS, config(row=""))
+        listen(sim, "a.b.c", lambda request: rows[int(request["object"]["data"]["row"])][0])
+        await configure(api, MUTATING_WEBHOOKS, hook("a.b.c"))
+        for index, (_, text) in enumerate(rows):
+            assert text in (await refusal(api.patch(CONFIG_MAPS, "x", {"data": {"row": str(index)}}))).message
+
+
+async def test_validating_webhooks_run_in_parallel_and_may_not_return_a_patch(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        listen(sim, "slow.b.c", lambda _: asyncio.sleep(3, {"allowed": False}))
+        listen(sim, "fast.b.c", lambda _: asyncio.sleep(2, add("/data", {})))
+        await configure(api, VALIDATING_WEBHOOKS, hook("slow.b.c"), hook("fast.b.c"))
+        before = sim.clock.now()
+        error = await refusal(api.create(CONFIG_MAPS, config()))
+        assert error.message.endswith("validating webhook may not return response.patch")
+        assert sim.clock.now() - before == 3
+
+
+async def test_a_webhook_is_matched_at_its_turn_and_not_reinvoked_for_its_own_patch(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        first = listen(sim, "first.b.c", lambda _: add("/data/a", "b"))
+        second = listen(sim, "second.b.c", lambda _: {})
+        unmatched = hook(
+            "none.b.c",
+            reinvocationPolicy="IfNeeded",
+            matchConditions=[{"name": "a", "expression": "has(object.data.a)"}],
+        )
+        last = hook("second.b.c", matchConditions=[{"name": "a", "expression": "object.data.a == 'b'"}])
+        await configure(api, MUTATING_WEBHOOKS, unmatched, hook("first.b.c", reinvocationPolicy="IfNeeded"), last)
+        await api.create(CONFIG_MAPS, config(k="v"))
+        assert len(first) == len(second) == 1
+
+
+async def test_a_webhook_receives_the_options_of_the_operation_and_can_warn_on_delete(
+    sim: Simulation, boot: Any
+) -> None:
+    async with boot(sim) as api:
+        await api.create(CONFIG_MAPS, config())
+        heard = listen(sim, "a.b.c", lambda _: {"warnings": ["careful"]})
+        await configure(api, VALIDATING_WEBHOOKS, hook("a.b.c"))
+        await api.patch(CONFIG_MAPS, "x", {"data": {"k": "v"}})
+        assert heard[-1]["options"]["kind"] == "UpdateOptions"
+        response = await api.delete(CONFIG_MAPS, "x", {"dryRun": ["All"], "gracePeriodSeconds": 0})
+        assert response.warnings == ("careful",)
+        assert heard[-1]["dryRun"]
+        assert heard[-1]["options"]["gracePeriodSeconds"] == 0
+
+
+def test_a_ca_bundle_without_a_certificate_is_a_call_error() -> None:
+    with pytest.raises(CallError, match="unable to parse bytes as PEM block"):
+        _tls_context("Cg==")
+
+
+def test_an_http_error_has_the_message_of_client_go() -> None:
+    assert status_message(503, b"") == "the server is currently unable to handle the request"
+    assert status_message(500, b"it's bad").startswith("""an error on the server ("it's bad")""")
