@@ -46,7 +46,7 @@ class PodSecurity(AdmissionPlugin):
             return
         namespace = self.lookup(NAMESPACES, attributes.context.request.namespace, "")
         labels = (namespace.object["metadata"].get("labels") or {}) if namespace is not None else {}
-        if len(labels) <= 1:  # Fast path: most namespaces have only the kubernetes.io/metadata.name label.
+        if len(labels) == 1 and "kubernetes.io/metadata.name" in labels:  # Fast path: most have no other label.
             return
         policy, _ = policy_to_evaluate(labels)
         if policy.enforce.level == policy.warn.level == PRIVILEGED:

@@ -11,7 +11,6 @@ from kubesim.api.stored import Object
 from kubesim.apiserver.pod_security.parts import (
     Violation,
     container_names_where,
-    containers_of,
     format_containers,
     format_setters,
     is_in_user_namespace,
@@ -90,7 +89,7 @@ def capabilities(_: Object, spec: Object) -> Violation | None:
 def host_namespaces(_: Object, spec: Object) -> Violation | None:
     """The node's network, PID and IPC namespaces are forbidden."""
     found = [f"{name}=true" for name in ("hostNetwork", "hostPID", "hostIPC") if spec.get(name)]
-    return Violation("host namespaces", ", ".join(sorted(found))) if found else None
+    return Violation("host namespaces", ", ".join(found)) if found else None
 
 
 def host_path_volumes(_: Object, spec: Object) -> Violation | None:
@@ -250,8 +249,7 @@ def windows_host_process(_: Object, spec: Object) -> Violation | None:
     def is_bad(holder: Object) -> bool:
         return bool((security_context_of(holder).get("windowsOptions") or {}).get("hostProcess"))
 
-    names = [container.get("name", "") for container in containers_of(spec) if is_bad(container)]
-    bad_setters = format_setters(is_bad(spec), names)
+    bad_setters = format_setters(is_bad(spec), container_names_where(spec, is_bad))
     if not bad_setters:
         return None
     return Violation("hostProcess", f"{bad_setters} must not set securityContext.windowsOptions.hostProcess=true")

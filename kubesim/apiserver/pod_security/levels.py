@@ -67,6 +67,7 @@ RESTRICTED_CHECKS: tuple[tuple[str, Versions], ...] = (
         ((8, allow_privilege_escalation), (25, allow_privilege_escalation_25)),
     ),
     ("capabilities_restricted", ((22, capabilities), (25, capabilities_25))),
+    ("procMount_restricted", ((35, baseline.proc_mount),)),  # Also in a user namespace.
     ("restrictedVolumes", ((0, restricted_volumes),)),
     ("runAsNonRoot", ((0, run_as_non_root), (35, run_as_non_root_35))),
     ("runAsUser", ((23, run_as_user), (35, run_as_user_35))),
@@ -78,6 +79,7 @@ RESTRICTED_CHECKS: tuple[tuple[str, Versions], ...] = (
 # The baseline check that each restricted check overrides.
 OVERRIDES = {
     "capabilities_restricted": "capabilities_baseline",
+    "procMount_restricted": "procMount",
     "restrictedVolumes": "hostPathVolumes",
     "seccompProfile_restricted": "seccompProfile_baseline",
 }

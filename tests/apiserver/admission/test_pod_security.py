@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import gzip
+import json
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -116,3 +119,20 @@ def test_a_pinned_version_skips_checks_that_were_added_later() -> None:
     assert forbidden_detail(evaluate_pod(LevelVersion("restricted"), {}, hungry)) == (
         'restricted volume types (volumes "v", "w" use restricted volume types "hostPath", "nfs")'
     )
+
+
+def test_every_level_and_version_reports_what_a_real_server_does() -> None:
+    recording = Path(__file__).parents[2] / "golden" / "pod-security.json.gz"
+    for case in json.loads(gzip.decompress(recording.read_bytes())):
+        for level, minor, expected in case["answers"]:
+            violations = evaluate_pod(LevelVersion(level, minor), case["pod"]["metadata"], case["pod"]["spec"])
+            assert forbidden_detail(violations) == expected, (level, minor)
+
+
+async def test_a_status_update_of_the_namespace_cannot_disable_enforcement(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await label(api, "restricted")
+        unnamed = {"metadata": {"labels": {"kubernetes.io/metadata.name": None}}}
+        await api.patch(NAMESPACES, "default", unnamed, subresource="status")
+        with pytest.raises(ForbiddenError, match="violates PodSecurity"):
+            await api.pod()
