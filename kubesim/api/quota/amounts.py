@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from kubesim.api.conditions import condition
-from kubesim.api.quantity import DECIMAL_SI, Amount, WireQuantity, format_amount, milli, parse
+from kubesim.api.quantity import DECIMAL_SI, Amount, WireQuantity, format_amount, parse
 from kubesim.api.stored import Object
 
 Amounts = dict[str, Amount]
@@ -91,13 +91,13 @@ def equal(first: Mapping[str, Amount], second: Mapping[str, Amount]) -> bool:
 def pod_requests(pod: Object) -> Amounts:
     """The total requests of a Pod, including overhead."""
     spec = pod.get("spec") or {}
-    return plus(_total(spec, "requests"), amounts(spec.get("overhead")))
+    return plus(total_without_overhead(spec, "requests"), amounts(spec.get("overhead")))
 
 
 def pod_limits(pod: Object) -> Amounts:
     """The total limits of a Pod. Overhead is added only to resources that have a limit."""
     spec = pod.get("spec") or {}
-    total = _total(spec, "limits")
+    total = total_without_overhead(spec, "limits")
     overhead = amounts(spec.get("overhead"))
     return plus(total, {name: amount for name, amount in overhead.items() if total.get(name, ZERO).nano})
 
@@ -119,6 +119,9 @@ def with_status_resources(pod: Object) -> Object:
         reported = statuses.get(container["name"], {})
         if reported.get("resources") is None:
             return container
+        actual = reported["resources"]
+        if actual == container.get("resources") and reported.get("allocatedResources") == actual.get("requests"):
+            return container  # Fast path: no resize is in progress.
         desired = {} if is_infeasible else container
         requests, limits = (largest(_of(desired, kind), _of(reported, kind)) for kind in ("requests", "limits"))
         requests = largest(requests, amounts(reported.get("allocatedResources")))
@@ -129,19 +132,8 @@ def with_status_resources(pod: Object) -> Object:
     return {**pod, "spec": {**spec, "containers": containers, "initContainers": initial}}
 
 
-def is_best_effort(spec: Object) -> bool:
-    """Whether neither the Pod nor a container has requests or limits for cpu or memory."""
-    holders = (spec, *(spec.get("containers") or ()), *(spec.get("initContainers") or ()))
-    for holder in holders:
-        resources = holder.get("resources") or {}
-        for kind in ("requests", "limits"):
-            stated = resources.get(kind) or {}
-            if any(milli(stated.get(name, 0)) for name in ("cpu", "memory")):
-                return False
-    return True
-
-
-def _total(spec: Object, kind: str) -> Amounts:
+def total_without_overhead(spec: Object, kind: str) -> Amounts:
+    """The requests or limits of a Pod: its Pod-level ones, and otherwise those of its containers."""
     return {**container_total(spec, kind), **_of(spec, kind)}
 
 

@@ -78,8 +78,9 @@ class Scope(NamedTuple):
             return bool(names)
         if self.operator == DOES_NOT_EXIST:
             return not names
-        is_named = any(name in self.values for name in names)
-        return is_named == (self.operator == IN)
+        if self.operator == IN:
+            return any(name in self.values for name in names)
+        return not names or any(name not in self.values for name in names)
 
 
 def selectors_of(spec: Object) -> list[Scope]:

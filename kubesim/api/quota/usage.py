@@ -4,24 +4,25 @@ A Pod uses its requests and limits; a terminated Pod only counts as an object. A
 both in total and for its StorageClass. A Service uses node ports and load balancers. All other kinds are only counted.
 
 Upstream: pkg/quota/v1/{install,evaluator/core}, CalculateUsage in k8s.io/apiserver/pkg/quota/v1.
+Left out: the devices of a DeviceClass.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
-from kubesim.api.quantity import Amount, parse
+from kubesim.api.quantity import NANO, Amount, parse, value
 from kubesim.api.quota.amounts import (
     ONE,
     ZERO,
     Amounts,
     amounts,
     count,
-    is_best_effort,
     mask,
     plus,
     pod_limits,
     pod_requests,
+    with_status_resources,
 )
 from kubesim.api.quota.evaluator import (
     BEST_EFFORT,
@@ -37,8 +38,9 @@ from kubesim.api.quota.evaluator import (
     selectors_of,
 )
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PODS, SERVICES, Resource
-from kubesim.api.services import STORAGE_CLASS_ANNOTATION, TERMINAL_PHASES
+from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
+from kubesim.api.volume_match import class_of
 from kubesim.sim import parse_timestamp
 
 COMPUTE = ("cpu", "memory", "ephemeral-storage")
@@ -104,7 +106,8 @@ class PodEvaluator(Evaluator):
         """Counts the Pod, and also its requests and limits until it has terminated."""
         if not is_charged(obj, now):
             return {self.count_name: ONE}
-        return {self.count_name: ONE, **_compute(pod_requests(obj), pod_limits(obj))}
+        pod = with_status_resources(obj)
+        return {self.count_name: ONE, **_compute(pod_requests(pod), pod_limits(pod))}
 
     def in_scope(self, scope: Scope, obj: Object) -> bool:
         """Matches on the Pod's deadline, QoS class, PriorityClass or affinity."""
@@ -112,7 +115,8 @@ class PodEvaluator(Evaluator):
         if scope.name in (TERMINATING, NOT_TERMINATING):
             return is_terminating(obj) == (scope.name == TERMINATING)
         if scope.name in (BEST_EFFORT, NOT_BEST_EFFORT):
-            return is_best_effort(spec) == (scope.name == BEST_EFFORT)
+            is_best_effort = (obj.get("status") or {}).get("qosClass") == BEST_EFFORT
+            return is_best_effort == (scope.name == BEST_EFFORT)
         if scope.name == PRIORITY_CLASS:
             name = spec.get("priorityClassName")
             return scope.admits([name] if name else [])
@@ -124,12 +128,13 @@ class PodEvaluator(Evaluator):
         if not wanted:
             return ""
         spec = obj.get("spec") or {}
-        whole = _stated(spec)
+        if any((spec.get("resources") or {}).values()):  # Any Pod-level request or limit exempts the Pod.
+            return ""
         silent: dict[str, set[str]] = {}
         for container in (*(spec.get("containers") or ()), *(spec.get("initContainers") or ())):
             stated = _stated(container)
             for name in wanted:
-                if name not in stated and name not in whole:
+                if name not in stated:
                     silent.setdefault(name, set()).add(container.get("name", ""))
         parts = [f"{name} for: {','.join(sorted(silent[name]))}" for name in sorted(silent)]
         return f"must specify {'; '.join(parts)}" if parts else ""
@@ -203,17 +208,15 @@ class ClaimEvaluator(Evaluator):
         """Counts the claim, and the larger of its requested and allocated storage."""
         spec = obj.get("spec") or {}
         status = obj.get("status") or {}
-        annotations = (obj.get("metadata") or {}).get("annotations") or {}
-        storage_class = annotations.get(STORAGE_CLASS_ANNOTATION) or spec.get("storageClassName") or ""
+        storage_class = class_of(obj)
         used = {self.count_name: ONE, CLAIMS: ONE}
         if storage_class:
             used[storage_class + OF_CLASS + CLAIMS] = ONE
         requested = ((spec.get("resources") or {}).get("requests") or {}).get("storage")
         if requested is not None:
-            amount = parse(requested)
-            allocated = (status.get("allocatedResources") or {}).get("storage")
-            if allocated is not None and parse(allocated).nano > amount.nano:
-                amount = parse(allocated)
+            allocated = (status.get("allocatedResources") or {}).get("storage", 0)
+            larger = max(requested, allocated, key=value)
+            amount = Amount(value(larger) * NANO, parse(larger).format)  # Rounded up to whole bytes.
             used[STORAGE] = amount
             if storage_class:
                 used[storage_class + OF_CLASS + STORAGE] = amount

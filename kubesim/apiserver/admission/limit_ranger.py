@@ -12,7 +12,7 @@ from typing import Any
 from kubesim.api.meta import with_fields
 from kubesim.api.quantity import Amount, canonical, format_amount, parse
 from kubesim.api.quota import amounts
-from kubesim.api.quota.amounts import pod_limits, pod_requests
+from kubesim.api.quota.amounts import total_without_overhead
 from kubesim.api.resources import LIMIT_RANGES, PERSISTENT_VOLUME_CLAIMS, PODS
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, Attributes, Target
@@ -47,7 +47,7 @@ class LimitRanger(AdmissionPlugin):
     def mutate(self, attributes: Attributes) -> Object:
         """Sets the default requests and limits on a Pod."""
         obj = attributes.obj
-        if attributes.context.request.resource != PODS:
+        if attributes.context.request.resource != PODS or _is_being_deleted(attributes):
             return obj
         for limit_range in self.in_namespace(LIMIT_RANGES, attributes.context.request.namespace):
             defaulted = with_defaults(obj, _limits_of(limit_range))
@@ -60,7 +60,7 @@ class LimitRanger(AdmissionPlugin):
 
     def validate(self, attributes: Attributes) -> None:
         """Rejects the object with all violations of the first LimitRange that it violates."""
-        if attributes.old is not None and attributes.old["metadata"].get("deletionTimestamp"):
+        if _is_being_deleted(attributes):
             return
         find = pod_violations if attributes.context.request.resource == PODS else pvc_violations
         for limit_range in self.in_namespace(LIMIT_RANGES, attributes.context.request.namespace):
@@ -69,6 +69,10 @@ class LimitRanger(AdmissionPlugin):
                 why = problems[0] if len(problems) == 1 else f"[{', '.join(problems)}]"
                 decision = VIOLATED(limit_range=limit_range.name, message=why, waits_for=[subject_name(limit_range)])
                 raise attributes.refuse(why, Explanation(decision, decision.waits_for))
+
+
+def _is_being_deleted(attributes: Attributes) -> bool:
+    return attributes.old is not None and "deletionTimestamp" in attributes.old["metadata"]
 
 
 def _limits_of(limit_range: Stored) -> list[Object]:
@@ -124,7 +128,9 @@ def pod_violations(pod: Object, limits: list[Object]) -> Iterator[str]:
                 resources = container.get("resources") or {}
                 yield from _violations(item, amounts(resources.get("requests")), amounts(resources.get("limits")))
         elif item.get("type") == POD:
-            yield from _violations(item, pod_requests(pod), pod_limits(pod))
+            yield from _violations(
+                item, total_without_overhead(spec, "requests"), total_without_overhead(spec, "limits")
+            )
 
 
 def pvc_violations(claim: Object, limits: list[Object]) -> Iterator[str]:

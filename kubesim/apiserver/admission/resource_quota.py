@@ -1,14 +1,16 @@
 """ResourceQuota: rejects objects that would exceed a quota of their namespace.
 
 It runs last because it writes: it adds the new object's usage to `status.used` of every matching quota, and the object
-is stored only if that succeeds. When two requests compete for the remaining quota, the second gets a conflict, rereads
-the quota and is rejected. A dry run does not write. If the object is then not stored, the quota controller corrects the
-usage at its next full resync. A quota is enforced once that controller has written its status.
-Upstream: k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go. Left out: limiting by configuration.
+is stored only if that succeeds. Requests are evaluated one at a time, so two cannot both take the last of a quota.
+After a conflict with another writer, the quota is checked again. A dry run does not write. If the object is then not
+stored, the quota controller corrects the usage. A quota is enforced once that controller has written its status.
+Upstream: k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go. Left out: limiting by configuration,
+batches of requests, and PVC status updates, which only the controller counts.
 """
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Mapping
 
 import msgspec
@@ -55,6 +57,7 @@ class ResourceQuota(AdmissionPlugin):
     def __init__(self, context: PluginContext) -> None:
         super().__init__(context)
         self._evaluators: dict[Resource, Evaluator | None] = {}
+        self._evaluating = asyncio.Lock()
 
     def handles(self, target: Target) -> bool:
         """Creates, updates of kinds whose usage or scopes can change, and Pod resizes."""
@@ -66,20 +69,26 @@ class ResourceQuota(AdmissionPlugin):
         return target.operation == CREATE or (target.operation == UPDATE and evaluator.charges_updates)
 
     async def reserve(self, attributes: Attributes) -> None:
-        """Checks all quotas and then records the usage. Retries if a quota was updated concurrently."""
-        context = attributes.context
+        """Evaluates a request in a namespace with quotas, after the earlier requests."""
         if _is_pod_update_within_scopes(attributes):
             return
+        if quotas := self.in_namespace(RESOURCE_QUOTAS, attributes.context.request.namespace):
+            async with self._evaluating:
+                await self._evaluate(attributes, [quota.name for quota in quotas])
+
+    async def _evaluate(self, attributes: Attributes, uncharged: list[str]) -> None:
+        """Checks the named quotas and then records the usage. Retries if a quota was updated concurrently."""
+        context = attributes.context
         for tries_left in reversed(range(TRIES_MAX)):
-            quotas = self.in_namespace(RESOURCE_QUOTAS, context.request.namespace)
-            if not quotas:
-                return
+            latest = (self.lookup(RESOURCE_QUOTAS, name, context.request.namespace) for name in uncharged)
+            quotas = [quota for quota in latest if quota is not None]
             charges = self._check_quotas(attributes, quotas)
             if context.request.options.dry_run:
                 return
             try:
                 for charge in charges:
                     await self._charge(attributes, charge)
+                    uncharged.remove(charge.quota.name)
                 return
             except ConflictError:
                 if not tries_left:
@@ -111,8 +120,6 @@ class ResourceQuota(AdmissionPlugin):
                 decision = USAGE_UNKNOWN(quota=quota.name, waits_for=[subject_name(quota)])
                 raise attributes.refuse(why, Explanation(decision, decision.waits_for))
             interesting.append(quota)
-        if not interesting:
-            return []
         return _charges(attributes, interesting, evaluator)
 
     def _evaluator(self, resource: Resource) -> Evaluator | None:

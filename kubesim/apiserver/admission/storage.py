@@ -19,6 +19,7 @@ from kubesim.api.resources import (
 )
 from kubesim.api.services import STORAGE_CLASS_ANNOTATION
 from kubesim.api.stored import Object, Stored
+from kubesim.api.volume_match import class_of
 from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, Attributes, Target
 from kubesim.apiserver.explanation import Explanation
 from kubesim.apiserver.kinds.storage import IS_DEFAULT
@@ -100,13 +101,6 @@ class PersistentVolumeClaimResize(AdmissionPlugin):
             if found is not None:
                 explanation = Explanation(NOT_EXPANDABLE(storage_class=found.name), (f"StorageClass {found.name}",))
             raise attributes.refuse(CANNOT_GROW, explanation)
-
-
-def class_of(claim: Object) -> str:
-    """Returns the name of a PVC's StorageClass, or "" if it has none."""
-    annotations = claim["metadata"].get("annotations") or {}
-    name: str = annotations.get(STORAGE_CLASS_ANNOTATION) or (claim.get("spec") or {}).get("storageClassName") or ""
-    return name
 
 
 def newest_default(classes: Iterable[Stored], annotations: tuple[str, ...]) -> Stored | None:

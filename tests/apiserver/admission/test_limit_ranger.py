@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from kubesim.api.errors import ForbiddenError, InvalidError
-from kubesim.api.resources import LIMIT_RANGES, PERSISTENT_VOLUME_CLAIMS, PODS
+from kubesim.api.resources import LIMIT_RANGES, PERSISTENT_VOLUME_CLAIMS, PODS, RUNTIME_CLASSES
 from kubesim.api.stored import Object
 from kubesim.sim import Simulation
 
@@ -84,3 +84,12 @@ async def test_an_invalid_limit_range_is_rejected(sim: Simulation, boot: Any) ->
         assert "spec.limits[0].default: Forbidden: may not be specified when `type` is 'Pod'" in text
         assert 'spec.limits[1].type: Duplicate value: "Pod"' in text
         assert 'spec.limits[2].type: Invalid value: "Bogus": must be a standard limit type or fully qualified' in text
+
+
+async def test_pod_overhead_does_not_count_against_a_limit_range(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.account()
+        overhead = {"podFixed": {"cpu": "250m"}}
+        await api.create(RUNTIME_CLASSES, {"metadata": {"name": "vm"}, "handler": "runc", "overhead": overhead})
+        await limit(api, {"type": "Pod", "max": {"cpu": "1"}})
+        await api.create(PODS, pod({"limits": {"cpu": "1"}}, runtimeClassName="vm"))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 import pytest
@@ -9,12 +10,13 @@ import pytest
 from kubesim.api.errors import ForbiddenError, InvalidError
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PODS, RESOURCE_QUOTAS, SECRETS, SERVICES
 from kubesim.api.stored import Object
+from kubesim.api.wire import STRATEGIC_MERGE_PATCH
 from kubesim.sim import Simulation
 
 
-async def quota(api: Any, hard: Object, used: Object | None = None, **spec: Any) -> None:
+async def quota(api: Any, hard: Object, used: Object | None = None, name: str = "q", **spec: Any) -> None:
     """A quota that its controller has seen: nothing is used unless said."""
-    made = await api.create(RESOURCE_QUOTAS, {"metadata": {"name": "q"}, "spec": {"hard": hard, **spec}})
+    made = await api.create(RESOURCE_QUOTAS, {"metadata": {"name": name}, "spec": {"hard": hard, **spec}})
     status = {"hard": hard, "used": {**dict.fromkeys(hard, "0"), **(used or {})}}
     await api.update(RESOURCE_QUOTAS, {**made.object, "status": status}, subresource="status")
 
@@ -154,3 +156,92 @@ async def test_quota_scopes_are_immutable(sim: Simulation, boot: Any) -> None:
         with pytest.raises(InvalidError) as refused:
             await api.patch(RESOURCE_QUOTAS, "q", {"spec": {"scopes": ["BestEffort"]}})
         assert str(refused.value).endswith('spec.scopes: Invalid value: ["BestEffort"]: field is immutable')
+
+
+@pytest.mark.parametrize("names", [["q"], ["q", "r"]])
+async def test_concurrent_creates_are_each_charged_once(
+    sim: Simulation, boot: Any, monkeypatch: pytest.MonkeyPatch, names: list[str]
+) -> None:
+    async with boot(sim) as api:
+        for name in names:
+            await quota(api, {"secrets": "8"}, name=name)
+        storage = api.server.registries["", "resourcequotas"].storage
+        update = storage.update
+
+        async def slow_update(*arguments: Any) -> Any:
+            await asyncio.sleep(0.01)
+            return await update(*arguments)
+
+        monkeypatch.setattr(storage, "update", slow_update)
+        await asyncio.gather(*(api.create(SECRETS, {"metadata": {"name": f"s{index}"}}) for index in range(8)))
+        assert await used(api) == {"secrets": "8"}
+
+
+async def test_a_conflict_on_one_quota_does_not_charge_another_twice(
+    sim: Simulation, boot: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with boot(sim) as api:
+        for name in ("q", "r"):
+            await quota(api, {"secrets": "1"}, name=name)
+        storage = api.server.registries["", "resourcequotas"].storage
+
+        async def update_after_another_writer(*arguments: Any) -> Any:
+            monkeypatch.undo()
+            await api.patch(RESOURCE_QUOTAS, "r", {"metadata": {"labels": {"a": "b"}}})
+            return await storage.update(*arguments)
+
+        monkeypatch.setattr(storage, "update", update_after_another_writer)
+        await api.create(SECRETS, {"metadata": {"name": "a"}})
+        assert await used(api) == {"secrets": "1"}
+
+
+async def test_a_pod_with_pod_level_resources_need_not_specify_the_others(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.account()
+        await quota(api, {"limits.cpu": "2", "requests.memory": "1Gi"})
+        await api.create(PODS, pod("a", resources={"requests": {"memory": "1Mi"}}))
+        assert "must specify" in await refusal(api, PODS, pod("b", resources={}))
+
+
+async def test_the_best_effort_scope_follows_the_qos_class(sim: Simulation, boot: Any) -> None:
+    """Even empty Pod-level resources replace those of the containers."""
+    async with boot(sim) as api:
+        await api.account()
+        await quota(api, {"pods": "1"}, scopes=["BestEffort"])
+        await api.create(PODS, pod("a", {"cpu": "1"}, resources={}))
+        assert await used(api) == {"pods": "1"}
+
+
+async def test_a_pod_uses_its_old_requests_until_the_kubelet_has_resized_it(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.account()
+        await quota(api, {"cpu": "2"})
+        await api.create(PODS, pod("a", {"cpu": "2"}))
+        status = {"containerStatuses": [{"name": "c", "resources": {"requests": {"cpu": "2"}}}]}
+        await api.patch(PODS, "a", {"status": status}, subresource="status")
+        for cpu in ("1", "2"):
+            await api.patch(PODS, "a", pod("a", {"cpu": cpu}), STRATEGIC_MERGE_PATCH, subresource="resize")
+        assert await used(api) == {"cpu": "2"}
+
+
+def claim(storage: str, **spec: Any) -> Object:
+    resources = {"requests": {"storage": storage}}
+    return {"metadata": {"name": "c"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": resources, **spec}}
+
+
+async def test_storage_is_charged_in_whole_bytes(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await quota(api, {"requests.storage": "10Gi"})
+        await api.create(PERSISTENT_VOLUME_CLAIMS, claim("0.1Gi"))
+        assert await used(api) == {"requests.storage": "107374183"}
+
+
+async def test_one_unlisted_attributes_class_satisfies_not_in(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        scope = {"scopeName": "VolumeAttributesClass", "operator": "NotIn", "values": ["slow"]}
+        await quota(api, {"persistentvolumeclaims": "0"}, scopeSelector={"matchExpressions": [scope]})
+        await api.create(PERSISTENT_VOLUME_CLAIMS, claim("1Gi", volumeAttributesClassName="slow"))
+        status = {"phase": "Bound", "currentVolumeAttributesClassName": "slow"}
+        await api.patch(PERSISTENT_VOLUME_CLAIMS, "c", {"status": status}, subresource="status")
+        with pytest.raises(ForbiddenError, match="exceeded quota"):
+            await api.patch(PERSISTENT_VOLUME_CLAIMS, "c", {"spec": {"volumeAttributesClassName": "fast"}})
