@@ -19,10 +19,11 @@ from typing import Any
 from kubesim.api import json_codec
 from kubesim.api.container_defaults import default_host_network_ports, default_requests_from_limits
 from kubesim.api.errors import AlreadyExistsError, ApiError, ConflictError, NotFoundError, TransportError
+from kubesim.api.pod_references import api_reference
 from kubesim.api.resources import PODS
 from kubesim.api.services import MIRROR_POD
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import Pod, PodSpec, Volume
+from kubesim.api.views import Pod
 from kubesim.client.client import Client
 from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.node_config import NodeConfig
@@ -216,35 +217,6 @@ def mirror_of(pod: Object, node: str, node_uid: str) -> Object:
         "metadata": {**metadata, "annotations": annotations, "ownerReferences": [owner]},
         "spec": pod["spec"],
     }
-
-
-def api_reference(spec: PodSpec) -> str:
-    """The kind of API object that the Pod refers to, or "". Static Pods must not refer to any."""
-    containers = (*spec.containers, *spec.init_containers)
-    values = {kind for container in containers for each in container.env for kind in each.value_from or ()}
-    env_from = [each for container in containers for each in container.env_from]
-    needs = {
-        "serviceaccounts": spec.service_account_name,
-        "secrets": spec.image_pull_secrets or "secretKeyRef" in values or any(each.secret_ref for each in env_from),
-        "configmaps": "configMapKeyRef" in values or any(each.config_map_ref for each in env_from),
-        "resourceclaims": spec.resource_claims,
-    }
-    return next((name for name, is_needed in needs.items() if is_needed), "") or next(
-        filter(None, map(_volume_reference, spec.volumes)), ""
-    )
-
-
-def _volume_reference(volume: Volume) -> str:
-    projected = [kind for source in (volume.projected or {}).get("sources") or () for kind in source]
-    needs = {
-        "secrets": volume.secret or "secret" in projected,
-        "configmaps": volume.config_map or "configMap" in projected,
-        "serviceaccounts (via projected volumes)": "serviceAccountToken" in projected,
-        "csidrivers (via CSI volumes)": volume.csi,
-        "persistentvolumeclaims": volume.persistent_volume_claim,
-        "persistentvolumeclaims (via ephemeral volumes)": volume.ephemeral,
-    }
-    return next((name for name, is_needed in needs.items() if is_needed), "")
 
 
 RUN_FROM_MANIFEST = Rule(

@@ -6,9 +6,18 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.errors import ForbiddenError
+from kubesim.api.errors import ApiError, ForbiddenError
 from kubesim.api.meta import with_fields
-from kubesim.api.resources import CONFIG_MAPS, LEASES, NAMESPACES, NODES, PODS, PRIORITY_CLASSES, SERVICE_ACCOUNTS
+from kubesim.api.resources import (
+    CONFIG_MAPS,
+    CSI_NODES,
+    LEASES,
+    NAMESPACES,
+    NODES,
+    PODS,
+    PRIORITY_CLASSES,
+    SERVICE_ACCOUNTS,
+)
 from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate
 from kubesim.apiserver.admission import AdmissionPlugin
@@ -113,6 +122,45 @@ async def test_the_token_is_not_mounted_when_automount_is_disabled(sim: Simulati
         assert spec["imagePullSecrets"] == [{"name": "pull"}]
         loud = pod_body("b", serviceAccountName="quiet", automountServiceAccountToken=True)
         assert "volumes" in (await api.create(PODS, loud)).object["spec"]
+
+
+async def test_a_container_added_to_a_copy_of_a_pod_shares_its_token_volume(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        original = (await api.pod()).object["spec"]
+        containers = [*original["containers"], {"name": "sidecar", "image": "i"}]
+        copy = (await api.pod("copy", containers=containers, volumes=original["volumes"])).object["spec"]
+        assert copy["volumes"] == original["volumes"]
+        assert copy["containers"][1]["volumeMounts"] == original["containers"][0]["volumeMounts"]
+
+
+async def debug(api: Any, name: str, **container: Any) -> None:
+    spec = {"ephemeralContainers": [{"name": "debugger", "image": "i", **container}]}
+    await api.patch(PODS, name, {"spec": spec}, subresource="ephemeralcontainers")
+
+
+@pytest.mark.parametrize("value", ["true", "True"])
+async def test_mountable_secrets_apply_to_env_from_and_ephemeral_containers(
+    sim: Simulation, boot: Any, value: str
+) -> None:
+    async with boot(sim) as api:
+        metadata = {"name": "strict", "annotations": {"kubernetes.io/enforce-mountable-secrets": value}}
+        await api.create(SERVICE_ACCOUNTS, {"metadata": metadata, "secrets": [{"name": "listed"}]})
+        other = [{"secretRef": {"name": "other"}}]
+        with pytest.raises(ForbiddenError, match="container c with envFrom referencing secret"):
+            await api.pod(serviceAccountName="strict", containers=[{"name": "c", "image": "i", "envFrom": other}])
+        await api.pod("p", serviceAccountName="strict")
+        with pytest.raises(ApiError, match=r"^ephemeral container debugger with envFrom referencing secret"):
+            await debug(api, "p", envFrom=other)
+        await debug(api, "p", envFrom=[{"secretRef": {"name": "listed"}}])
+
+
+async def test_an_ephemeral_container_needs_the_service_account_of_its_pod(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(SERVICE_ACCOUNTS, {"metadata": {"name": "app"}})
+        await api.pod("p", serviceAccountName="app")
+        await api.delete(SERVICE_ACCOUNTS, "app")
+        with pytest.raises(ForbiddenError, match='serviceaccount "app" not found'):
+            await debug(api, "p")
 
 
 async def test_a_container_that_mounts_its_own_token_is_left_alone(sim: Simulation, boot: Any) -> None:
@@ -235,8 +283,6 @@ async def test_a_kubelet_can_modify_only_pods_that_are_bound_to_it(sim: Simulati
             'pods "p" is forbidden: pod does not have "kubernetes.io/config.mirror" annotation, '
             'node "n1" can only create mirror pods'
         )
-        mirror = with_fields(pod_body(nodeName="n1"), {"annotations": {"kubernetes.io/config.mirror": "x"}}, "metadata")
-        assert "serviceAccountName" not in (await api.create(PODS, mirror, credential=N1)).object["spec"]
 
 
 async def test_a_kubelet_renews_only_its_own_lease(sim: Simulation, boot: Any) -> None:
@@ -251,6 +297,84 @@ async def test_a_kubelet_renews_only_its_own_lease(sim: Simulation, boot: Any) -
         )
         with pytest.raises(ForbiddenError, match='cannot create resource "leases"'):
             await api.create(LEASES, lease, credential=N1)
+
+
+@pytest.mark.parametrize(
+    ("owner", "spec", "problem"),
+    [
+        (None, {}, "can only create pods with an owner reference set to itself"),
+        ({"name": "n2"}, {}, "can only create pods with an owner reference set to itself"),
+        ({"controller": False}, {}, "can only create pods with a controller owner reference set to itself"),
+        ({"blockOwnerDeletion": True}, {}, "must not set blockOwnerDeletion on an owner reference"),
+        ({"uid": "old"}, {}, "node n1 UID mismatch: expected old got "),
+        ({}, {"volumes": [{"name": "v", "configMap": {"name": "a"}}]}, "can not create pods that reference configmaps"),
+        ({}, {"imagePullSecrets": [{"name": "a"}]}, "a mirror pod may not reference secrets"),
+        (
+            {},
+            {"volumes": [{"name": "v", "projected": {"sources": [{"serviceAccountToken": {"path": "t"}}]}}]},
+            "a mirror pod may not use ServiceAccountToken volume projections",
+        ),
+    ],
+)
+async def test_a_mirror_pod_is_owned_by_its_node_and_references_nothing(
+    sim: Simulation, boot: Any, owner: Object | None, spec: Object, problem: str
+) -> None:
+    async with boot(sim) as api:
+        node = {"apiVersion": "v1", "kind": "Node", "name": "n1", "uid": (await api.node()).uid, "controller": True}
+
+        def mirror(owners: list[Object], **spec: Any) -> Object:
+            metadata = {"annotations": {"kubernetes.io/config.mirror": "x"}, "ownerReferences": owners}
+            return with_fields(pod_body(nodeName="n1", **spec), metadata, "metadata")
+
+        with pytest.raises(ForbiddenError, match=problem):
+            await api.create(PODS, mirror([] if owner is None else [node | owner], **spec), credential=N1)
+        assert "serviceAccountName" not in (await api.create(PODS, mirror([node]), credential=N1)).object["spec"]
+
+
+@pytest.mark.parametrize("subresource", ["", "status"])
+async def test_a_kubelet_cannot_change_reserved_labels_or_the_owners_of_its_node(
+    sim: Simulation, boot: Any, subresource: str
+) -> None:
+    async with boot(sim) as api:
+        await api.node()
+
+        async def patch(**metadata: Any) -> None:
+            await api.patch(NODES, "n1", {"metadata": metadata}, subresource=subresource, credential=N1)
+
+        allowed = ("disk", "k8s.io", "x-k8s.io/a", "topology.kubernetes.io/zone", "a.node.kubernetes.io/b")
+        await patch(labels=dict.fromkeys(allowed, "a"))
+        reserved = ("k8s.io/a", "node-restriction.kubernetes.io/a", "node-role.kubernetes.io/a")
+        with pytest.raises(ForbiddenError, match=f"forbidden: is not allowed to modify labels: {', '.join(reserved)}$"):
+            await patch(labels=dict.fromkeys(reserved, "a"))
+        with pytest.raises(ForbiddenError, match='node "n1" is not allowed to modify ownerReferences'):
+            await patch(ownerReferences=[{"apiVersion": "v1", "kind": "Node", "name": "n2", "uid": "u"}])
+
+
+async def test_a_kubelet_cannot_change_labels_through_the_pod_status(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.pod("mine", node="n1")
+        with pytest.raises(ForbiddenError, match='node "n1" cannot update labels through pod status'):
+            await api.patch(PODS, "mine", {"metadata": {"labels": {"a": "b"}}}, subresource="status", credential=N1)
+
+
+async def test_a_kubelet_can_evict_only_pods_that_are_bound_to_it(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+
+        async def evict_from(node: str) -> None:
+            await api.pod(node, node=node)
+            eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": node}}
+            await api.call("create", PODS, node, eviction, subresource="eviction", credential=N1)
+
+        await evict_from("n1")
+        with pytest.raises(ForbiddenError, match="node n1 can only evict pods with spec"):
+            await evict_from("n2")
+
+
+async def test_a_kubelet_creates_only_its_own_csi_node(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(CSI_NODES, {"metadata": {"name": "n1"}}, credential=N1)
+        with pytest.raises(ForbiddenError, match="can only access CSINode with the same name as the requesting node"):
+            await api.create(CSI_NODES, {"metadata": {"name": "n2"}}, credential=N1)
 
 
 # -- the chain itself ---------------------------------------------------------------------------------------

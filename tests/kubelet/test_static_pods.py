@@ -8,11 +8,12 @@ import msgspec
 import pytest
 
 from kubesim.api.errors import TransportError
+from kubesim.api.pod_references import api_reference
 from kubesim.api.resources import PODS
 from kubesim.api.views import PodSpec
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import Kubelet, KubeletConfiguration, default_nodes
-from kubesim.kubelet.static_pods import api_reference, static_pod
+from kubesim.kubelet.static_pods import static_pod
 from kubesim.kubelet.status_manager import readiness
 from kubesim.runtime.cri import File
 from kubesim.sim import Simulation

@@ -1,6 +1,6 @@
 """NodeDeclaredFeatureValidator: rejects a Pod update that needs a feature which the node's kubelet lacks.
 
-A kubelet lists such features in `status.declaredFeatures`. For new Pods the scheduler checks them.
+A kubelet lists such features in `status.declaredFeatures`.
 Upstream: plugin/pkg/admission/nodedeclaredfeatures, k8s.io/component-helpers/nodedeclaredfeatures.
 """
 

@@ -1,11 +1,12 @@
 """PodResizeValidator: rejects resizing a Pod beyond the allocatable resources of its node.
 
 The other Pods of the node are not counted: the kubelet defers a resize until there is room.
-Upstream: plugin/pkg/admission/podresize. Left out: nodes that do not run Linux.
+Upstream: plugin/pkg/admission/podresize.
 """
 
 from __future__ import annotations
 
+from kubesim.api.errors import ForbiddenError
 from kubesim.api.quantity import milli, value
 from kubesim.api.quota.amounts import pod_requests, texts
 from kubesim.api.resources import NODES, PODS
@@ -33,6 +34,10 @@ class PodResizeValidator(AdmissionPlugin):
         node = self.lookup(NODES, name, "")
         if node is None:
             raise attributes.refuse(f'node "{name}" not found')
+        system = (node.object["metadata"].get("labels") or {}).get("kubernetes.io/os", "linux")
+        if system != "linux":
+            why = f'pod resize is only supported on linux nodes, node "{name}" is "{system}"'
+            raise _resize_validation_error(attributes, why, "UnsupportedPlatform")
         allocatable = (node.object.get("status") or {}).get("allocatable") or {}
         requests = texts(pod_requests(pod))
         found = []
@@ -42,4 +47,10 @@ class PodResizeValidator(AdmissionPlugin):
             if wanted > available:
                 found.append(f"{resource}, requested: {wanted}, allocatable: {available}")
         if found:
-            raise attributes.refuse(TOO_MUCH + "; ".join(found))
+            raise _resize_validation_error(attributes, TOO_MUCH + "; ".join(found), "NodeCapacity")
+
+
+def _resize_validation_error(attributes: Attributes, why: str, reason: str) -> ForbiddenError:
+    error = attributes.refuse(why)
+    error.details = {**(error.details or {}), "causes": [{"reason": reason}]}
+    return error

@@ -1,6 +1,6 @@
 """PodTopologyLabels: copies the zone and region labels of a node to its Pods, where the downward API can read them.
 
-The labels are added to the Binding, which copies them to the Pod, and to any Pod that is written with a nodeName. They
+The labels are added to the Binding, which copies them to the Pod, and to any Pod that is created with a nodeName. They
 overwrite existing labels of the same key.
 
 Upstream: plugin/pkg/admission/podtopologylabels.
@@ -11,10 +11,10 @@ from __future__ import annotations
 from kubesim.api.meta import field, with_fields
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
-from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, Attributes, Target
+from kubesim.apiserver.admission.plugin import CREATE, AdmissionPlugin, Attributes, Target
 
 LABELS = ("topology.kubernetes.io/region", "topology.kubernetes.io/zone")
-TARGETS = (Target(CREATE, PODS, ""), Target(UPDATE, PODS, ""), Target(CREATE, PODS, "binding"))
+TARGETS = (Target(CREATE, PODS, ""), Target(CREATE, PODS, "binding"))
 
 
 class PodTopologyLabels(AdmissionPlugin):
@@ -23,13 +23,15 @@ class PodTopologyLabels(AdmissionPlugin):
     name = "PodTopologyLabels"
 
     def handles(self, target: Target) -> bool:
-        """Pods and Bindings."""
+        """New Pods and Bindings."""
         return target in TARGETS
 
     def mutate(self, attributes: Attributes) -> Object:
         """Adds the topology labels of the node that the Pod or Binding names."""
         obj = attributes.obj
         binds = attributes.context.request.subresource == "binding"
+        if binds and field(obj, "target.kind") != "Node":
+            return obj
         name = field(obj, "target.name" if binds else "spec.nodeName")
         node = self.lookup(NODES, name, "") if name else None
         if node is None:

@@ -71,7 +71,7 @@ class Priority(AdmissionPlugin):
         if attributes.context.request.resource == PODS or not obj.get("globalDefault"):
             return
         default = self._default()
-        if default is not None and default.name != obj["metadata"]["name"]:
+        if default is not None and (attributes.old is None or default.name != obj["metadata"]["name"]):
             raise attributes.refuse(
                 f"PriorityClass {default.name} is already marked as default. Only one default can exist"
             )

@@ -5,8 +5,10 @@ Upstream: plugin/pkg/admission/runtimeclass.
 
 from __future__ import annotations
 
+import math
 from typing import Any
 
+from kubesim.api.errors import ApiError
 from kubesim.api.meta import with_fields
 from kubesim.api.quota import amounts, equal
 from kubesim.api.resources import PODS, RUNTIME_CLASSES
@@ -30,8 +32,10 @@ class RuntimeClass(AdmissionPlugin):
         obj = attributes.obj
         spec = obj.get("spec") or {}
         name = spec.get("runtimeClassName")
-        if not name:
+        if name is None:
             return obj
+        if not name:
+            raise ApiError("resource name may not be empty")
         found = self.lookup(RUNTIME_CLASSES, name, "")
         if found is None:
             explanation = Explanation(MISSING(runtime_class=name), (f"RuntimeClass {name}",))
@@ -42,7 +46,8 @@ class RuntimeClass(AdmissionPlugin):
             if spec.get("overhead") and not equal(amounts(spec["overhead"]), amounts(overhead)):
                 raise attributes.refuse("pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead")
             changes["overhead"] = overhead
-        changes |= _scheduling(attributes, spec, found.object.get("scheduling") or {})
+        if found.object.get("scheduling") is not None:
+            changes |= _scheduling(attributes, spec, found.object["scheduling"])
         return with_fields(obj, changes, "spec") if changes else obj
 
     def validate(self, attributes: Attributes) -> None:
@@ -68,11 +73,32 @@ def _scheduling(attributes: Attributes, spec: Object, scheduling: Object) -> dic
             raise attributes.refuse(f"conflict: {ours}; {theirs}")
     if selector:
         changes["nodeSelector"] = {**present, **selector}
-    tolerations = list(spec.get("tolerations") or ())
-    added = [each for each in scheduling.get("tolerations") or () if each not in tolerations]
-    if added:
-        changes["tolerations"] = tolerations + added
+    if tolerations := _merge_tolerations([*(spec.get("tolerations") or ()), *(scheduling.get("tolerations") or ())]):
+        changes["tolerations"] = tolerations
     return changes
+
+
+def _merge_tolerations(tolerations: list[Object]) -> list[Object]:
+    """Drops duplicates, and each toleration that another one includes."""
+    merged: list[Object] = []
+    for index, toleration in enumerate(tolerations):
+        others = [*merged, *tolerations[index + 1 :]]
+        is_included = any(other != toleration and _is_superset(other, toleration) for other in others)
+        if not is_included and toleration not in merged:
+            merged.append(toleration)
+    return merged
+
+
+def _is_superset(wide: Object, narrow: Object) -> bool:
+    exists = wide.get("operator") == "Exists"
+    matches_all_keys = exists and not wide.get("key")
+    if not matches_all_keys and wide.get("key") != narrow.get("key"):
+        return False
+    if wide.get("effect") not in (None, narrow.get("effect")):
+        return False
+    if wide.get("tolerationSeconds", math.inf) < narrow.get("tolerationSeconds", math.inf):
+        return False
+    return exists or (narrow.get("operator") == "Equal" and narrow.get("value") == wide.get("value"))
 
 
 MISSING = Rule(

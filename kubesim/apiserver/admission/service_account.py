@@ -4,7 +4,7 @@ A Pod without a serviceAccountName gets `default`. The Pod is rejected until tha
 the first Pods in a new namespace may fail briefly. Unless automounting is off, the Pod gets a projected volume with a
 token, the cluster's CA certificate and the namespace name, mounted into its containers. A ServiceAccount can restrict
 its Pods to the Secrets that it lists.
-Upstream: plugin/pkg/admission/serviceaccount.
+Upstream: plugin/pkg/admission/serviceaccount. Left out: waiting up to two seconds for the ServiceAccount `default`.
 """
 
 from __future__ import annotations
@@ -12,22 +12,38 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+import msgspec
+
+from kubesim.api.errors import ApiError
 from kubesim.api.meta import with_fields
+from kubesim.api.pod_references import PROJECTED_TOKEN, api_references
 from kubesim.api.resources import PODS, SERVICE_ACCOUNTS
 from kubesim.api.services import MIRROR_POD
-from kubesim.api.stored import Object
+from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import show
 from kubesim.api.validation.metadata import path_segment
-from kubesim.apiserver.admission.plugin import CREATE, AdmissionPlugin, Attributes, Target
+from kubesim.api.views import Pod
+from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, Attributes, Target
 from kubesim.apiserver.explanation import Explanation
 from kubesim.apiserver.kinds.core.service_account import ENFORCE_ANNOTATION
 from kubesim.apiserver.validation.projections import TOKEN_PROJECTION
+from kubesim.flags.values import TRUE
 from kubesim.sim import Effect, Rule
 
 DEFAULT_ACCOUNT = "default"
 MOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount"
 VOLUME_PREFIX = "kube-api-access-"
 CONTAINER_LISTS = ("initContainers", "containers")
+CONTAINER_TITLES = {
+    "initContainers": "init container",
+    "containers": "container",
+    "ephemeralContainers": "ephemeral container",
+}
+MIRROR_PROBLEMS = {
+    "serviceaccounts": "a mirror pod may not reference service accounts",
+    "secrets": "a mirror pod may not reference secrets",
+    PROJECTED_TOKEN: "a mirror pod may not use ServiceAccountToken volume projections",
+}
 
 
 class ServiceAccount(AdmissionPlugin):
@@ -36,19 +52,42 @@ class ServiceAccount(AdmissionPlugin):
     name = "ServiceAccount"
 
     def handles(self, target: Target) -> bool:
-        """New Pods."""
-        return target == (CREATE, PODS, "")
+        """New Pods and new ephemeral containers."""
+        return target in ((CREATE, PODS, ""), (UPDATE, PODS, "ephemeralcontainers"))
 
     def mutate(self, attributes: Attributes) -> Object:
         """Sets the Pod's ServiceAccount, imagePullSecrets and token volume."""
         context = attributes.context
         obj = attributes.obj
         spec: Object = obj.get("spec") or {}
+        if attributes.old is not None:
+            self._check_ephemeral_containers(attributes, spec)
+            return obj
         if MIRROR_POD in (obj["metadata"].get("annotations") or {}):
-            _check_mirror(attributes, spec)
+            _check_mirror(attributes)
             return obj
         name = spec.get("serviceAccountName") or spec.get("serviceAccount") or DEFAULT_ACCOUNT
-        namespace = context.request.namespace
+        account = self._get_service_account(attributes, name)
+        for problem in limit_secret_references(spec, account.object):
+            raise attributes.refuse(problem)
+        changes: dict[str, Any] = {"serviceAccountName": name, "serviceAccount": name}
+        if account.object.get("imagePullSecrets") and not spec.get("imagePullSecrets"):
+            changes["imagePullSecrets"] = account.object["imagePullSecrets"]
+        if _should_automount(spec, account.object):
+            changes |= _mount_token(spec, VOLUME_PREFIX + context.sim.chance.name_suffix())
+        return with_fields(obj, changes, "spec")
+
+    def _check_ephemeral_containers(self, attributes: Attributes, spec: Object) -> None:
+        if not spec.get("serviceAccountName"):
+            namespace = attributes.context.request.namespace
+            raise attributes.refuse(f"no service account specified for pod {namespace}/{attributes.name}")
+        account = self._get_service_account(attributes, spec["serviceAccountName"])
+        only_ephemeral = {"ephemeralContainers": spec.get("ephemeralContainers")}
+        for problem in limit_secret_references(only_ephemeral, account.object):
+            raise ApiError(problem)  # Upstream also returns 500, not 403.
+
+    def _get_service_account(self, attributes: Attributes, name: str) -> Stored:
+        namespace = attributes.context.request.namespace
         account = self.lookup(SERVICE_ACCOUNTS, name, namespace)
         if account is None:
             reason = f"serviceaccount {show(name)} not found"
@@ -58,23 +97,14 @@ class ServiceAccount(AdmissionPlugin):
                 f"error looking up service account {namespace}/{name}: {reason}",
                 Explanation(MISSING(account=name), (f"ServiceAccount {namespace}/{name}",)),
             )
-        if (account.object["metadata"].get("annotations") or {}).get(ENFORCE_ANNOTATION) == "true":
-            for problem in limit_secret_references(spec, account.object):
-                raise attributes.refuse(problem)
-        changes: dict[str, Any] = {"serviceAccountName": name, "serviceAccount": name}
-        if account.object.get("imagePullSecrets") and not spec.get("imagePullSecrets"):
-            changes["imagePullSecrets"] = account.object["imagePullSecrets"]
-        if _should_automount(spec, account.object):
-            changes |= _mount_token(spec, VOLUME_PREFIX + context.sim.chance.name_suffix())
-        return with_fields(obj, changes, "spec")
+        return account
 
 
-def _check_mirror(attributes: Attributes, spec: Object) -> None:
+def _check_mirror(attributes: Attributes) -> None:
     """A mirror Pod may not reference a ServiceAccount or Secrets."""
-    if spec.get("serviceAccountName"):
-        raise attributes.refuse("a mirror pod may not reference service accounts")
-    if next(_secrets_of(spec), None) is not None:
-        raise attributes.refuse("a mirror pod may not reference secrets")
+    for kind in api_references(msgspec.convert(attributes.obj, Pod).spec):
+        if kind in MIRROR_PROBLEMS:
+            raise attributes.refuse(MIRROR_PROBLEMS[kind])
 
 
 def _secrets_of(spec: Object) -> Iterator[tuple[str, str]]:
@@ -82,17 +112,22 @@ def _secrets_of(spec: Object) -> Iterator[tuple[str, str]]:
     for volume in spec.get("volumes") or ():
         if volume.get("secret"):
             yield "volume with", volume["secret"].get("secretName", "")
-    for list_name, title in (("initContainers", "init container"), ("containers", "container")):
+    for list_name, title in CONTAINER_TITLES.items():
         for container in spec.get(list_name) or ():
             for variable in container.get("env") or ():
                 source = (variable.get("valueFrom") or {}).get("secretKeyRef")
                 if source:
                     where = f"{title} {container.get('name', '')} with envVar {variable.get('name', '')} referencing"
                     yield where, source.get("name", "")
+            for entry in container.get("envFrom") or ():
+                if source := entry.get("secretRef"):
+                    yield f"{title} {container.get('name', '')} with envFrom referencing", source.get("name", "")
 
 
 def limit_secret_references(spec: Object, account: Object) -> Iterator[str]:
-    """Yields an error for each Secret that the Pod references and its ServiceAccount does not list."""
+    """Yields an error for each of the Pod's Secrets that its ServiceAccount does not list, if it enforces that."""
+    if (account["metadata"].get("annotations") or {}).get(ENFORCE_ANNOTATION) not in TRUE:
+        return
     name = account["metadata"]["name"]
     listed = {each.get("name") for each in account.get("secrets") or ()}
     for where, secret in _secrets_of(spec):
@@ -114,10 +149,12 @@ def _should_automount(spec: Object, account: Object) -> bool:
     return True
 
 
-def _mount_token(spec: Object, volume: str) -> dict[str, Any]:
+def _mount_token(spec: Object, new_name: str) -> dict[str, Any]:
     """Returns the spec changes: the token volume, and a mount in every container that has none at that path."""
     changes: dict[str, Any] = {}
-    mount = {"name": volume, "readOnly": True, "mountPath": MOUNT_PATH}
+    volumes = spec.get("volumes") or ()
+    existing = next((each["name"] for each in volumes if each.get("name", "").startswith(VOLUME_PREFIX)), "")
+    mount = {"name": existing or new_name, "readOnly": True, "mountPath": MOUNT_PATH}
     needed = False
     for name in CONTAINER_LISTS:
         containers = spec.get(name)
@@ -127,7 +164,9 @@ def _mount_token(spec: Object, volume: str) -> dict[str, Any]:
         needed = needed or any(new is not old for new, old in zip(changes[name], containers, strict=True))
     if not needed:
         return {}
-    return {**changes, "volumes": [*(spec.get("volumes") or ()), _token_volume(volume)]}
+    if not existing:
+        changes["volumes"] = [*volumes, _token_volume(new_name)]
+    return changes
 
 
 def _with_mount(container: Object, mount: Object) -> Object:

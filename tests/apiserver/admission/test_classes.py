@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.errors import ForbiddenError, InvalidError
+from kubesim.api.errors import ApiError, ForbiddenError, InvalidError
 from kubesim.api.resources import (
     INGRESS_CLASSES,
     INGRESSES,
@@ -108,3 +108,29 @@ async def test_a_service_account_can_enforce_mountable_secrets(sim: Simulation, 
             "default does not reference that secret"
         )
         assert await api.get(PODS, "p")
+
+
+async def test_a_runtime_class_drops_redundant_tolerations(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        any_gpu = {"key": "gpu", "operator": "Exists"}
+        scheduling = {"tolerations": [any_gpu]}
+        await api.create(RUNTIME_CLASSES, {"metadata": {"name": "gpu"}, "handler": "runc", "scheduling": scheduling})
+        narrow = await api.pod("narrow", runtimeClassName="gpu", tolerations=[{"key": "gpu", "value": "a"}])
+        assert narrow.object["spec"]["tolerations"][2:] == [any_gpu]  # After the two default tolerations.
+        wide = await api.pod("wide", runtimeClassName="gpu", tolerations=[{"operator": "Exists"}])
+        assert wide.object["spec"]["tolerations"] == [{"operator": "Exists"}]
+
+
+async def test_creating_the_default_priority_class_again_is_forbidden(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        default = {"metadata": {"name": "usual"}, "value": 1, "globalDefault": True}
+        await api.create(PRIORITY_CLASSES, default)
+        await api.patch(PRIORITY_CLASSES, "usual", {"description": "d"})
+        with pytest.raises(ForbiddenError, match="PriorityClass usual is already marked as default"):
+            await api.create(PRIORITY_CLASSES, default)
+
+
+async def test_an_empty_runtime_class_name_fails_before_validation(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        with pytest.raises(ApiError, match=r"^resource name may not be empty$"):
+            await api.pod(runtimeClassName="")

@@ -64,3 +64,24 @@ async def test_a_resize_that_exceeds_node_allocatable_is_rejected(sim: Simulatio
             'pods "web" is forbidden: node didn\'t have enough allocatable resources: '
             "cpu, requested: 4500, allocatable: 4000"
         )
+
+        assert refusal.value.status()["details"]["causes"] == [{"reason": "NodeCapacity"}]
+        await api.patch(NODES, "n1", {"metadata": {"labels": {"kubernetes.io/os": "windows"}}})
+        with pytest.raises(ForbiddenError, match='only supported on linux nodes, node "n1" is "windows"'):
+            await resize("2")
+
+
+async def test_a_pod_update_does_not_copy_topology_labels(sim: Simulation) -> None:
+    async with Api(sim) as api:
+        await api.create(NODES, {"metadata": {"name": "n1", "labels": {ZONE: "a"}}})
+        await api.pod("web", node="n1")
+        assert (await api.patch(PODS, "web", {"metadata": {"labels": {ZONE: "b"}}})).metadata.labels == {ZONE: "b"}
+
+
+async def test_a_binding_without_a_target_kind_copies_no_topology_labels(sim: Simulation) -> None:
+    async with Api(sim) as api:
+        await api.create(NODES, {"metadata": {"name": "n1", "labels": {ZONE: "a"}}})
+        await api.pod("web")
+        binding = {"metadata": {"name": "web"}, "target": {"name": "n1"}}
+        await api.call("create", PODS, "web", binding, subresource="binding")
+        assert not (await api.get(PODS, "web")).metadata.labels
