@@ -237,7 +237,7 @@ class ShapeColumns:
         as_is = 0
         for plugin, weight in self._scorers:
             try:
-                raw = plugin.score(state, pod, node)
+                raw: Any = plugin.score(state, pod, node)  # A custom plugin may return anything.
             except Exception as error:
                 raise PluginError(plugin.name, "Score", error) from error
             if plugin.scale is Scale.AS_IS:
