@@ -4,7 +4,7 @@ An APIService without a Service is served by this server (Local). One with a Ser
 has a ready endpoint for the port, and the extension server responds to discovery. This is checked whenever one of these
 objects changes, and every 30 s. Unavailable groups stay in discovery, marked as stale.
 
-Left out: autoregistration of the built-in groups, certificates, the headers that identify the user, watches,
+Left out: APIServices for CRDs, priorities, certificates, the headers that identify the user, watches,
 servers outside the cluster, and their OpenAPI schemas (a group's document is generated from discovery).
 Upstream: k8s.io/kube-aggregator.
 """
@@ -45,6 +45,7 @@ from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.auth.users import API_SERVER
 from kubesim.apiserver.crd.catalogue import Catalogue
 from kubesim.apiserver.host import ServerInterface
+from kubesim.apiserver.kinds.apiregistration import LOCAL_CONDITION
 from kubesim.apiserver.registry.update import before_status_update, guaranteed_update, replace_with
 from kubesim.apiserver.service_call import Endpoint, send
 from kubesim.etcd.errors import EtcdError
@@ -66,7 +67,7 @@ class Availability(NamedTuple):
     message: str
 
 
-LOCAL = Availability("True", "Local", "Local APIServices are always available")
+LOCAL = Availability(**LOCAL_CONDITION)
 PASSED = Availability("True", "Passed", "all checks passed")
 
 
@@ -96,9 +97,8 @@ class Aggregation:
         if registry is None:
             return
         self._registry = registry
-        for stored in registry.cache.ordered():
-            self._on_api_service_change(stored.name, stored)
-        registry.cache.subscribe(self._on_api_service_change)
+        self._on_relist()
+        registry.cache.subscribe(self._on_api_service_change, self._on_relist)
         for resource in (SERVICES, ENDPOINT_SLICES):
             backend = self._server.registries.get((resource.group, resource.plural))
             if backend is not None:
@@ -141,9 +141,14 @@ class Aggregation:
             raise NetworkError(f'no endpoints available for service "{name}"', definite=True)
         if isinstance(message, Request):
             return await proxy_request(network, pod, message)
-        return await discover(network, pod, spec["group"], spec["version"])
+        return await discover(network, pod, spec.get("group", ""), spec["version"])
 
     # -- availability -------------------------------------------------------------------------------------
+
+    def _on_relist(self) -> None:
+        state = self._registry.cache.state
+        for name in [*self._backends, *sorted(state)]:
+            self._on_api_service_change(name, state.get(name))
 
     def _on_backend_change(self, key: str, _stored: Stored | None) -> None:
         """Queues the APIServices that a changed Service or EndpointSlice may affect."""
@@ -158,7 +163,7 @@ class Aggregation:
         if stored is not None and stored.object["spec"].get("service"):
             self._backends[name] = stored.object
         elif before is not None:
-            self._catalogue.set_aggregated(before["spec"]["group"], before["spec"]["version"], None)
+            self._catalogue.remove_aggregated(before["spec"].get("group", ""), before["spec"]["version"])
         if stored is None:
             return
         if before is None or before["spec"] != stored.object["spec"]:
@@ -182,7 +187,7 @@ class Aggregation:
 
     def _is_idle(self) -> bool:
         """Whether a check would find nothing new. The responses of a program in a Pod may change over time."""
-        built_in = (METRICS_SERVER_ENDPOINT, CUSTOM_METRICS_ENDPOINT)
+        built_in = (METRICS_SERVER_ENDPOINT, CUSTOM_METRICS_ENDPOINT, None)  # None: no Pod has been ready yet.
         are_built_in = all(self._endpoints.get(name) in built_in for name in self._backends)
         return are_built_in and self._server.sim.loop.idle.is_quiet_for(CHECK_SECONDS)
 
@@ -210,38 +215,48 @@ class Aggregation:
             return
         availability, resources = await self._check_availability(stored.object)
         if name in self._backends:
-            self._catalogue.set_aggregated(spec["group"], spec["version"], resources)
+            self._catalogue.set_aggregated(spec.get("group", ""), spec["version"], resources)
         await self._update_condition(stored.object, availability)
 
-    async def _check_availability(self, api_service: Object) -> tuple[Availability, tuple[Resource, ...]]:
-        """Returns the Available condition, and the resources that the extension server serves."""
-        reference = api_service["spec"]["service"]
+    async def _check_availability(self, api_service: Object) -> tuple[Availability, tuple[Resource, ...] | None]:
+        """Returns the Available condition, and the resources that the extension server serves if it is available."""
+        spec = api_service["spec"]
+        reference = spec["service"]
         namespace = reference.get("namespace", "")
         name = reference.get("name", "")
         where = f'service/{name} in "{namespace}"'
         port = reference.get("port", 443)
         service = self._server.latest(SERVICES, name, namespace)
         if service is None:
-            return Availability("False", "ServiceNotFound", f"{where} is not present"), ()
+            return Availability("False", "ServiceNotFound", f"{where} is not present"), None
         ports = [each for each in service.object["spec"].get("ports") or () if each["port"] == port]
         if not ports:
-            return Availability("False", "ServicePortError", f"{where} is not listening on port {port}"), ()
-        pods = self._ready_pods(namespace, name)
+            return Availability("False", "ServicePortError", f"{where} is not listening on port {port}"), None
+        slices = [
+            each.object
+            for each in self._server.all_latest(ENDPOINT_SLICES)
+            if each.namespace == namespace and each.metadata.labels.get("kubernetes.io/service-name") == name
+        ]
+        if not slices:
+            return Availability("False", "EndpointsNotFound", f"cannot find endpointslices for {where}"), None
+        port_name = ports[0].get("name", "")
+        pods = self._ready_pods(namespace, slices, port_name)
         if pods is None:
-            reason = f'endpoints for {where} have no addresses with port name "{ports[0].get("name", "")}"'
-            return Availability("False", "MissingEndpoints", reason), ()
+            reason = f'endpointslices for {where} have no addresses with port name "{port_name}"'
+            return Availability("False", "MissingEndpoints", reason), None
         await self._resolve_endpoint(api_service["metadata"]["name"], endpoint_of(namespace, name), pods)
         try:
             async with asyncio.timeout(DISCOVERY_TIMEOUT_SECONDS):
                 resources = await self._send(api_service, DISCOVER)
         except (NetworkError, TimeoutError) as error:
-            reason = (
-                f"failing or missing response from https://{service.object['spec'].get('clusterIP')}:{port}: {error}"
-            )
-            return Availability("False", "FailedDiscoveryCheck", reason), ()
+            host = f"{service.object['spec'].get('clusterIP')}:{port}"
+            url = f"https://{host}/apis/{spec.get('group', '')}/{spec['version']}"
+            reason = f"failing or missing response from {url}: {str(error) or 'context deadline exceeded'}"
+            return Availability("False", "FailedDiscoveryCheck", reason), None
         assert isinstance(resources, tuple), "discovery returns a tuple of resources"
-        spec = api_service["spec"]
-        return PASSED, tuple(row for row in resources if (row.group, row.version) == (spec["group"], spec["version"]))
+        return PASSED, tuple(
+            row for row in resources if (row.group, row.version) == (spec.get("group", ""), spec["version"])
+        )
 
     async def _resolve_endpoint(self, api_service: str, endpoint: str, pods: list[Stored]) -> None:
         """Records the server's endpoint. A Pod with the metrics-server image is served by the built-in addon."""
@@ -252,15 +267,14 @@ class Aggregation:
                 await asyncio.sleep(START_SECONDS)
         self._endpoints[api_service] = endpoint
 
-    def _ready_pods(self, namespace: str, service: str) -> list[Stored] | None:
-        """Returns the Pods behind a Service's ready endpoints, or None if no endpoint is ready."""
+    def _ready_pods(self, namespace: str, slices: list[Object], port_name: str) -> list[Stored] | None:
+        """Returns the Pods behind the ready endpoints of a port, or None if no endpoint is ready."""
         ready: list[Object] = []
-        for stored in self._server.all_latest(ENDPOINT_SLICES):
-            labels = stored.object["metadata"].get("labels") or {}
-            if stored.namespace == namespace and labels.get("kubernetes.io/service-name") == service:
+        for found in slices:
+            if any(port.get("name", "") == port_name and port.get("port") for port in found.get("ports") or ()):
                 ready += [
                     endpoint.get("targetRef") or {}
-                    for endpoint in stored.object.get("endpoints") or ()
+                    for endpoint in found.get("endpoints") or ()
                     if (endpoint.get("conditions") or {}).get("ready") is not False
                 ]
         pods = [self._server.latest(PODS, each.get("name", ""), namespace) for each in ready]
@@ -317,11 +331,11 @@ async def discover(network: Network, endpoint: Endpoint, group: str, version: st
         Resource(
             group,
             version,
-            row["kind"],
+            row.get("kind", ""),
             row["name"],
-            row["namespaced"],
+            row.get("namespaced", False),
             tuple(row.get("shortNames") or ()),
-            verbs=tuple(verb for verb in row["verbs"] if verb != "watch"),
+            verbs=tuple(verb for verb in row.get("verbs") or () if verb != "watch"),
             singular_name=row.get("singularName", ""),
         )
         for row in resources

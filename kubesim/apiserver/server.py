@@ -69,7 +69,7 @@ from kubesim.apiserver.boot import (
 from kubesim.apiserver.boot_repair import keep_boot_objects
 from kubesim.apiserver.crd.catalogue import Catalogue
 from kubesim.apiserver.crd.conversion import served_versions
-from kubesim.apiserver.crd.custom_object import custom_kind, custom_registries, version_of, with_defaults
+from kubesim.apiserver.crd.custom_object import custom_kind, custom_registries, version_of
 from kubesim.apiserver.crd.serving import CrdController
 from kubesim.apiserver.decoding import Decoder
 from kubesim.apiserver.flow_schema_status import FlowSchemaStatusController
@@ -230,7 +230,7 @@ class ApiServer:
             self._tracer.begin(context)
         try:
             if registry.custom is not None:
-                response = await _handle_custom_resource(handler, registry, registry.custom, context)
+                response = await _handle_custom_resource(handler, registry.custom, context)
             else:
                 response = await handler(registry, context)
         except EtcdError as error:
@@ -273,9 +273,7 @@ class ApiServer:
         try:
             if registry.custom is not None:
                 served = version_of(registry.custom, request)
-                if registry.custom.converter is not None:
-                    return await registry.custom.converter.watch(registry, context, self._etcd)
-                registry = served
+                return await registry.custom.converter.watch(served, context, self._etcd)
             return self._kubectl_tracer.watched(request, await watch(registry, context, self._etcd))
         except EtcdError as error:
             raise interpret_storage_error(error, request.verb) from error
@@ -471,19 +469,11 @@ async def _admit_connection(registry: Registry, context: RequestContext) -> Requ
     return msgspec.structs.replace(request, body=with_fields(request.body or {}, changes))
 
 
-async def _handle_custom_resource(
-    handler: Handler, registry: Registry, custom: CustomKind, context: RequestContext
-) -> Response:
+async def _handle_custom_resource(handler: Handler, custom: CustomKind, context: RequestContext) -> Response:
     """Handles a request for a custom resource in the version that the request names."""
     served = version_of(custom, context.request)
     context.versions = served_versions(custom, served.resource)
-    if custom.converter is not None:
-        return await custom.converter.handle(handler, registry, context)
-    response = await handler(served, context)
-    if context.request.verb in ("get", "list"):
-        # The schema may have gained defaults since the object was stored.
-        return with_defaults(served, response)
-    return response
+    return await custom.converter.handle(handler, served, context)
 
 
 def interpret_storage_error(error: EtcdError, verb: str) -> ApiError:

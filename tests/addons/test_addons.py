@@ -60,7 +60,7 @@ async def test_the_metrics_api_is_available_when_its_pod_is_ready(cluster: SimCl
     ask = asking(cluster)
     assert await ask("POST", "addons/metrics-server/enable") == {"name": "metrics-server", "enabled": True}
     await cluster.run_for(0.5)
-    words = 'endpoints for service/metrics-server in "kube-system" have no addresses with port name "https"'
+    words = 'endpointslices for service/metrics-server in "kube-system" have no addresses with port name "https"'
     assert available(cluster) == ("False", "MissingEndpoints", words)
     with pytest.raises(ServiceUnavailableError, match=r"unable to handle the request \(list nodes.metrics.k8s.io\)"):
         await cluster.client.list(NODE_METRICS)

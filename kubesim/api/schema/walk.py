@@ -169,7 +169,10 @@ class Walk:
                 part if type(part) is str else self._object(node, part or {}, place.item(index))
                 for index, part in enumerate(value)
             ]
-        return value if type(value) is bool else self._object(node, value, place)
+        reported = len(self._unknown)
+        result = value if type(value) is bool else self._object(node, value, place)
+        del self._unknown[reported:]  # Upstream decodes these types separately, and never strictly.
+        return result
 
     def _scalar(self, node: Node, value: Any, place: Place) -> Any:
         kind = node.kind

@@ -21,9 +21,7 @@ class Catalogue:
         self.edition = 0
         self._by_definition: dict[str, dict[str, CustomVersion]] = {}
         self._by_plural: dict[tuple[str, str], CustomVersion] = {}
-        self._aggregated: dict[
-            tuple[str, str], tuple[Resource, ...]
-        ] = {}  # By group and version; () while unavailable.
+        self._aggregated: dict[tuple[str, str], tuple[Resource, ...] | None] = {}  # None while unavailable.
 
     def put(self, name: str, definition: Object | None) -> None:
         """Adds, changes or removes (None) a definition. Only established ones are served."""
@@ -38,21 +36,24 @@ class Catalogue:
             (version.resource.api_version, version.resource.plural): version
             for key in sorted(self._by_definition)
             for version in self._by_definition[key].values()
+            if (version.resource.api_version, version.resource.plural) not in BY_PLURAL
         }
 
     def set_aggregated(self, group: str, version: str, rows: tuple[Resource, ...] | None) -> None:
-        """Sets the resources of an aggregated group version: () if it is unreachable, None if it was removed."""
+        """Sets the resources of an aggregated group version: None if its server is unavailable."""
         key = (group, version)
-        if self._aggregated.get(key) == rows:
-            return
-        self.edition += 1
-        self._aggregated.pop(key, None)
-        if rows is not None:
+        if key not in self._aggregated or self._aggregated[key] != rows:
+            self.edition += 1
             self._aggregated[key] = rows
+
+    def remove_aggregated(self, group: str, version: str) -> None:
+        """Removes an aggregated group version."""
+        self.edition += 1
+        self._aggregated.pop((group, version), None)
 
     def is_stale(self, group: str, version: str) -> bool:
         """Whether the server of a group and version cannot be reached."""
-        return self._aggregated.get((group, version)) == ()
+        return self._aggregated.get((group, version), ()) is None
 
     def find(self, api_version: str, plural: str) -> Resource | None:
         """Returns a resource, or None if it is not served."""
@@ -63,7 +64,7 @@ class Catalogue:
         if custom is not None:
             return custom.resource
         group, _, version = api_version.rpartition("/")
-        return next((row for row in self._aggregated.get((group, version), ()) if row.plural == plural), None)
+        return next((row for row in self._aggregated.get((group, version)) or () if row.plural == plural), None)
 
     def custom(self, resource: Resource) -> CustomVersion | None:
         """The custom version; None for a built-in or removed kind."""
@@ -94,4 +95,4 @@ class Catalogue:
     def resources(self, group: str, version: str) -> tuple[Resource, ...]:
         """All resources of a group and version."""
         customs = tuple(row.resource for row in self.custom_versions(group, version))
-        return resources_of_group(group, version) + customs + self._aggregated.get((group, version), ())
+        return resources_of_group(group, version) + customs + (self._aggregated.get((group, version)) or ())

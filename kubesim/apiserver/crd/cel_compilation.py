@@ -8,20 +8,29 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from kubesim.api import json_codec
 from kubesim.api.errors import FieldError, InternalError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import forbidden, invalid
+from kubesim.api.validation.field import Struct, forbidden, invalid
 from kubesim.apiserver import cel
-from kubesim.apiserver.cel import BOOL, DYN, STRING, CompileError, schema_type
-from kubesim.apiserver.crd.cel_cost import ExpressionCost, expression_cost, max_occurrences, validate_costs
+from kubesim.apiserver.cel import BOOL, STRING, CompileError, schema_type
+from kubesim.apiserver.crd.cel_cost import (
+    ExpressionCost,
+    expression_cost,
+    has_cel_type,
+    max_occurrences,
+    validate_costs,
+)
 from kubesim.apiserver.crd.cel_rules import VALIDATIONS
-from kubesim.apiserver.crd.cel_validation import OLD_SELF, variables_of
+from kubesim.apiserver.crd.cel_validation import compile_rules, uses_old_self, variables_of
 
 # The field of a rule, its result type, the error for another type, and the prefix of a compile error.
 EXPRESSIONS = (
     ("rule", BOOL, "cel expression must evaluate to a bool", ""),
     ("messageExpression", STRING, "messageExpression must evaluate to a string", "messageExpression "),
+)
+UNTYPED = (
+    f"Internal error: internal error: failed to construct type information for {VALIDATIONS} rules: "
+    "unable to convert structural schema to CEL declarations"
 )
 
 
@@ -36,15 +45,33 @@ class Location(NamedTuple):
 
 
 def validate_rule_expressions(schema: Object, path: str, *, checks_cost: bool) -> list[FieldError]:
-    """Returns the compile errors of all rules in a schema, and the cost limits that they exceed."""
+    """Returns the compile errors of all rules in a schema, the exceeded cost limits, and the invalid defaults."""
     problems: list[FieldError] = []
     costs: list[ExpressionCost] = []
     for location in _locations(Location(schema, path, is_root=True)):
+        if location.schema.get(VALIDATIONS) and not has_cel_type(location.schema):
+            problems.append(FieldError("InternalError", f"{location.path}.{VALIDATIONS}", UNTYPED))
+            continue
         for index, rule in enumerate(location.schema.get(VALIDATIONS) or ()):
             where = f"{location.path}.{VALIDATIONS}[{index}]"
             problems += _validate_expressions(rule, location, where, costs)
-            problems += _validate_old_self(rule, location, where)
-    return problems + validate_costs(costs, path) if checks_cost else problems
+    if checks_cost:
+        problems += validate_costs(costs, path)
+    return problems or _validate_defaults(schema, path, is_root=True)
+
+
+def _validate_defaults(schema: Object, path: str, *, is_root: bool = False) -> list[FieldError]:
+    """A default must pass the rules, both as an unchanged value and as a new one."""
+    problems: list[FieldError] = []
+    value = schema.get("default")
+    if value is not None and (rules := compile_rules(schema, is_root=is_root)) is not None:
+        unchanged = rules.validate(value, value, f"{path}.default")
+        problems = unchanged.errors + unchanged.ratcheted or rules.validate(value, None, f"{path}.default").errors
+    if items := schema.get("items"):
+        problems += _validate_defaults(items, f"{path}.items")
+    for name, field in (schema.get("properties") or {}).items():
+        problems += _validate_defaults(field, f"{path}.properties[{name}]")
+    return problems
 
 
 def _locations(parent: Location) -> Iterator[Location]:
@@ -67,6 +94,7 @@ def _locations(parent: Location) -> Iterator[Location]:
 def _validate_expressions(rule: Object, location: Location, path: str, costs: list[ExpressionCost]) -> list[FieldError]:
     """Compiles the expressions of one rule, and appends their estimated costs to `costs`."""
     problems = []
+    is_transition = False
     schema = location.schema
     variables = variables_of(rule, schema_type(schema, is_resource=location.is_root))
     for name, expected, message, prefix in EXPRESSIONS:
@@ -76,21 +104,22 @@ def _validate_expressions(rule: Object, location: Location, path: str, costs: li
             program = cel.compile(rule[name], variables)
         except CompileError as error:
             problems.append(_invalid_rule(f"{path}.{name}", rule, f"{prefix}compilation failed: {error.text}"))
-            continue
+            break
         except InternalError as error:
             return [forbidden(f"{path}.{name}", error.message)]
-        if program.result_type not in (expected, DYN):
+        if program.result_type != expected:
             problems.append(_invalid_rule(f"{path}.{name}", rule, message))
-            continue
+            break
         cost = expression_cost(program, schema, is_root=location.is_root)
         if name == "rule":
+            is_transition = uses_old_self(program.checked.tree)
             cost *= max_occurrences(schema) if location.occurrences is None else location.occurrences
         costs.append(ExpressionCost(path, name, cost))
-    return problems
+    return problems + _validate_old_self(rule, location, path, is_transition=is_transition)
 
 
-def _validate_old_self(rule: Object, location: Location, path: str) -> list[FieldError]:
-    if OLD_SELF.search(rule["rule"]):
+def _validate_old_self(rule: Object, location: Location, path: str, *, is_transition: bool) -> list[FieldError]:
+    if is_transition:
         if within := location.uncorrelatable_path:
             message = f"oldSelf cannot be used on the uncorrelatable portion of the schema within {within}"
             return [invalid(f"{path}.rule", rule["rule"], message)]
@@ -110,7 +139,4 @@ def _invalid_rule(path: str, rule: Object, message: str) -> FieldError:
         "FieldPath": rule.get("fieldPath") or "",
         "OptionalOldSelf": rule.get("optionalOldSelf"),
     }
-    text = json_codec.dumps(printed).decode()
-    for letter in "&<>":
-        text = text.replace(letter, f"\\u{ord(letter):04x}")
-    return FieldError("FieldValueInvalid", path, f"Invalid value: {text}: {message}")
+    return invalid(path, Struct(printed), message)

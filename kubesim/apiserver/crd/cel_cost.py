@@ -18,7 +18,7 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden
 from kubesim.apiserver.cel import Program
 from kubesim.apiserver.cel.cost import ITEMS, KEYS, VALUES, Path, estimate_cost
-from kubesim.apiserver.cel.escaping import unescape
+from kubesim.apiserver.cel.escaping import RESERVED, unescape
 from kubesim.apiserver.crd.structural import EMBEDDED, INT_OR_STRING, properties_of
 
 EXPRESSION_COST_MAX = 10_000_000
@@ -82,6 +82,14 @@ def expression_cost(program: Program, schema: Object, *, is_root: bool) -> int:
     return estimate_cost(program.checked, partial(_max_size_at, {**schema, EMBEDDED: True} if is_root else schema))
 
 
+def has_cel_type(schema: Object) -> bool:
+    """Whether rules can see the values of a schema: it has a type, and so have its items or map values."""
+    child = schema.get("items") or schema.get("additionalProperties")
+    return bool(schema.get("type") or schema.get(INT_OR_STRING)) and (
+        not isinstance(child, dict) or has_cel_type(child)
+    )
+
+
 def max_occurrences(schema: Object) -> int:
     """How many values of a schema fit into one request."""
     return REQUEST_BYTES_MAX // (_min_bytes(schema) + 1)
@@ -94,6 +102,8 @@ def _max_size_at(schema: Object, path: Path) -> int | None:
             return 0 if isinstance(schema.get("additionalProperties"), dict) else None
         if step in (ITEMS, VALUES):
             child = schema.get("items") or schema.get("additionalProperties")
+        elif step in RESERVED:  # Upstream finds the size of `self.__namespace__`, but not of `self.namespace`.
+            return None
         else:
             child = _fields(schema).get(unescape(step))
         if not isinstance(child, dict):
@@ -145,6 +155,6 @@ def _min_bytes(schema: Object) -> int:
         return FORMAT_BYTES[schema["format"]][0]
     size = TYPE_BYTES_MIN.get(schema.get("type", ""), 2)
     for name, field in _fields(schema).items():
-        if name in (schema.get("required") or ()) and field.get("default") is None:
+        if name in (schema.get("required") or ()) and field.get("default") is None and has_cel_type(field):
             size += len(f'"{name}":,') + _min_bytes(field)
     return size

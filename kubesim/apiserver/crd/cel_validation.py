@@ -9,8 +9,8 @@ Upstream: pkg/apiserver/schema/cel in k8s.io/apiextensions-apiserver.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any, NamedTuple
 
 import msgspec
@@ -28,11 +28,12 @@ from kubesim.apiserver.cel import (
     optional_of,
     schema_type,
 )
+from kubesim.apiserver.cel.tree import Ident
 from kubesim.apiserver.cel.values import Optional
-from kubesim.apiserver.crd.cel_rules import VALIDATIONS
+from kubesim.apiserver.crd.cel_rules import VALIDATIONS, valid_field_path
 
 OBJECT_COST_MAX = 10_000_000  # Upstream's RuntimeCELCostBudget, for all rules of one object.
-OLD_SELF = re.compile(r"\boldSelf\b")
+MESSAGE_BYTES_MAX = 5 * 1024
 
 
 class CompiledRule(msgspec.Struct, frozen=True):
@@ -42,6 +43,7 @@ class CompiledRule(msgspec.Struct, frozen=True):
     program: Program
     message: Program | None
     is_transition: bool
+    field_path: str  # Appended to the path of a violation.
 
 
 class Change(NamedTuple):
@@ -77,10 +79,10 @@ class Rules:
         self._fields = fields
         self._item_rules = every  # The rules of list items or map values.
 
-    def validate(self, obj: Any, old: Any) -> Violations:
+    def validate(self, obj: Any, old: Any, path: str = "") -> Violations:
         """Returns the violated rules. `old` is the object before an update."""
         violations = Violations()
-        self._validate(Change("", obj, old), violations)
+        self._validate(Change(path, obj, old), violations)
         return violations
 
     def _validate(self, change: Change, violations: Violations) -> None:
@@ -124,7 +126,7 @@ class Rules:
 def compile_rules(schema: Object, *, is_root: bool = True) -> Rules | None:
     """Compiles all rules of a valid schema. Returns None if there are none."""
     type_ = schema_type(schema, is_resource=is_root)
-    own = [compile_rule(rule, type_) for rule in schema.get(VALIDATIONS) or ()]
+    own = [compile_rule(rule, schema, type_) for rule in schema.get(VALIDATIONS) or ()]
     fields = {}
     for name, field in (schema.get("properties") or {}).items():
         if (rules := compile_rules(field, is_root=False)) is not None:
@@ -134,13 +136,24 @@ def compile_rules(schema: Object, *, is_root: bool = True) -> Rules | None:
     return Rules(own, schema, fields, every) if own or fields or every else None
 
 
-def compile_rule(rule: Object, type_: Type) -> CompiledRule:
+def compile_rule(rule: Object, schema: Object, type_: Type) -> CompiledRule:
     """Compiles one rule. Raises CompileError if it is invalid."""
     variables = variables_of(rule, type_)
     expression = rule.get("messageExpression")
     message = compile(expression, variables) if expression else None
-    is_transition = OLD_SELF.search(rule["rule"]) is not None
-    return CompiledRule(rule, compile(rule["rule"], variables), message, is_transition)
+    program = compile(rule["rule"], variables)
+    field_path = ""
+    with suppress(ValueError):  # A stored CRD can have an invalid path.
+        if rule.get("fieldPath"):
+            field_path = "." + valid_field_path(rule["fieldPath"], schema)[0]
+    return CompiledRule(rule, program, message, uses_old_self(program.checked.tree), field_path)
+
+
+def uses_old_self(node: object) -> bool:
+    """Whether a syntax tree, whose nodes are tuples, refers to the variable oldSelf."""
+    if isinstance(node, Ident):
+        return node.name == "oldSelf"
+    return isinstance(node, tuple) and any(map(uses_old_self, node))
 
 
 def variables_of(rule: Object, type_: Type) -> dict[str, Type]:
@@ -165,7 +178,7 @@ def evaluate_rule(compiled: CompiledRule, change: Change, type_name: str, violat
         violations.errors.append(invalid(change.path or "<nil>", type_name, _failure_message(error, message, budget)))
         return
     detail = _message(compiled, bindings, budget) or (message if rule.get("message") else f"failed rule: {message}")
-    problem = _error_for_reason(rule, change.path + (rule.get("fieldPath") or ""), change.value, detail)
+    problem = _error_for_reason(rule, change.path + compiled.field_path, change.value, detail)
     if change.is_unchanged and not compiled.is_transition:
         violations.ratcheted.append(problem)
     else:
@@ -191,7 +204,8 @@ def _message(compiled: CompiledRule, bindings: dict[str, Any], budget: Budget) -
         text = compiled.message.evaluate(bindings, budget)
     except EvaluationError:
         return ""
-    return text.strip() if isinstance(text, str) and "\n" not in text.strip() else ""
+    message = text.strip() if isinstance(text, str) else ""
+    return "" if "\n" in message or len(message.encode()) > MESSAGE_BYTES_MAX else message
 
 
 def _error_for_reason(rule: Object, path: str, value: Any, detail: str) -> FieldError:
@@ -201,13 +215,9 @@ def _error_for_reason(rule: Object, path: str, value: Any, detail: str) -> Field
         return forbidden(field, detail)
     if reason == "FieldValueRequired":
         return required(field, detail)
+    is_scalar = not isinstance(value, dict | list)  # An error does not include an object or a list.
     if reason == "FieldValueDuplicate":
-        return duplicate(field, value)
-    return rule_violation(field, value, detail)
-
-
-def rule_violation(path: str, value: Any, detail: str) -> FieldError:
-    """Builds the error for a rule. It includes a scalar value, but not an object or a list."""
-    if isinstance(value, dict | list):
-        return FieldError("FieldValueInvalid", path or "<nil>", f"Invalid value: {detail}")
-    return invalid(path or "<nil>", value, detail)
+        return duplicate(field, value) if is_scalar else FieldError(reason, field, "Duplicate value")
+    if is_scalar:
+        return invalid(field, value, detail)
+    return FieldError("FieldValueInvalid", field, f"Invalid value: {detail}")

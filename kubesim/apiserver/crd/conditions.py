@@ -15,6 +15,7 @@ from kubesim.api.errors import FieldError
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, required
+from kubesim.apiserver.crd.formats import is_uri
 
 INITIAL_NAMES = "the initial names have been accepted"
 ANNOTATION = "api-approved.kubernetes.io"
@@ -135,8 +136,7 @@ def get_api_approval_state(definition: Object) -> tuple[str, str]:
         return MISSING, f'protected groups must have approval annotation "{ANNOTATION}", {SEE}'
     if annotation.startswith("unapproved"):
         return BYPASSED, f'not approved: "{annotation}"'
-    url = urlsplit(annotation)
-    if url.scheme and url.netloc:
+    if is_uri(annotation) and all(urlsplit(annotation)[:2]):  # It has a scheme and a host.
         return APPROVED, f"approved in {annotation}"
     message = 'with either a URL or a reason starting with "unapproved"'
     return INVALID, f'protected groups must have approval annotation "{ANNOTATION}" {message}, {SEE}'

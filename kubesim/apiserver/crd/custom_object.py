@@ -2,49 +2,46 @@
 
 A custom resource stays unstructured JSON, and only its metadata is typed. The schema of its version determines which
 fields are pruned and which defaults are set. Each served version has a registry with a separate decoder and strategy.
-All versions share the storage and the watch cache: they differ only in apiVersion, unless a webhook converts them
-(`conversion.py`).
+All versions share the storage and the watch cache, and `conversion.py` converts between them.
 
-Upstream: schemaCoercingDecoder and getOrCreateServingInfoFor in pkg/apiserver/customresource_handler.go,
-pkg/registry/customresource and pkg/apiserver/schema/{listtype,objectmeta} in k8s.io/apiextensions-apiserver.
+Upstream: schemaCoercingDecoder and getOrCreateServingInfoFor in pkg/apiserver/customresource_handler.go and
+pkg/registry/customresource in k8s.io/apiextensions-apiserver.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, ClassVar, Literal
-
-import msgspec
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from kubesim.api.custom_resources import TERMINATING, is_true, storage_row, storage_version
 from kubesim.api.errors import (
     BadRequestError,
     FieldError,
-    MethodNotSupportedError,
     NotFoundError,
+    forbidden,
 )
+from kubesim.api.go_text import go_text, go_type
 from kubesim.api.resources import Resource
 from kubesim.api.schema import IGNORE, STRICT, WARN, DecodeError, Node, Schema, is_fine
 from kubesim.api.schema.schema import cannot_be_handled
-from kubesim.api.stored import Object, Stored
-from kubesim.api.validation.field import duplicate, invalid, required, show
-from kubesim.api.validation.metadata import validate_labels
-from kubesim.api.wire import Request, Response
+from kubesim.api.stored import Object
+from kubesim.api.validation.field import invalid
+from kubesim.api.wire import Request
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.crd.cel_rules import has_rules
-from kubesim.apiserver.crd.conversion import converter_of
+from kubesim.apiserver.crd.conversion import Converter
+from kubesim.apiserver.crd.extensions import validate_embedded, validate_list_sets_and_maps
 from kubesim.apiserver.crd.structural import (
     ABSENT,
     BLOCKING,
-    EMBEDDED,
-    additional_of,
     default,
     has_embedded,
     map_embedded,
     properties_of,
     prune,
     validate,
+    validate_at,
 )
 from kubesim.apiserver.crd.version import CustomVersion, versions_of
 from kubesim.apiserver.decoding import Decoder
@@ -65,8 +62,6 @@ NOT_CHECKED = (
     "correct the existing errors to complete validation"
 )
 SERVER_FIELDS = ("metadata", "apiVersion", "kind")
-LIST_TYPE = "x-kubernetes-list-type"
-MAP_KEYS = "x-kubernetes-list-map-keys"
 
 
 class CustomDecoder(Decoder):
@@ -97,7 +92,7 @@ class CustomDecoder(Decoder):
 
     def decode_update(self, wanted: Object, old: Object, context: RequestContext) -> Object:
         """Decodes the result of an update or patch."""
-        if wanted is not old and wanted.get("apiVersion") != old.get("apiVersion"):
+        if wanted is not old:
             self._check_version(wanted)
         return self._prune_and_default(wanted, context)
 
@@ -107,7 +102,7 @@ class CustomDecoder(Decoder):
 
     def _check_version(self, body: Object) -> None:
         found = body.get("apiVersion", self.api_version)
-        if found not in (self.api_version, self._version.storage_api_version):
+        if found != self.api_version:
             message = f"the API version in the data ({found}) does not match the expected API version"
             raise BadRequestError(f"{message} ({self.api_version})")
 
@@ -127,7 +122,7 @@ class CustomDecoder(Decoder):
             context.warnings.extend(messages)
         kind = body.get("kind", self.resource.kind)
         rest = {name: value for name, value in obj.items() if name not in ("kind", "apiVersion")}
-        return {"kind": kind, "apiVersion": self._version.storage_api_version, **rest}
+        return {"kind": kind, "apiVersion": self.api_version, **rest}
 
     def _with_metadata(self, body: Object, path: str, mode: str, unknown: list[str]) -> Object:
         """The resource at `path` with canonical metadata."""
@@ -149,14 +144,10 @@ class CustomStrategy(Strategy):
 
     allow_unconditional_update: ClassVar[bool] = False
 
-    def __init__(self, version: CustomVersion) -> None:
+    def __init__(self, version: CustomVersion, *, is_terminating: bool = False) -> None:
         super().__init__(version.resource)
         self.version = version
-
-    def with_missing_defaults(self, stored: Stored) -> Stored | Literal[False]:
-        """Returns a stored object with its missing defaults, or False if none is missing."""
-        obj = default(stored.object, self.version.schema)
-        return False if obj is stored.object else Stored(stored.revision, obj)
+        self._is_terminating = is_terminating
 
     @cached_property
     def _rules(self) -> Rules | None:
@@ -167,7 +158,10 @@ class CustomStrategy(Strategy):
         return compile_rules(self.version.schema)
 
     def prepare_for_create(self, obj: Object) -> None:
-        """Sets the generation, and removes a status that defaults have added."""
+        """Sets the generation, and removes a status that defaults have added. Fails while the CRD is deleted."""
+        if self._is_terminating:
+            reason = "create not allowed while custom resource definition is terminating"
+            raise forbidden(self.resource, obj["metadata"].get("name", ""), reason)
         if self.has_status:
             obj.pop("status", None)
         obj["metadata"]["generation"] = 1
@@ -202,15 +196,25 @@ class CustomStrategy(Strategy):
         return [str(problem) for problem in ratcheted]
 
     def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """Validates a status update against the whole schema."""
-        return self._validate(obj, old)
+        """Validates the status against its schema, and the whole object against the CEL rules."""
+        problems = []
+        if "status" in obj:
+            schema = properties_of(self.version.schema).get("status", {})
+            problems = validate_at("status", obj["status"], schema, old.get("status", ABSENT))
+        problems += self._validate_scale(obj, "statusReplicasPath", "labelSelectorPath")
+        return self._validate_lists_and_rules(obj, old, problems)
 
     def _validate(self, obj: Object, old: Any) -> list[FieldError]:
         if obj["kind"] != self.resource.kind:
             return [invalid("kind", obj["kind"], f"must be {self.resource.kind}")]
+        problems = validate(obj, self.version.schema, "", old)
+        problems += self._validate_scale(obj, "specReplicasPath", "statusReplicasPath", "labelSelectorPath")
+        problems += validate_embedded(obj, self.version.schema)
+        return self._validate_lists_and_rules(obj, old, problems)
+
+    def _validate_lists_and_rules(self, obj: Object, old: Any, problems: list[FieldError]) -> list[FieldError]:
+        """Adds to the `problems` found so far, some of which prevent the rules from running."""
         schema = self.version.schema
-        problems = validate(obj, schema, "", old) + self._validate_scale(obj)
-        problems += validate_embedded(obj, schema)
         if old is ABSENT or not validate_list_sets_and_maps(old, schema):
             problems += validate_list_sets_and_maps(obj, schema)
         if self._rules is not None:
@@ -219,86 +223,21 @@ class CustomStrategy(Strategy):
             problems += self._rules.validate(obj, None if old is ABSENT else old).errors
         return problems
 
-    def _validate_scale(self, obj: Object) -> list[FieldError]:
-        scale = self.version.scale
-        if not scale:
-            return []
+    def _validate_scale(self, obj: Object, *names: str) -> list[FieldError]:
         problems = []
-        for name in ("specReplicasPath", "statusReplicasPath"):
-            path = scale[name]
-            number = value_at(obj, path)
-            if type(number) is not int:
+        for name in names:
+            path = (self.version.scale or {}).get(name)
+            if not path or (value := value_at(obj, path)) is None:
                 continue
-            field = path.removeprefix(".").partition(".")[0]
-            if number < 0:
-                problems.append(invalid(path, obj[field], "should be a non-negative integer"))
-            elif number > INT32_MAX:
-                problems.append(invalid(path, obj[field], f"should be less than or equal to {INT32_MAX}"))
+            zero = "" if name == "labelSelectorPath" else 0
+            if type(value) is not type(zero):
+                found = f"{go_text(value)} is of the type {go_type(value)}"
+                problems.append(invalid(path, zero, f"{path} accessor error: {found}, expected {go_type(zero)}"))
+            elif type(value) is int and value < 0:
+                problems.append(invalid(path, value, "should be a non-negative integer"))
+            elif type(value) is int and value > INT32_MAX:
+                problems.append(invalid(path, value, f"should be less than or equal to {INT32_MAX}"))
         return problems
-
-
-def validate_list_sets_and_maps(obj: Object, schema: Object) -> list[FieldError]:
-    """Rejects duplicate items in sets, and duplicate keys in map lists."""
-    problems: list[FieldError] = []
-    for value, part, path in _walk_values(obj, schema):
-        kind = part.get(LIST_TYPE) if type(value) is list else ""
-        if kind == "set":
-            problems += _validate_unique(value, path)
-        elif kind == "map":
-            keys = part.get(MAP_KEYS) or ()
-            entries = [
-                {name: item[name] for name in keys if name in item} if type(item) is dict else item for item in value
-            ]
-            problems += _validate_unique(entries, path)
-    return problems
-
-
-def _validate_unique(values: list[Any], path: str) -> list[FieldError]:
-    seen: set[str] = set()
-    reported: set[str] = set()
-    problems = []
-    for index, value in enumerate(values):
-        text = show(value)
-        if text in seen and text not in reported:
-            reported.add(text)
-            problems.append(duplicate(f"{path}[{index}]", value))
-        seen.add(text)
-    return problems
-
-
-def validate_embedded(obj: Object, schema: Object) -> list[FieldError]:
-    """Validates the apiVersion, kind and metadata of embedded resources."""
-    problems: list[FieldError] = []
-    for value, part, path in _walk_values(obj, schema):
-        if type(value) is dict and part.get(EMBEDDED):
-            problems += _validate_embedded_resource(value, path)
-    return problems
-
-
-def _validate_embedded_resource(value: Object, path: str) -> list[FieldError]:
-    problems = [
-        required(f"{path}.{name}", "must not be empty") for name in ("apiVersion", "kind") if not value.get(name)
-    ]
-    metadata = value.get("metadata")
-    if isinstance(metadata, dict) and isinstance(metadata.get("labels"), dict):
-        problems += validate_labels(metadata["labels"], f"{path}.metadata.labels")
-    return problems
-
-
-def _walk_values(value: Any, schema: Object, path: str = "") -> Iterator[tuple[Any, Object, str]]:
-    """Every map and list in an object with its schema and its path; outer ones first."""
-    yield value, schema, path
-    if type(value) is dict:
-        properties = properties_of(schema)
-        additional = additional_of(schema)
-        for name, part in value.items():
-            field = properties.get(name, additional)
-            if field and type(part) in (dict, list):
-                yield from _walk_values(part, field, f"{path}.{name}" if path else name)
-    elif items := schema.get("items"):
-        for index, item in enumerate(value):
-            if type(item) in (dict, list):
-                yield from _walk_values(item, items, f"{path}[{index}]")
 
 
 def value_at(obj: Object, path: str) -> Any:
@@ -316,35 +255,24 @@ def custom_registries(server: ServerInterface, definition: Object) -> Registry |
     if known is not None and not known.resource.custom:
         return None
     served: dict[str, Registry] = {}
-    kind = CustomKind(served, converter_of(server, definition), is_true(definition, TERMINATING))
+    spec = definition["spec"]
+    kind = CustomKind(served, Converter(server, spec), spec)
+    if known is not None and known.custom is not None and known.custom.spec != spec:
+        known.cache.terminate_all_watchers()  # They still use the old schemas.
+
+    def registry_for(version: CustomVersion, shares: Registry | None) -> Registry:
+        strategy = CustomStrategy(version, is_terminating=is_true(definition, TERMINATING))
+        return server.make_registry(strategy, CustomDecoder(version, server.schema), shares, kind)
+
     shares = known
     for name, version in versions_of(definition).items():
-        served[name] = _registry(server, version, shares, kind)
+        served[name] = registry_for(version, shares)
         shares = shares or served[name]
-    stored = served.get(storage_version(definition["spec"]))
+    stored = served.get(storage_version(spec))
     if stored is None:  # The storage version itself is not served.
-        stored = _registry(server, CustomVersion(row, row.api_version, {}), shares, kind)
+        stored = registry_for(CustomVersion(row, {}), shares)
     stored.storage.resource = stored.cache.resource = row
     return stored
-
-
-def _registry(server: ServerInterface, version: CustomVersion, shares: Registry | None, kind: CustomKind) -> Registry:
-    return server.make_registry(CustomStrategy(version), CustomDecoder(version, server.schema), shares, kind)
-
-
-def with_defaults(registry: Registry, response: Response) -> Response:
-    """Applies the current schema's defaults to a response, including objects that were stored before they existed."""
-    assert isinstance(registry.strategy, CustomStrategy), "only custom resources are defaulted on read"
-    defaulted = registry.strategy.with_missing_defaults
-    kind = registry.resource.kind
-
-    def apply_defaults(stored: Stored) -> Stored:
-        if stored.object["kind"] != kind:
-            return stored  # A Scale.
-        return stored.derived(defaulted) or stored  # Once for each revision and schema, not at each read.
-
-    stored = response.stored and apply_defaults(response.stored)
-    return msgspec.structs.replace(response, stored=stored, items=[apply_defaults(each) for each in response.items])
 
 
 def custom_kind(registry: Registry, resource: Resource) -> Kind:
@@ -365,6 +293,4 @@ def version_of(kind: CustomKind, request: Request) -> Registry:
     found = kind.versions.get(request.resource.version)
     if found is None or (request.subresource and request.subresource not in found.resource.subresources):
         raise NotFoundError(UNKNOWN_RESOURCE)
-    if kind.is_terminating and request.verb == "create":
-        raise MethodNotSupportedError("create not allowed while custom resource definition is terminating")
     return found

@@ -5,18 +5,18 @@ Upstream: pkg/apis/apiextensions/validation in k8s.io/apiextensions-apiserver.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
-from urllib.parse import urlsplit
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_1035_label
+from kubesim.apiserver.crd.cel_rules import valid_field_path
 from kubesim.apiserver.crd.structural import too_many
+from kubesim.apiserver.kinds.admissionregistration.webhook_configuration import validate_client_config
 
 COLUMN_TYPES = ("boolean", "date", "integer", "number", "string")
-COLUMN_FORMATS = ("binary", "byte", "date", "date-time", "double", "float", "int32", "int64", "password")
+COLUMN_FORMATS = ("byte", "date", "date-time", "double", "float", "int32", "int64", "password")
 SELECTABLE_TYPES = ("string", "boolean", "integer")
 SELECTABLE_FIELDS_MAX = 8
 WARNING_LENGTH_MAX = 256
@@ -101,13 +101,14 @@ def validate_selectable_fields(fields: Sequence[Object], schema: Object, path: s
         if not where:
             problems.append(required(field))
             continue
-        found, error_message = _field_schema(where, schema)
-        if error_message:
-            problems.append(invalid(field, where, f"is an invalid path: {error_message}"))
+        try:
+            _, found = valid_field_path(where, schema, allows_brackets=False)
+        except ValueError as error:
+            problems.append(invalid(field, where, f"is an invalid path: {error}"))
             continue
-        if where.startswith(".metadata"):
+        if where.split(".")[1] == "metadata":
             problems.append(invalid(field, where, "must not point to fields in metadata"))
-        if (found or {}).get("type") not in SELECTABLE_TYPES:
+        if found.get("type") not in SELECTABLE_TYPES:
             message = (
                 "must point to a field of type string, boolean or integer. Enum string fields and strings with formats "
                 "are allowed."
@@ -119,24 +120,6 @@ def validate_selectable_fields(fields: Sequence[Object], schema: Object, path: s
     if len(seen) > SELECTABLE_FIELDS_MAX:
         problems.append(too_many(path, len(seen), SELECTABLE_FIELDS_MAX))
     return problems
-
-
-def _field_schema(path: str, schema: Object) -> tuple[Object | None, str]:
-    """Returns the schema at a path, or an error message."""
-    if not re.fullmatch(r"(\.[A-Za-z_$][\w$-]*)+", path):
-        return None, f'expected [ or . but got: "{path[0]}"' if path[:1] not in (".", "[") else "unexpected format"
-    found: Object | None = schema
-    for name in path[1:].split("."):
-        properties = (found or {}).get("properties") or {}
-        if name == "metadata" and found is schema and name not in properties:
-            return {"type": "object"}, ""
-        if name not in properties:
-            return (
-                None,
-                f'does not refer to a valid field: "{name}"' if not found else "does not refer to a valid field",
-            )
-        found = properties[name]
-    return found, ""
 
 
 def validate_conversion(conversion: Object | None, path: str) -> list[FieldError]:
@@ -161,30 +144,8 @@ def validate_conversion(conversion: Object | None, path: str) -> list[FieldError
     if config is None:
         problems.append(required(client, "required when strategy is set to Webhook"))
     else:
-        problems += _validate_client_config(config, client)
+        problems += validate_client_config(config, client)
     return problems + _validate_review_versions(versions, f"{path}.conversionReviewVersions")
-
-
-def _validate_client_config(config: Object, path: str) -> list[FieldError]:
-    url = config.get("url")
-    service = config.get("service")
-    if (url is None) == (service is None):
-        return [required(path, "exactly one of url or service is required")]
-    if url is not None and urlsplit(url).scheme != "https":
-        return [
-            invalid(
-                f"{path}.url",
-                urlsplit(url).scheme,
-                "'https' is the only allowed URL scheme; desired format: https://host[/path]",
-            )
-        ]
-    if service is not None:
-        return [
-            required(f"{path}.service.{name}", f"service {name} is required")
-            for name in ("name", "namespace")
-            if not service.get(name)
-        ]
-    return []
 
 
 def _validate_review_versions(versions: Sequence[str], path: str) -> list[FieldError]:

@@ -98,7 +98,7 @@ def _validate_spec(spec: Object, old_schemas: Sequence[Object]) -> list[FieldErr
     shared, versions = hoist_shared_fields(spec)
     if "schema" not in shared:
         for index, version in enumerate(versions):
-            if not (version.get("schema") or {}).get("openAPIV3Schema"):
+            if (version.get("schema") or {}).get("openAPIV3Schema") is None:
                 problems.append(required(f"spec.versions[{index}].schema.openAPIV3Schema"))
     for index, version in enumerate(versions):
         problems += _validate_version(version, shared, f"spec.versions[{index}]", old_schemas)
@@ -108,6 +108,8 @@ def _validate_spec(spec: Object, old_schemas: Sequence[Object]) -> list[FieldErr
     if sum(bool(version.get("storage")) for version in versions) != 1:
         message = "must have exactly one version marked as storage version"
         problems.append(_invalid_versions_error(versions, message))
+    if names and names[0] and (messages := dns_1035_label(names[0])):
+        problems.append(invalid("spec.version", names[0], ",".join(messages)))
     problems += _validate_required_names(spec.get("names") or {})
     has_status = any((part.get("subresources") or {}).get("status") is not None for part in (shared, *versions))
     problems += _validate_shared_fields(shared, has_status, old_schemas)
@@ -126,15 +128,15 @@ def _validate_group(group: str) -> list[FieldError]:
 
 def _validate_shared_fields(shared: Object, has_status: bool, old_schemas: Sequence[Object]) -> list[FieldError]:
     problems = []
-    if schema := (shared.get("schema") or {}).get("openAPIV3Schema"):
+    schema = (shared.get("schema") or {}).get("openAPIV3Schema")
+    if schema is not None:
         is_new = shared["schema"] not in old_schemas
         problems += validate_schema(schema, "spec.validation.openAPIV3Schema", has_status=has_status, is_new=is_new)
     problems += validate_subresources(shared.get("subresources"), "spec.subresources")
     problems += validate_columns(shared.get("additionalPrinterColumns") or (), "spec.additionalPrinterColumns")
     if fields := shared.get("selectableFields"):
-        schema = (shared.get("schema") or {}).get("openAPIV3Schema")
         if schema is None:
-            message = "selectableFields may only be set when validations.schema is included"
+            message = "may only be set when validations.schema is included"
             problems.append(invalid("spec.selectableFields", "", message))
         else:
             problems += validate_selectable_fields(fields, schema, "spec.selectableFields")
@@ -148,15 +150,18 @@ def _validate_version(version: Object, shared: Object, path: str, old_schemas: S
     problems += validate_deprecation_warning(version, f"{path}.deprecationWarning")
     subresources = version.get("subresources") or shared.get("subresources") or {}
     schema = (version.get("schema") or {}).get("openAPIV3Schema")
-    if schema:
+    if schema is not None:
         has_status = subresources.get("status") is not None
         is_new = version["schema"] not in old_schemas
         problems += validate_schema(schema, f"{path}.schema.openAPIV3Schema", has_status=has_status, is_new=is_new)
     problems += validate_subresources(version.get("subresources"), f"{path}.subresources")
     problems += validate_columns(version.get("additionalPrinterColumns") or (), f"{path}.additionalPrinterColumns")
     if fields := version.get("selectableFields"):
-        schema = schema or (shared.get("schema") or {}).get("openAPIV3Schema")
-        problems += validate_selectable_fields(fields, schema or {}, f"{path}.selectableFields")
+        if schema is None:  # Also if all versions have the same schema, but different selectable fields.
+            message = "may only be set when `version.schema.openAPIV3Schema` is not included"
+            problems.append(invalid(f"{path}.selectableFields", "", message))
+        else:
+            problems += validate_selectable_fields(fields, schema, f"{path}.selectableFields")
     return problems
 
 

@@ -11,7 +11,8 @@ from typing import Any
 from kubesim.api.resources import Resource
 from kubesim.api.schema.definitions import Definition
 from kubesim.api.stored import Object
-from kubesim.apiserver.crd.structural import EMBEDDED
+from kubesim.apiserver.crd.structural import EMBEDDED, INT_OR_STRING
+from kubesim.apiserver.crd.structural_rules import INT_OR_STRING_CHOICE
 from kubesim.apiserver.crd.version import CustomVersion
 
 META = "#/components/schemas/io.k8s.apimachinery.pkg.apis.meta.v1."
@@ -44,10 +45,12 @@ def definitions_of(version: CustomVersion) -> Iterator[tuple[str, Definition]]:
 
 
 def _kind_definition(version: CustomVersion) -> Definition:
-    schema = _with_embedded_meta(version.schema)
+    schema = _unfold(version.schema)
     properties = {**_type_meta(), "metadata": {**_reference("ObjectMeta"), "description": METADATA}}
     own = {key: field for key, field in (schema.get("properties") or {}).items() if key not in properties}
     resource = version.resource
+    if resource.selectable_fields:
+        schema["x-kubernetes-selectable-fields"] = [{"fieldPath": path} for path in resource.selectable_fields]
     return {
         **schema,
         "type": "object",
@@ -83,17 +86,20 @@ def _reference(kind: str) -> Object:
     return {"allOf": [{"$ref": META + kind}]}
 
 
-def _with_embedded_meta(schema: Object) -> Object:
-    """The schema with apiVersion, kind and metadata for embedded objects."""
+def _unfold(schema: Object) -> Object:
+    """The schema with apiVersion, kind and metadata for embedded objects, and both types for an int-or-string."""
     result: Object = {}
     for key, part in schema.items():
         if key == "properties":
-            result[key] = {name: _with_embedded_meta(field) for name, field in part.items()}
+            result[key] = {name: _unfold(field) for name, field in part.items()}
         elif key in ("items", "additionalProperties", "not") and isinstance(part, dict):
-            result[key] = _with_embedded_meta(part)
+            result[key] = _unfold(part)
         else:
             result[key] = part
     if schema.get(EMBEDDED):
         more: dict[str, Any] = {**_type_meta(), "metadata": {**_reference("ObjectMeta"), "description": METADATA}}
-        result["properties"] = {**more, **(result.get("properties") or {})}
+        result["properties"] = {**(result.get("properties") or {}), **more}
+        result["required"] = list(dict.fromkeys([*(schema.get("required") or ()), "kind", "apiVersion"]))
+    if schema.get(INT_OR_STRING) and "allOf" not in schema:
+        result.setdefault("anyOf", INT_OR_STRING_CHOICE)
     return result

@@ -7,18 +7,20 @@ Upstream: pkg/apis/apiextensions/validation and pkg/apiserver/schema in k8s.io/a
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden, invalid, not_supported, required
 from kubesim.apiserver.crd.cel_rules import has_rules, validate_rules
-from kubesim.apiserver.crd.structural import EMBEDDED, PRESERVE, default, prune, validate
+from kubesim.apiserver.crd.extensions import LIST_TYPE, MAP_KEYS
+from kubesim.apiserver.crd.formats import recognized_format
+from kubesim.apiserver.crd.structural import EMBEDDED, META_FIELDS, PRESERVE, prune, validate_at
 from kubesim.apiserver.crd.structural_rules import validate_structural
 
 TYPES = ("array", "boolean", "integer", "number", "object", "string")
 NOT_SUPPORTED = ("id", "additionalItems", "patternProperties", "definitions", "dependencies", "$ref")
-META_FIELDS = ("metadata", "kind", "apiVersion")
 MAP_TYPE = "x-kubernetes-map-type"
 # The Go names of the fields that are allowed at the root, as the error message lists them.
 ROOT_FIELDS = (
@@ -27,8 +29,6 @@ ROOT_FIELDS = (
     "ExternalDocs", "Example", "XPreserveUnknownFields", "XValidations",
 )  # fmt: skip
 ROOT_NAMES = {PRESERVE, "x-kubernetes-validations"} | {f"{name[0].lower()}{name[1:]}" for name in ROOT_FIELDS}
-LIST_TYPE = "x-kubernetes-list-type"
-MAP_KEYS = "x-kubernetes-list-map-keys"
 LIST_TYPES = ("atomic", "set", "map")
 
 
@@ -56,14 +56,38 @@ def validate_schema(schema: Object, path: str, *, has_status: bool, is_new: bool
         problems.append(invalid(path, schema, f"{message} if the status subresource is enabled"))
     if schema.get("nullable"):
         problems.append(forbidden(f"{path}.nullable", "nullable cannot be true at the root"))
-    structural = validate_structural(schema, path) or validate_defaults(schema, path)
-    problems += structural + _validate_recursively(schema, SchemaLocation(path, is_root=True))
+    parts = list(_all_schemas(schema))
+    if not any(_has_unsupported_keyword(part) for part in parts):
+        problems += validate_structural(schema, path) or validate_defaults(schema, path)
+    problems += _validate_recursively(schema, SchemaLocation(path, is_root=True))
     problems += validate_rules(schema, path)
+    if not problems and any(part.get("$schema") for part in parts):
+        problems.append(invalid(path, "", "OpenAPIV3Schema 'schema' is not supported"))
     if problems or not has_rules(schema):
         return problems
     from kubesim.apiserver.crd.cel_compilation import validate_rule_expressions  # Loads CEL only when needed.
 
     return validate_rule_expressions(schema, path, checks_cost=is_new)
+
+
+def unrecognized_formats(schema: Object) -> list[str]:
+    """The formats in a schema that validation ignores."""
+    return [part["format"] for part in _all_schemas(schema) if part.get("format") and not recognized_format(part)]
+
+
+def _all_schemas(schema: Object) -> Iterator[Object]:
+    yield schema
+    children = [schema.get(name) for name in ("items", "additionalProperties", "not")]
+    children += (schema.get("properties") or {}).values()
+    for name in ("allOf", "anyOf", "oneOf"):
+        children += schema.get(name) or ()
+    for child in children:
+        if isinstance(child, dict):
+            yield from _all_schemas(child)
+
+
+def _has_unsupported_keyword(schema: Object) -> bool:
+    return schema.get(PRESERVE) is False or any(map(schema.get, NOT_SUPPORTED))
 
 
 def _validate_recursively(schema: Object, place: SchemaLocation) -> list[FieldError]:
@@ -141,7 +165,7 @@ def _validate_map_type(schema: Object, path: str) -> list[FieldError]:
 
 
 def validate_defaults(schema: Object, path: str) -> list[FieldError]:
-    """Validates the defaults in a schema."""
+    """Validates the defaults in a schema. As upstream, it skips those inside the values of maps."""
     problems = []
     if schema.get("default") is not None:
         problems += _validate_default(schema, f"{path}.default")
@@ -149,8 +173,6 @@ def validate_defaults(schema: Object, path: str) -> list[FieldError]:
         problems += validate_defaults(schema["items"], f"{path}.items")
     for name, field in (schema.get("properties") or {}).items():
         problems += validate_defaults(field, f"{path}.properties[{name}]")
-    if isinstance(additional := schema.get("additionalProperties"), dict):
-        problems += validate_defaults(additional, f"{path}.additionalProperties")
     return problems
 
 
@@ -158,16 +180,9 @@ def _validate_default(schema: Object, path: str) -> list[FieldError]:
     value = schema["default"]
     unknown: list[str] = []
     prune(value, schema, unknown, is_resource=bool(schema.get(EMBEDDED)))
-    if unknown:
-        return [invalid(path, value, "must not have unknown fields")]
-    problems = validate(default(value, schema), schema)
-    return [problem._replace(field=_join_path(path, problem.field)) for problem in problems]
-
-
-def _join_path(path: str, field: str) -> str:
-    if field in ("", "<nil>"):
-        return path
-    return path + field if field.startswith("[") else f"{path}.{field}"
+    problems = [invalid(path, value, "must not have unknown fields")] if unknown else []
+    # The defaults of its fields do not count: `default: {}` lacks a required field even if that has a default.
+    return problems + validate_at(path, value, schema)
 
 
 def validate_list_type(schema: Object, path: str) -> list[FieldError]:
@@ -179,8 +194,8 @@ def validate_list_type(schema: Object, path: str) -> list[FieldError]:
     if found is not None and kind != "array":
         message = f"must be array if {LIST_TYPE} is specified"
         problems.append(invalid(f"{path}.type", kind, message) if kind else required(f"{path}.type", message))
-    elif found == "set":
-        problems += _validate_atomic_items(schema.get("items") or {}, path)
+    elif found == "set" and isinstance(schema.get("items"), dict):
+        problems += _validate_atomic_items(schema["items"], path)
     if found is not None and found not in LIST_TYPES:
         problems.append(not_supported(f"{path}.{LIST_TYPE}", found, LIST_TYPES))
     if keys and found != "map":

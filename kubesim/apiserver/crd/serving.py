@@ -11,6 +11,7 @@ k8s.io/apiextensions-apiserver.
 from __future__ import annotations
 
 import asyncio
+import copy
 from collections.abc import Callable, Sequence
 
 from kubesim.api.custom_resources import ESTABLISHED, NAMES_ACCEPTED, TERMINATING, is_true, storage_row
@@ -20,6 +21,7 @@ from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response
 from kubesim.apiserver.access import RequestContext
+from kubesim.apiserver.admission.chain import AdmissionChain
 from kubesim.apiserver.auth.users import API_SERVER
 from kubesim.apiserver.crd.catalogue import Catalogue
 from kubesim.apiserver.crd.conditions import mark_established, with_accepted_names, with_approval, with_condition
@@ -45,6 +47,7 @@ class CrdController:
         self._catalogue = catalogue
         self._tasks = tasks
         self._waiting: dict[str, None] = {}  # The work queue: CRD names in order.
+        self._names: dict[str, None] = {}  # The existing CRDs, to find those that a relist has removed.
         self._is_working = False
         self._finalizing: dict[str, None] = {}
 
@@ -55,15 +58,25 @@ class CrdController:
             return
         self._registry = registry
         for stored in registry.cache.ordered():
-            if is_true(stored.object, NAMES_ACCEPTED):
+            if _is_served(stored.object):
                 await self._server.install_custom(stored.object)
             self._on_change(stored.name, stored)
-        registry.cache.subscribe(self._on_change)
+        registry.cache.subscribe(self._on_change, self._on_relist)
+
+    def _on_relist(self) -> None:
+        state = self._registry.cache.state
+        for name in [*self._names, *state]:
+            self._on_change(name, state.get(name))
 
     def _on_change(self, name: str, stored: Stored | None) -> None:
         """Handles a change in the watch cache. `stored` is None for a deleted CRD."""
         self._catalogue.put(name, stored.object if stored is not None else None)
-        self._waiting[name] = None
+        self._waiting[name] = self._names[name] = None
+        if stored is None:
+            del self._names[name]
+        for other in self._registry.cache.ordered():  # The change may have released a name that another CRD requests.
+            if not is_true(other.object, NAMES_ACCEPTED):
+                self._waiting[other.name] = None
         if not self._is_working:
             self._is_working = True
             self._tasks.spawn(self._run_worker(), "custom-resource-definitions")
@@ -92,7 +105,7 @@ class CrdController:
             return
         if "deletionTimestamp" in definition["metadata"]:
             self._start_finalizer(name, definition)
-        if is_true(definition, NAMES_ACCEPTED):
+        if _is_served(definition):
             await self._server.install_custom(definition)
         now = self._server.sim.clock.timestamp()
         named = with_approval(with_accepted_names(definition, self._others_in_group(definition), now), now)
@@ -106,7 +119,7 @@ class CrdController:
         uid = definition["metadata"]["uid"]
         return [
             stored.object
-            for stored in self._registry.cache.ordered()
+            for stored in self._registry.storage.latest.values()  # The cache may lack names that were just accepted.
             if stored.object["spec"]["group"] == group and stored.uid != uid
         ]
 
@@ -149,9 +162,11 @@ class CrdController:
     async def _delete_instances(self, definition: Object) -> tuple[str, str, str]:
         row = storage_row(definition)
         registry = self._server.registries.get((row.group, row.plural))
-        if registry is None:
+        if registry is None or not registry.resource.custom:
             return "False", "InstanceDeletionCompleted", "removed all instances"
-        # One request per namespace, because authorization and admission are per namespace.
+        # These deletions bypass admission, so the webhook of an uninstalled operator cannot block them.
+        registry = copy.copy(registry)
+        registry.admission = AdmissionChain(row, ())
         namespaces = sorted({stored.object["metadata"].get("namespace", "") for stored in registry.cache.ordered()})
         for namespace in namespaces:
             await delete_collection(registry, self._context("deletecollection", row, namespace, body=BACKGROUND))
@@ -183,3 +198,8 @@ class CrdController:
         response: Response = await guaranteed_update(self._registry, context, replace_with(definition), finish)
         assert response.stored is not None, "an update returns the object"
         return response.stored.object
+
+
+def _is_served(definition: Object) -> bool:
+    """An established CRD is still served if a new name has a conflict."""
+    return is_true(definition, NAMES_ACCEPTED) or is_true(definition, ESTABLISHED)

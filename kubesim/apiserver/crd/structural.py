@@ -11,13 +11,15 @@ Left out: patternProperties, dependencies and references, which a structural sch
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 from typing import Any
 
 from kubesim.api.errors import FieldError
+from kubesim.api.go_text import go_text, go_type, json_type
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, not_supported, required, show, too_long
-from kubesim.apiserver.crd.formats import FORMATS
+from kubesim.apiserver.crd.formats import FORMATS, recognized_format
 
 PRESERVE = "x-kubernetes-preserve-unknown-fields"
 EMBEDDED = "x-kubernetes-embedded-resource"
@@ -27,6 +29,8 @@ NO_SCHEMA: Object = {}
 ABSENT: Any = object()  # There is no old value, or it cannot be found.
 TYPE_INVALID = "FieldValueTypeInvalid"
 JSON_TYPES = {str: "string", bool: "boolean", int: "integer", float: "number", list: "array", dict: "object"}
+EXACT_FLOAT_LIMIT = 2**53  # A float can represent every integer below this.
+FLOAT32_MAX = 3.4028235e38
 # These errors skip CEL validation, because the object does not have the shape that the rules assume.
 BLOCKING = ("FieldValueNotSupported", "FieldValueRequired", "FieldValueTooLong", "FieldValueTooMany", TYPE_INVALID)
 
@@ -37,17 +41,19 @@ def properties_of(schema: Object) -> Object:
 
 
 def additional_of(schema: Object) -> Object | None:
-    """Returns the schema of a map's values, or None if additional properties are not allowed."""
+    """Returns the schema of a map's values, or None if the object is not a map. A boolean specifies no fields."""
     additional = schema.get("additionalProperties")
     if isinstance(additional, dict):
         return additional
-    return {PRESERVE: True} if additional else None
+    return None if additional is None else {"nullable": True}
 
 
 def prune(value: Any, schema: Object, unknown: list[str], path: str = "", *, is_resource: bool = False) -> Any:
     """The value without fields that the schema does not specify; their paths go into `unknown`."""
     if type(value) is list:
         items = schema.get("items") or NO_SCHEMA
+        if schema.get(PRESERVE):
+            items = {**items, PRESERVE: True}
         result = [prune(item, items, unknown, f"{path}[{index}]") for index, item in enumerate(value)]
         return result if any(new is not old for new, old in zip(result, value, strict=True)) else value
     if type(value) is not dict:
@@ -68,9 +74,7 @@ def _prune_fields(value: Object, schema: Object, unknown: list[str], path: str, 
         elif name in properties:
             updated = prune(part, properties[name], unknown, at)
         elif additional is not None:
-            updated = (
-                part if additional.get(PRESERVE) and len(additional) == 1 else prune(part, additional, unknown, at)
-            )
+            updated = prune(part, additional, unknown, at)
         elif preserves:
             updated = part
         else:
@@ -117,30 +121,33 @@ def default(value: Any, schema: Object) -> Any:
         field = properties.get(name, additional)
         if field is None:
             result[name] = part
-        elif part is not None or is_nullable(field):
+        elif part is not None or field.get("nullable"):
             result[name] = default(part, field)
-        elif "default" in field:
+        elif field.get("default") is not None:
             result[name] = default(field["default"], field)
     for name, field in properties.items():
-        if name not in result and "default" in field:
+        if name not in result and field.get("default") is not None:
             result[name] = default(field["default"], field)
     same = len(result) == len(value) and all(value.get(name) is part for name, part in result.items())
     return value if same else result
 
 
 def _default_if_null(item: Any, schema: Object) -> Any:
-    return schema["default"] if item is None and not is_nullable(schema) and "default" in schema else item
-
-
-def is_nullable(schema: Object) -> bool:
-    """Whether null is a valid value: the schema is nullable or has no type."""
-    return bool(schema.get("nullable")) or not (schema.get("type") or schema.get(INT_OR_STRING))
+    return schema.get("default") if item is None and not schema.get("nullable") else item
 
 
 def validate(value: Any, schema: Object, path: str = "", old: Any = ABSENT) -> list[FieldError]:
     """Validates a value against a schema. `old` is the value before an update."""
     problems = _validate_value(value, schema, path, old)
     return [] if problems and old is not ABSENT and old == value and type(old) is type(value) else problems
+
+
+def validate_at(path: str, value: Any, schema: Object, old: Any = ABSENT) -> list[FieldError]:
+    """Validates one part of an object by itself: `path` precedes the errors' fields, but is not in their messages."""
+    return [
+        problem._replace(field=path if problem.field in ("", "<nil>") else f"{path}.{problem.field}")
+        for problem in validate(value, schema, "", old)
+    ]
 
 
 def _validate_value(value: Any, schema: Object, path: str, old: Any) -> list[FieldError]:
@@ -168,14 +175,17 @@ def body_error(path: str, value: Any, message: str) -> FieldError:
 
 def validate_type(value: Any, schema: Object, path: str) -> list[FieldError]:
     """Returns an error if the value has the wrong type."""
-    expected = schema.get("type") or ("integer,string" if schema.get(INT_OR_STRING) else "")
+    expected = "integer,string" if schema.get(INT_OR_STRING) else schema.get("type")
     if not expected or (value is None and schema.get("nullable")):
         return []
     found = "null" if value is None else JSON_TYPES[type(value)]
     if found in expected.split(",") or (expected == "number" and found == "integer"):
         return []
-    if expected == "integer" and found == "number" and float(value).is_integer():
+    if "integer" in expected and found == "number" and _is_whole(value):
         return []
+    if found not in ("null", "string", "array") and (format_name := recognized_format(schema)):
+        expected = format_name
+        found = go_type(value) if found in ("integer", "number") else ""
     problem = body_error(path, found, f'must be of type {expected}: "{found}"')
     return [problem._replace(reason=TYPE_INVALID)]
 
@@ -217,36 +227,63 @@ def _validate_format(value: str, schema: Object, path: str) -> list[FieldError]:
     return [problem._replace(reason=TYPE_INVALID)]
 
 
-def number_text(number: float) -> str:
-    """A bound as Go's %v prints a float64."""
-    if isinstance(number, int) or float(number).is_integer():
-        return str(int(number)) if abs(number) < 1e21 else f"{number:e}".replace("e+0", "e+")
-    return repr(float(number))
+def _is_whole(number: float) -> bool:
+    """Whether a float is an integer, apart from rounding errors."""
+    return abs(number) < EXACT_FLOAT_LIMIT and math.isclose(number, round(number))
+
+
+def _validate_range(value: float, schema: Object, path: str) -> list[FieldError]:
+    """Checks that a number fits into the Go type of its format."""
+    format_name = recognized_format(schema)
+    if schema.get("type") == "integer":
+        limit = 2**31 if format_name == "int32" else 2**63
+        fits = -limit <= value < limit and not value % 1
+    else:
+        fits = format_name != "float" or abs(value) <= FLOAT32_MAX
+    if fits:
+        return []
+    detail = f"with format {format_name}" if format_name else "(default format)"
+    return [invalid("<nil>", "", f"Checked value must be of type {schema['type']} {detail} in {path}")]
+
+
+def _validate_multiple(value: float, factor: float, path: str) -> list[FieldError]:
+    if factor <= 0:
+        return [invalid(path, factor, f"factor MultipleOf declared for {path} must be positive: {go_text(factor)}")]
+    is_multiple = value % factor == 0 if type(value) is int else _is_whole(value / factor)
+    return [] if is_multiple else [body_error(path, value, f"should be a multiple of {go_text(factor)}")]
+
+
+def _bound(schema: Object, keyword: str, value: float) -> float | None:
+    """Returns a numeric keyword. For an integer value, upstream drops its fraction."""
+    bound: float | None = schema.get(keyword)
+    return int(bound) if bound is not None and type(value) is int else bound
 
 
 def _validate_number(value: float, schema: Object, path: str) -> list[FieldError]:
-    problems = []
-    factor = schema.get("multipleOf")
-    most = schema.get("maximum")
-    least = schema.get("minimum")
-    if factor is not None and (value / factor) % 1:
-        problems.append(body_error(path, value, f"should be a multiple of {number_text(factor)}"))
+    problems = _validate_range(value, schema, path)
+    most = _bound(schema, "maximum", value)
+    least = _bound(schema, "minimum", value)
+    if (factor := _bound(schema, "multipleOf", value)) is not None:
+        problems += _validate_multiple(value, factor, path)
     if most is not None:
         below = schema.get("exclusiveMaximum")
         if value > most or (below and value == most):
             than = "less than" if below else "less than or equal to"
-            problems.append(body_error(path, value, f"should be {than} {number_text(most)}"))
+            problems.append(body_error(path, value, f"should be {than} {go_text(most)}"))
     if least is not None:
         above = schema.get("exclusiveMinimum")
         if value < least or (above and value == least):
             than = "greater than" if above else "greater than or equal to"
-            problems.append(body_error(path, value, f"should be {than} {number_text(least)}"))
+            problems.append(body_error(path, value, f"should be {than} {go_text(least)}"))
     return problems
 
 
 def _validate_enum(value: Any, schema: Object, path: str) -> list[FieldError]:
     choices = schema.get("enum")
-    if not choices or any(choice == value and type(choice) is type(value) for choice in choices):
+    if not choices:
+        return []
+    # Null never matches, even if it is listed. The types are compared because True equals 1 in Python.
+    if value is not None and any(choice == value and json_type(choice) == json_type(value) for choice in choices):
         return []
     texts = [choice if isinstance(choice, str) else show(choice) for choice in choices]
     return [not_supported(path, value, texts)]
@@ -286,17 +323,19 @@ def _validate_object(value: Object, schema: Object, path: str, old: Any) -> list
     prefix = f"{path}." if path else ""
     fewest = schema.get("minProperties")
     most = schema.get("maxProperties")
-    if fewest is not None and count < fewest:
-        return [body_error(path, count, f"should have at least {fewest} properties")]
-    if most is not None and count > most:
-        return [too_many(path, count, most)]
     problems = []
+    if fewest is not None and count < fewest:
+        problems.append(body_error(path, count, f"should have at least {fewest} properties"))
+    if most is not None and count > most:
+        problems.append(too_many(path, count, most))
     before = old if type(old) is dict else {}
     properties = schema.get("properties") or {}
     additional = schema.get("additionalProperties")
     for name in sorted(value):
         field = properties.get(name, additional)
-        if isinstance(field, dict) and name not in properties:
+        if field is False:
+            problems.append(invalid(path, name, f"{path}.{name} in body is a forbidden property"))
+        elif isinstance(field, dict) and name not in properties:
             problems += validate(value[name], field, prefix + name, before.get(name, ABSENT))
     for name, field in properties.items():
         if name in value:
@@ -312,7 +351,7 @@ def _validate_junctors(value: Any, schema: Object, path: str) -> list[FieldError
         if all(results):
             problems += [
                 junctor_error(f'"{path}" must validate at least one schema (anyOf)'),
-                *closest_match_errors(results),
+                *closest_match_errors(value, choices, results),
             ]
     if choices := schema.get("oneOf"):
         results = [_validate_value(value, choice, path, ABSENT) for choice in choices]
@@ -320,14 +359,14 @@ def _validate_junctors(value: Any, schema: Object, path: str) -> list[FieldError
         if valid != 1:
             found = f"Found {valid} valid alternatives" if valid else "Found none valid"
             message = f'"{path}" must validate one and only one schema (oneOf). {found}'
-            problems += [junctor_error(message), *([] if valid else closest_match_errors(results))]
+            problems += [junctor_error(message), *([] if valid else closest_match_errors(value, choices, results))]
     if choices := schema.get("allOf"):
         results = [_validate_value(value, choice, path, ABSENT) for choice in choices]
         failed = sum(bool(result) for result in results)
         problems += [problem for result in results for problem in result]
         if failed:
-            none = " None validated" if failed == len(results) else ""
-            problems.append(junctor_error(f'"{path}" must validate all the schemas (allOf).{none}'))
+            none = ". None validated" if failed == len(results) else ""
+            problems.append(junctor_error(f'"{path}" must validate all the schemas (allOf){none}'))
     if (other := schema.get("not")) is not None and not _validate_value(value, other, path, ABSENT):
         problems.append(junctor_error(f'"{path}" must not validate the schema (not)'))
     return problems
@@ -338,6 +377,8 @@ def junctor_error(message: str) -> FieldError:
     return invalid("<nil>", "", message)
 
 
-def closest_match_errors(results: Sequence[list[FieldError]]) -> list[FieldError]:
-    """Returns the errors of the alternative that has the fewest."""
-    return min(results, key=len)
+def closest_match_errors(value: Any, choices: list[Object], results: Sequence[list[FieldError]]) -> list[FieldError]:
+    """Returns the errors of the first alternative that checks the most fields of the value."""
+    fields = value if type(value) is dict else {}
+    checked = [len(properties_of(choice).keys() & fields.keys()) for choice in choices]
+    return results[checked.index(max(checked))]

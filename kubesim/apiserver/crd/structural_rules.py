@@ -25,7 +25,7 @@ INT_OR_STRING_CHOICE = [{"type": "integer"}, {"type": "string"}]
 # The required state of each keyword inside a logical junctor.
 MUST_BE = {
     "type": "empty", "additionalProperties": "undefined", "default": "undefined", "title": "empty",
-    "description": "empty", "nullable": "false", "externalDocs": "undefined", PRESERVE: "false", EMBEDDED: "false",
+    "description": "empty", "nullable": "false", PRESERVE: "false", EMBEDDED: "false",
     INT_OR_STRING: "false", "x-kubernetes-list-map-keys": "empty", "x-kubernetes-list-type": "undefined",
     "x-kubernetes-map-type": "undefined", "x-kubernetes-validations": "empty",
 }  # fmt: skip
@@ -90,7 +90,7 @@ def _validate_metadata(schema: Object, level: str, path: str) -> list[FieldError
             if name in properties and properties[name].get("type") != kind
         ]
     if level == ROOT and (metadata := properties.get("metadata")):
-        rest = {name for name, value in metadata.items() if value and name not in ("type", "default", "properties")}
+        rest = {name for name in metadata if _is_set(metadata, name)} - {"type", "default", "properties"}
         if rest or set(metadata.get("properties") or {}) - {"name", "generateName"}:
             message = "must not specify anything other than name and generateName, but metadata is implicitly specified"
             problems.append(forbidden(f"{path}.properties[metadata]", message))
@@ -98,6 +98,11 @@ def _validate_metadata(schema: Object, level: str, path: str) -> list[FieldError
         message = f"must not be empty if {EMBEDDED} is true without {PRESERVE}"
         problems.append(required(f"{path}.properties", message))
     return problems
+
+
+def _is_set(schema: Object, keyword: str) -> bool:
+    value = schema.get(keyword)
+    return value is not None and (value is not False or keyword == "default")
 
 
 def _validate_value_validation(schema: Object, path: str, *, allow_int_or_string: bool = False) -> list[FieldError]:
@@ -140,7 +145,7 @@ def _validate_nested_value_validation(
     problems += [
         forbidden(f"{path}.{name}", f"must be {state} to be structural")
         for name, state in MUST_BE.items()
-        if schema.get(name)
+        if _is_set(schema, name)
     ]
     if "metadata" in properties:
         problems.append(forbidden(f"{path}.properties[metadata]", "must not be specified in a nested context"))
@@ -148,29 +153,18 @@ def _validate_nested_value_validation(
 
 
 def _validate_structural_completeness(logic: Object, schema: Object, path: str, logic_path: str) -> list[FieldError]:
-    """Every field that a junctor refers to must also be specified outside of it."""
+    """Every field that a junctor refers to must also be specified outside of it. Upstream checks only the root's."""
     problems = []
     for name in ("anyOf", "allOf", "oneOf"):
         for index, part in enumerate(logic.get(name) or ()):
             problems += _validate_junctor_completeness(part, schema, path, f"{logic_path}.{name}[{index}]")
     if isinstance(logic.get("not"), dict):
         problems += _validate_junctor_completeness(logic["not"], schema, path, f"{logic_path}.not")
-    if logic is schema:
-        if isinstance(schema.get("items"), dict):
-            problems += _validate_structural_completeness(
-                schema["items"], schema["items"], f"{path}.items", f"{path}.items"
-            )
-        for name, field in (schema.get("properties") or {}).items():
-            where = f"{path}.properties[{name}]"
-            problems += _validate_structural_completeness(field, field, where, where)
-        if isinstance(additional := schema.get("additionalProperties"), dict):
-            where = f"{path}.additionalProperties"
-            problems += _validate_structural_completeness(additional, additional, where, where)
     return problems
 
 
 def _validate_junctor_completeness(logic: Object, schema: Object, path: str, logic_path: str) -> list[FieldError]:
-    problems = _validate_structural_completeness(logic, schema, path, logic_path) if logic is not schema else []
+    problems = _validate_structural_completeness(logic, schema, path, logic_path)
     if isinstance(items := logic.get("items"), dict):
         where = f"{logic_path}.items"
         if isinstance(schema.get("items"), dict):

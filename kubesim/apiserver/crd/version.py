@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kubesim.api.custom_resources import row_of, storage_version
+from kubesim.api.custom_resources import priority_of, row_of
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 from kubesim.apiserver.crd.structural import PRESERVE
@@ -16,7 +16,6 @@ class CustomVersion(NamedTuple):
     """A version's resource, schema, printer columns and scale subresource."""
 
     resource: Resource
-    storage_api_version: str
     schema: Object
     columns: tuple[Object, ...] = ()
     scale: Object | None = None
@@ -29,20 +28,29 @@ def versions_of(definition: Object) -> dict[str, CustomVersion]:
     return {version["name"]: _version(definition, version) for version in spec["versions"] if version.get("served")}
 
 
+def schema_of(version: Object) -> Object:
+    """The schema of an item of `spec.versions`."""
+    return (version.get("schema") or {}).get("openAPIV3Schema") or SCHEMALESS
+
+
 def _version(definition: Object, version: Object) -> CustomVersion:
-    spec = definition["spec"]
     resource = row_of(definition, version)
-    schema = (version.get("schema") or {}).get("openAPIV3Schema") or SCHEMALESS
-    if spec.get("preserveUnknownFields"):
-        schema = {**schema, PRESERVE: True}
     warning = ""
     if version.get("deprecated"):
-        warning = version.get("deprecationWarning") or f"{resource.api_version} {resource.kind} is deprecated"
+        warning = version.get("deprecationWarning") or _default_deprecation_warning(resource, definition["spec"])
     return CustomVersion(
         resource,
-        f"{spec['group']}/{storage_version(spec)}",
-        schema,
+        schema_of(version),
         tuple(version.get("additionalPrinterColumns") or ()),
         (version.get("subresources") or {}).get("scale"),
         warning,
     )
+
+
+def _default_deprecation_warning(resource: Resource, spec: Object) -> str:
+    warning = f"{resource.api_version} {resource.kind} is deprecated"
+    current = [
+        version["name"] for version in spec["versions"] if version.get("served") and not version.get("deprecated")
+    ]
+    newest = max([resource.version, *current], key=priority_of)
+    return warning if newest == resource.version else f"{warning}; use {resource.group}/{newest} {resource.kind}"

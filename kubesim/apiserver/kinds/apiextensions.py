@@ -7,14 +7,18 @@ k8s.io/apiextensions-apiserver.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import ClassVar
 
 from kubesim.api.custom_resources import ESTABLISHED, TERMINATING, is_true, storage_version
 from kubesim.api.errors import FieldError
+from kubesim.api.go_text import go_quote
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
-from kubesim.apiserver.crd.conditions import with_condition
+from kubesim.apiserver.crd.conditions import validate_api_approval, with_condition
 from kubesim.apiserver.crd.definition_rules import validate_definition, validate_definition_update, validate_names
+from kubesim.apiserver.crd.schema_rules import unrecognized_formats
+from kubesim.apiserver.crd.version import schema_of
 from kubesim.apiserver.defaulting import fill_defaults, map_field
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion
@@ -71,6 +75,8 @@ class DefinitionStrategy(Strategy):
         super().prepare_for_status_update(obj, old)
         for name in ("labels", "annotations", "finalizers", "ownerReferences"):
             reset_field(obj["metadata"], old["metadata"], name)
+        if not (obj.get("status") or {}).get("storedVersions"):
+            _record_storage_version(obj)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates a new CRD."""
@@ -79,12 +85,22 @@ class DefinitionStrategy(Strategy):
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """Validates a changed CRD, including its immutable fields."""
         if obj.get("spec") is old.get("spec") and obj.get("status") is old.get("status"):
-            return []
+            return validate_api_approval(obj, old)
         return validate_definition_update(obj, old, established=is_true(old, ESTABLISHED))
 
     def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:  # noqa: ARG002
         """Validates the accepted names."""
         return validate_names((obj.get("status") or {}).get("acceptedNames") or {}, "status.acceptedNames")
+
+    def warnings_on_create(self, obj: Object) -> Sequence[str]:
+        """Warns about the formats that validation ignores."""
+        names = [name for version in obj["spec"]["versions"] for name in unrecognized_formats(schema_of(version))]
+        return [f"unrecognized format {go_quote(name)}" for name in dict.fromkeys(names)]
+
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Warns about new formats that validation ignores."""
+        known = self.warnings_on_create(old)
+        return [warning for warning in self.warnings_on_create(obj) if warning not in known]
 
     def plan_deletion(self, obj: Object, options: DeleteOptions, clock: Clock) -> Deletion:
         """Adds the cleanup finalizer, which is removed after all custom resources are deleted."""
@@ -94,9 +110,8 @@ class DefinitionStrategy(Strategy):
         held = obj if CLEANUP in finalizers else with_fields(obj, {"finalizers": [*finalizers, CLEANUP]}, "metadata")
         message = "CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon"
         held = with_condition(held, TERMINATING, "True", "InstanceDeletionPending", message, clock.timestamp())
-        plan = super().plan_deletion(held, options, clock)
-        assert plan.update is not None, "a finalizer was added"
-        return plan
+        super().plan_deletion(held, options, clock)  # Checks the preconditions. The other options are ignored.
+        return Deletion(update=with_fields(held, {"deletionTimestamp": clock.timestamp()}, "metadata"), removes=False)
 
     def should_delete_during_update(self, obj: Object, old: Object) -> bool:
         """Whether the update removes the last finalizer of a deleted CRD."""

@@ -5,18 +5,21 @@ Upstream: pkg/apis/apiregistration/{v1/defaults.go,validation} in k8s.io/kube-ag
 
 from __future__ import annotations
 
+import base64
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import Problems, each, invalid, port_number, required
+from kubesim.api.validation.field import Problems, each, invalid, not_supported, port_number, required
 from kubesim.api.validation.metadata import dns_1035_label, dns_subdomain, path_segment
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.kind import Kind
-from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.registry.strategy import ClockedStrategy, reset_field
 
 HTTPS = 443
+STATUSES = ("True", "False", "Unknown")
+LOCAL_CONDITION = {"status": "True", "reason": "Local", "message": "Local APIServices are always available"}
 GROUP_PRIORITY_MAX = 20_000
 VERSION_PRIORITY_MAX = 1_000
 EMPTY_GROUP = "only v1 may have an empty group and it better be legacy kube"
@@ -31,10 +34,30 @@ def default_api_service(obj: Object) -> Object:
     return add_missing_fields(map_field(obj, "spec", spec), {"status": {}})
 
 
-class APIServiceStrategy(Strategy):
+class APIServiceStrategy(ClockedStrategy):
     """The strategy for APIServices. One without a service is served locally."""
 
     allow_unconditional_update: ClassVar[bool] = False
+
+    def prepare_for_create(self, obj: Object) -> None:
+        """Marks a local APIService as available."""
+        super().prepare_for_create(obj)
+        if (obj.get("spec") or {}).get("service") is None:
+            obj["status"] = {"conditions": [{"type": "Available", "lastTransitionTime": self.now(), **LOCAL_CONDITION}]}
+
+    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
+        """Reverts all changes outside the status."""
+        super().prepare_for_status_update(obj, old)
+        for name in ("labels", "annotations", "finalizers", "ownerReferences"):
+            reset_field(obj["metadata"], old["metadata"], name)
+
+    def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:  # noqa: ARG002
+        """Validates the status of each condition."""
+        return [
+            not_supported(f"status.conditions[{index}].status", condition.get("status", ""), STATUSES)
+            for index, condition in enumerate(status_of(obj).get("conditions") or ())
+            if condition.get("status") not in STATUSES
+        ]
 
     def validate_name(self, name: str) -> Problems:
         """The name must be a path segment. `validate` checks that it is VERSION.GROUP."""
@@ -75,7 +98,11 @@ def _validate_service(spec: Object) -> list[FieldError]:
     if service is None:
         if bundle:
             problems.append(
-                invalid("spec.caBundle", f"{len(bundle)} bytes", "local APIServices may not have a caBundle")
+                invalid(
+                    "spec.caBundle",
+                    f"{len(base64.b64decode(bundle))} bytes",
+                    "local APIServices may not have a caBundle",
+                )
             )
         if insecure:
             message = "local APIServices may not have insecureSkipTLSVerify"

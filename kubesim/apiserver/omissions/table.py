@@ -168,7 +168,7 @@ OMISSIONS = (
     Omission(
         "CustomResourceDefinition",
         "spec.conversion.webhook",
-        "the webhook is called, but objects are validated only against the schema of the storage version",
+        "the webhook is called, but server-side apply does not track a field across versions that rename it",
         lambda _, obj: sum(bool(version.get("served")) for version in obj["spec"]["versions"]) > 1,
         only="with several served versions",
         is_partial=True,

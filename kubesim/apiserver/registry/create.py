@@ -77,6 +77,8 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
     if "resourceVersion" in obj["metadata"]:  # Upstream's storage layer checks this, so other errors take precedence.
         raise ApiError("resourceVersion should not be set on objects to be created")
 
+    if registry.custom is not None:
+        obj = await registry.custom.converter.to_storage(obj)
     registry.strategy.allocate(obj, None, dry_run=dry_run)
     warnings = (*context.warnings, *omission_warnings(context, obj, None))
     if dry_run:

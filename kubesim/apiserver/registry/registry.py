@@ -50,7 +50,15 @@ class Converter(Protocol):
     """Converts between the versions of a custom resource."""
 
     async def handle(self, handle: Handler, registry: Registry, context: RequestContext) -> Response:
-        """Handles a request in the version that it names. `registry` is that of the storage version."""
+        """Handles a request in the version of `registry`."""
+        ...
+
+    async def from_storage(self, stored: Sequence[Stored], api_version: str) -> list[Stored]:
+        """Returns stored objects as a client of that version sees them."""
+        ...
+
+    async def to_storage(self, obj: Object) -> Object:
+        """Returns an object in the storage version."""
         ...
 
     async def convert(self, objects: Sequence[Object], api_version: str) -> list[Object]:
@@ -58,7 +66,7 @@ class Converter(Protocol):
         ...
 
     async def watch(self, registry: Registry, context: RequestContext, etcd: EtcdClient) -> WatchStream:
-        """Starts a watch whose objects are converted before the selectors are applied."""
+        """Starts a watch in the version of `registry`."""
         ...
 
 
@@ -66,8 +74,8 @@ class CustomKind(msgspec.Struct, frozen=True):
     """The settings of a CRD that apply to all versions of its resource."""
 
     versions: dict[str, Registry]  # A registry for each served version. They share storage and cache.
-    converter: Converter | None = None  # None if nothing but apiVersion differs between versions.
-    is_terminating: bool = False  # The CRD is being deleted, so creates are rejected.
+    converter: Converter
+    spec: Object  # That of the CRD.
 
 
 class Registry:
@@ -99,6 +107,12 @@ class Registry:
         else:
             self.storage = shares.storage
             self.cache = shares.cache
+
+    async def from_storage(self, stored: Stored) -> Stored:
+        """Returns a stored custom resource in this registry's version, and any other object as it is."""
+        if self.custom is None:
+            return stored
+        return (await self.custom.converter.from_storage([stored], self.resource.api_version))[0]
 
     def key(self, context: RequestContext) -> str:
         """The storage key of the object that a request names."""

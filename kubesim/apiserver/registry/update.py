@@ -83,11 +83,14 @@ async def guaranteed_update(
         if current is None:
             raise not_found(registry.resource, context.request.name)
         try:
+            old = current if registry.custom is None else await registry.from_storage(current)
             try:
-                obj = finish(registry, context, compute(current), current.object)
+                obj = finish(registry, context, compute(old), old.object)
             except WebhooksNeededError as needed:
-                obj = await _retry_with_webhook_results(needed, registry, context, compute, finish, current)
-            await registry.admission.reserve(context, obj, current.object)
+                obj = await _retry_with_webhook_results(needed, registry, context, compute, finish, old)
+            await registry.admission.reserve(context, obj, old.object)
+            if registry.custom is not None:
+                obj = await registry.custom.converter.to_storage(obj)
             stored = await _write(registry, context, current, obj)
             return Response(200, stored, warnings=(*context.warnings, *omission_warnings(context, obj, current.object)))
         except OutdatedError as error:

@@ -51,7 +51,7 @@ async def get_scale(registry: Registry, context: RequestContext) -> Response:
         group = resource.group or SCALE.group  # For ReplicationControllers, upstream's error names the Scale's group.
         named = msgspec.structs.replace(resource, group=group, plural=f"{resource.plural}/scale")
         raise not_found(resource if resource.custom else named, context.request.name)
-    as_scale = _stored_scale(registry, stored)
+    as_scale = _stored_scale(registry, await registry.from_storage(stored))
     if registry.resource.custom and "replicas" not in as_scale.object["spec"]:
         path = _custom_paths(registry)["specReplicasPath"]
         raise InternalError(f'Internal error occurred: the spec replicas field "{path}" does not exist')
@@ -151,7 +151,9 @@ async def _update_replicas(registry: Registry, context: RequestContext, compute_
     context.scale = ScaleView(lambda obj: scale_of(registry, Stored(0, obj)), _replicas_path(registry))
     response = await guaranteed_update(registry, context, compute, before_update)
     assert response.stored is not None, "an update returns the object"
-    return Response(200, _stored_scale(registry, response.stored), warnings=response.warnings)
+    return Response(
+        200, _stored_scale(registry, await registry.from_storage(response.stored)), warnings=response.warnings
+    )
 
 
 def _decode_scale(registry: Registry, scale: Object) -> Object:

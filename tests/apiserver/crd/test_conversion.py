@@ -8,10 +8,10 @@ from typing import Any
 import msgspec
 import pytest
 
-from kubesim.api.errors import InternalError
+from kubesim.api.errors import InternalError, InvalidError
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, MUTATING_WEBHOOKS
 from kubesim.api.stored import Object
-from kubesim.api.wire import MERGE_PATCH
+from kubesim.api.wire import APPLY_PATCH, MERGE_PATCH
 from kubesim.sim import Simulation
 from tests.apiserver.admission import test_webhooks as webhooks
 
@@ -84,6 +84,7 @@ async def test_fields_are_selected_by_their_names_in_the_version(sim: Simulation
         fields = {name: {"type": "string"} for name in ("host", "port")}
         made = two_versions(definitions, {"openAPIV3Schema": {"type": "object", "properties": fields}})
         made["spec"]["versions"][1]["selectableFields"] = [{"jsonPath": ".host"}]
+        made["spec"]["versions"][0]["schema"] = ANYTHING
         await definitions.define(api, made)
         v2 = api.server.catalogue.find("example.com/v2", "vases")
         stream = await api.watch(v2, field_selector="host=web")
@@ -132,3 +133,76 @@ async def test_a_scale_is_not_sent_to_the_conversion_webhook(sim: Simulation, bo
         await api.create(v1, {"metadata": {"name": "a"}, "spec": {"size": 1}})
         await api.patch(v1, "a", {"spec": {"replicas": 3}}, MERGE_PATCH, subresource="scale")
         assert (await api.get(v1, "a")).object["spec"] == {"size": 3}
+
+
+async def typed_versions(api: Any, definitions: Any) -> tuple[Any, Any]:
+    """Serves v1 and v2 with different schemas, and creates the object `a` for web:80."""
+    listen(api.sim)
+    port = {"port": {"type": "string"}}
+    made = two_versions(definitions, {"openAPIV3Schema": {"type": "object", "properties": port}})
+    host = {"host": {"type": "string", "default": "localhost", "minLength": 2}}
+    made["spec"]["versions"][1] |= {
+        "schema": {"openAPIV3Schema": {"type": "object", "properties": port | host}},
+        "selectableFields": [{"jsonPath": ".host"}],
+    }
+    v2 = await definitions.define(api, made)
+    v1 = api.server.catalogue.find("example.com/v1", "vases")
+    await api.create(v1, {"metadata": {"name": "a"}, "port": "web:80"})
+    return v1, v2
+
+
+async def test_a_write_is_defaulted_validated_and_applied_in_the_version_of_the_request(
+    sim: Simulation, boot: Any, definitions: Any
+) -> None:
+    async with boot(sim) as api:
+        v1, v2 = await typed_versions(api, definitions)
+        with pytest.raises(InvalidError, match="host in body should be at least 2 chars long"):
+            await api.patch(v2, "a", {"host": "x"})
+        for name, stored in (("a", "web:81"), ("b", "localhost:81")):
+            applied = {"apiVersion": v2.api_version, "kind": "Vase", "metadata": {"name": name}, "port": "81"}
+            await api.patch(v2, name, applied, APPLY_PATCH, field_manager="test", force=True)
+            assert (await api.get(v1, name)).object["port"] == stored
+
+
+async def test_a_storage_migration_keeps_the_generation(sim: Simulation, boot: Any, definitions: Any) -> None:
+    async with boot(sim) as api:
+        _, v2 = await typed_versions(api, definitions)
+        versions = (await api.get(CUSTOM_RESOURCE_DEFINITIONS, "vases.example.com")).object["spec"]["versions"]
+        flipped = [{**each, "storage": not each["storage"]} for each in versions]
+        await api.patch(CUSTOM_RESOURCE_DEFINITIONS, "vases.example.com", {"spec": {"versions": flipped}})
+        await asyncio.sleep(0.01)
+        await api.patch(v2, "a", {})
+        stored = api.server.latest(v2, "a", "default")
+        assert (stored.object["host"], stored.metadata.generation) == ("web", 1)
+
+
+async def test_a_dry_run_with_a_field_selector_deletes_nothing(sim: Simulation, boot: Any, definitions: Any) -> None:
+    async with boot(sim) as api:
+        _, v2 = await typed_versions(api, definitions)
+        await api.call("deletecollection", v2, field_selector="host=web", dry_run=True)
+        assert len((await api.list(v2)).items) == 1
+
+
+@pytest.mark.parametrize("selector", ["metadata.name=a", "host=web"])
+async def test_a_resumed_watch_with_a_field_selector_reports_a_deletion(
+    sim: Simulation, boot: Any, definitions: Any, events_of: Any, selector: str
+) -> None:
+    async with boot(sim) as api:
+        _, v2 = await typed_versions(api, definitions)
+        stream = await api.watch(v2, field_selector=selector, resource_version=str((await api.list(v2)).revision))
+        await api.delete(v2, "a")
+        assert await events_of(stream) == [("DELETED", "a")]
+
+
+async def test_a_converted_object_must_have_the_desired_version_and_the_same_identity(
+    sim: Simulation, boot: Any, definitions: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with boot(sim) as api:
+        _, v2 = await typed_versions(api, definitions)
+        change: Object = {}
+        monkeypatch.setitem(globals(), "converted", lambda obj, _: obj | change)
+        with pytest.raises(InternalError, match=r"invalid groupVersion \(expected example.com/v2, received .*/v1\)"):
+            await api.get(v2, "a")
+        change |= {"apiVersion": v2.api_version, "metadata": {"name": "b"}}
+        with pytest.raises(InternalError, match="must have the same name: a != b"):
+            await api.get(v2, "a")

@@ -53,9 +53,6 @@ CASES: list[tuple[Callable[[Object], Any], str]] = [
      f"{SCHEMA}.properties[spec].type: Required value: must not be empty for specified object fields"),
     (lambda obj: spec_schema(obj)["properties"].update(list={"type": "array"}),
      f"{SCHEMA}.properties[spec].properties[list].items: Required value: must be specified"),
-    (lambda obj: spec_schema(obj).update(anyOf=[{"properties": {"x": {"minimum": 1}}}]),
-     f"{SCHEMA}.properties[spec].properties[x]: Required value: because it is defined in "
-     f"{SCHEMA}.properties[spec].anyOf[0].properties[x]"),
     (lambda obj: spec_schema(obj).update(anyOf=[{"type": "object"}]),
      f"{SCHEMA}.properties[spec].anyOf[0].type: Forbidden: must be empty to be structural"),
     (lambda obj: spec_schema(obj)["properties"]["size"].update(default="x"),

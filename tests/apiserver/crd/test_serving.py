@@ -11,14 +11,26 @@ from kubesim.api.custom_resources import condition_of
 from kubesim.api.errors import (
     AlreadyExistsError,
     BadRequestError,
+    ForbiddenError,
     InvalidError,
-    MethodNotSupportedError,
     NotFoundError,
     UnsupportedMediaTypeError,
 )
-from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS
+from kubesim.api.extension import endpoint_of
+from kubesim.api.resources import (
+    API_SERVICES,
+    CUSTOM_RESOURCE_DEFINITIONS,
+    ENDPOINT_SLICES,
+    LEASES,
+    SERVICES,
+    VALIDATING_WEBHOOKS,
+)
 from kubesim.api.wire import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
+from kubesim.apiserver.crd.publishing import definitions_of
+from kubesim.apiserver.crd.version import versions_of
 from kubesim.sim import Simulation
+from tests.apiserver.admission import test_webhooks as webhooks
+from tests.apiserver.crd.recorded import recorded_requests, replay
 
 
 async def test_a_crd_is_established_at_once_and_then_its_kind_is_served(
@@ -139,7 +151,7 @@ async def test_deleting_a_crd_deletes_its_objects_first(sim: Simulation, boot: A
         await asyncio.sleep(1)
         found = (await api.get(CUSTOM_RESOURCE_DEFINITIONS, "vases.example.com", namespace="")).object
         assert condition_of(found, "Terminating")["reason"] == "InstanceDeletionInProgress"
-        with pytest.raises(MethodNotSupportedError, match="while custom resource definition is terminating"):
+        with pytest.raises(ForbiddenError, match="while custom resource definition is terminating"):
             await api.create(row, definitions.vase("three"))
         assert [stored.name for stored in (await api.list(row)).items] == ["one"]
         await api.patch(row, "one", {"metadata": {"finalizers": None}})
@@ -175,8 +187,9 @@ async def test_an_object_can_be_read_in_every_version_and_is_stored_in_one(
         assert (row.version, row.stored_as) == ("v1", "example.com/v1")
         beta = api.server.catalogue.find("example.com/v1beta1", "vases")
         made = await api.create(beta, definitions.vase(api_version="example.com/v1beta1", size=99, more=True))
-        assert made.object["apiVersion"] == "example.com/v1"
-        assert made.object["spec"] == {"size": 99, "more": True}
+        assert made.object["apiVersion"] == "example.com/v1beta1"
+        stored = api.server.latest(row, "one", "default").object
+        assert (stored["apiVersion"], stored["spec"]) == ("example.com/v1", {"size": 99})
         unserved = {"spec": {"versions": [v1, {**obj["spec"]["versions"][1], "served": False}]}}
         await api.patch(CUSTOM_RESOURCE_DEFINITIONS, "vases.example.com", unserved, namespace="")
         await asyncio.sleep(0.01)
@@ -292,3 +305,105 @@ async def test_a_finalizer_of_a_custom_object_needs_no_slash(sim: Simulation, bo
         vase["metadata"]["finalizers"] = ["cleanup.example.com"]
         created = await api.call("create", row, body=vase)
         assert created.stored.object["metadata"]["finalizers"] == ["cleanup.example.com"]
+
+
+async def test_recorded_requests_get_the_responses_of_a_real_api_server(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        for request in recorded_requests():
+            assert await replay(api, request) == (request["result"], request["warnings"]), request
+
+
+async def test_an_unreachable_admission_webhook_does_not_block_the_deletion_of_a_crd(
+    sim: Simulation, boot: Any, definitions: Any
+) -> None:
+    async with boot(sim) as api:
+        row = await definitions.define(api)
+        await api.create(row, definitions.vase())
+        rule = {"apiGroups": ["example.com"], "apiVersions": ["*"], "operations": ["*"], "resources": ["vases"]}
+        await webhooks.configure(api, VALIDATING_WEBHOOKS, webhooks.hook("a.b.c", rules=[rule]))
+        await api.delete(CUSTOM_RESOURCE_DEFINITIONS, "vases.example.com")
+        await asyncio.sleep(1)
+        assert not (await api.list(CUSTOM_RESOURCE_DEFINITIONS)).items
+
+
+async def test_a_crd_with_the_name_of_a_built_in_resource_does_not_affect_it(
+    sim: Simulation, boot: Any, definitions: Any
+) -> None:
+    async with boot(sim) as api:
+        await api.create(LEASES, {"metadata": {"name": "kept"}})
+        obj = definitions.make("leases", "Lease")
+        obj["spec"]["group"] = LEASES.group
+        obj["metadata"] = {"name": LEASES.qualified, "annotations": {"api-approved.kubernetes.io": "unapproved"}}
+        await definitions.define(api, obj)
+        discovered = api.server.catalogue.resources(LEASES.group, "v1")
+        await api.delete(CUSTOM_RESOURCE_DEFINITIONS, LEASES.qualified)
+        await asyncio.sleep(1)
+        await api.get(LEASES, "kept")
+        assert discovered == (LEASES,)
+
+
+async def test_a_change_of_the_spec_of_a_crd_ends_its_watches(sim: Simulation, boot: Any, definitions: Any) -> None:
+    async with boot(sim) as api:
+        row = await definitions.define(api)
+        await api.watch(row)
+        for change, left in (({"metadata": {"labels": {"a": "b"}}}, 1), (definitions.make(spec={"type": "object"}), 0)):
+            await api.patch(CUSTOM_RESOURCE_DEFINITIONS, "vases.example.com", change)
+            await asyncio.sleep(2)
+            assert api.server.registries[row.group, row.plural].cache.watcher_count() == left
+
+
+async def test_a_crd_that_arrives_in_a_relist_is_served(sim: Simulation, boot: Any, definitions: Any) -> None:
+    async with boot(sim) as api, boot(sim, api.etcd) as other:
+        cache = other.server.registries[CUSTOM_RESOURCE_DEFINITIONS.group, CUSTOM_RESOURCE_DEFINITIONS.plural].cache
+        with pytest.MonkeyPatch.context() as missing_events:
+            missing_events.setattr(cache, "_process_event", lambda _: None)
+            row = await definitions.define(api)
+        await cache.list_and_watch()
+        await asyncio.sleep(0.01)
+        await other.create(row, definitions.vase())
+
+
+def test_the_default_deprecation_warning_names_the_newest_version(definitions: Any) -> None:
+    obj = definitions.make(deprecated=True)
+    obj["spec"]["versions"] += [{"name": "v1beta1", "served": True}, {"name": "v4", "served": False}]
+    assert versions_of(obj)["v1"].warning == "example.com/v1 Vase is deprecated"
+    obj["spec"]["versions"] += [{"name": name, "served": True} for name in ("v2", "v3")]
+    assert versions_of(obj)["v1"].warning == "example.com/v1 Vase is deprecated; use example.com/v3 Vase"
+
+
+def test_the_published_schema_expands_the_kubernetes_extensions(definitions: Any) -> None:
+    spec = {"x-kubernetes-embedded-resource": True, "properties": {"port": {"x-kubernetes-int-or-string": True}}}
+    obj = definitions.make(spec=spec, selectableFields=[{"jsonPath": ".status.replicas"}])
+    _, published = next(definitions_of(versions_of(obj)["v1"]))
+    assert published["properties"]["spec"]["required"] == ["kind", "apiVersion"]
+    assert published["properties"]["spec"]["properties"]["port"]["anyOf"] == [{"type": "integer"}, {"type": "string"}]
+    assert published["x-kubernetes-selectable-fields"] == [{"fieldPath": "status.replicas"}]
+
+
+async def test_an_api_service_reports_what_its_service_lacks(
+    sim: Simulation, boot: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(type(sim.loop.idle), "is_quiet_for", lambda *_: True)
+
+    async def reason() -> str:
+        await asyncio.sleep(60)
+        return condition_of((await api.get(API_SERVICES, "v1.a.b")).object, "Available")["reason"]
+
+    async def discover_nothing(_message: object) -> tuple[()]:
+        return ()
+
+    async with boot(sim) as api:
+        service = {"name": "s", "namespace": "default"}
+        spec = {"group": "a.b", "version": "v1", "groupPriorityMinimum": 1, "versionPriority": 1, "service": service}
+        await api.create(API_SERVICES, {"metadata": {"name": "v1.a.b"}, "spec": spec})
+        seen = [await reason(), api.server.aggregation._is_idle()]
+        await api.create(SERVICES, {"metadata": service, "spec": {"ports": [{"name": "https", "port": 443}]}})
+        seen.append(await reason())
+        sim.network.attach(endpoint_of("default", "s"), "elsewhere", discover_nothing)
+        metadata = {"name": "s", "labels": {"kubernetes.io/service-name": "s"}}
+        endpoints = [{"addresses": ["10.0.0.1"]}]
+        await api.create(ENDPOINT_SLICES, {"metadata": metadata, "addressType": "IPv4", "endpoints": endpoints})
+        seen.append(await reason())
+        await api.patch(ENDPOINT_SLICES, "s", {"ports": [{"name": "https", "port": 443}]})
+        seen += [await reason(), api.server.catalogue.is_stale("a.b", "v1")]
+        assert seen == ["ServiceNotFound", True, "EndpointsNotFound", "MissingEndpoints", "Passed", False]

@@ -107,7 +107,7 @@ class WebhookConfigurationStrategy(RegistrationStrategy):
         for name in ("namespaceSelector", "objectSelector"):
             problems += validate_label_selector(hook.get(name) or {}, f"{path}.{name}")
         problems += _validate_choice(hook, "reinvocationPolicy", REINVOCATIONS, path)
-        problems += _validate_client_config(hook.get("clientConfig") or {}, f"{path}.clientConfig")
+        problems += validate_client_config(hook.get("clientConfig") or {}, f"{path}.clientConfig")
         conditions = hook.get("matchConditions")
         return problems + validate_match_conditions(conditions, f"{path}.matchConditions", has_params=False)
 
@@ -143,7 +143,8 @@ def _validate_admission_review_versions(versions: Sequence[str], path: str) -> P
     return problems
 
 
-def _validate_client_config(config: Object, path: str) -> Problems:
+def validate_client_config(config: Object, path: str) -> Problems:
+    """Validates the URL or the Service of a webhook."""
     url = config.get("url")
     service = config.get("service")
     if (url is None) == (service is None):
