@@ -92,6 +92,8 @@ class Decoder:
         if changed:
             self._decode_fields(obj, changed, old, context)
             self._complete_status(obj, context)
+        if obj.get("status") is None and self.node is not None and not self.resource.custom:
+            obj["status"] = with_zero_values(self.node.fields["status"], {})
         return obj
 
     def _complete_status(self, obj: Object, context: RequestContext) -> None:

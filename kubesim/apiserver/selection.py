@@ -151,6 +151,8 @@ def field_reader(path: str) -> Callable[[dict[str, Any]], str]:
     """Returns a function that reads a field of an object as a string, for comparison with a selector."""
     if path == "source":
         return _event_source
+    if path == "status.successful":  # The selector of Jobs is not named after its field.
+        return lambda job: str((job.get("status") or {}).get("succeeded", 0))
     names = tuple(path.split("."))
     absent = _ABSENT.get(path, "")
 

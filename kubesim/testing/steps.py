@@ -142,7 +142,7 @@ class Steps:
         """Returns the message of a webhook's denial, or "" without one."""
         namespace, _, name = key.rpartition("/")
         try:
-            await self._cluster.client.delete(resource, name, namespace)
+            await self._cluster.client.delete(resource, name, namespace, propagation_policy="Background")
         except ApiError as error:
             if DENIAL.search(error.message):
                 return error.message
@@ -154,7 +154,7 @@ class Steps:
         """Deletes an object and waits until it is gone."""
         client = self._client()
         try:
-            await client.delete(resource, stored.name, stored.namespace)
+            await client.delete(resource, stored.name, stored.namespace, propagation_policy="Background")
             for _ in range(GONE_SECONDS_MAX):
                 await asyncio.sleep(1)
                 if (await client.get(resource, stored.name, stored.namespace)).uid != stored.uid:

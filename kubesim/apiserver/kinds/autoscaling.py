@@ -14,6 +14,7 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_label, path_segment
 from kubesim.apiserver.defaulting import fill_defaults, fill_unset, map_field, map_field_or_empty
+from kubesim.apiserver.kinds.apps.workload import validate_status_counters
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, UNKNOWN, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
@@ -74,6 +75,11 @@ class AutoscalerStrategy(Strategy):
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the spec."""
         return validate_horizontal_pod_autoscaler_spec(obj.get("spec") or {})
+
+    def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The numbers of Pods must not be negative."""
+        del old
+        return validate_status_counters(status_of(obj))
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """Validates the spec. The apiVersion of the scale target is only validated if it or the kind changes."""
@@ -262,8 +268,9 @@ def _metric_text(metric: Object, current: Object) -> str:
     desired = metric.get(source) or {}
     seen = (current.get(source) or {}).get("current") or {}
     target = desired.get("target") or {}
-    prefix = f"{desired.get('name', '')}: " if source in ("resource", "containerResource") else ""
-    if target.get("averageUtilization") is not None:
+    is_resource = source in ("resource", "containerResource")
+    prefix = f"{desired.get('name', '')}: " if is_resource else ""
+    if is_resource and target.get("averageUtilization") is not None:
         now = f"{seen['averageUtilization']}%" if seen.get("averageUtilization") is not None else UNKNOWN
         return f"{prefix}{now}/{target['averageUtilization']}%"
     if target.get("averageValue") is not None:

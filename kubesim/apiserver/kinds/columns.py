@@ -148,14 +148,9 @@ def field_description(path: str) -> str:
 
 
 def selector_text(selector: Object | None) -> str:
-    """Formats a label selector, with `<none>` for an empty one."""
-    return format_label_selector(selector) or NONE
-
-
-def format_label_selector(selector: Object | None) -> str:
-    """Formats a label selector, with "" for an empty one and `<error>` for an invalid one."""
+    """Formats a label selector, with `<none>` for an empty one and `<error>` for an invalid one."""
     try:
-        return str(label_selector(selector)) if selector else ""
+        return str(label_selector(selector or {})) or NONE
     except ValueError:
         return "<error>"
 
@@ -170,4 +165,4 @@ def list_with_more_string(values: list[str]) -> str:
 def load_balancer_addresses(obj: Object) -> list[str]:
     """Returns the load balancer IPs or hostnames of a Service or an Ingress."""
     given = (status_of(obj).get("loadBalancer") or {}).get("ingress") or ()
-    return sorted({item.get("ip") or item.get("hostname", "") for item in given})
+    return sorted({item.get("ip") or item.get("hostname", "") for item in given} - {""})

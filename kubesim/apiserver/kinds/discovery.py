@@ -158,14 +158,14 @@ def _validate_hints(hints: Object, path: str) -> list[FieldError]:
 
 
 def _cells(endpoint_slice: Object, _now: Moment) -> list[Any]:
-    ports = [str(port.get("port") or port.get("name", "*")) for port in endpoint_slice.get("ports") or ()]
+    ports = [str(port.get("port", port.get("name", "*"))) for port in endpoint_slice.get("ports") or ()]
     addresses = [
         address for endpoint in endpoint_slice.get("endpoints") or () for address in endpoint.get("addresses") or ()
     ]
     return [
         endpoint_slice.get("addressType", ""),
-        list_with_more_string(ports) if ports else UNSET,
-        list_with_more_string(addresses) if addresses else UNSET,
+        list_with_more_string(ports) or UNSET,
+        list_with_more_string(addresses) or UNSET,
     ]
 
 

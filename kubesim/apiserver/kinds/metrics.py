@@ -10,7 +10,12 @@ from kubesim.apiserver.kinds.columns import NAME, Column, Moment, Printer
 from kubesim.apiserver.kinds.kind import Kind
 
 BINARY_SI = "BinarySI"
-COLUMNS = (NAME, Column("cpu", "quantity"), Column("memory", "quantity"), Column("Window", format="duration"))
+COLUMNS = (
+    NAME,
+    Column("cpu", format="quantity"),
+    Column("memory", format="quantity"),
+    Column("Window", format="duration"),
+)
 
 
 def _metrics_cells(obj: Object, _: Moment) -> list[Any]:

@@ -9,9 +9,13 @@ from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import NOT_NEGATIVE, Struct, invalid, not_supported
+from kubesim.api.validation.field import Struct, invalid, not_supported
 from kubesim.apiserver.defaulting import add_missing_fields, map_field_or_empty
-from kubesim.apiserver.kinds.apps.workload import NOT_PERCENT, PERCENT
+from kubesim.apiserver.kinds.apps.workload import (
+    is_not_more_than_100_percent,
+    validate_positive_int_or_percent,
+    validate_status_counters,
+)
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
@@ -52,18 +56,19 @@ class DisruptionBudgetStrategy(Strategy):
         }
         return [invalid("spec", Struct(printed), "minAvailable and maxUnavailable cannot be both set"), *problems]
 
+    def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The numbers of Pods must not be negative."""
+        del old
+        return validate_status_counters(status_of(obj))
+
 
 def _validate_int_or_percent(spec: Object, name: str) -> list[FieldError]:
     """Validates a non-negative number or a percentage of at most 100."""
     value = spec.get(name)
     path = f"spec.{name}"
-    if isinstance(value, int):
-        return [invalid(path, value, NOT_NEGATIVE)] if value < 0 else []
-    if not isinstance(value, str):
+    if value is None:
         return []
-    if not PERCENT.fullmatch(value):
-        return [invalid(path, value, NOT_PERCENT)]
-    return [invalid(path, value, "must not be greater than 100%")] if int(value[:-1]) > 100 else []
+    return validate_positive_int_or_percent(value, path) + is_not_more_than_100_percent(value, path)
 
 
 def _cells(budget: Object, _now: Moment) -> list[Any]:

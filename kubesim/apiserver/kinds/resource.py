@@ -5,6 +5,7 @@ Upstream: pkg/apis/resource/v1/defaults.go, printResourceClaim, printResourceSli
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
@@ -26,7 +27,7 @@ from kubesim.apiserver.kinds.resource_rules import (
     validate_resource_claim_spec,
     validate_resource_slice,
 )
-from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy
+from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy, reset_object_meta_for_status
 from kubesim.apiserver.validation.common import validate_immutable
 from kubesim.apiserver.validation.go_pod import internal_value
 from kubesim.apiserver.validation.volume_claim import validate_template_metadata
@@ -42,6 +43,13 @@ class DeviceClassStrategy(ReturnDeletedStrategy):
 
 class ResourceClaimStrategy(ReturnDeletedStrategy):
     """The strategy for ResourceClaims."""
+
+    reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
+
+    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
+        """A status update cannot change the metadata."""
+        super().prepare_for_status_update(obj, old)
+        reset_object_meta_for_status(obj, old)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the requests, constraints and configuration."""
@@ -72,6 +80,7 @@ class ResourceSliceStrategy(ReturnDeletedStrategy):
     """The strategy for ResourceSlices."""
 
     field_label_error: ClassVar[str] = "field label not supported for resource.k8s.io/v1, Kind=ResourceSlice: {}"
+    disabled_fields: ClassVar[tuple[str, ...]] = ("spec.devices.[].nodeAllocatableResourceMappings",)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the driver, the pool, the nodes and the devices."""
@@ -83,6 +92,18 @@ class ResourceSliceStrategy(ReturnDeletedStrategy):
         for path in ("spec.pool.name", "spec.driver", "spec.nodeName"):
             problems += validate_immutable(path, field(obj, path), field(old, path))
         return problems
+
+    def warnings_on_create(self, obj: Object) -> Sequence[str]:
+        """Warns about uppercase letters in the driver's name."""
+        driver = obj["spec"]["driver"]
+        if driver == driver.lower():
+            return ()
+        return (f'spec.driver: driver names should be lowercase; "{driver}" contains uppercase characters',)
+
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Returns the same warnings as on create."""
+        del old
+        return self.warnings_on_create(obj)
 
 
 def default_resource_claim(obj: Object) -> Object:

@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
+from kubesim.api import json_codec
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, required, too_long
@@ -41,6 +42,7 @@ CONSUMPTIONS_MAX = 2
 TAINTS_MAX = 16
 BINDING_CONDITIONS_MAX = 4
 EXPRESSION_BYTES_MAX = 10 * 1024
+PARAMETERS_BYTES_MAX = 10 * 1024
 POOL_NAME_LENGTH_MAX = 253
 IDENTIFIER_LENGTH_MAX = 32
 VALUE_LENGTH_MAX = 64
@@ -217,6 +219,8 @@ def _validate_configuration(configuration: Object, path: str) -> list[FieldError
     at = f"{path}.opaque.parameters"
     if opaque.get("parameters") is None:
         problems.append(required(at))
+    elif len(json_codec.dumps(opaque["parameters"])) > PARAMETERS_BYTES_MAX:
+        problems.append(too_long(at, PARAMETERS_BYTES_MAX))
     elif not isinstance(opaque["parameters"], dict):
         problems.append(invalid(at, "<value omitted>", "must be a valid JSON object"))
     return problems

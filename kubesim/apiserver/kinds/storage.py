@@ -16,7 +16,7 @@ from kubesim.apiserver.kinds import storage_rules
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, class_name, spec_of, status_of
 from kubesim.apiserver.kinds.core.pod_defaults import default_volume_sources
 from kubesim.apiserver.kinds.kind import Kind
-from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy, Strategy
+from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy, Strategy, reset_object_meta_for_status
 from kubesim.apiserver.validation.common import validate_immutable
 from kubesim.apiserver.validation.go_pod import internal_value
 from kubesim.apiserver.validation.pod_warnings import NODE_LABELS
@@ -113,6 +113,11 @@ class VolumeAttachmentStrategy(ReturnDeletedStrategy):
     allow_unconditional_update: ClassVar[bool] = False
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
 
+    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
+        """A status update cannot change the metadata."""
+        super().prepare_for_status_update(obj, old)
+        reset_object_meta_for_status(obj, old)
+
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the attacher, the volume and the node."""
         return storage_rules.validate_volume_attachment(spec_of(obj))
@@ -181,7 +186,8 @@ class CSINodeStrategy(ReturnDeletedStrategy):
 
 
 def _driver_identity(driver: Object) -> Any:
-    return internal_value({**driver, "allocatable": None}, "storage.v1.CSINodeDriver")
+    keys = driver.get("topologyKeys") or None
+    return internal_value({**driver, "topologyKeys": keys, "allocatable": None}, "storage.v1.CSINodeDriver")
 
 
 class CSIStorageCapacityStrategy(Strategy):
@@ -201,11 +207,27 @@ class CSIStorageCapacityStrategy(Strategy):
             "storageClassName", obj.get("storageClassName"), old.get("storageClassName")
         )
 
+    def warnings_on_create(self, obj: Object) -> Sequence[str]:
+        """Warns about deprecated node labels."""
+        topology: Object = obj.get("nodeTopology") or {}
+        found = []
+        for index, expression in enumerate(topology.get("matchExpressions") or ()):
+            key = expression["key"]
+            if key in NODE_LABELS:
+                found.append(f"nodeTopology.matchExpressions[{index}].key: {key} is {NODE_LABELS[key]}")
+        keys = topology.get("matchLabels") or ()
+        return found + [f"nodeTopology.matchLabels.{key}: {NODE_LABELS[key]}" for key in keys if key in NODE_LABELS]
+
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Returns the same warnings as on create."""
+        del old
+        return self.warnings_on_create(obj)
+
 
 def _storage_class_cells(storage_class: Object, _now: Moment) -> list[Any]:
     return [
         storage_class.get("provisioner", ""),
-        storage_class.get("reclaimPolicy") or "Delete",
+        storage_class.get("reclaimPolicy", "Delete"),
         storage_class.get("volumeBindingMode") or "Immediate",
         bool(storage_class.get("allowVolumeExpansion", False)),
     ]
@@ -232,7 +254,7 @@ def _driver_cells(driver: Object, _now: Moment) -> list[Any]:
         spec.get("attachRequired", True),
         spec.get("podInfoOnMount", False),
         spec.get("storageCapacity", False),
-        tokens or "<unset>",
+        tokens if spec.get("tokenRequests") else "<unset>",
         spec.get("requiresRepublish", False),
         ",".join(spec.get("volumeLifecycleModes") or ()) or "<none>",
     ]
@@ -240,10 +262,6 @@ def _driver_cells(driver: Object, _now: Moment) -> list[Any]:
 
 def _csi_node_cells(node: Object, _now: Moment) -> list[Any]:
     return [len(spec_of(node).get("drivers") or ())]
-
-
-def _capacity_cells(capacity: Object, _now: Moment) -> list[Any]:
-    return [capacity.get("storageClassName", ""), str(capacity.get("capacity") or "<unset>")]
 
 
 STORAGE_CLASS = Kind(
@@ -290,7 +308,4 @@ CSI_DRIVER = Kind(
     ),
 )
 CSI_NODE = Kind(strategy=CSINodeStrategy, printer=Printer((NAME, Column("Drivers", "integer"), AGE), _csi_node_cells))
-CSI_STORAGE_CAPACITY = Kind(
-    strategy=CSIStorageCapacityStrategy,
-    printer=Printer((NAME, Column("StorageClassName"), Column("Capacity")), _capacity_cells),
-)
+CSI_STORAGE_CAPACITY = Kind(strategy=CSIStorageCapacityStrategy)

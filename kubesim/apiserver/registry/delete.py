@@ -74,6 +74,10 @@ async def _delete_key(registry: Registry, context: RequestContext, key: str, opt
 
 async def _apply_plan(registry: Registry, context: RequestContext, current: Stored, options: DeleteOptions) -> Response:
     await registry.admission.admit_deletion(context, current)
+    warning = registry.strategy.orphan_warning
+    has_policy = options.propagation_policy or options.orphan_dependents is not None
+    if warning and not has_policy and warning not in context.warnings:
+        context.warnings.append(warning)
     plan = registry.strategy.plan_deletion(current.object, options, context.sim.clock)
     dry_run = context.request.options.dry_run or "All" in options.dry_run
     if plan.update is not None:

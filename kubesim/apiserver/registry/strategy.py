@@ -17,10 +17,11 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any, ClassVar, Self
 
+from kubesim.api.equality import is_semantically_equal
 from kubesim.api.errors import FieldError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
-from kubesim.api.validation.field import IMMUTABLE, Problems, invalid
+from kubesim.api.validation.field import Problems
 from kubesim.api.validation.metadata import dns_subdomain, path_segment
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion, plan_deletion
 from kubesim.apiserver.registry.disabled_fields import (
@@ -35,7 +36,8 @@ from kubesim.sim import Clock, Simulation
 
 # The built-in groups whose kinds accept a finalizer without a domain prefix, as custom resources do.
 LENIENT_FINALIZER_GROUPS = (
-    "admissionregistration.k8s.io", "apiextensions.k8s.io", "apiregistration.k8s.io", "node.k8s.io", "policy",
+    "admissionregistration.k8s.io", "apiextensions.k8s.io", "apiregistration.k8s.io", "coordination.k8s.io",
+    "node.k8s.io", "policy",
 )  # fmt: skip
 
 
@@ -48,14 +50,14 @@ class Strategy:
     allow_unconditional_update: ClassVar[bool] = True
     # A delete without a propagation policy orphans the dependents (Jobs and ReplicationControllers, for compatibility).
     orphans_by_default: ClassVar[bool] = False
+    # The warning for a delete without a propagation policy.
+    orphan_warning: ClassVar[str] = ""
     # A create keeps the status that the client sends; otherwise the status is dropped.
     accepts_status: ClassVar[bool] = False
     # If false, a name only has to be a path segment, and errors in the metadata are reported only if they are alone.
     validates_metadata: ClassVar[bool] = True
     # The TTL of an object after its last write; None if it does not expire.
     lifetime_seconds: ClassVar[int | None] = None
-    # Fields of `spec` that never change.
-    immutable_spec_fields: ClassVar[tuple[str, ...]] = ()
     # The path of the kind's PodSpec, such as `spec.template.spec`.
     pod_spec: ClassVar[str] = ""
     # Feature-gated fields to drop, besides those of the PodSpec: `spec.a.[].b`, where [] is every item of a list.
@@ -120,6 +122,8 @@ class Strategy:
 
     def is_new_generation(self, obj: Object, old: Object) -> bool:
         """Whether the desired state has changed, which is what `metadata.generation` counts."""
+        if self.pod_spec:
+            return not is_semantically_equal(obj.get("spec"), old.get("spec"))
         return bool(obj.get("spec") != old.get("spec"))
 
     def validate(self, obj: Object) -> list[FieldError]:
@@ -134,13 +138,7 @@ class Strategy:
         """Validates the updated object, and the change from `old`."""
         if obj.get("spec") is old.get("spec") and "spec" in obj:
             return []
-        problems = self.validate(obj)
-        for name in self.immutable_spec_fields:
-            new_value = (obj.get("spec") or {}).get(name)
-            old_value = (old.get("spec") or {}).get(name)
-            if new_value != old_value:
-                problems.append(invalid(f"spec.{name}", new_value, IMMUTABLE))
-        return problems
+        return self.validate(obj)
 
     def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
         """Validates an update of the status subresource."""
@@ -202,6 +200,12 @@ class ClockedStrategy(Strategy):
     def now(self) -> str | None:
         """The current time; None outside an API server."""
         return None if self._clock is None else self._clock.timestamp()
+
+
+def reset_object_meta_for_status(obj: Object, old: Object) -> None:
+    """Resets the metadata, for the kinds whose status updates cannot change it."""
+    for name in ("labels", "annotations", "finalizers", "ownerReferences", "deletionTimestamp"):
+        reset_field(obj["metadata"], old["metadata"], name)
 
 
 def reset_field(obj: Object, old: Object, name: str) -> None:

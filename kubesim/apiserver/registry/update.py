@@ -38,7 +38,9 @@ SET_BY_SERVER = ("resourceVersion", "generation", "creationTimestamp", "selfLink
 # The kinds whose update also applies their own name rule to generateName.
 REVALIDATED_KINDS = frozenset(
     ("ConfigMap", "EndpointSlice", "Ingress", "Job", "LimitRange", "Namespace", "Node", "PersistentVolume",
-     "PersistentVolumeClaim", "Pod", "Secret", "ServiceAccount", "StorageClass")
+     "PersistentVolumeClaim", "Pod", "Secret", "ServiceAccount", "StorageClass", "ControllerRevision", "CSINode",
+     "CSIStorageCapacity", "IngressClass", "IPAddress", "ResourceClaim", "ResourceClaimTemplate", "RuntimeClass",
+     "VolumeAttachment", "VolumeAttributesClass")
 )  # fmt: skip
 
 # Computes the requested object from the current one.

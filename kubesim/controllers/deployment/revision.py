@@ -13,9 +13,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
 
-from kubesim.api import json_codec, quantity
+from kubesim.api import json_codec
+from kubesim.api.equality import is_semantically_equal
 from kubesim.api.services import DEPLOYMENT_REVISION, LAST_APPLIED
 from kubesim.api.stored import Object, Stored
 from kubesim.controllers.deployment.go_structs import UnknownFieldError, dump
@@ -29,7 +29,6 @@ ROLLBACK_TO = "deprecated.deployment.rollback.to"
 NOT_COPIED = (LAST_APPLIED, DEPLOYMENT_REVISION, REVISION_HISTORY, DESIRED_REPLICAS, MAX_REPLICAS, ROLLBACK_TO)
 REVISION_HISTORY_CHARACTERS_MAX = 2000
 INTEGER = re.compile("[+-]?[0-9]{1,19}")
-QUANTITY_FIELDS = ("limits", "requests", "overhead", "sizeLimit", "divisor")  # A quantity, or a map of quantities.
 
 FNV_OFFSET = 2166136261
 FNV_PRIME = 16777619
@@ -58,25 +57,8 @@ def fnv32a(data: bytes) -> int:
 
 def equal_ignore_hash(first: Object, second: Object) -> bool:
     """Whether two Pod templates are equal, ignoring the pod-template-hash label."""
-    is_same_spec = _is_semantically_equal(first.get("spec"), second.get("spec"))
+    is_same_spec = is_semantically_equal(first.get("spec"), second.get("spec"))
     return is_same_spec and _comparable_metadata(first) == _comparable_metadata(second)
-
-
-def _is_semantically_equal(first: object, second: object, *, is_quantity: bool = False) -> bool:
-    """Compares JSON values, and quantities by their amount: changing 1Gi to 1073741824 starts no rollout."""
-    if first == second:
-        return True
-    if isinstance(first, list) and isinstance(second, list):
-        return len(first) == len(second) and all(map(_is_semantically_equal, first, second))
-    if isinstance(first, dict) and isinstance(second, dict) and first.keys() == second.keys():
-        return all(
-            _is_semantically_equal(first[name], second[name], is_quantity=is_quantity or name in QUANTITY_FIELDS)
-            for name in first
-        )
-    if is_quantity and isinstance(first, str) and isinstance(second, str):
-        with suppress(ValueError):  # A user's map, such as a nodeSelector, can have a key of the same name.
-            return quantity.milli(first) == quantity.milli(second)
-    return False
 
 
 def find_new_replica_set(template: Object, sets: Iterable[Stored]) -> Stored | None:

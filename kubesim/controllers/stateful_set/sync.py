@@ -93,7 +93,8 @@ class StatefulSetSync:
         status = compute_replica_status(
             pods, self._pods.settled_counts(), self.revisions, generation, self.min_ready_seconds, self._now
         )
-        status["currentReplicas"] -= self.deleted_for_update
+        # The deleted Pod can have a third revision, and the API server rejects a negative number.
+        status["currentReplicas"] = max(0, status["currentReplicas"] - self.deleted_for_update)
         return status
 
     async def run(self) -> Failure:

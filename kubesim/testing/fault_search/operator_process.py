@@ -136,7 +136,7 @@ class OperatorProcess:
             if stored is not None and not is_over(stored.object):
                 self.steps.record(f"{fault}: {resource.kind} {key}")
                 with suppress(NotFoundError):
-                    await client.delete(resource, stored.name, stored.namespace)
+                    await client.delete(resource, stored.name, stored.namespace, propagation_policy="Background")
                 is_any = True
         for resource, key in self.steps.roots if is_any else ():
             namespace, _, name = key.rpartition("/")

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import gzip
+import json
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -9,6 +12,7 @@ import pytest
 from kubesim.api.durations import DAY, HOUR, MINUTE, SECOND, YEAR, duration
 from kubesim.api.resources import (
     DEPLOYMENTS,
+    ENDPOINT_SLICES,
     ENDPOINTS,
     EVENTS,
     INGRESS_CLASSES,
@@ -167,3 +171,19 @@ def test_endpoints_without_ready_addresses_show_an_empty_cell() -> None:
     assert cells(ENDPOINTS, subsets=waiting)["Endpoints"] == ""
     ready = [{"addresses": [{"ip": f"10.0.0.{i}"} for i in range(5)], "ports": ports}]
     assert cells(ENDPOINTS, subsets=ready)["Endpoints"] == "10.0.0.0:80,10.0.0.1:80,10.0.0.2:80 + 2 more..."
+
+
+def test_the_columns_are_those_of_a_real_server() -> None:
+    recorded = json.loads(gzip.decompress((Path(__file__).parents[2] / "golden/table-columns.json.gz").read_bytes()))
+    printers = {f"{row.api_version} {row.plural}": printer_for(row) for row in SERVED}
+    assert {key: [list(column[:4]) for column in printers[key].columns] for key in recorded} == recorded
+
+
+def test_ingress_rules_without_a_host_count_as_more_hosts() -> None:
+    rules = [{"host": host} for host in "abc"]
+    assert cells(INGRESSES, spec={"rules": [*rules, {}]})["Hosts"] == "a,b,c + 1 more..."
+    assert cells(INGRESSES, spec={"rules": [{}, *rules]})["Hosts"] == "a,b,c"
+
+
+def test_an_endpoint_port_without_a_number_or_name_is_unset() -> None:
+    assert cells(ENDPOINT_SLICES, ports=[{"name": ""}])["Ports"] == "<unset>"

@@ -9,14 +9,21 @@ import yaml
 
 from kubesim.api.errors import InvalidError
 from kubesim.api.patch.json_patch import apply_merge_patch
-from kubesim.api.resources import RESOURCES, SERVICES
+from kubesim.api.resources import JOBS, RESOURCES, SERVICES
 from kubesim.api.stored import Object
 from kubesim.sim import Simulation
 
 RESOURCE_OF = {resource.kind: resource for resource in RESOURCES}
 VALID = yaml.safe_load("""
 Pod: {spec: &pod {containers: [{name: c, image: i}]}}
-StatefulSet: {spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: *pod}}}
+StatefulSet: &set {spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: *pod}}}
+Deployment: *set
+ReplicaSet: *set
+DaemonSet: *set
+PodDisruptionBudget: {}
+Lease: {}
+Ingress: {spec: {defaultBackend: {service: {name: s, port: {number: 80}}}}}
+CSIStorageCapacity: {storageClassName: a}
 Job: {spec: &job {template: {spec: {<<: *pod, restartPolicy: Never}}}}
 CronJob: {spec: {schedule: "* * * * *", jobTemplate: {spec: *job}}}
 HorizontalPodAutoscaler: {spec: {maxReplicas: 2, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: d}}}
@@ -59,6 +66,7 @@ Service | spec: {ipFamilyPolicy: RequireDualStack} | not configured for dual-sta
 EndpointSlice | endpoints: [{addresses: [web]}] | endpoints[0].addresses[0]: Invalid value: "web"
 NetworkPolicy | spec: {ingress: [{ports: [{port: 90, endPort: 80}]}]} | must be greater than or equal to `port`
 ServiceCIDR | spec: {cidrs: [192.0.2.0/25, 192.0.2.128/25]} | no more than one IP for each IP family
+ServiceCIDR | spec: {cidrs: ["2001:DB8::/64"]} | must be in canonical form ("2001:db8::/64")
 Node | spec: {taints: [{key: a, effect: Never}]} | taints[0].effect: Unsupported value
 LimitRange | spec: {limits: [{type: Pod, min: {cpu: 2}, max: {cpu: 1}}]} | min value 2 is greater than max value 1
 ResourceQuota | spec: {scopes: [BestEffort, NotBestEffort]} | conflicting scopes
@@ -105,6 +113,17 @@ ServiceCIDR | spec: {cidrs: [192.0.2.0/24, "2001:db8::/64"]}
 Node | spec: {podCIDR: 192.0.2.0/24}
 PersistentVolume | spec: {capacity: {storage: 2Gi}}
 StorageClass | allowVolumeExpansion: true
+Lease | metadata: {finalizers: [plain]}
+"""
+INVALID_WORKLOAD_AND_INGRESS_STATUSES = """
+Deployment | readyReplicas: 1 | status.readyReplicas: Invalid value: 1: cannot be greater than status.replicas
+ReplicaSet | {replicas: 1, availableReplicas: 1} | cannot be greater than readyReplicas
+StatefulSet | currentReplicas: 1 | cannot be greater than status.replicas
+DaemonSet | numberReady: -1 | must be greater than or equal to 0
+HorizontalPodAutoscaler | desiredReplicas: -1 | must be greater than or equal to 0
+PodDisruptionBudget | disruptionsAllowed: -1 | must be greater than or equal to 0
+Ingress | loadBalancer: {ingress: [{ip: localhost}]} | must be a valid IP address
+Ingress | loadBalancer: {ingress: [{hostname: 192.0.2.1}]} | must be a DNS name, not an IP address
 """
 
 
@@ -141,6 +160,66 @@ async def test_mutable_field_can_change(sim: Simulation, boot: Any, kind: str, c
     async with boot(sim) as api:
         old = await create(api, kind)
         assert (await api.patch(RESOURCE_OF[kind], "x", yaml.safe_load(change))).object != old
+
+
+@pytest.mark.parametrize(("kind", "status", "words"), rows(INVALID_WORKLOAD_AND_INGRESS_STATUSES))
+async def test_impossible_status_is_rejected(sim: Simulation, boot: Any, kind: str, status: str, words: str) -> None:
+    async with boot(sim) as api:
+        await create(api, kind)
+        with pytest.raises(InvalidError, match=words):
+            await api.patch(RESOURCE_OF[kind], "x", {"status": yaml.safe_load(status)}, subresource="status")
+
+
+async def test_only_some_kinds_ignore_labels_in_a_status_update(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        for kind in ("Deployment", "ReplicaSet", "ServiceCIDR", "ResourceClaim"):
+            await create(api, kind)
+            stored = await api.patch(RESOURCE_OF[kind], "x", {"metadata": {"labels": {"a": "b"}}}, subresource="status")
+            assert ("labels" in stored.object["metadata"]) == (kind == "ReplicaSet")
+
+
+async def test_removed_status_is_stored_with_its_zero_values(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await create(api, "ReplicaSet")
+        stored = await api.patch(RESOURCE_OF["ReplicaSet"], "x", {"status": None}, subresource="status")
+        assert stored.object["status"] == {"replicas": 0}
+
+
+async def test_another_spelling_of_a_quantity_is_not_a_new_generation(sim: Simulation, boot: Any) -> None:
+    change = "spec: {template: {spec: {volumes: [{name: v, emptyDir: {sizeLimit: 1Ki}}]}}}"
+    async with boot(sim) as api:
+        for kind in ("Job", "DaemonSet"):
+            old = await create(api, kind, change)
+            stored = await api.patch(RESOURCE_OF[kind], "x", yaml.safe_load(change.replace("1Ki", "1024")))
+            assert stored.object["metadata"]["generation"] == 1
+            assert stored.object["metadata"].get("annotations") == old["metadata"].get("annotations")
+
+
+async def test_deleting_a_job_without_a_propagation_policy_orphans_its_pods(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await create(api, "Job")
+        response = await api.delete(JOBS, "x")
+        assert response.stored.object["metadata"]["finalizers"] == ["orphan"]
+        assert response.warnings[0].startswith("child pods are preserved by default")
+        response = await api.delete(JOBS, "x", {"propagationPolicy": "Background"})
+        assert response.stored is None
+        assert not response.warnings
+
+
+async def test_jobs_can_be_selected_by_their_succeeded_pods(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await create(api, "Job")
+        assert (await api.list(JOBS, field_selector="status.successful=0")).items
+        await api.patch(JOBS, "x", {"status": {"succeeded": 1}}, subresource="status")
+        assert not (await api.list(JOBS, field_selector="status.successful=0")).items
+        assert (await api.list(JOBS, field_selector="status.successful=1")).items
+
+
+async def test_deprecated_node_label_in_a_storage_capacity_has_a_warning(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        obj = await create(api, "CSIStorageCapacity", "nodeTopology: {matchLabels: {beta.kubernetes.io/os: linux}}")
+        response = await api.call("update", RESOURCE_OF["CSIStorageCapacity"], "x", obj)
+        assert response.warnings[0].startswith("nodeTopology.matchLabels.beta.kubernetes.io/os: deprecated")
 
 
 async def test_headless_service_without_selector_is_dual_stack(sim: Simulation, boot: Any) -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, ClassVar
 
+from kubesim.api.equality import is_semantically_equal
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import with_fields
 from kubesim.api.selectors import label_selector
@@ -87,9 +88,15 @@ class DaemonSetStrategy(WorkloadStrategy):
         super().prepare_for_update(obj, old)
         before, after = ((o.get("spec") or {}).get("template") for o in (old, obj))
         generation = _template_generation(old)
-        if before != after:
+        if not is_semantically_equal(before, after):
             generation += 1
         _set_template_generation(obj, str(generation))
+
+    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
+        """A status update cannot change the template generation."""
+        super().prepare_for_status_update(obj, old)
+        if obj["metadata"].get("annotations") != old["metadata"].get("annotations"):
+            _set_template_generation(obj, str(_template_generation(old)))
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
         """Returns warnings about the template, if it changed."""

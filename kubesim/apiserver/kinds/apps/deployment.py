@@ -29,13 +29,14 @@ from kubesim.apiserver.kinds.columns import (
     Column,
     Moment,
     Printer,
-    format_label_selector,
+    selector_text,
     spec_of,
     status_of,
     wide,
 )
 from kubesim.apiserver.kinds.core.pod_defaults import default_template
 from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.registry.strategy import reset_field
 
 _DEFAULTS = {"replicas": 1, "revisionHistoryLimit": 10, "progressDeadlineSeconds": 600}
 _ROLLING_UPDATE_DEFAULTS = {"maxUnavailable": "25%", "maxSurge": "25%"}
@@ -64,6 +65,12 @@ class DeploymentStrategy(WorkloadStrategy):
     """The strategy for Deployments."""
 
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata.labels",)}
+    replica_subsets: ClassVar[tuple[str, ...]] = ("updatedReplicas", "readyReplicas", "availableReplicas")
+
+    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
+        """A status update cannot change the labels."""
+        super().prepare_for_status_update(obj, old)
+        reset_field(obj["metadata"], old["metadata"], "labels")
 
     def is_new_generation(self, obj: Object, old: Object) -> bool:
         """A change of annotations also increments the generation, because the controller copies them to ReplicaSets."""
@@ -124,7 +131,7 @@ def _cells(deployment: Object, _now: Moment) -> list[Any]:
         f"{status.get('readyReplicas', 0)}/{spec.get('replicas', 0)}",
         status.get("updatedReplicas", 0),
         status.get("availableReplicas", 0),
-        format_label_selector(spec.get("selector")),
+        selector_text(spec.get("selector")),
     ]
 
 

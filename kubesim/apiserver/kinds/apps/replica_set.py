@@ -24,7 +24,7 @@ from kubesim.apiserver.kinds.columns import (
     Column,
     Moment,
     Printer,
-    format_label_selector,
+    selector_text,
     spec_of,
     wide,
 )
@@ -52,7 +52,7 @@ class ReplicaSetStrategy(WorkloadStrategy):
 
 
 def _cells(replica_set: Object, _now: Moment) -> list[Any]:
-    return [*replicas_cells(replica_set), format_label_selector(spec_of(replica_set).get("selector"))]
+    return [*replicas_cells(replica_set), selector_text(spec_of(replica_set).get("selector"))]
 
 
 REPLICA_SET = Kind(

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, ClassVar
 
+from kubesim.api.equality import is_semantically_equal
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import (
-    NOT_NEGATIVE,
     Problems,
     Struct,
     forbidden,
@@ -36,11 +36,8 @@ from kubesim.apiserver.kinds.apps.workload import (
     ROLLING_BY_DEFAULT,
     TEMPLATE,
     WorkloadStrategy,
-    is_not_more_than_100_percent,
-    is_zero_or_invalid,
     validate_long_running,
     validate_nonnegative_field,
-    validate_positive_int_or_percent,
     validate_selector,
 )
 from kubesim.apiserver.kinds.columns import AGE, CONTAINERS, IMAGES, NAME, Column, Moment, Printer, spec_of, status_of
@@ -103,6 +100,13 @@ class StatefulSetStrategy(WorkloadStrategy):
     disabled_fields: ClassVar[tuple[str, ...]] = ("spec.updateStrategy.rollingUpdate.maxUnavailable",)
     has_fixed_selector: ClassVar[bool] = False
     warns_of_name: ClassVar[bool] = False
+    replica_subsets: ClassVar[tuple[str, ...]] = (
+        "readyReplicas",
+        "currentReplicas",
+        "updatedReplicas",
+        "availableReplicas",
+    )
+    more_available_than_ready: ClassVar[str] = "cannot be greater than status.readyReplicas"
 
     def validate_name(self, name: str) -> Problems:
         """The name must be a DNS label, because it becomes part of the Pods' hostnames."""
@@ -137,7 +141,9 @@ class StatefulSetStrategy(WorkloadStrategy):
         if problems and _validate_spec(before):  # An invalid stored template must not block scaling.
             problems = _validate_spec(spec, with_pod_spec=False)
         fixed = [
-            name for name in {**before, **spec} if name not in MUTABLE_FIELDS and spec.get(name) != before.get(name)
+            name
+            for name in {**before, **spec}
+            if name not in MUTABLE_FIELDS and not is_semantically_equal(spec.get(name), before.get(name))
         ]
         return [*problems, forbidden("spec", IMMUTABLE_SPEC)] if fixed else problems
 
@@ -201,17 +207,7 @@ def _validate_update_strategy(strategy: Object) -> list[FieldError]:
     if kind != ROLLING:
         message = f"must be '{ROLLING}' or '{ON_DELETE}'"
         return [invalid(path, Struct(Type=kind, RollingUpdate=printed), message) if kind else required(path)]
-    if rolling is None:
-        return []
-    partition = rolling.get("partition", 0)
-    unavailable = rolling.get("maxUnavailable")
-    problems = [invalid(f"{path}.rollingUpdate.partition", partition, NOT_NEGATIVE)] if partition < 0 else []
-    if unavailable is not None:
-        problems += validate_positive_int_or_percent(unavailable, f"{path}.rollingUpdate.maxUnavailable")
-        if is_zero_or_invalid(unavailable):
-            problems.append(invalid(f"{path}.rollingUpdate.maxUnavailable", unavailable, "cannot be 0"))
-        problems += is_not_more_than_100_percent(unavailable, f"{path}.rollingUpdate.maxUnavailable")
-    return problems
+    return not_negative(f"{path}.rollingUpdate.partition", (rolling or {}).get("partition"))
 
 
 def _validate_retention(policy: Object) -> list[FieldError]:

@@ -16,7 +16,7 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, NOT_NEGATIVE, forbidden, invalid, not_supported, required
 from kubesim.apiserver.kinds.columns import spec_of, status_of
-from kubesim.apiserver.registry.strategy import Strategy, reset_field
+from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.pod import validate_pod_template_spec
 from kubesim.apiserver.validation.pod_warnings import name_warnings, template_warnings
 from kubesim.apiserver.validation.selectors import is_empty, selector_as_go_struct, validate_label_selector
@@ -44,11 +44,9 @@ class WorkloadStrategy(Strategy):
     has_fixed_selector: ClassVar[bool] = True
     # Whether to warn about a name that is not a DNS label, because it becomes part of hostnames.
     warns_of_name: ClassVar[bool] = True
-
-    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
-        """Reverts everything but the status, labels included."""
-        super().prepare_for_status_update(obj, old)
-        reset_field(obj["metadata"], old["metadata"], "labels")
+    # The numbers in the status that are at most `status.replicas`.
+    replica_subsets: ClassVar[tuple[str, ...]] = ("fullyLabeledReplicas", "readyReplicas", "availableReplicas")
+    more_available_than_ready: ClassVar[str] = "cannot be greater than readyReplicas"
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The selector cannot change."""
@@ -56,6 +54,23 @@ class WorkloadStrategy(Strategy):
         selector, before = ((each.get("spec") or {}).get("selector") for each in (obj, old))
         if self.has_fixed_selector and selector != before:
             problems.append(invalid("spec.selector", selector_as_go_struct(selector), IMMUTABLE))
+        return problems
+
+    def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The numbers of Pods must be consistent, and the collision count cannot decrease."""
+        status = status_of(obj)
+        problems = validate_status_counters(status)
+        for name in self.replica_subsets:
+            count = status.get(name, 0)
+            if count > status.get("replicas", 0):
+                problems.append(invalid(f"status.{name}", count, "cannot be greater than status.replicas"))
+        available = status.get("availableReplicas", 0)
+        if available > status.get("readyReplicas", 0):
+            problems.append(invalid("status.availableReplicas", available, self.more_available_than_ready))
+        collisions = status.get("collisionCount")
+        before = status_of(old).get("collisionCount")
+        if before is not None and (collisions is None or collisions < before):
+            problems.append(invalid("status.collisionCount", collisions or 0, "cannot be decremented"))
         return problems
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
@@ -115,6 +130,15 @@ def validate_nonnegative_field(spec: Object, name: str) -> list[FieldError]:
     """Validates an optional field of the spec that must not be negative."""
     value = spec.get(name)
     return [invalid(f"spec.{name}", value, NOT_NEGATIVE)] if value is not None and value < 0 else []
+
+
+def validate_status_counters(status: Object) -> list[FieldError]:
+    """Returns an error for each negative number in a status."""
+    return [
+        invalid(f"status.{name}", value, NOT_NEGATIVE)
+        for name, value in status.items()
+        if isinstance(value, int) and value < 0
+    ]
 
 
 def validate_positive_int_or_percent(value: Any, path: str) -> list[FieldError]:

@@ -24,7 +24,7 @@ from kubesim.apiserver.defaulting import (
 )
 from kubesim.apiserver.kinds.apps.workload import POD_NAMES
 from kubesim.apiserver.kinds.batch.job_rules import (
-    UID_LABELS,
+    UID_LABEL,
     generated_labels,
     job_spec_warnings,
     validate_job,
@@ -90,6 +90,11 @@ class JobStrategy(Strategy):
 
     pod_spec: ClassVar[str] = "spec.template.spec"
     field_label_error: ClassVar[str] = 'field label "{}" not supported for Job'
+    orphans_by_default: ClassVar[bool] = True  # kubectl is not affected: it always sends a propagation policy.
+    orphan_warning: ClassVar[str] = (
+        "child pods are preserved by default when jobs are deleted; set propagationPolicy=Background to remove them "
+        "or set propagationPolicy=Orphan to suppress this warning"
+    )
 
     def prepare_for_create(self, obj: Object) -> None:
         """Adds the generated labels and selector, unless `manualSelector` is true."""
@@ -100,11 +105,16 @@ class JobStrategy(Strategy):
         given = field(spec, "template.metadata.labels") or {}
         labels = given | {key: value for key, value in generated_labels(obj).items() if key not in given}
         selected = field(spec, "selector.matchLabels") or {}
-        if UID_LABELS[0] not in selected:
-            spec = with_fields(spec, {"matchLabels": {**selected, UID_LABELS[0]: obj["metadata"]["uid"]}}, "selector")
+        if UID_LABEL not in selected:
+            spec = with_fields(spec, {"matchLabels": {**selected, UID_LABEL: obj["metadata"]["uid"]}}, "selector")
         obj["spec"] = with_fields(spec, {"labels": labels}, "template", "metadata")
         if obj["metadata"].get("labels") is given:  # Defaulting shares this map, so upstream's Job gets them too.
             obj["metadata"]["labels"] = labels
+
+    def prepare_for_update(self, obj: Object, old: Object) -> None:
+        """A Job whose labels are all removed gets those of its template again."""
+        super().prepare_for_update(obj, old)
+        self.canonicalize(obj)
 
     def canonicalize(self, obj: Object) -> None:
         """Copies the template's labels to a Job that has none."""

@@ -9,6 +9,7 @@ import re
 from collections.abc import Sequence
 from itertools import pairwise
 
+from kubesim.api.equality import is_semantically_equal
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import field, with_fields
 from kubesim.api.selectors import label_selector
@@ -39,8 +40,8 @@ from kubesim.apiserver.validation.pod import validate_pod_template_spec
 from kubesim.apiserver.validation.pod_warnings import template_warnings
 from kubesim.apiserver.validation.selectors import selector_as_go_struct, validate_label_selector
 
-UID_LABELS = ("batch.kubernetes.io/controller-uid", "controller-uid")
-NAME_LABELS = ("batch.kubernetes.io/job-name", "job-name")
+UID_LABEL = "batch.kubernetes.io/controller-uid"
+NAME_LABEL = "batch.kubernetes.io/job-name"
 RESTART_POLICIES = ("OnFailure", "Never")
 COUNTS = (
     "parallelism", "completions", "activeDeadlineSeconds", "backoffLimit", "ttlSecondsAfterFinished",
@@ -75,8 +76,9 @@ _index_match = re.compile(r"\+?[0-9]{1,18}").fullmatch
 
 def generated_labels(job: Object) -> dict[str, str]:
     """The labels that identify the Pods of a Job."""
-    metadata = job["metadata"]
-    return dict.fromkeys(UID_LABELS, metadata.get("uid", "")) | dict.fromkeys(NAME_LABELS, metadata.get("name", ""))
+    uid = job["metadata"].get("uid", "")
+    name = job["metadata"].get("name", "")
+    return {UID_LABEL: uid, "controller-uid": uid, NAME_LABEL: name, "job-name": name}
 
 
 def validate_job(job: Object, old: Object | None = None) -> list[FieldError]:
@@ -108,7 +110,8 @@ def _validate_generated_selector(job: Object, old: Object | None) -> list[FieldE
     if old is not None and not expected.keys() <= (field(old, f"{TEMPLATE}.metadata.labels") or {}).keys():
         expected = {key: value for key, value in expected.items() if "/" not in key}  # A Job from before v1.27.
     problems = []
-    for key, value in expected.items():
+    for key in sorted(expected, key=lambda key: "/" in key):  # Upstream reports the legacy labels first.
+        value = expected[key]
         at = f"{TEMPLATE}.metadata.labels[{key}]"
         if key not in labels:
             problems.append(required(at, f"must be '{value}'"))
@@ -327,9 +330,9 @@ def validate_job_spec_update(spec: Object, old: Object, *, suspended: bool = Fal
     before = old.get("template") or {}
     if suspended:
         pod = template.get("spec") or {}
-        if _without_mutable_fields(pod) != _without_mutable_fields(before.get("spec") or {}):
+        if not is_semantically_equal(_without_mutable_fields(pod), _without_mutable_fields(before.get("spec") or {})):
             problems.append(invalid(f"{TEMPLATE}.spec", Struct(internal_pod_spec(pod)), IMMUTABLE))
-    elif template != before:
+    elif not is_semantically_equal(template, before):
         problems.append(invalid(TEMPLATE, internal_pod_template(template), IMMUTABLE))
     return problems + [
         invalid(f"spec.{name}", internal_value(spec.get(name), type_), IMMUTABLE)

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from kubesim.api.errors import FieldError
+from kubesim.api.meta import field
 from kubesim.api.services import INGRESS_CLASS_ANNOTATION
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import (
@@ -26,19 +27,20 @@ from kubesim.api.validation.metadata import dns_label, dns_subdomain, path_segme
 from kubesim.apiserver.defaulting import add_missing_fields, fill_unset, map_field
 from kubesim.apiserver.kinds.columns import (
     AGE,
+    MORE,
     NAME,
     NONE,
+    SHOWN_MAX,
     Column,
     Moment,
     Printer,
     class_name,
-    list_with_more_string,
     load_balancer_addresses,
     spec_of,
 )
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.addresses import parse_address
+from kubesim.apiserver.validation.addresses import parse_address, validate_ip
 from kubesim.apiserver.validation.common import validate_domain_prefixed_path
 
 IS_DEFAULT = ("ingressclass.kubernetes.io/is-default-class",)
@@ -46,6 +48,7 @@ PATH_TYPES = ("Exact", "ImplementationSpecific", "Prefix")
 NOT_IN_PATHS = ("//", "/./", "/../", "%2f", "%2F")
 NOT_AT_END = ("/..", "/.")
 ABSOLUTE = "must be an absolute path"
+NOT_DNS_NAME = "must be a DNS name, not an IP address"
 SCOPES = ("Cluster", "Namespace")
 CONTROLLER_LENGTH_MAX = 250
 
@@ -76,6 +79,20 @@ class IngressStrategy(Strategy):
         """The annotation and the field for the class must agree."""
         annotation = (obj["metadata"].get("annotations") or {}).get(INGRESS_CLASS_ANNOTATION)
         return validate_ingress_class_annotation(annotation, (obj.get("spec") or {}).get("ingressClassName"))
+
+    def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """Validates the IP addresses and hostnames of the load balancer."""
+        stored = load_balancer_addresses(old)
+        problems: list[FieldError] = []
+        for index, entry in enumerate(field(obj, "status.loadBalancer.ingress") or ()):
+            at = f"status.loadBalancer.ingress[{index}]"
+            if entry.get("ip") and entry["ip"] not in stored:
+                problems += validate_ip(entry["ip"], f"{at}.ip")
+            if hostname := entry.get("hostname"):
+                problems += each(f"{at}.hostname", hostname, dns_subdomain(hostname))
+                if parse_address(hostname) is not None:
+                    problems.append(invalid(f"{at}.hostname", hostname, NOT_DNS_NAME))
+        return problems
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """Warns about the deprecated annotation for the class."""
@@ -129,7 +146,7 @@ def _validate_rule(rule: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     if host := rule.get("host"):
         if parse_address(host) is not None:
-            problems.append(invalid(f"{path}.host", host, "must be a DNS name, not an IP address"))
+            problems.append(invalid(f"{path}.host", host, NOT_DNS_NAME))
         problems += _validate_host(host, f"{path}.host")
     http = rule.get("http")
     if http is None:
@@ -230,14 +247,23 @@ def _validate_parameters(parameters: Object, path: str) -> list[FieldError]:
 
 def _ingress_cells(ingress: Object, _now: Moment) -> list[Any]:
     spec = spec_of(ingress)
-    rules = spec.get("rules") or ()
-    hosts = [rule["host"] for rule in rules if rule.get("host")]
     return [
         spec.get("ingressClassName") or NONE,
-        list_with_more_string(hosts) if hosts else "*",
+        _format_hosts(spec.get("rules") or ()),
         ",".join(load_balancer_addresses(ingress)),
         "80, 443" if spec.get("tls") else "80",
     ]
+
+
+def _format_hosts(rules: Sequence[Object]) -> str:
+    """Formats the first few hosts. The number of remaining ones includes the rules without a host."""
+    hosts: list[str] = []
+    for rule in rules:
+        if len(hosts) == SHOWN_MAX:
+            return ",".join(hosts) + MORE.format(len(rules) - SHOWN_MAX)
+        if rule.get("host"):
+            hosts.append(rule["host"])
+    return ",".join(hosts) or "*"
 
 
 def _ingress_class_cells(ingress_class: Object, _now: Moment) -> list[Any]:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Mapping
+from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
@@ -11,9 +12,10 @@ from kubesim.api.validation.metadata import dns_subdomain, path_segment
 from kubesim.apiserver.defaulting import always_serialized
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of
 from kubesim.apiserver.kinds.kind import Kind
-from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.registry.strategy import Strategy, reset_object_meta_for_status
 from kubesim.apiserver.validation.addresses import parse_cidr, validate_cidr, validate_ip_address_name
 from kubesim.apiserver.validation.common import validate_immutable, validate_optional_name, validate_required_name
+from kubesim.apiserver.validation.go_pod import internal_value
 
 
 def _service_cidr_cells(cidr: Object, _now: Moment) -> list[Any]:
@@ -23,14 +25,12 @@ def _service_cidr_cells(cidr: Object, _now: Moment) -> list[Any]:
 def _ip_address_cells(address: Object, _now: Moment) -> list[Any]:
     parent = spec_of(address).get("parentRef") or {}
     parts = [parent.get(name, "") for name in ("resource", "group", "namespace", "name")]
-    resource = ".".join(part for part in parts[:2] if part)
+    resource = ".".join(part for part in parts[:2] if part).lower()
     return ["/".join(part for part in (resource, *parts[2:]) if part)]
 
 
 class IPAddressStrategy(Strategy):
     """The strategy for IPAddresses. The name is the IP, and the immutable `parentRef` is its owner."""
-
-    immutable_spec_fields = ("parentRef",)
 
     def validate_name(self, name: str) -> Problems:
         """The name must be an IP address in canonical form."""
@@ -48,9 +48,23 @@ class IPAddressStrategy(Strategy):
             *validate_optional_name("spec.parentRef.namespace", parent.get("namespace"), path_segment),
         ]
 
+    def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """`parentRef` is immutable."""
+        parent, before = (
+            internal_value(spec_of(each).get("parentRef"), "*networking.v1.ParentReference") for each in (obj, old)
+        )
+        return self.validate(obj) + validate_immutable("spec.parentRef", parent, before)
+
 
 class ServiceCIDRStrategy(Strategy):
     """The strategy for ServiceCIDRs. The only allowed change is to add a CIDR of the other IP family."""
+
+    reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
+
+    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
+        """A status update cannot change the metadata."""
+        super().prepare_for_status_update(obj, old)
+        reset_object_meta_for_status(obj, old)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates that there are one or two CIDRs, and at most one per IP family."""
@@ -60,7 +74,9 @@ class ServiceCIDRStrategy(Strategy):
         if cidrs[2:]:
             return [invalid("spec.cidrs", {"CIDRs": cidrs}, "may only hold up to 2 values")]
         problems = [
-            problem for index, cidr in enumerate(cidrs) for problem in validate_cidr(cidr, f"spec.cidrs[{index}]")
+            problem
+            for index, cidr in enumerate(cidrs)
+            for problem in _validate_canonical_cidr(cidr, f"spec.cidrs[{index}]")
         ]
         families = [network.version for network in map(parse_cidr, cidrs) if network is not None]
         if len(set(families)) < len(families):
@@ -78,6 +94,13 @@ class ServiceCIDRStrategy(Strategy):
         for index, old_cidr in enumerate(old_cidrs):
             problems += validate_immutable(f"spec.cidrs[{index}]", cidrs[index], old_cidr)
         return problems + self.validate(obj) if is_extended else problems
+
+
+def _validate_canonical_cidr(cidr: str, path: str) -> list[FieldError]:
+    if problems := validate_cidr(cidr, path):
+        return problems
+    canonical = str(parse_cidr(cidr))
+    return [] if cidr == canonical else [invalid(path, cidr, f'must be in canonical form ("{canonical}")')]
 
 
 SERVICE_CIDR = Kind(
