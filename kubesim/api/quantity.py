@@ -88,6 +88,19 @@ def canonical_resource(quantity: WireQuantity) -> str:
     return format_amount(Amount(_divide_away(nano, unit) * unit, format_))
 
 
+def is_stored_as_integer(text: str) -> bool:
+    """Whether upstream parses a quantity into a whole number: `1.5G`, but not `1.5Gi`, `1000m` or `1Ei`."""
+    match = _PATTERN.fullmatch(text)
+    if match is None:
+        return False
+    _, whole, fraction, suffix = match.groups()
+    format_, _, power = _interpret(suffix)
+    digits = len(whole.lstrip("0") or "0") + len(fraction)
+    if format_ == BINARY_SI:
+        return not fraction and digits + power * 3 // 10 <= BINARY_DIGITS_MAX
+    return power >= len(fraction) and digits <= DECIMAL_DIGITS_MAX
+
+
 def stored_quantity(quantity: WireQuantity) -> str:
     """The text that the server stores for a quantity in a request."""
     text = str(quantity).strip()

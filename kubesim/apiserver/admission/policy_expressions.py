@@ -108,7 +108,13 @@ class Compiler:
         self._stored: dict[str, Type] = {}
 
     def compile(
-        self, expression: str, results: Sequence[Type] = (), *, authorizes: bool = True, is_variable: bool = False
+        self,
+        expression: str,
+        results: Sequence[Type] = (),
+        *,
+        authorizes: bool = True,
+        is_variable: bool = False,
+        is_stored: bool = False,
     ) -> Program:
         """Compiles an expression. Raises ValueError if it does not compile or its type is not one of `results`."""
         names = dict(self._names)
@@ -118,7 +124,7 @@ class Compiler:
             names["authorizer"] = Type(AUTHORIZER)
             names["authorizer.requestResource"] = Type(RESOURCE_CHECK)
         try:
-            program = compile(expression, names, None if is_variable else self._structs)
+            program = compile(expression, names, None if is_variable else self._structs, is_stored=is_stored)
         except CompileError as error:
             raise ValueError(f"compilation failed: {error.text}") from None
         if results and program.result_type not in results:
@@ -126,10 +132,10 @@ class Compiler:
             raise ValueError(f"must evaluate to {wanted} but got {_go_name(program.result_type)}")
         return program
 
-    def store(self, name: str, expression: str) -> Program:
+    def store(self, name: str, expression: str, *, is_stored: bool = False) -> Program:
         """Compiles a variable and declares it."""
         try:
-            program = self.compile(expression, is_variable=True)
+            program = self.compile(expression, is_variable=True, is_stored=is_stored)
         except ValueError:
             self._stored[name] = DYN
             raise
@@ -142,7 +148,7 @@ class Compiler:
         variables: dict[str, Compiled] = {}
         for one in spec.get("variables") or ():
             try:
-                variables[one["name"]] = self.store(one["name"], one["expression"])
+                variables[one["name"]] = self.store(one["name"], one["expression"], is_stored=True)
             except ValueError as error:
                 variables[one["name"]] = str(error)
         return variables
@@ -150,7 +156,7 @@ class Compiler:
     def compile_or_error(self, expression: str, *, authorizes: bool = True) -> Compiled:
         """Compiles an expression of a stored object. That object was validated, so an error is unexpected."""
         try:
-            return self.compile(expression, authorizes=authorizes)
+            return self.compile(expression, authorizes=authorizes, is_stored=True)
         except ValueError as error:
             return str(error)
 
@@ -161,7 +167,7 @@ class Compiler:
 
 
 def _go_name(type_: Type) -> str:
-    return "null_type" if type_.name == "null_type" else str(type_)
+    return str(type_) if type_.params else type_.runtime_name
 
 
 class Variables(Mapping[str, Any]):

@@ -7,8 +7,9 @@
 message, which Kubernetes quotes after "compilation failed: ". Evaluation uses no clock and no randomness, and stops
 after COST_MAX steps.
 
-tokens.py, parser.py and macros.py build a syntax tree (tree.py), checker.py infers its type, and evaluator.py turns it
-into a function. They are loaded by the first `compile`. cost.py estimates the worst-case cost of a program.
+tokens.py, parser.py and macros.py build a syntax tree (tree.py), checker.py infers its type, validators.py checks its
+literals, and evaluator.py turns it into a function. They are loaded by the first `compile`.
+cost.py estimates the worst-case cost of a program.
 Upstream: github.com/google/cel-go, k8s.io/apiserver/pkg/cel.
 """
 

@@ -20,6 +20,7 @@ CHARACTER_COST = 0.1
 REGEX_CHARACTER_COST = 0.25
 NEW_LIST_COST = 10
 NAMED_FORMAT_COST = 32  # The cost of the longest regular expression that `format.named` can return.
+FORMAT_NAME_SIZE = 64
 CIDR_BYTES = 16
 _FIXED_SIZE_TYPES = ("net.IP", "net.CIDR", "kubernetes.Quantity", "kubernetes.Semver")
 _PARSERS = ("cidr", "isIP", "isCIDR", "quantity", "isQuantity", "semver", "isSemver", "format")
@@ -67,6 +68,10 @@ def _operator_cost(overload: Overload, operands: Sequence[Operand]) -> CallCost 
     is_text = overload.params[0] in (STRING, BYTES)
     if name == "_==_" and operands[0].type.name in _FIXED_SIZE_TYPES:
         return CallCost(1)
+    if name == "_==_" and operands[0].type.name == "kubernetes.NamedFormat":
+        return CallCost(traversal(FORMAT_NAME_SIZE))
+    if name == "_==_" and operands[0].type.name == "kubernetes.URL":
+        return CallCost(1 if sizes[1] == UNBOUNDED else traversal(sizes[1]))
     if name in ("_==_", "_!=_") or (name in _ORDERINGS and is_text):
         return CallCost(traversal(min(sizes)))
     if name == "_+_" and is_text:
@@ -87,7 +92,8 @@ def _string_cost(overload: Overload, operands: Sequence[Operand]) -> CallCost | 
         cost = traversal(size + 1) * ceil(operands[1].size * REGEX_CHARACTER_COST)
         return CallCost(cost, None if name == "matches" else size)
     if name == "split":
-        return CallCost(traversal(2 * size), last.literal if type(last.literal) is int else size)
+        parts = last.literal if type(last.literal) is int else size
+        return CallCost(traversal(2 * size), UNBOUNDED if parts < 0 else parts)
     if name == "replace":
         return CallCost(traversal(2 * size), _replaced_size(size, operands[1], operands[2].size))
     costs = {
@@ -114,22 +120,21 @@ def _replaced_size(size: int, old: Operand, new_size: int) -> int:
 
 def _list_cost(name: str, operands: Sequence[Operand]) -> CallCost | None:
     items = operands[0]
-    has_text = items.type.params[:1] in ((STRING,), (BYTES,))
     if name in _LIST_SCANS:
         if not items.type.params:  # A dyn value is charged like a string.
             return CallCost(traversal(items.size))
-        return CallCost(items.size * (1 + traversal(items.item_size) if has_text else 1))
+        return CallCost(items.size * (1 + traversal(items.item_size) if _has_text(items) else 1))
     if name == "join":
         separators = sum(separator.size for separator in operands[1:]) * max(items.size - 1, 0)
-        size = items.size * items.item_size + separators
+        size = items.size * items.item_size + separators if items.type.params else separators
         return CallCost(traversal(size), size)
     if name.startswith("sets."):
         directions = 2 if name == "sets.equivalent" else 1
         return CallCost(1 + directions * items.size * operands[1].size)
-    return _new_list_cost(name, operands, has_text=has_text)
+    return _new_list_cost(name, operands)
 
 
-def _new_list_cost(name: str, operands: Sequence[Operand], *, has_text: bool) -> CallCost | None:
+def _new_list_cost(name: str, operands: Sequence[Operand]) -> CallCost | None:
     size = operands[0].size
     item_cost: float = 1
     if name == "lists.range":
@@ -140,10 +145,14 @@ def _new_list_cost(name: str, operands: Sequence[Operand], *, has_text: bool) ->
         item_cost = _number(operands[1], UNBOUNDED) if len(operands) > 1 else 1
     elif name in ("distinct", "sort", "@sortByAssociatedKeys"):  # These compare every pair of items.
         size *= size
-        item_cost = 2 + CHARACTER_COST if name == "sort" and has_text else 2
+        item_cost = 2 + CHARACTER_COST if name != "distinct" and _has_text(operands[-1]) else 2
     elif name != "reverse":
         return None
     return CallCost(ceil(size * item_cost) + 1 + NEW_LIST_COST, size)
+
+
+def _has_text(items: Operand) -> bool:
+    return items.type.params[:1] in ((STRING,), (BYTES,))
 
 
 def _number(operand: Operand, default: int) -> int:

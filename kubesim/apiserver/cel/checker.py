@@ -10,18 +10,24 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from kubesim.apiserver.cel.errors import CompileError, EvaluationError
 from kubesim.apiserver.cel.functions import Overload
-from kubesim.apiserver.cel.functions.strings import pattern
-from kubesim.apiserver.cel.functions.times import parse_duration, parse_timestamp
-from kubesim.apiserver.cel.names import PAIR_MACROS, qualified_name, type_names
-from kubesim.apiserver.cel.tree import Call, Constant, Fold, Ident, ListNode, Node, Select, Source, Struct
-from kubesim.apiserver.cel.types import ANY, BOOL, DYN, ERROR, INT, STRING, Type, list_of, map_of, optional_of
-from kubesim.apiserver.cel.unifier import Unifier
+from kubesim.apiserver.cel.names import TYPE_NAMES, qualified_name, resolve_call
+from kubesim.apiserver.cel.tree import Call, Constant, Fold, Ident, Issue, ListNode, Node, Select, Struct
+from kubesim.apiserver.cel.types import (
+    ANY,
+    BOOL,
+    DYN,
+    ERROR,
+    INT,
+    STRING,
+    Type,
+    list_of,
+    map_of,
+    optional_of,
+    unwrap_optional,
+)
+from kubesim.apiserver.cel.unifier import Unifier, most_general
 from kubesim.apiserver.cel.values import type_of
-
-ERRORS_MAX = 100
-LITERALS = {"matches": pattern, "duration": parse_duration, "timestamp": parse_timestamp}
 
 
 class Checker:
@@ -29,38 +35,40 @@ class Checker:
 
     def __init__(
         self,
-        source: Source,
         variables: Mapping[str, Type],
         functions: Mapping[str, tuple[Overload, ...]],
         structs: Mapping[str, Type],
     ) -> None:
-        self._source = source
-        self._scope: dict[str, Type] = {**type_names(), **variables}
+        self._scope: dict[str, Type] = {**TYPE_NAMES, **variables}
         self._functions = functions
         self._structs = structs
         self._types = Unifier()
-        self._errors: list[tuple[int, str]] = []
+        self._errors: list[Issue] = []
         # Both are keyed by the `id` of a node, because equal nodes can have different types.
         self._node_types: dict[int, Type] = {}
         self.matched_overloads: dict[int, list[Overload]] = {}
-        self._mixed_lists: set[int] = set()  # The arguments of `format`, whose items may have different types.
 
-    def check(self, node: Node) -> None:
-        """Infers the types of an expression. Raises CompileError with all errors, in source order."""
+    def check(self, node: Node) -> list[Issue]:
+        """Infers the types of an expression, and returns its errors."""
         self._infer(node)
-        if self._errors:
-            ordered = [text for _, text in sorted(self._errors, key=lambda error: error[0])]
-            raise CompileError("\n".join(ordered[:ERRORS_MAX]))
+        return self._errors
 
     def type_of(self, node: Node) -> Type:
         """The type of a node of the checked expression."""
         return self._types.resolve(self._node_types[id(node)], final=True)
 
     def _fail(self, at: int, message: str) -> Type:
-        error = self._source.error(at, message)
-        if error not in self._errors:
-            self._errors.append(error)
+        self._errors.append((at, message))
         return ERROR
+
+    def _expect(self, node: Node, expected: Type) -> None:
+        found = self._infer(node)
+        if not self._types.is_assignable(expected, found):
+            self._fail_mismatch(node, expected)
+
+    def _fail_mismatch(self, node: Node, expected: Type) -> None:
+        expected = self._types.resolve(expected, final=True)
+        self._fail(node.at, f"expected type '{expected}' but found '{self.type_of(node)}'")
 
     def _infer(self, node: Node) -> Type:
         found = self._node_types[id(node)] = self._infer_by_kind(node)
@@ -109,35 +117,17 @@ class Checker:
             operand, field = node.arguments
             assert isinstance(field, Constant), "the parser lets only names follow `.?`"
             self._infer(field)
-            found = self.field(node.at, self._infer(operand), field.value)
-            return found if found.name == "optional_type" else optional_of(found)
-        arguments = node.arguments
-        name = node.function
-        is_member = False
-        if node.target is not None:
-            prefix = qualified_name(node.target)
-            if prefix and f"{prefix}.{name}" in self._functions and prefix.partition(".")[0] not in self._scope:
-                name = f"{prefix}.{name}"
-            elif name in PAIR_MACROS and len(arguments) >= 3:
-                return self._pairs(node)
-            else:
-                arguments = (node.target, *arguments)
-                is_member = True
-        if name == "format" and isinstance(arguments[-1] if arguments else None, ListNode):
-            self._mixed_lists.add(id(arguments[-1]))
+            container = unwrap_optional(self._types.resolve(self._infer(operand)))
+            return optional_of(self.field(node.at, container, field.value))
+        if node.function in ("_&&_", "_||_"):
+            for argument in node.arguments:
+                self._expect(argument, BOOL)
+            return BOOL
+        name, is_member, arguments = resolve_call(node)
         types = [self._infer(argument) for argument in arguments]
         if name not in self._functions:
             return self._undeclared(node.at, name)
-        self._literal(name, arguments[-1] if arguments else None)
         return self._overload(node, name, is_member, types)
-
-    def _literal(self, name: str, argument: Node | None) -> None:
-        """Parses literal timestamps, durations and regular expressions, so that errors are reported at compile time."""
-        if name in LITERALS and isinstance(argument, Constant) and isinstance(argument.value, str):
-            try:
-                LITERALS[name](argument.value)
-            except EvaluationError:
-                self._fail(argument.at, f"invalid {name} argument")
 
     def _overload(self, node: Call, name: str, is_member: bool, types: list[Type]) -> Type:
         result: Type | None = None
@@ -160,50 +150,39 @@ class Checker:
         return self._fail(node.at, f"found no matching overload for '{name}' applied to '{text}'")
 
     def _list(self, node: ListNode) -> Type:
-        element = DYN if id(node) in self._mixed_lists else self._types.fresh()
-        for at, one in enumerate(node.elements):
-            found = self._infer(one)
-            if at in node.optional:
-                found = self._types.resolve(found)
-                found = found.params[0] if found.name == "optional_type" else found
-            element = self._join(one.at, element, found)
-        return list_of(element)
+        return list_of(self._join([self._element(one, at in node.optional) for at, one in enumerate(node.elements)]))
 
-    def _join(self, at: int, known: Type, found: Type) -> Type:
-        """Joins element types, which must be the same unless one is dyn."""
-        if self._types.is_assignable(known, found):
-            return known if self._types.resolve(found) not in ANY else DYN
-        known = self._types.resolve(known, final=True)
-        found = self._types.resolve(found, final=True)
-        return self._fail(at, f"expected type '{known}' but found '{found}'")
+    def _element(self, node: Node, is_optional: bool) -> Type:
+        """The type that an element adds to a literal: that of the optional's value if it is marked with `?`."""
+        found = self._types.resolve(self._infer(node))
+        if not is_optional or found in ANY:
+            return found
+        if found.name != "optional_type":
+            self._fail_mismatch(node, optional_of(found))
+        return unwrap_optional(found)
+
+    def _join(self, types: list[Type]) -> Type:
+        """The common type of a literal's elements. validators.py reports mixed types."""
+        joined = types[0] if types else self._types.fresh()
+        for found in types[1:]:
+            joined = most_general(joined, found) if self._types.is_assignable(joined, found) else DYN
+        return joined
 
     def _struct(self, node: Struct) -> Type:
         if node.name:
             return self._message(node)
-        key = self._types.fresh()
-        value = self._types.fresh()
-        for entry in node.entries:
-            assert not isinstance(entry.key, str), "only message literals have field names"
-            key = self._join(entry.key.at, key, self._infer(entry.key))
-            found = self._infer(entry.value)
-            if entry.optional:
-                found = self._types.resolve(found)
-                found = found.params[0] if found.name == "optional_type" else found
-            value = self._join(entry.value.at, value, found)
-        return map_of(key, value)
+        keys = [self._infer(entry.key) for entry in node.entries if not isinstance(entry.key, str)]
+        values = [self._element(entry.value, entry.optional) for entry in node.entries]
+        return map_of(self._join(keys), self._join(values))
 
     def _message(self, node: Struct) -> Type:
         type_ = self._struct_type(node.name)
         if type_ is None:
-            for entry in node.entries:
-                self._infer(entry.value)
             return self._undeclared(node.at, node.name)
         for entry in node.entries:
             assert isinstance(entry.key, str), "fields of messages have names"
             expected = self.field(entry.at, type_, entry.key)
-            found = self._infer(entry.value)
-            if entry.optional:
-                expected = optional_of(expected)
+            found = self._element(entry.value, entry.optional)
             if not self._types.is_assignable(expected, found):
                 printed = self._types.resolve(found, final=True)
                 self._fail(
@@ -235,41 +214,15 @@ class Checker:
 
     def _fold(self, node: Fold) -> Type:
         key, element = self._range(node.range)
-        range_type = self._types.resolve(self._infer(node.range))
+        range_type = self.type_of(node.range)
         start = self._infer(node.start)
         outer = self._scope
         self._scope = {**outer, node.accumulator: start, node.variable: key if range_type.name == "map" else element}
-        condition = self._infer(node.condition)
-        if not self._types.is_assignable(BOOL, condition):
-            printed = self._types.resolve(condition, final=True)
-            self._fail(node.condition.at, f"expected type 'bool' but found '{printed}'")
-        step = self._infer(node.step)
-        if not self._types.is_assignable(start, step):
-            expected, given = (self._types.resolve(one, final=True) for one in (start, step))
-            self._fail(node.step.at, f"expected type '{expected}' but found '{given}'")
+        if node.key_variable:
+            self._scope.update({node.key_variable: key, node.variable: element})
+        self._expect(node.condition, BOOL)
+        self._expect(node.step, start)
         self._scope = {**outer, node.accumulator: start}
         result = self._infer(node.result)
         self._scope = outer
-        return result
-
-    def _pairs(self, node: Call) -> Type:
-        """Checks a two-variable comprehension."""
-        assert node.target is not None, "macros are members"
-        key_name, value_name = node.arguments[:2]
-        if not (isinstance(key_name, Ident) and isinstance(value_name, Ident)):
-            return self._fail(node.arguments[0].at, "argument must be a simple name")
-        key, value = self._range(node.target)
-        outer = self._scope
-        self._scope = {**outer, key_name.name: key, value_name.name: value}
-        *tests, body = (self._infer(argument) for argument in node.arguments[2:])
-        self._scope = outer
-        macro = PAIR_MACROS[node.function]
-        expected = [*tests, body] if macro.is_test else tests
-        for argument, found in zip(node.arguments[2:], expected, strict=False):
-            if not self._types.is_assignable(BOOL, found):
-                self._fail(argument.at, f"expected type 'bool' but found '{self._types.resolve(found, final=True)}'")
-        if macro.is_test:
-            return BOOL
-        if node.function == "transformList":
-            return list_of(body)
-        return map_of(key, body) if node.function == "transformMap" else body
+        return self._types.resolve(result)

@@ -1,16 +1,18 @@
-"""Evaluation of comprehensions: the loops that `all`, `exists`, `map` and `filter` expand to, and two-variable macros.
+"""Evaluation of comprehensions: the loops that macros such as `all`, `map` and `filter` expand to.
 
-Upstream: cel-go interpreter (evalFold), ext/comprehensions.go.
+Upstream: cel-go interpreter (evalFold).
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from kubesim.apiserver.cel.errors import CostExceededError, EvaluationError
+from kubesim.apiserver.cel.logic import require_bool
 from kubesim.apiserver.cel.scope import Evaluate, Scope
 from kubesim.apiserver.cel.tree import Fold
+from kubesim.apiserver.cel.values import type_of
 
 
 def fold(
@@ -23,7 +25,6 @@ def fold(
     append: tuple[Evaluate | None, Evaluate] | None,
 ) -> Evaluate:
     """Builds a comprehension. `append` is (test, element) for a loop that only appends to a list."""
-    variable = node.variable
     accumulator = node.accumulator
 
     def gather(scope: Scope) -> Any:
@@ -31,21 +32,21 @@ def fold(
         test, element = append
         inner, names = _nested_scope(scope)
         gathered = []
-        for one in _elements(elements(scope)):
+        for one in _iterations(node, elements(scope)):
             scope.step()
-            names[variable] = one
-            if test is None or test(inner):
+            names.update(one)
+            if test is None or require_bool(test(inner)):
                 gathered.append(element(inner))
         names[accumulator] = gathered
         return result(inner)
 
     def loop(scope: Scope) -> Any:
         inner, names = _nested_scope(scope)
-        values = _elements(elements(scope))
+        values = _iterations(node, elements(scope))
         names[accumulator] = start(scope)
         for one in values:
             scope.step()
-            names[variable] = one
+            names.update(one)
             if not condition(inner):
                 break
             try:
@@ -100,63 +101,12 @@ class _LoopVariables(dict[str, Any]):
             return default
 
 
-def _elements(container: Any) -> list[Any]:
-    if isinstance(container, Mapping):
-        return list(container)
-    if isinstance(container, list | tuple):
-        return list(container)
-    raise EvaluationError("no such overload")
-
-
-def _pairs(container: Any) -> Iterator[tuple[Any, Any]]:
-    if isinstance(container, Mapping):
-        return iter(list(container.items()))
-    return enumerate(_elements(container))
-
-
-def two_variable_comprehension(
-    macro: str, elements: Evaluate, names: tuple[str, str], test: Evaluate | None, body: Evaluate
-) -> Evaluate:
-    """Builds a two-variable comprehension."""
-    key_name, value_name = names
-
-    def turns(scope: Scope) -> Iterator[tuple[Any, Callable[[Evaluate], Any]]]:
-        inner, bound = _nested_scope(scope)
-        for key, value in _pairs(elements(scope)):
-            scope.step()
-            bound[key_name] = key
-            bound[value_name] = value
-            if test is None or test(inner):
-                yield key, lambda what: what(inner)
-
-    def quantify(scope: Scope) -> bool:
-        decided_by = macro == "exists"
-        failure: EvaluationError | None = None
-        for _, value_of in turns(scope):
-            try:
-                if value_of(body) is decided_by:
-                    return macro == "exists"
-            except CostExceededError:
-                raise
-            except EvaluationError as error:
-                failure = error
-        if failure is not None:
-            raise failure
-        return not decided_by
-
-    def transform(scope: Scope) -> Any:
-        if macro == "transformList":
-            return [value_of(body) for _, value_of in turns(scope)]
-        if macro == "transformMap":
-            return {key: value_of(body) for key, value_of in turns(scope)}
-        result: dict[Any, Any] = {}
-        for _, value_of in turns(scope):
-            for key, value in value_of(body).items():
-                if key in result:
-                    raise EvaluationError(f"insert failed: key '{key}' already exists")
-                result[key] = value
-        return result
-
-    if macro in ("existsOne", "exists_one"):
-        return lambda scope: sum(1 for _, value_of in turns(scope) if value_of(body) is True) == 1
-    return quantify if macro in ("all", "exists") else transform
+def _iterations(node: Fold, container: Any) -> Iterator[dict[str, Any]]:
+    """The values of the loop's variables in each iteration."""
+    if not isinstance(container, Mapping | list | tuple):
+        go_type = type_of(container).name.removesuffix("_type").title()
+        raise EvaluationError(f"got 'types.{go_type}', expected iterable type")
+    if not node.key_variable:
+        return ({node.variable: element} for element in container)
+    pairs = container.items() if isinstance(container, Mapping) else enumerate(container)
+    return ({node.key_variable: key, node.variable: value} for key, value in pairs)

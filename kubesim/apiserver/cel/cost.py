@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kubesim.apiserver.cel.call_costs import NEW_LIST_COST, UNBOUNDED, Operand, call_cost
-from kubesim.apiserver.cel.names import PAIR_MACROS
+from kubesim.apiserver.cel.names import resolve_call
 from kubesim.apiserver.cel.program import CheckedExpression
 from kubesim.apiserver.cel.tree import Call, Constant, Fold, Ident, ListNode, Node, Select, Struct
 from kubesim.apiserver.cel.types import BOOL, DOUBLE, DURATION, INT, TIMESTAMP, UINT, Type
@@ -26,12 +26,6 @@ KEYS = "@keys"
 VALUES = "@values"
 NEW_MAP_COST = 30
 _SCALARS = (BOOL, DOUBLE, DURATION, INT, TIMESTAMP, UINT)
-# What a two-variable macro costs besides its arguments: once, and in each iteration.
-_PAIR_MACRO_COSTS = {
-    "all": (1, 3), "exists": (1, 4), "existsOne": (2, 2), "exists_one": (2, 2),
-    "transformList": (NEW_LIST_COST + 1, NEW_LIST_COST + 2),
-    "transformMap": (NEW_MAP_COST + 1, 3), "transformMapEntry": (NEW_MAP_COST + 1, 2),
-}  # fmt: skip
 
 
 class Entries(NamedTuple):
@@ -94,8 +88,6 @@ class _Estimator:
             return Estimate(NEW_MAP_COST + _total(keys + values), len(values), entries=entries)
         if isinstance(node, Fold):
             return self._fold(node, variables)
-        if node.target is not None and node.function in PAIR_MACROS:
-            return self._pair_macro(node, node.target, variables)
         return self._call(node, variables)
 
     def _select(self, node: Select, variables: Variables) -> Estimate:
@@ -110,9 +102,7 @@ class _Estimator:
 
     def _call(self, node: Call, variables: Variables) -> Estimate:
         overloads = self._checked.overloads.get(id(node), ())
-        nodes = node.arguments
-        if node.target is not None and overloads[0].is_member:
-            nodes = (node.target, *nodes)
+        _, _, nodes = resolve_call(node)
         arguments = [self.estimate(argument, variables) for argument in nodes]
         total = _total(arguments)
         if node.function in ("_&&_", "_||_"):
@@ -149,20 +139,13 @@ class _Estimator:
             return result._replace(cost=once, path=())
         key, value = self._loop_variables(node.range, container)
         inner = {**outer, node.variable: value if self._is_list(node.range) else key}
+        if node.key_variable:
+            inner.update({node.key_variable: key, node.variable: value})
         step = self.estimate(node.step, inner)
         cost = once + container.bound * (self.estimate(node.condition, inner).cost + step.cost)
-        if isinstance(node.start, ListNode):
+        if isinstance(node.start, ListNode | Struct):
             return Estimate(cost, container.bound, entries=step.entries)
         return Estimate(cost)
-
-    def _pair_macro(self, node: Call, target: Node, variables: Variables) -> Estimate:
-        container = self.estimate(target, variables)
-        names = [name.name for name in node.arguments[:2] if isinstance(name, Ident)]
-        inner = {**variables, **dict(zip(names, self._loop_variables(target, container), strict=True))}
-        parts = [self.estimate(argument, inner) for argument in node.arguments[2:]]
-        once, each = _PAIR_MACRO_COSTS[node.function]
-        cost = container.cost + once + container.bound * (each + _total(parts))
-        return Estimate(cost) if PAIR_MACROS[node.function].is_test else Estimate(cost, container.bound)
 
     def _loop_variables(self, node: Node, container: Estimate) -> tuple[Estimate, Estimate]:
         """Returns the index or key, and the item or value, of a loop over `node`."""

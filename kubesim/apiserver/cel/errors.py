@@ -19,6 +19,13 @@ class EvaluationError(Exception):
         self.text = text
 
 
+class ConversionError(EvaluationError):
+    """A value cannot be converted to another type."""
+
+    def __init__(self, target: str, source: str = "string") -> None:
+        super().__init__(f"type conversion error from '{source}' to '{target}'")
+
+
 class CostExceededError(EvaluationError):
     """The expression exceeded its cost limit. No operator inside the expression ignores this error."""
 

@@ -18,7 +18,7 @@ _SIGNS = {"__": "__underscores__", ".": "__dot__", "-": "__dash__", "/": "__slas
 _PLAIN = {escaped: sign for sign, escaped in _SIGNS.items()}
 _SPECIAL = re.compile(r"__|[.\-/]")
 _ESCAPED = re.compile("|".join(_PLAIN))
-_ALLOWED = re.compile(r"[A-Za-z_][A-Za-z0-9_./-]*\Z")
+_ALLOWED = re.compile(r"[A-Za-z_./-][A-Za-z0-9_./-]*\Z")
 
 
 def escape(name: str) -> str | None:

@@ -9,34 +9,46 @@ Upstream: cel-go interpreter/{planner,interpretable}.go.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Any
 
-from kubesim.apiserver.cel.comprehensions import fold, two_variable_comprehension
+from kubesim.apiserver.cel.comprehensions import fold
 from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.escaping import unescape
-from kubesim.apiserver.cel.functions import Overload
-from kubesim.apiserver.cel.functions.operators import COMPARISONS
-from kubesim.apiserver.cel.functions.optionals import optional_select
+from kubesim.apiserver.cel.functions import Overload, overloads
+from kubesim.apiserver.cel.functions.operators import COMPARISONS, index, optional_index
 from kubesim.apiserver.cel.logic import LAZY
-from kubesim.apiserver.cel.names import PAIR_MACROS, qualified_name, type_names
+from kubesim.apiserver.cel.names import TYPE_NAMES, qualified_name, resolve_call
 from kubesim.apiserver.cel.scope import Evaluate, Scope
 from kubesim.apiserver.cel.tree import Call, Constant, Fold, Ident, ListNode, Node, Select, Struct
+from kubesim.apiserver.cel.types import Type
 from kubesim.apiserver.cel.values import Literal, Optional, type_of
 
 # These operators raise their own errors for unsupported operands.
 _OPERATORS = frozenset(
-    ("_+_", "_-_", "_*_", "_/_", "_%_", "-_", "_==_", "_!=_", "@in", "_[_]", "_[?_]", "@not_strictly_false",
-     *COMPARISONS)
+    ("_+_", "_-_", "_*_", "_/_", "_%_", "-_", "_==_", "_!=_", "@in", "_[_]", "_[?_]", *COMPARISONS)
 )  # fmt: skip
+# The error of any other function lists the types of its arguments.
+_OVERLOAD_ERRORS = {
+    **dict.fromkeys(("contains", "startsWith", "endsWith", "matches"), "no such overload"),
+    "size": "no such overload: size",
+}
+# An expression can afford two authorization checks.
+_FIXED_COSTS = {"check": 350_000, "size": 1, "_[_]": 1, "_[?_]": 1}
+# These functions are charged for every pair of items.
+_PAIR_COSTS = {
+    "sets.contains": 1, "sets.intersects": 1, "sets.equivalent": 2, "distinct": 2, "sort": 2,
+    "@sortByAssociatedKeys": 2,
+}  # fmt: skip
 
 
 class Planner:
     """Turns nodes into functions. `names` are the declared variables, which can be qualified names."""
 
-    def __init__(self, names: Mapping[str, Any], functions: Mapping[str, tuple[Overload, ...]]) -> None:
-        self._names = {*names, *type_names()}
-        self._functions = functions
+    def __init__(self, names: Mapping[str, Any], matched_overloads: Mapping[int, Sequence[Overload]]) -> None:
+        self._names = {*names, *TYPE_NAMES}
+        self._matched_overloads = matched_overloads
 
     def plan(self, node: Node) -> Evaluate:
         """Returns a function that evaluates the node in a scope."""
@@ -62,45 +74,22 @@ class Planner:
         operand = self.plan(node.operand)
         field = node.field
         if node.test_only:
-            return lambda scope: _has(operand(scope), field)
-        return lambda scope: select(operand(scope), field)
+            return lambda scope: optional_index(operand(scope), field).present
+        return lambda scope: index(operand(scope), field)
 
     def _call(self, node: Call) -> Evaluate:
-        name = node.function
-        if name in LAZY:
-            return LAZY[name](*map(self.plan, node.arguments))
-        if name == "_?._":
-            operand, field = node.arguments
-            assert isinstance(field, Constant), "the parser lets only names follow `.?`"
-            inner = self.plan(operand)
-            key = field.value
-            return lambda scope: optional_select(inner(scope), key)
-        arguments = node.arguments
-        is_member = False
-        if node.target is not None:
-            prefix = qualified_name(node.target)
-            qualified = f"{prefix}.{name}"
-            if prefix and qualified in self._functions and prefix.partition(".")[0] not in self._names:
-                name = qualified
-            elif name in PAIR_MACROS and len(arguments) >= 3:
-                return self._pairs(node)
-            else:
-                arguments = (node.target, *arguments)
-                is_member = True
+        name, is_member, arguments = resolve_call(node)
         planned = [self.plan(argument) for argument in arguments]
-        candidates = [one for one in self._functions[name] if one.is_member == is_member]
-        candidates = [one for one in candidates if len(one.params) == len(planned)]
-        return _invocation(name, candidates, planned)
-
-    def _pairs(self, node: Call) -> Evaluate:
-        assert node.target is not None, "macros are members"
-        key, value = node.arguments[:2]
-        assert isinstance(key, Ident), "the checker verified this"
-        assert isinstance(value, Ident), "the checker verified this"
-        *tests, body = (self.plan(argument) for argument in node.arguments[2:])
-        return two_variable_comprehension(
-            node.function, self.plan(node.target), (key.name, value.name), tests[0] if tests else None, body
-        )
+        if name in LAZY:
+            return LAZY[name](*planned)
+        if name == "_?._":
+            return _operation(name, optional_index, planned)
+        if name in _OPERATORS:
+            return _operation(name, overloads()[name][0].implementation, planned)
+        # A stored expression can have type errors, and then no overload has matched.
+        declared = [one for one in overloads().get(name, ()) if one.is_member == is_member]
+        candidates = self._matched_overloads.get(id(node)) or declared
+        return _operation(name, partial(_dispatch, name, candidates), planned)
 
     def _fold(self, node: Fold) -> Evaluate:
         appended = _match_append_loop(node)
@@ -127,7 +116,7 @@ class Planner:
                 value = element(scope)
                 if not is_optional:
                     result.append(value)
-                elif value.present:
+                elif _is_present(value):
                     result.append(value.value)
             return result
 
@@ -145,12 +134,12 @@ class Planner:
             for key, value, is_optional in entries:
                 found = value(scope)
                 if is_optional:
-                    if not found.present:
+                    if not _is_present(found):
                         continue
                     found = found.value
                 name = unescape(key) if isinstance(key, str) else key(scope)
-                if name in result:
-                    raise EvaluationError(f"Failed with repeated key: {name}")
+                if isinstance(name, Mapping | list):
+                    raise EvaluationError(f"unsupported map key type: {type_of(name).runtime_name}")
                 result[name] = found
             return Literal(kind, result) if kind else result
 
@@ -158,9 +147,8 @@ class Planner:
 
 
 def _variable(name: str) -> Evaluate:
-    types = type_names()
-    if name in types:
-        type_ = types[name].params[0]
+    if name in TYPE_NAMES:
+        type_ = Type(TYPE_NAMES[name].params[0].name)
         return lambda scope: scope.names.get(name, type_)
 
     def evaluate(scope: Scope) -> Any:
@@ -173,54 +161,35 @@ def _variable(name: str) -> Evaluate:
     return evaluate
 
 
-def select(operand: Any, field: str) -> Any:
-    """`operand.field`."""
-    if isinstance(operand, Mapping):
-        if field in operand:
-            return operand[field]
-        name = unescape(field)
-        if name in operand:
-            return operand[name]
-    elif isinstance(operand, Optional):
-        return optional_select(operand, field)
-    raise EvaluationError(f"no such key: {field}")
+def _is_present(value: object) -> bool:
+    if not isinstance(value, Optional):
+        raise EvaluationError("no such overload")
+    return value.present
 
 
-def _has(operand: Any, field: str) -> bool:
-    if isinstance(operand, Optional):
-        return optional_select(operand, field).present
-    if isinstance(operand, Mapping):
-        return field in operand or unescape(field) in operand
-    raise EvaluationError("no such overload")
+def _dispatch(name: str, candidates: Sequence[Overload], *values: Any) -> Any:
+    for overload in candidates:
+        if overload.accepts(values):
+            return overload.implementation(*values)
+    printed = ", ".join(type_of(value).runtime_name for value in values)
+    raise EvaluationError(_OVERLOAD_ERRORS.get(name, f"no such overload: {name}({printed})"))
 
 
-def _invocation(name: str, candidates: list[Overload], arguments: list[Evaluate]) -> Evaluate:
-    if name in _OPERATORS and len({one.implementation for one in candidates}) == 1:
-        return _operation(candidates[0].implementation, arguments)
-
+def _operation(name: str, implementation: Callable[..., Any], arguments: list[Evaluate]) -> Evaluate:
     def evaluate(scope: Scope) -> Any:
         values = [argument(scope) for argument in arguments]
-        scope.step(_call_cost(values))
-        for overload in candidates:
-            if overload.accepts(values):
-                return overload.implementation(*values)
-        printed = ", ".join(str(type_of(value)) for value in values)
-        raise EvaluationError(f"no such overload: {name}({printed})")
-
-    return evaluate
-
-
-def _operation(implementation: Callable[..., Any], arguments: list[Evaluate]) -> Evaluate:
-    def evaluate(scope: Scope) -> Any:
-        values = [argument(scope) for argument in arguments]
-        scope.step(_call_cost(values))
+        scope.step(_call_cost(name, values))
         return implementation(*values)
 
     return evaluate
 
 
-def _call_cost(values: list[Any]) -> int:
-    """Returns the cost of a call, which grows with the size of its arguments."""
+def _call_cost(name: str, values: list[Any]) -> int:
+    """Returns the cost of a call, which for most functions grows with the size of the arguments."""
+    if name in _FIXED_COSTS:
+        return _FIXED_COSTS[name]
+    if name in _PAIR_COSTS and all(isinstance(value, list) for value in values):
+        return 1 + _PAIR_COSTS[name] * len(values[0]) * len(values[-1])
     return 1 + sum(len(value) for value in values if isinstance(value, str | bytes | list | tuple)) // 10
 
 

@@ -1,4 +1,4 @@
-"""The logical operators `&&`, `||`, `?:` and `!`, which can skip an operand or ignore its error.
+"""The logical operators, `?:`, and `or` and `orValue` of optionals, which can skip an operand or ignore its error.
 
 Upstream: cel-go interpreter/interpretable.go.
 """
@@ -6,28 +6,37 @@ Upstream: cel-go interpreter/interpretable.go.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from kubesim.apiserver.cel.errors import CostExceededError, EvaluationError
 from kubesim.apiserver.cel.scope import Evaluate, Scope
+from kubesim.apiserver.cel.values import Optional
+
+
+def require_bool(value: object) -> bool:
+    """Returns a condition's value. The type checker also allows dyn, which can be anything."""
+    if not isinstance(value, bool):
+        raise EvaluationError("no such overload")
+    return value
 
 
 def _and(left: Evaluate, right: Evaluate) -> Evaluate:
-    return _logic(left, right, decided_by=False, name="_&&_")
+    return _logic(left, right, decided_by=False)
 
 
 def _or(left: Evaluate, right: Evaluate) -> Evaluate:
-    return _logic(left, right, decided_by=True, name="_||_")
+    return _logic(left, right, decided_by=True)
 
 
-def _logic(left: Evaluate, right: Evaluate, *, decided_by: bool, name: str) -> Evaluate:
+def _logic(left: Evaluate, right: Evaluate, *, decided_by: bool) -> Evaluate:
     """Builds `&&` or `||`. Either operand can determine the result, even if the other one fails."""
 
     def evaluate(scope: Scope) -> bool:
         failure: EvaluationError | None = None
         for side in (left, right):
             try:
-                value: object = side(scope)
+                value = require_bool(side(scope))
             except CostExceededError:
                 raise
             except EvaluationError as error:
@@ -35,8 +44,6 @@ def _logic(left: Evaluate, right: Evaluate, *, decided_by: bool, name: str) -> E
                 continue
             if value is decided_by:
                 return decided_by
-            if not isinstance(value, bool):
-                failure = failure or EvaluationError(f"no such overload: {name}")
         if failure is not None:
             raise failure
         return not decided_by
@@ -45,21 +52,21 @@ def _logic(left: Evaluate, right: Evaluate, *, decided_by: bool, name: str) -> E
 
 
 def _conditional(test: Evaluate, yes: Evaluate, no: Evaluate) -> Evaluate:
-    def evaluate(scope: Scope) -> Any:
-        decision = test(scope)
-        if not isinstance(decision, bool):
-            raise EvaluationError("no such overload")
-        return yes(scope) if decision else no(scope)
-
-    return evaluate
+    return lambda scope: yes(scope) if require_bool(test(scope)) else no(scope)
 
 
 def _not(operand: Evaluate) -> Evaluate:
-    def evaluate(scope: Scope) -> bool:
-        value = operand(scope)
-        if not isinstance(value, bool):
-            raise EvaluationError("no such overload: !_")
-        return not value
+    return lambda scope: not require_bool(operand(scope))
+
+
+def _optional_or(optional: Evaluate, default: Evaluate, *, unwraps: bool) -> Evaluate:
+    def evaluate(scope: Scope) -> Any:
+        found = optional(scope)
+        if not isinstance(found, Optional):
+            return found
+        if not found.present:
+            return default(scope)
+        return found.value if unwraps else found
 
     return evaluate
 
@@ -83,5 +90,7 @@ LAZY: dict[str, Callable[..., Evaluate]] = {
     "_||_": _or,
     "_?_:_": _conditional,
     "!_": _not,
+    "or": partial(_optional_or, unwraps=False),
+    "orValue": partial(_optional_or, unwraps=True),
     "@not_strictly_false": _not_strictly_false,
 }

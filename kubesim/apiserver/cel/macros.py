@@ -1,9 +1,8 @@
 """Macro expansion before type checking: `list.all(x, x > 0)` becomes a loop, and `has(a.b)` a presence test.
 
-Generated nodes have the position of the call's opening parenthesis, so errors point there. Two-variable macros remain
-calls (names.py).
+Generated nodes have the position of the call's opening parenthesis, so errors point there.
 
-Upstream: cel-go parser/macro.go, cel/library.go (optMap, optFlatMap), ext/lists.go (sortBy).
+Upstream: cel-go parser/macro.go, cel/library.go (optMap, optFlatMap), ext/{lists,comprehensions}.go.
 """
 
 from __future__ import annotations
@@ -18,6 +17,7 @@ from kubesim.apiserver.cel.tree import (
     ListNode,
     Node,
     Select,
+    Struct,
 )
 
 _RESULT = "@result"  # No expression can name it.
@@ -39,6 +39,11 @@ def expand(at: int, target: Node | None, function: str, arguments: tuple[Node, .
         return _has(at, arguments[0]) if function == "has" and len(arguments) == 1 else None
     if function == "map" and len(arguments) == 3:
         return _map(at, target, *arguments)
+    if len(arguments) == 3 and function in _QUANTIFIERS:
+        key = _key_variable(*arguments[:2])
+        return _QUANTIFIERS[function](at, target, *arguments[1:])._replace(key_variable=key)
+    if len(arguments) in (3, 4) and function in ("transformList", "transformMap", "transformMapEntry"):
+        return _transform(at, target, function, arguments)
     macro = _MACROS.get(function) if len(arguments) == 2 else None
     return macro(at, target, *arguments) if macro else None
 
@@ -57,25 +62,32 @@ def _variable(node: Node, message: str) -> str:
     return node.name
 
 
+def _key_variable(key: Node, value: Node) -> str:
+    name = _variable(key, "argument must be a simple name")
+    if name == _variable(value, "argument must be a simple name"):
+        raise MacroError(value.at, f"duplicate variable name: {name}")
+    return name
+
+
 def _call(at: int, function: str, *arguments: Node) -> Call:
     return Call(at, None, function, arguments)
 
 
-def _all(at: int, target: Node, variable: Node, test: Node) -> Node:
+def _all(at: int, target: Node, variable: Node, test: Node) -> Fold:
     name = _variable(variable, "argument must be a simple name")
     result = Ident(at, _RESULT)
     condition = _call(at, "@not_strictly_false", result)
     return Fold(at, name, target, _RESULT, Constant(at, True), condition, _call(at, "_&&_", result, test), result)
 
 
-def _exists(at: int, target: Node, variable: Node, test: Node) -> Node:
+def _exists(at: int, target: Node, variable: Node, test: Node) -> Fold:
     name = _variable(variable, "argument must be a simple name")
     result = Ident(at, _RESULT)
     condition = _call(at, "@not_strictly_false", _call(at, "!_", result))
     return Fold(at, name, target, _RESULT, Constant(at, False), condition, _call(at, "_||_", result, test), result)
 
 
-def _exists_one(at: int, target: Node, variable: Node, test: Node) -> Node:
+def _exists_one(at: int, target: Node, variable: Node, test: Node) -> Fold:
     name = _variable(variable, "argument must be a simple name")
     result = Ident(at, _RESULT)
     one = Constant(at, 1)
@@ -83,22 +95,33 @@ def _exists_one(at: int, target: Node, variable: Node, test: Node) -> Node:
     return Fold(at, name, target, _RESULT, Constant(at, 0), Constant(at, True), step, _call(at, "_==_", result, one))
 
 
-def _gather(at: int, target: Node, variable: Node, element: Node, test: Node | None) -> Node:
+def _gather(at: int, target: Node, variable: Node, start: Node, step: Node, tests: list[Node]) -> Fold:
+    """Builds a list or map from the elements that pass the test, if there is one."""
     name = _variable(variable, "argument is not an identifier")
     result = Ident(at, _RESULT)
-    step = _call(at, "_+_", result, ListNode(at, (element,), frozenset()))
-    if test is not None:
-        step = _call(at, "_?_:_", test, step, result)
-    return Fold(at, name, target, _RESULT, ListNode(at, (), frozenset()), Constant(at, True), step, result)
+    if tests:
+        step = _call(at, "_?_:_", tests[0], step, result)
+    return Fold(at, name, target, _RESULT, start, Constant(at, True), step, result)
 
 
-def _map(at: int, target: Node, variable: Node, *test_and_element: Node) -> Node:
-    *test, element = test_and_element
-    return _gather(at, target, variable, element, test[0] if test else None)
+def _map(at: int, target: Node, variable: Node, *test_and_element: Node) -> Fold:
+    *tests, element = test_and_element
+    step = _call(at, "_+_", Ident(at, _RESULT), ListNode(at, (element,), frozenset()))
+    return _gather(at, target, variable, ListNode(at, (), frozenset()), step, tests)
 
 
-def _filter(at: int, target: Node, variable: Node, test: Node) -> Node:
-    return _gather(at, target, variable, variable, test)
+def _filter(at: int, target: Node, variable: Node, test: Node) -> Fold:
+    return _map(at, target, variable, test, variable)
+
+
+def _transform(at: int, target: Node, macro: str, arguments: tuple[Node, ...]) -> Fold:
+    key, variable, *tests, value = arguments
+    name = _key_variable(key, variable)
+    if macro == "transformList":
+        return _map(at, target, variable, *tests, value)._replace(key_variable=name)
+    entry = [key, value] if macro == "transformMap" else [value]
+    step = _call(at, "cel.@mapInsert", Ident(at, _RESULT), *entry)
+    return _gather(at, target, variable, Struct(at, "", ()), step, tests)._replace(key_variable=name)
 
 
 def _optional(at: int, target: Node, present: Node) -> Node:
@@ -128,12 +151,17 @@ def _opt_flat_map(at: int, target: Node, variable: Node, value: Node) -> Node:
 
 
 def _sort_by(at: int, target: Node, variable: Node, key: Node) -> Node:
+    if isinstance(target, Constant | Struct):
+        raise MacroError(
+            target.at, "sortBy can only be applied to a list, identifier, comprehension, call or select expression"
+        )
     items = Ident(at, "@sortBy")
     keys = _map(at, items, variable, key)
     return _bind(at, items, target, Call(at, items, "@sortByAssociatedKeys", (keys,)))
 
 
+_QUANTIFIERS = {"all": _all, "exists": _exists, "exists_one": _exists_one, "existsOne": _exists_one}
 _MACROS: dict[str, Callable[[int, Node, Node, Node], Node]] = {
-    "all": _all, "exists": _exists, "exists_one": _exists_one, "existsOne": _exists_one, "map": _map,
+    "all": _all, "exists": _exists, "exists_one": _exists_one, "map": _map,
     "filter": _filter, "optMap": _opt_map, "optFlatMap": _opt_flat_map, "sortBy": _sort_by,
 }  # fmt: skip

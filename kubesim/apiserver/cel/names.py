@@ -1,39 +1,25 @@
-"""Names with a built-in meaning: type names, qualified names and two-variable macros."""
+"""Names with a built-in meaning: type names and qualified names."""
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from kubesim.apiserver.cel.functions import overloads
+from kubesim.apiserver.cel.tree import Call, Ident, Node, Select
+from kubesim.apiserver.cel.types import parse_type, type_of_type
 
-from kubesim.apiserver.cel.tree import Ident, Node, Select
-from kubesim.apiserver.cel.types import DYN, Type, type_of_type
-
-_TYPE_NAMES = ("bool", "int", "uint", "double", "string", "bytes", "list", "map", "null_type", "type", "duration",
-               "timestamp", "optional_type")  # fmt: skip
-_LONG_NAMES = {"google.protobuf.Timestamp": "timestamp", "google.protobuf.Duration": "duration"}
-
-
-class PairMacro(NamedTuple):
-    """A macro such as `list.all(index, value, test)`. `is_test` means that its last argument is a predicate."""
-
-    is_test: bool
+_TYPES = ("bool", "int", "uint", "double", "string", "bytes", "list(dyn)", "map(dyn, dyn)", "null_type", "type",
+          "duration", "timestamp", "optional_type", "net.IP", "net.CIDR")  # fmt: skip
+# The identifiers that stand for types: `type(x) == string`.
+TYPE_NAMES = {type_.runtime_name: type_of_type(type_) for type_ in map(parse_type, _TYPES)}
 
 
-PAIR_MACROS = {
-    "all": PairMacro(True),
-    "exists": PairMacro(True),
-    "existsOne": PairMacro(True),
-    "exists_one": PairMacro(True),
-    "transformList": PairMacro(False),
-    "transformMap": PairMacro(False),
-    "transformMapEntry": PairMacro(False),
-}
-
-
-def type_names() -> dict[str, Type]:
-    """The identifiers that stand for types: `type(x) == string`."""
-    found = {name: type_of_type(Type(name)) for name in _TYPE_NAMES if name not in ("type", "duration", "timestamp")}
-    found.update({name: type_of_type(Type(short)) for name, short in _LONG_NAMES.items()})
-    return {**found, "type": type_of_type(DYN)}
+def resolve_call(node: Call) -> tuple[str, bool, tuple[Node, ...]]:
+    """Returns a call's function, whether it is a member, and its arguments, which begin with a member's receiver."""
+    if node.target is None:
+        return node.function, False, node.arguments
+    qualified = f"{qualified_name(node.target)}.{node.function}"
+    if qualified in overloads():  # Such as `sets.contains`.
+        return qualified, False, node.arguments
+    return node.function, True, (node.target, *node.arguments)
 
 
 def qualified_name(node: Node) -> str:

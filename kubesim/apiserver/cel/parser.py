@@ -48,7 +48,7 @@ def parse(text: str) -> tuple[Node, Source]:
     """Parses an expression. Raises CompileError with cel-go's messages."""
     if len(text) > CODE_POINTS_MAX:
         message = f"expression code point size exceeds limit: size: {len(text)}, limit {CODE_POINTS_MAX}"
-        raise CompileError(Source(text).error(NOWHERE, message)[1])
+        raise CompileError(Source(text).error(NOWHERE, message))
     parser = Parser(text)
     try:
         with parser.rule("start"):
@@ -239,14 +239,14 @@ class Parser(TokenReader):
             length += 2
         if self.peek(dots + length) == "{":
             return self._message("".join(self.take().text for _ in range(dots + length)))
-        dot = self.take().text if dots else ""
+        self.accept(".")  # It selects the root namespace, which is the only one in Kubernetes.
         name = self.take()
         if name.text in RESERVED:
             self.fail(name.at, f"reserved identifier: {name.text}")
         if self.kind != "(":
-            return Ident(name.at, dot + name.text)
+            return Ident(name.at, name.text)
         at = self.take().at
-        return self._call(at, None, dot + name.text, self._arguments())
+        return self._call(at, None, name.text, self._arguments())
 
     def _list(self) -> Node:
         at = self.take().at
@@ -304,7 +304,7 @@ class Parser(TokenReader):
 
 def recursion_limit_error(source: Source) -> CompileError:
     """Builds the error for an expression that is nested too deeply."""
-    return CompileError(source.error(NOWHERE, f"expression recursion limit exceeded: {DEPTH_MAX}")[1])
+    return CompileError(source.error(NOWHERE, f"expression recursion limit exceeded: {DEPTH_MAX}"))
 
 
 def _apply(operator: Token, values: list[Node]) -> None:

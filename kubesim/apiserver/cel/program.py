@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-import base64
-import binascii
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kubesim.apiserver.cel.errors import EvaluationError
-from kubesim.apiserver.cel.escaping import unescape
 from kubesim.apiserver.cel.functions import Overload, overloads
-from kubesim.apiserver.cel.functions.times import parse_duration, parse_timestamp
+from kubesim.apiserver.cel.schema_values import unstructured_to_value
 from kubesim.apiserver.cel.scope import Budget, Evaluate, Scope
-from kubesim.apiserver.cel.types import BYTES, DURATION, TIMESTAMP, Type
+from kubesim.apiserver.cel.types import Type, unwrap_optional
 
 if TYPE_CHECKING:
     from kubesim.apiserver.cel.tree import Node
@@ -31,7 +28,7 @@ class CheckedExpression(NamedTuple):
 class Program:
     """A compiled expression. `result_type` is its inferred type."""
 
-    __slots__ = ("_converters", "_evaluate", "checked", "expression", "result_type")
+    __slots__ = ("_evaluate", "_schemas", "checked", "expression", "result_type")
 
     def __init__(
         self, expression: str, checked: CheckedExpression, evaluate: Evaluate, variables: Mapping[str, Type]
@@ -40,16 +37,13 @@ class Program:
         self.expression = expression
         self.result_type = checked.type_of(checked.tree)
         self._evaluate = evaluate
-        # Variables that contain timestamps, durations or bytes, which are strings in JSON.
-        self._converters = {name: type_ for name, type_ in variables.items() if _needs_conversion(type_)}
+        declared = {name: unwrap_optional(type_).schema for name, type_ in variables.items()}
+        self._schemas = {name: schema for name, schema in declared.items() if schema and name in expression}
 
     def evaluate(self, bindings: Mapping[str, Any], budget: Budget | None = None) -> Any:
         """Returns the value, or raises EvaluationError. One call costs at most COST_MAX; calls can share a budget."""
-        if self._converters:
-            bindings = {
-                name: _convert_json(value, self._converters[name]) if name in self._converters else value
-                for name, value in bindings.items()
-            }
+        if self._schemas:
+            bindings = {name: unstructured_to_value(value, self._schemas.get(name)) for name, value in bindings.items()}
         shared = budget or Budget(COST_MAX)
         limit = min(COST_MAX, shared.left)
         call = Budget(limit)
@@ -62,53 +56,30 @@ class Program:
 
 
 def compile(  # noqa: A001 (what cel-go calls it)
-    expression: str, variables: Mapping[str, Type], structs: Mapping[str, Type] | None = None
+    expression: str,
+    variables: Mapping[str, Type],
+    structs: Mapping[str, Type] | None = None,
+    *,
+    is_stored: bool = False,
 ) -> Program:
     """Compiles an expression with the declared variables. Raises CompileError if it is invalid.
 
-    `structs` are the types that may be written as `Name{field: value}`.
+    `structs` are the types that may be written as `Name{field: value}`. An expression that `is_stored` may have been
+    accepted by a less strict release, so its types are only checked when it is evaluated.
     """
     # Imported lazily: most clusters have no CEL expressions.
     from kubesim.apiserver.cel.checker import Checker
     from kubesim.apiserver.cel.evaluator import Planner
     from kubesim.apiserver.cel.parser import parse, recursion_limit_error
+    from kubesim.apiserver.cel.validators import validate
 
     tree, source = parse(expression)
     try:
-        checker = Checker(source, variables, overloads(), structs or {})
-        checker.check(tree)
+        checker = Checker(variables, overloads(), structs or {})
+        errors = checker.check(tree)
         checked = CheckedExpression(tree, checker.type_of, checker.matched_overloads)
-        return Program(expression, checked, Planner(variables, overloads()).plan(tree), variables)
+        if not is_stored:
+            source.raise_errors(errors or validate(tree, checker.type_of, expression))
+        return Program(expression, checked, Planner(variables, checked.overloads).plan(tree), variables)
     except RecursionError:
         raise recursion_limit_error(source) from None
-
-
-def _needs_conversion(type_: Type) -> bool:
-    if type_ in (TIMESTAMP, DURATION, BYTES):
-        return True
-    return any(map(_needs_conversion, type_.params)) or any(map(_needs_conversion, (type_.fields or {}).values()))
-
-
-def _convert_json(value: Any, type_: Type) -> Any:
-    """Converts JSON to its declared type, such as a date-time to a timestamp. Invalid values are left unchanged."""
-    if isinstance(value, str) and type_ in (TIMESTAMP, DURATION, BYTES):
-        return _from_text(value, type_)
-    if isinstance(value, list) and type_.name == "list":
-        return [_convert_json(one, type_.params[0]) for one in value]
-    if isinstance(value, dict) and type_.name == "map":
-        return {key: _convert_json(one, type_.params[1]) for key, one in value.items()}
-    if isinstance(value, dict) and type_.fields is not None:
-        by_name = {unescape(name): field for name, field in type_.fields.items()}
-        return {key: _convert_json(one, by_name[key]) if key in by_name else one for key, one in value.items()}
-    return value
-
-
-def _from_text(text: str, type_: Type) -> Any:
-    try:
-        if type_ == BYTES:
-            return base64.b64decode(text)
-        if type_ == DURATION:
-            return parse_duration(text)
-        return parse_timestamp(text if "T" in text.upper() else f"{text}T00:00:00Z")
-    except (EvaluationError, binascii.Error):
-        return text

@@ -15,12 +15,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from kubesim.apiserver.cel.errors import CompileError
 from kubesim.apiserver.cel.tokens import EOF, Token, escape_whitespace, format_token_kinds, tokenize
 from kubesim.apiserver.cel.tree import Source
 
 RECOVERIES_MAX = 30
-ERRORS_MAX = 100
 
 
 class UnexpectedTokenError(Exception):
@@ -52,13 +50,11 @@ class TokenReader:
 
     def fail(self, at: int, message: str) -> None:
         """Records an error that is not a syntax error."""
-        self._errors.append(self.source.error(at, message))
+        self._errors.append((at, message))
 
     def finish(self) -> None:
         """Raises CompileError with all recorded errors, in source order."""
-        if self._errors:
-            ordered = [text for _, text in sorted(self._errors, key=lambda error: error[0])]
-            raise CompileError("\n".join(ordered[:ERRORS_MAX]))
+        self.source.raise_errors(self._errors)
 
     def peek(self, distance: int) -> str:
         """The kind of a later token."""

@@ -7,7 +7,10 @@ Upstream: cel.expr.Expr (proto/cel/expr/syntax.proto).
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any, NamedTuple, TypeAlias
+
+from kubesim.apiserver.cel.errors import CompileError
 
 
 class Constant(NamedTuple):
@@ -78,13 +81,30 @@ class Fold(NamedTuple):
     condition: Node
     step: Node
     result: Node
+    key_variable: str = ""  # In a loop with two variables, the index or key. `variable` is then the value.
 
 
 Node: TypeAlias = Constant | Ident | Select | Call | ListNode | Struct | Fold
-
+Issue: TypeAlias = tuple[int, str]  # A position and a message.
 
 NOWHERE = -1  # The position of an error about the whole expression.
 SNIPPET_BYTES_MAX = 16384
+ERRORS_MAX = 100
+
+
+def children(node: Node) -> tuple[Node, ...]:
+    """The nodes directly below a node."""
+    if isinstance(node, Select):
+        return (node.operand,)
+    if isinstance(node, Call):
+        return node.arguments if node.target is None else (node.target, *node.arguments)
+    if isinstance(node, ListNode):
+        return node.elements
+    if isinstance(node, Struct):
+        return tuple(part for entry in node.entries for part in (entry.key, entry.value) if not isinstance(part, str))
+    if isinstance(node, Fold):
+        return (node.range, node.start, node.condition, node.step, node.result)
+    return ()
 
 
 class Source(NamedTuple):
@@ -97,10 +117,15 @@ class Source(NamedTuple):
         """The position after the text."""
         return len(self.text)
 
-    def error(self, at: int, message: str) -> tuple[int, str]:
-        """Returns the position and the formatted error, with a snippet and a caret."""
+    def raise_errors(self, issues: Iterable[Issue]) -> None:
+        """Raises CompileError with the issues in source order, if there are any."""
+        if ordered := sorted(dict.fromkeys(issues), key=lambda issue: issue[0]):
+            raise CompileError("\n".join(self.error(*issue) for issue in ordered[:ERRORS_MAX]))
+
+    def error(self, at: int, message: str) -> str:
+        """Formats an error, with a snippet and a caret."""
         if at == NOWHERE:
-            return at, f"ERROR: <input>:-1:0: {message}"
+            return f"ERROR: <input>:-1:0: {message}"
         start = self.text.rfind("\n", 0, at) + 1
         line = self.text.count("\n", 0, start) + 1
         end = self.text.find("\n", start)
@@ -108,7 +133,7 @@ class Source(NamedTuple):
         column = at - start
         formatted = f"ERROR: <input>:{line}:{column + 1}: {message}"
         if not snippet or len(snippet.encode()) > SNIPPET_BYTES_MAX:
-            return at, formatted
+            return formatted
         before = "".join("." if sign.isascii() else "\uff0e" for sign in snippet[:column])
         mark = "^" if snippet[column : column + 1].isascii() else "\uff3e"
-        return at, f"{formatted}\n | {snippet}\n | {before}{mark}"
+        return f"{formatted}\n | {snippet}\n | {before}{mark}"

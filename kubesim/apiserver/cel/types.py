@@ -14,16 +14,24 @@ from typing import Any
 
 from kubesim.apiserver.cel.escaping import RESERVED, escape
 
+PROTOBUF_NAMES = {"timestamp": "google.protobuf.Timestamp", "duration": "google.protobuf.Duration"}
+
 
 class Type:
     """A type with its parameters. Two are equal if name and parameters are."""
 
-    __slots__ = ("fields", "name", "params")
+    __slots__ = ("fields", "name", "params", "schema")
 
     def __init__(self, name: str, params: tuple[Type, ...] = (), fields: Mapping[str, Type] | None = None) -> None:
         self.name = name
         self.params = params
         self.fields = fields  # Of objects only.
+        self.schema: Mapping[str, Any] | None = None  # Set by `schema_type`, to convert the values of a variable.
+
+    @property
+    def runtime_name(self) -> str:
+        """The name that evaluation prints, which has no parameters."""
+        return PROTOBUF_NAMES.get(self.name, self.name)
 
     @property
     def is_variable(self) -> bool:
@@ -65,6 +73,11 @@ def optional_of(value: Type) -> Type:
     return Type("optional_type", (value,))
 
 
+def unwrap_optional(type_: Type) -> Type:
+    """The type of an optional's value, or the type itself if it is not optional."""
+    return type_.params[0] if type_.name == "optional_type" else type_
+
+
 def type_of_type(value: Type) -> Type:
     """type(value)."""
     return Type("type", (value,))
@@ -102,37 +115,38 @@ _METADATA = object_type("metadata", {"name": STRING, "generateName": STRING})
 
 def schema_type(schema: Mapping[str, Any], name: str = "selfType", *, is_resource: bool = False) -> Type:
     """The type of the values that an OpenAPI schema describes. A resource has apiVersion, kind and metadata too."""
+    declared = _declared_type(schema, name, is_resource) or DYN
+    type_ = Type(declared.name, declared.params, declared.fields)
+    type_.schema = schema
+    return type_
+
+
+def _declared_type(schema: Mapping[str, Any], name: str, is_resource: bool = False) -> Type | None:
+    """Returns None for a schema without a type, whose values an expression cannot access."""
     if schema.get("x-kubernetes-int-or-string"):
         return DYN
-    if schema.get("x-kubernetes-embedded-resource"):
-        is_resource = True
     kind = schema.get("type", "")
-    if kind == "array":
-        items = schema.get("items")
-        return list_of(schema_type(items, f"{name}.@idx")) if isinstance(items, Mapping) else DYN
+    if kind == "array" and isinstance(schema.get("items"), Mapping):
+        item = _declared_type(schema["items"], f"{name}.@idx")
+        return list_of(item) if item else None
+    if kind == "object" and isinstance(schema.get("additionalProperties"), Mapping):
+        value = _declared_type(schema["additionalProperties"], f"{name}.@elem")
+        return map_of(STRING, value) if value else None
     if kind == "object":
-        return _object(schema, name, is_resource)
+        return _object(schema, name, is_resource or bool(schema.get("x-kubernetes-embedded-resource")))
     if kind == "string":
         return _FORMATS.get(schema.get("format", ""), STRING)
-    return _SCALARS.get(kind, DYN)
+    return _SCALARS.get(kind)
 
 
 def _object(schema: Mapping[str, Any], name: str, is_resource: bool) -> Type:
-    additional = schema.get("additionalProperties")
-    if isinstance(additional, Mapping):
-        return map_of(STRING, schema_type(additional, f"{name}.@elem"))
-    properties = schema.get("properties")
-    if not properties and not is_resource:
-        if schema.get("x-kubernetes-preserve-unknown-fields") or additional:
-            return DYN
-        return object_type(name, {})
     fields = {}
-    for key, value in (properties or {}).items():
+    for key, value in (schema.get("properties") or {}).items():
         escaped = escape(key)
-        if escaped is not None and not (is_resource and key == "metadata"):
-            fields[escaped] = schema_type(value, f"{name}.{escaped}")
+        if escaped and (field := _declared_type(value, f"{name}.{escaped}")):
+            fields[escaped] = field
             if key in RESERVED:
-                fields[key] = fields[escaped]
+                fields[key] = field
     if is_resource:
         fields.update(apiVersion=STRING, kind=STRING, metadata=_METADATA)
     return object_type(name, fields)

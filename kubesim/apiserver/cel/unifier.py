@@ -66,17 +66,13 @@ class Unifier:
         return Type(type_.name, tuple(self._instantiate(param, names) for param in type_.params))
 
     def _unify(self, expected: Type, given: Type) -> bool:
-        expected = self.resolve(expected)
-        given = self.resolve(given)
-        if expected == given or expected in ANY:
+        if expected == given:
             return True
         if expected.name.startswith("?"):
-            self._known[expected.name] = given
-            return True
+            return self._bind(expected, given)
         if given.name.startswith("?"):
-            self._known[given.name] = expected
-            return True
-        if given in ANY:
+            return self._bind(given, expected)
+        if expected in ANY or given in ANY:
             return True
         if NULL in (expected, given):
             other = given if expected == NULL else expected
@@ -86,3 +82,31 @@ class Unifier:
             and len(expected.params) == len(given.params)
             and all(map(self._unify, expected.params, given.params))
         )
+
+    def _bind(self, variable: Type, type_: Type) -> bool:
+        """Binds a type variable, or widens its binding: `test ? 'a' : dyn(b)` has the type dyn."""
+        known = self._known.get(variable.name)
+        if known is not None:
+            if not self._unify(known, type_):
+                return False
+            type_ = most_general(self.resolve(known), self.resolve(type_))
+        resolved = self.resolve(type_)
+        if _contains(resolved, variable):
+            return resolved == variable
+        self._known[variable.name] = type_
+        return True
+
+
+def most_general(one: Type, other: Type) -> Type:
+    """Returns the less specific of two compatible types."""
+    return one if _is_as_general(one, other) else other
+
+
+def _is_as_general(one: Type, other: Type) -> bool:
+    if one == DYN or other == NULL or one.name.startswith("?"):
+        return True
+    return one.name == other.name and all(map(_is_as_general, one.params, other.params))
+
+
+def _contains(type_: Type, variable: Type) -> bool:
+    return type_ == variable or any(_contains(param, variable) for param in type_.params)

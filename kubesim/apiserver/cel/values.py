@@ -7,7 +7,8 @@ Upstream: cel-go common/types.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import math
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -50,7 +51,33 @@ class Optional:
         self.value = value
 
 
-class Literal(dict[str, Any]):
+class Fields(dict[str, Any]):
+    """An object. Unlike the keys of a map, its fields are selected by their escaped names."""
+
+
+class KeyedList(list[Any]):
+    """A list whose `x-kubernetes-list-type` is `map`, or `set` if it has no keys. `==` ignores its order."""
+
+    def __init__(self, items: Iterable[Any], key_fields: Sequence[str]) -> None:
+        super().__init__(items)
+        self._key_fields = key_fields
+
+    def has_all(self, items: Iterable[Any]) -> bool:
+        """Whether each item equals the item with the same key in this list."""
+        by_key = {self._key(item): item for item in self}
+        return all(equal(by_key.get(self._key(item)), item) for item in items)
+
+    def merge(self, items: Iterable[Any]) -> KeyedList:
+        """`+`: an item replaces the one with the same key, or is appended."""
+        return KeyedList({self._key(item): item for item in (*self, *items)}.values(), self._key_fields)
+
+    def _key(self, item: Any) -> str:
+        if isinstance(item, Mapping):
+            return repr([(name, item.get(name)) for name in self._key_fields or sorted(item, key=str)])
+        return repr(item)
+
+
+class Literal(Fields):
     """A struct literal such as `Object.spec{…}`: its fields and its type name."""
 
     def __init__(self, name: str, fields: Mapping[str, Any]) -> None:
@@ -71,7 +98,7 @@ class Opaque:
 _TYPES: dict[type, Type] = {
     bool: BOOL, int: INT, UInt: UINT, float: DOUBLE, str: STRING, bytes: BYTES, type(None): NULL,
     list: list_of(DYN), tuple: list_of(DYN), dict: map_of(DYN, DYN), datetime: TIMESTAMP, timedelta: DURATION,
-    Optional: optional_of(DYN),
+    Optional: optional_of(DYN), KeyedList: list_of(DYN),
 }  # fmt: skip
 
 
@@ -97,7 +124,9 @@ def is_number(value: Any) -> bool:
 def equal(left: Any, right: Any) -> bool:
     """`==`: values of different kinds differ, but numbers compare by value."""
     if isinstance(left, list | tuple):
-        return isinstance(right, list | tuple) and len(left) == len(right) and all(map(equal, left, right))
+        if not isinstance(right, list | tuple) or len(left) != len(right):
+            return False
+        return left.has_all(right) if isinstance(left, KeyedList) else all(map(equal, left, right))
     if isinstance(left, Mapping):
         return (
             isinstance(right, Mapping)
@@ -115,23 +144,19 @@ def equal(left: Any, right: Any) -> bool:
     return type(left) is type(right) and bool(left == right)
 
 
-_ORDERED = (str, bytes, datetime, timedelta)
+ORDERED_TYPES = ("int", "uint", "double", "bool", "duration", "timestamp", "string", "bytes")
 
 
-def less(left: Any, right: Any, operator: str) -> bool:
-    """`<`, for ordered types."""
-    if is_number(left):
-        if is_number(right):
-            return bool(left < right)
-    elif isinstance(left, bool):
-        if isinstance(right, bool):
-            return left < right
-    elif type(left) in _ORDERED:
-        if type(left) is type(right):
-            return bool(left < right)
-    else:
-        raise EvaluationError(f"no such overload: {operator}")
-    raise EvaluationError("no such overload")
+def compare(left: Any, right: Any) -> int:
+    """Returns -1, 0 or 1 if `left` is less than, equal to or greater than `right`."""
+    if is_number(left) and is_number(right):
+        if math.isnan(left) or math.isnan(right):
+            raise EvaluationError("NaN values cannot be ordered")
+    elif type(left) is not type(right) or type_of(left).name not in ORDERED_TYPES:
+        raise EvaluationError("no such overload")
+    if left == right:
+        return 0
+    return -1 if left < right else 1
 
 
 def check_overflow(value: int, like: Any) -> int:

@@ -137,11 +137,11 @@ def compile_rules(schema: Object, *, is_root: bool = True) -> Rules | None:
 
 
 def compile_rule(rule: Object, schema: Object, type_: Type) -> CompiledRule:
-    """Compiles one rule. Raises CompileError if it is invalid."""
+    """Compiles one rule of a stored CRD."""
     variables = variables_of(rule, type_)
     expression = rule.get("messageExpression")
-    message = compile(expression, variables) if expression else None
-    program = compile(rule["rule"], variables)
+    message = compile(expression, variables, is_stored=True) if expression else None
+    program = compile(rule["rule"], variables, is_stored=True)
     field_path = ""
     with suppress(ValueError):  # A stored CRD can have an invalid path.
         if rule.get("fieldPath"):

@@ -5,8 +5,6 @@ Upstream: k8s.io/kube-openapi/pkg/validation/strfmt. Left out: the check digits 
 
 from __future__ import annotations
 
-import base64
-import binascii
 import re
 from collections.abc import Callable
 from datetime import date
@@ -44,7 +42,7 @@ def _parses_with(read: Callable[[str], object]) -> Callable[[str], bool]:
     def check(text: str) -> bool:
         try:
             read(text)
-        except (ValueError, binascii.Error):
+        except ValueError:
             return False
         return True
 
@@ -87,10 +85,6 @@ def is_uri(text: str) -> bool:
     return bool(parts.scheme) or text.startswith("/")
 
 
-def _bytes(text: str) -> object:
-    return base64.b64decode(text, validate=True)
-
-
 UUID = r"[0-9a-fA-F]{8}-?[0-9a-fA-F]{4}-?%s[0-9a-fA-F]{3}-?%s[0-9a-fA-F]{3}-?[0-9a-fA-F]{12}"
 HEX = "[0-9a-fA-F]"
 OCTET = r"(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)"
@@ -98,7 +92,7 @@ OCTET = r"(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)"
 # The keys have no hyphens, because format names are compared without them.
 FORMATS: dict[str, Callable[[str], bool]] = {
     "bsonobjectid": _matches_pattern("[0-9a-fA-F]{24}"),
-    "byte": lambda text: bool(text) and _parses_with(_bytes)(text),
+    "byte": lambda text: len(text) % 4 == 0 and re.fullmatch("[A-Za-z0-9+/]+={0,2}", text) is not None,
     "cidr": lambda text: parse_cidr(text) is not None,
     "creditcard": _matches_pattern(r"(?:\d[ -]?){13,19}"),
     "date": is_date,

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import gzip
+import json
 import subprocess
 import sys
+from pathlib import Path
 from typing import Any
 
 import pytest
 
+from kubesim.apiserver.admission.policy_expressions import Compiler
 from kubesim.apiserver.cel import (
     DYN,
     INT,
@@ -16,11 +20,19 @@ from kubesim.apiserver.cel import (
     CompileError,
     CostExceededError,
     EvaluationError,
+    Type,
     compile,  # noqa: A004
     list_of,
     object_type,
+    optional_of,
     schema_type,
 )
+from kubesim.apiserver.cel.functions.authorization import AUTHORIZER, authorizer
+from kubesim.apiserver.cel.functions.formatting import format_text
+from kubesim.apiserver.cel.values import Optional
+from kubesim.apiserver.crd.cel_cost import EXPRESSION_COST_MAX, expression_cost
+from kubesim.apiserver.crd.cel_validation import compile_rules
+from tests.rows import assert_for_each
 
 OBJECT = {"spec": {"replicas": 3, "name": "web", "ratio": 1.5}, "ports": [80, 443], "labels": {"a": "b"}}
 TYPED = object_type("selfType", {"size": INT, "name": STRING, "tags": list_of(STRING)})
@@ -143,3 +155,69 @@ def test_cel_works_without_the_cel_expr_python_package() -> None:
     code += "from kubesim.apiserver.cel import compile\nprint(compile('[1, 2].all(x, x > 0)', {}).evaluate({}))"
     printed = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout
     assert printed.strip() == "True"
+
+
+def test_an_optional_old_value_is_converted_by_its_schema() -> None:
+    type_ = schema_type({"type": "string", "format": "duration"})
+    program = compile("oldSelf.value() < self", {"self": type_, "oldSelf": optional_of(type_)})
+    assert program.evaluate({"self": "2m", "oldSelf": Optional(True, "90s")}) is True
+
+
+def test_a_stored_expression_that_an_earlier_release_accepted_still_runs() -> None:
+    schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+    rules = compile_rules({**schema, "x-kubernetes-validations": [{"rule": "self.size > 1"}]})
+    assert not rules.validate({"size": 2}, None).errors
+    assert rules.validate({"size": 1}, None).errors
+    program = Compiler(has_params=False).compile_or_error("'web' in [object.spec.name, 'db']")
+    assert program.evaluate({"object": OBJECT}) is True
+
+
+@pytest.fixture(scope="module")
+def recorded() -> dict[str, Any]:
+    return json.loads(gzip.decompress((Path(__file__).parents[2] / "golden/cel.json.gz").read_bytes()))
+
+
+def outcome(expression: str, variables: dict[str, Type], bindings: dict[str, Any]) -> dict[str, str]:
+    try:
+        program = compile(expression, variables)
+    except CompileError as error:
+        return {"rejected": f"compilation failed: {error.text}"}
+    type_ = program.result_type
+    found = {"type": str(type_) if type_.params else type_.runtime_name}
+    try:
+        return {**found, "value": format_text("%s", [program.evaluate(bindings)])}
+    except EvaluationError as error:
+        return {**found, "error": error.text}
+
+
+@pytest.mark.parametrize("use", ["policy", "rule"])
+def test_expressions_have_the_values_and_errors_of_a_real_api_server(recorded: dict[str, Any], use: str) -> None:
+    variables = {
+        "object": DYN,
+        "oldObject": DYN,
+        "authorizer": Type(AUTHORIZER),
+        "self": schema_type(recorded["schema"]),
+    }
+    bindings = {
+        "object": {"spec": recorded["spec"]},
+        "oldObject": None,
+        "authorizer": authorizer(lambda _check: (True, "")),
+        "self": recorded["spec"],
+    }
+
+    def check(row: dict[str, Any]) -> None:
+        found = outcome(row["expression"], variables, bindings)
+        is_same = row["outcome"].items() <= found.items()
+        assert is_same != row.get("differs", False), found
+
+    assert_for_each(recorded[use], check)
+
+
+def test_estimated_costs_equal_those_of_a_real_api_server(recorded: dict[str, Any]) -> None:
+    variables = {"self": schema_type(recorded["schema"])}
+
+    def check(expression: str) -> None:
+        cost = expression_cost(compile(expression, variables), recorded["schema"], is_root=False)
+        assert (cost if cost <= EXPRESSION_COST_MAX else None) == recorded["cost"][expression]
+
+    assert_for_each(recorded["cost"], check)

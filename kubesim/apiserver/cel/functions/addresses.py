@@ -3,51 +3,79 @@
 from __future__ import annotations
 
 import ipaddress
+import re
 from typing import Any
 
+from kubesim.api.go_text import go_quote
 from kubesim.apiserver.cel.errors import EvaluationError
-from kubesim.apiserver.cel.functions.overload import Implementation
+from kubesim.apiserver.cel.functions.overload import Implementation, parses_with
 from kubesim.apiserver.cel.values import Opaque
 
 IP = "net.IP"
 CIDR = "net.CIDR"
 Address = ipaddress.IPv4Address | ipaddress.IPv6Address
 Interface = ipaddress.IPv4Interface | ipaddress.IPv6Interface
+_CIDR_ERROR = "network address parse error during conversion from string"
 
 
 def _address(text: str) -> Address:
+    quoted = go_quote(text)
     try:
-        address = ipaddress.ip_address(text)
-    except ValueError:
-        reason = f'ParseAddr("{text}"): unable to parse IP'
-        raise EvaluationError(f'IP Address "{text}" parse error during conversion from string: {reason}') from None
-    if isinstance(address, ipaddress.IPv6Address) and (address.ipv4_mapped or address.scope_id):
-        what = "IPv4-mapped IPv6 address" if address.ipv4_mapped else "IP address with zone value"
-        raise EvaluationError(f'{what} "{text}" is not allowed')
+        address = _parse_address(text)
+    except ValueError as error:
+        raise EvaluationError(f"IP Address {quoted} parse error during conversion from string: {error}") from None
+    if "%" in text:
+        raise EvaluationError(f"IP address {quoted} with zone value is not allowed")
+    if isinstance(address, ipaddress.IPv6Address) and address.ipv4_mapped:
+        raise EvaluationError(f"IPv4-mapped IPv6 address {quoted} is not allowed")
     return address
 
 
 def _interface(text: str) -> Interface:
+    quoted = go_quote(text)
     try:
-        if "/" not in text:
-            raise ValueError
-        return ipaddress.ip_interface(text)
+        interface = _parse_prefix(text)
+    except ValueError as error:  # Upstream repeats the beginning of the message.
+        raise EvaluationError(f"{_CIDR_ERROR}: {_CIDR_ERROR}: netip.ParsePrefix({quoted}): {error}") from None
+    if isinstance(interface, ipaddress.IPv6Interface) and interface.ipv4_mapped:
+        raise EvaluationError(f"{_CIDR_ERROR}: IPv4-mapped IPv6 address {quoted} is not allowed")
+    return interface
+
+
+def _parse_address(text: str) -> Address:
+    try:
+        return ipaddress.ip_address(text)
     except ValueError:
-        reason = (
-            f"netip.ParsePrefix(\"{text}\"): no '/'" if "/" not in text else f'netip.ParsePrefix("{text}"): bad prefix'
-        )
-        raise EvaluationError(f"network address parse error during conversion from string: {reason}") from None
+        raise ValueError(f"ParseAddr({go_quote(text)}): {_address_problem(text)}") from None
 
 
-def _parses_with(parse: Any) -> Implementation:
-    def check(text: str) -> bool:
-        try:
-            parse(text)
-        except EvaluationError:
-            return False
-        return True
+def _address_problem(text: str) -> str:
+    """Go's reason for an invalid IPv4 address. Its reasons for IPv6 are left out."""
+    if "." not in text.partition(":")[0]:
+        return "unable to parse IP"
+    if rest := text.lstrip("0123456789."):
+        return f"unexpected character (at {go_quote(rest)})"
+    if empty := re.search(r"(?<!\d)\..*|\.$", text):
+        return f'IPv4 field must have at least one digit (at "{empty[0]}")'
+    if re.search(r"\b0\d", text):
+        return "IPv4 field has octet with leading zero"
+    if text.count(".") == 3:
+        return "IPv4 field has value >255"
+    return "IPv4 address too short" if text.count(".") < 3 else "IPv4 address too long"
 
-    return check
+
+def _parse_prefix(text: str) -> Interface:
+    host, slash, bits = text.rpartition("/")
+    if not slash:
+        raise ValueError("no '/'")
+    address = _parse_address(host)
+    if "%" in host:
+        raise ValueError("IPv6 zones cannot be present in a prefix")
+    if not re.fullmatch("0|[1-9][0-9]{0,17}", bits):
+        raise ValueError(f"bad bits after slash: {go_quote(bits)}")
+    if int(bits) > address.max_prefixlen:
+        raise ValueError("prefix length out of range")
+    return ipaddress.ip_interface(text)
 
 
 def _contains(cidr: Opaque, other: Any) -> bool:
@@ -76,13 +104,14 @@ def _is_global_unicast(ip: Opaque) -> bool:
 
 
 def _is_link_local_multicast(ip: Opaque) -> bool:
-    network = "224.0.0.0/24" if ip.value.version == 4 else "ff02::/16"
-    return ip.value in ipaddress.ip_network(network)
+    if ip.value.version == 4:
+        return ip.value in ipaddress.ip_network("224.0.0.0/24")
+    return re.match("ff.2:", ip.value.exploded) is not None  # The third digit holds flags.
 
 
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("ip(string): net.IP", lambda text: Opaque(IP, _address(text))),
-    ("isIP(string): bool", _parses_with(_address)),
+    ("isIP(string): bool", parses_with(_address)),
     ("ip.isCanonical(string): bool", lambda text: str(_address(text)) == text),
     ("net.IP::family(): int", lambda ip: ip.value.version),
     ("net.IP::isUnspecified(): bool", _property("is_unspecified")),
@@ -91,7 +120,7 @@ FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("net.IP::isLinkLocalUnicast(): bool", _property("is_link_local")),
     ("net.IP::isGlobalUnicast(): bool", _is_global_unicast),
     ("cidr(string): net.CIDR", lambda text: Opaque(CIDR, _interface(text))),
-    ("isCIDR(string): bool", _parses_with(_interface)),
+    ("isCIDR(string): bool", parses_with(_interface)),
     ("net.CIDR::containsIP(net.IP): bool", _contains),
     ("net.CIDR::containsIP(string): bool", _contains),
     ("net.CIDR::containsCIDR(net.CIDR): bool", _contains_network),

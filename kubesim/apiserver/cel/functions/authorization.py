@@ -11,6 +11,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import NamedTuple
 
+from kubesim.api.validation.metadata import dns_label, dns_subdomain
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
 from kubesim.apiserver.cel.values import Opaque
 
@@ -50,6 +52,8 @@ def resource_check(decide: Decide, attributes: AccessCheck) -> Opaque:
 
 def _attribute_setter(kind: str, field: str) -> Implementation:
     def narrowed(check: Opaque, value: str) -> Opaque:
+        if field in ("path", "resource") and not value.strip():
+            raise EvaluationError(f"{field} must not be empty")
         decide, attributes = check.value
         return Opaque(kind, (decide, attributes._replace(**{field: value})))
 
@@ -57,6 +61,10 @@ def _attribute_setter(kind: str, field: str) -> Implementation:
 
 
 def _as_service_account(check: Opaque, namespace: str, name: str) -> Opaque:
+    if dns_subdomain(name):
+        raise EvaluationError("Invalid service account name")
+    if dns_label(namespace):
+        raise EvaluationError("Invalid service account namespace")
     decide, attributes = check.value
     return Opaque(AUTHORIZER, (decide, attributes._replace(user=f"system:serviceaccount:{namespace}:{name}")))
 

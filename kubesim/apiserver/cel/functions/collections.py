@@ -1,50 +1,38 @@
 """Lists and sets: sum, min, indexOf, sets.contains, sort, slice.
 
-Upstream: k8s.io/apiserver/pkg/cel/library/lists.go, cel-go ext/{lists,sets}.go.
+Upstream: k8s.io/apiserver/pkg/cel/library/lists.go, cel-go ext/{lists,sets,comprehensions}.go.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from functools import cmp_to_key, partial, reduce
 from itertools import pairwise
 from typing import Any
 
+from kubesim.api.go_text import go_text
 from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.operators import add
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import UInt, equal, less
+from kubesim.apiserver.cel.values import ORDERED_TYPES, UInt, compare, equal, type_of
 
 RANGE_MAX = 100_000
-_ORDERED = ("bool", "int", "uint", "double", "string", "bytes", "timestamp", "duration")
 _ZEROS = {"int": 0, "uint": UInt(0), "double": 0.0, "duration": timedelta()}
 
 
 def _sum(elements: Sequence[Any], zero: Any) -> Any:
-    """The elements decide the type of the result, because a list of dyn values matches every overload."""
+    return reduce(add, elements, zero)
+
+
+def _extreme(choose: Implementation, elements: Sequence[Any]) -> Any:
     if not elements:
-        return zero
-    if type(elements[0]) not in map(type, _ZEROS.values()):
-        raise EvaluationError("no such overload: sum(list)")
-    return reduce(add, elements)
-
-
-def _extreme(name: str, sign: int) -> Implementation:
-    def find(elements: Sequence[Any]) -> Any:
-        if not elements:
-            raise EvaluationError(f"{name} called on empty list")
-        best = elements[0]
-        for element in elements[1:]:
-            if less(element, best, "_<_") if sign < 0 else less(best, element, "_<_"):
-                best = element
-        return best
-
-    return find
+        raise EvaluationError(f"{choose.__name__} called on empty list")
+    return choose(elements, key=cmp_to_key(compare))
 
 
 def _is_sorted(elements: Sequence[Any]) -> bool:
-    return not any(less(after, before, "_<_") for before, after in pairwise(elements))
+    return all(compare(before, after) <= 0 for before, after in pairwise(elements))
 
 
 def _index_of(elements: Sequence[Any], wanted: Any) -> int:
@@ -70,6 +58,8 @@ def _slice(elements: Sequence[Any], start: int, end: int) -> list[Any]:
 
 
 def _flatten(elements: Sequence[Any], depth: int = 1) -> list[Any]:
+    if depth < 0:
+        raise EvaluationError("level must be non-negative")
     flat: list[Any] = []
     for element in elements:
         flat += _flatten(element, depth - 1) if isinstance(element, list | tuple) and depth > 0 else [element]
@@ -87,11 +77,20 @@ def _distinct(elements: Sequence[Any]) -> list[Any]:
 def sort(elements: Sequence[Any], keys: Sequence[Any] | None = None) -> list[Any]:
     """Sorts the elements by their values, or by the corresponding `keys`."""
     by = elements if keys is None else keys
+    if by and type_of(by[0]).name not in ORDERED_TYPES:
+        raise EvaluationError("list elements must be comparable")
+    if len(set(map(type, by))) > 1:
+        raise EvaluationError("list elements must have the same type")
+    return [elements[at] for at in sorted(range(len(elements)), key=lambda at: by[at])]
 
-    def compare(one: int, other: int) -> int:
-        return int(less(by[other], by[one], "_<_")) - int(less(by[one], by[other], "_<_"))
 
-    return [elements[at] for at in sorted(range(len(elements)), key=cmp_to_key(compare))]
+def _insert(accumulator: dict[Any, Any], entries: Mapping[Any, Any]) -> dict[Any, Any]:
+    """Adds entries in place to the map that `transformMap` or `transformMapEntry` is building."""
+    for key, value in entries.items():
+        if key in accumulator:
+            raise EvaluationError(f"insert failed: key {go_text(key)} already exists")
+        accumulator[key] = value
+    return accumulator
 
 
 def _range(size: int) -> list[int]:
@@ -102,20 +101,22 @@ def _range(size: int) -> list[int]:
 
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     *((f"list({one})::sum(): {one}", partial(_sum, zero=zero)) for one, zero in _ZEROS.items()),
-    *((f"list({one})::min(): {one}", _extreme("min", -1)) for one in _ORDERED),
-    *((f"list({one})::max(): {one}", _extreme("max", 1)) for one in _ORDERED),
-    *((f"list({one})::isSorted(): bool", _is_sorted) for one in _ORDERED),
+    *((f"list({one})::min(): {one}", partial(_extreme, min)) for one in ORDERED_TYPES),
+    *((f"list({one})::max(): {one}", partial(_extreme, max)) for one in ORDERED_TYPES),
+    *((f"list({one})::isSorted(): bool", _is_sorted) for one in ORDERED_TYPES),
     ("list(A)::indexOf(A): int", _index_of),
     ("list(A)::lastIndexOf(A): int", _last_index_of),
     ("sets.contains(list(A), list(A)): bool", _has_all),
     ("sets.equivalent(list(A), list(A)): bool", lambda one, other: _has_all(one, other) and _has_all(other, one)),
     ("sets.intersects(list(A), list(A)): bool", lambda one, other: any(_index_of(other, x) >= 0 for x in one)),
     ("list(A)::slice(int, int): list(A)", _slice),
-    ("list(A)::flatten(): list(dyn)", _flatten),
+    ("list(list(A))::flatten(): list(A)", _flatten),
     ("list(A)::flatten(int): list(dyn)", _flatten),
     ("list(A)::distinct(): list(A)", _distinct),
     ("list(A)::reverse(): list(A)", lambda elements: list(reversed(elements))),
-    ("list(A)::sort(): list(A)", sort),
-    *((f"list(A)::@sortByAssociatedKeys(list({one})): list(A)", sort) for one in _ORDERED),
+    *((f"list({one})::sort(): list({one})", sort) for one in ORDERED_TYPES),
+    *((f"list(A)::@sortByAssociatedKeys(list({one})): list(A)", sort) for one in ORDERED_TYPES),
     ("lists.range(int): list(int)", _range),
+    ("cel.@mapInsert(map(A, B), map(A, B)): map(A, B)", _insert),
+    ("cel.@mapInsert(map(A, B), A, B): map(A, B)", lambda accumulator, key, value: _insert(accumulator, {key: value})),
 )

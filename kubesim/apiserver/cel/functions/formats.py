@@ -2,95 +2,41 @@
 
 from __future__ import annotations
 
-import base64
-import binascii
-import re
-import uuid
 from collections.abc import Callable
-from datetime import date
 
-from kubesim.api.validation.metadata import dns_label, dns_subdomain, label_value, qualified_name
-from kubesim.apiserver.cel.errors import EvaluationError
+from kubesim.api.validation.metadata import dns_1035_label, dns_label, dns_subdomain, label_value, qualified_name
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.functions.times import parse_timestamp
-from kubesim.apiserver.cel.functions.urls import FUNCTIONS as URL_FUNCTIONS
+from kubesim.apiserver.cel.functions.urls import request_uri_problems
 from kubesim.apiserver.cel.values import Opaque, Optional
+from kubesim.apiserver.crd.formats import FORMATS as SCHEMA_FORMATS
 
 KIND = "kubernetes.NamedFormat"
 Check = Callable[[str], tuple[str, ...]]
-_DNS_1035 = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
-_DNS_1035_RULE = (
-    "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic character, "
-    "and end with an alphanumeric character (e.g. 'my-name',  or 'abc-123', regex used for validation is "
-    "'[a-z]([-a-z0-9]*[a-z0-9])?')"
-)
-_LABEL_MAX = 63
-
-
-def _dns_1035(text: str) -> tuple[str, ...]:
-    problems = (f"must be no more than {_LABEL_MAX} bytes",) if len(text) > _LABEL_MAX else ()
-    return problems if _DNS_1035.match(text) else (*problems, _DNS_1035_RULE)
 
 
 def _of_prefix(check: Check) -> Check:
-    """Adapts a check to name prefixes, which can end in a dash."""
-    return lambda text: check(text[:-1] + "a" if text.endswith("-") else text)
+    """Adapts a check to name prefixes, which can end in a dash. Upstream then also skips the character before it."""
+    return lambda text: check(text[:-2] + "a" if len(text) > 1 and text.endswith("-") else text)
 
 
-def _uri(text: str) -> tuple[str, ...]:
-    try:
-        dict(URL_FUNCTIONS)["url(string): kubernetes.URL"](text)
-    except EvaluationError as error:
-        return (error.text.removeprefix("URL parse error during conversion from string: "),)
-    return ()
-
-
-def _uuid(text: str) -> tuple[str, ...]:
-    try:
-        uuid.UUID(text)
-    except ValueError:
-        return ("does not match the UUID format",)
-    return ()
-
-
-def _byte(text: str) -> tuple[str, ...]:
-    try:
-        base64.b64decode(text, validate=True)
-    except (binascii.Error, ValueError):
-        return ("invalid base64",)
-    return ()
-
-
-def _date(text: str) -> tuple[str, ...]:
-    try:
-        date.fromisoformat(text)
-    except ValueError:
-        return ("invalid date",)
-    return ()
-
-
-def _date_time(text: str) -> tuple[str, ...]:
-    try:
-        parse_timestamp(text)
-    except EvaluationError:
-        return ("invalid datetime",)
-    return ()
+def _schema_format(name: str, message: str) -> Check:
+    return lambda text: () if SCHEMA_FORMATS[name](text) else (message,)
 
 
 FORMATS: dict[str, Check] = {
     "dns1123Label": dns_label,
     "dns1123Subdomain": dns_subdomain,
-    "dns1035Label": _dns_1035,
+    "dns1035Label": dns_1035_label,
     "qualifiedName": qualified_name,
     "dns1123LabelPrefix": _of_prefix(dns_label),
     "dns1123SubdomainPrefix": _of_prefix(dns_subdomain),
-    "dns1035LabelPrefix": _of_prefix(_dns_1035),
+    "dns1035LabelPrefix": _of_prefix(dns_1035_label),
     "labelValue": label_value,
-    "uri": _uri,
-    "uuid": _uuid,
-    "byte": _byte,
-    "date": _date,
-    "datetime": _date_time,
+    "uri": request_uri_problems,
+    "uuid": _schema_format("uuid", "does not match the UUID format"),
+    "byte": _schema_format("byte", "invalid base64"),
+    "date": _schema_format("date", "invalid date"),
+    "datetime": _schema_format("datetime", "invalid datetime"),
 }
 
 

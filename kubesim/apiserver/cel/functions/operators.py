@@ -11,39 +11,54 @@ from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
+from kubesim.api.go_text import go_text, go_type
 from kubesim.apiserver.cel.errors import EvaluationError
+from kubesim.apiserver.cel.escaping import unescape
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import Optional, UInt, check_overflow, equal, is_number, less
-
-_ADDERS = (str, bytes, list, timedelta)
+from kubesim.apiserver.cel.functions.times import DURATION_MAX
+from kubesim.apiserver.cel.values import (
+    ORDERED_TYPES,
+    Fields,
+    KeyedList,
+    Optional,
+    check_overflow,
+    compare,
+    equal,
+    is_number,
+    type_of,
+)
 
 
 def add(left: Any, right: Any) -> Any:
     """`+` on numbers, text, lists, times."""
     if _same_numbers(left, right):
         return left + right if isinstance(left, float) else check_overflow(left + right, left)
-    try:
-        if type(left) in _ADDERS and type(left) is type(right):
-            return left + right
-        if {type(left), type(right)} == {datetime, timedelta}:
-            return left + right
-    except OverflowError:
-        raise EvaluationError("timestamp overflow") from None
-    raise _no_such_overload("_+_", left, (*_ADDERS, datetime))
+    if isinstance(left, list) and isinstance(right, list):
+        return left.merge(right) if isinstance(left, KeyedList) else left + right
+    if type(left) in (str, bytes) and type(left) is type(right):
+        return left + right
+    if {type(left), type(right)} in ({timedelta}, {datetime, timedelta}):
+        return _time_arithmetic(operator.add, left, right)
+    raise _no_such_overload("_+_", left, (bytes, list))
 
 
 def subtract(left: Any, right: Any) -> Any:
     """`-` on numbers and times."""
     if _same_numbers(left, right):
         return left - right if isinstance(left, float) else check_overflow(left - right, left)
+    if (type(left), type(right)) in ((datetime, datetime), (datetime, timedelta), (timedelta, timedelta)):
+        return _time_arithmetic(operator.sub, left, right)
+    raise _no_such_overload("_-_", left)
+
+
+def _time_arithmetic(operation: Implementation, left: Any, right: Any) -> Any:
     try:
-        if isinstance(left, datetime) and isinstance(right, datetime | timedelta):
-            return left - right
-        if isinstance(left, timedelta) and isinstance(right, timedelta):
-            return left - right
+        result = operation(left, right)
     except OverflowError:
         raise EvaluationError("timestamp overflow") from None
-    raise _no_such_overload("_-_", left, (datetime, timedelta))
+    if isinstance(result, timedelta) and abs(result) > DURATION_MAX:
+        raise EvaluationError("integer overflow")
+    return result
 
 
 def multiply(left: Any, right: Any) -> Any:
@@ -69,68 +84,66 @@ def divide(left: Any, right: Any) -> Any:
 
 def modulo(left: Any, right: Any) -> Any:
     """`%`: the result has the sign of the left operand."""
-    if not _same_numbers(left, right) or isinstance(left, float):
+    if isinstance(left, float):
+        raise EvaluationError("no such overload: _%_")
+    if not _same_numbers(left, right):
         raise _no_such_overload("_%_", left)
     if right == 0:
         raise EvaluationError("modulus by zero")
-    rest = abs(left) % abs(right)
-    return check_overflow(rest if left >= 0 else -rest, left)
+    return check_overflow(left - right * divide(left, right), left)
 
 
 def negate(value: Any) -> Any:
     """`-` before a number."""
-    if not is_number(value) or isinstance(value, UInt):
-        raise EvaluationError("no such overload: -_")
-    return -value if isinstance(value, float) else check_overflow(-value, value)
+    if isinstance(value, float | timedelta):
+        return -value
+    if type(value) is not int:
+        raise _no_such_overload("-_", value, (bool,))
+    return check_overflow(-value, value)
 
 
 def index(container: Any, key: Any) -> Any:
-    """`container[key]`."""
+    """`container[key]` and `container.key`. Every index that follows an optional one is optional too."""
+    found = optional_index(container, key)
     if isinstance(container, Optional):
-        return optional_index(container, key)
-    if isinstance(container, Mapping):
-        found = find_key(container, key)
-        if found is None:
-            raise EvaluationError(f"no such key: {key}")
-        return container[found[0]]
-    if isinstance(container, list | tuple):
-        if not is_number(key) or int(key) != key:
-            raise EvaluationError(f"unsupported index type '{type(key).__name__}' in list")
-        if not 0 <= key < len(container):
-            raise EvaluationError(f"index out of bounds: {int(key)}")
-        return container[int(key)]
-    raise EvaluationError("no such overload: _[_]")
+        return found
+    if found.present:
+        return found.value
+    problem = "index out of bounds" if isinstance(container, list | tuple) else "no such key"
+    raise EvaluationError(f"{problem}: {go_text(key)}")
 
 
 def optional_index(container: Any, key: Any) -> Optional:
-    """`container[?key]`. Every index that follows an optional one is optional too."""
+    """`container[?key]` and `container.?key`. Null has no keys, so `has(oldObject.spec)` is false on creation."""
     if isinstance(container, Optional):
         return optional_index(container.value, key) if container.present else container
-    if isinstance(container, Mapping):
-        found = find_key(container, key)
-        return Optional() if found is None else Optional(True, container[found[0]])
+    if not isinstance(key, str | int | float):
+        raise EvaluationError(f"invalid qualifier type: {go_type(key)}")
     if isinstance(container, list | tuple):
-        inside = isinstance(key, int) and 0 <= key < len(container)
-        return Optional(True, container[key]) if inside else Optional()
-    raise EvaluationError("no such overload: _[?_]")
+        position = _list_position(key)
+        return Optional(True, container[position]) if 0 <= position < len(container) else Optional()
+    if isinstance(container, Fields) and isinstance(key, str):
+        key = unescape(key)
+    if isinstance(container, Mapping) and contains(key, container):
+        return Optional(True, container[key])
+    return Optional()
 
 
-def find_key(container: Mapping[Any, Any], key: Any) -> tuple[Any] | None:
-    """Returns the map key that equals `key` as a 1-tuple, or None if there is none."""
-    if isinstance(key, float) and key.is_integer():
-        key = int(key)
-    if isinstance(key, bool) != any(isinstance(have, bool) for have in container if have == key):
-        return None
-    return (key,) if key in container else None
+def _list_position(key: str | float) -> int:
+    if not is_number(key):
+        raise EvaluationError(f"unsupported index type '{type_of(key)}' in list")
+    if not float(key).is_integer():
+        raise EvaluationError(f"unsupported index value {key} in list")
+    return int(key)
 
 
 def contains(element: Any, container: Any) -> bool:
     """`element in container`."""
-    if isinstance(container, Mapping):
-        return find_key(container, element) is not None
-    if isinstance(container, list | tuple):
+    if isinstance(container, Mapping) and isinstance(element, str):
+        return element in container
+    if isinstance(container, Mapping | list | tuple):
         return any(equal(element, one) for one in container)
-    raise EvaluationError("no such overload: @in")
+    raise EvaluationError("no such overload")
 
 
 def _same_numbers(left: Any, right: Any) -> bool:
@@ -138,31 +151,30 @@ def _same_numbers(left: Any, right: Any) -> bool:
 
 
 def _no_such_overload(name: str, left: Any, kinds: tuple[type, ...] = ()) -> EvaluationError:
-    """Builds the error. As in cel-go, it names the operator only if the left operand does not support it."""
-    knows = is_number(left) or isinstance(left, kinds)
+    """Builds the error. As in cel-go, it omits the operator after a number, a string, a time or one of `kinds`."""
+    knows = is_number(left) or isinstance(left, (str, datetime, timedelta, *kinds))
     return EvaluationError("no such overload" if knows else f"no such overload: {name}")
 
 
 def _comparison(name: str, decide: Callable[[Any, Any], bool]) -> Implementation:
-    def compare(left: Any, right: Any) -> bool:
-        return decide(left, right)
+    def evaluate(left: Any, right: Any) -> bool:
+        if type_of(left).name not in ORDERED_TYPES:
+            raise _no_such_overload(name, left)
+        return decide(compare(left, right), 0)
 
-    compare.__name__ = name
-    return compare
+    return evaluate
 
 
-COMPARISONS: dict[str, Implementation] = {
-    "_<_": _comparison("less", lambda left, right: less(left, right, "_<_")),
-    "_>_": _comparison("greater", lambda left, right: less(right, left, "_>_")),
-    "_<=_": _comparison("less_equals", lambda left, right: less(left, right, "_<=_") or equal(left, right)),
-    "_>=_": _comparison("greater_equals", lambda left, right: less(right, left, "_>=_") or equal(left, right)),
-}
-_ORDERED = ("bool", "int", "uint", "double", "string", "bytes", "timestamp", "duration")
+COMPARISONS = {"_<_": operator.lt, "_>_": operator.gt, "_<=_": operator.le, "_>=_": operator.ge}
 _NUMBERS = ("int", "uint", "double")
-_PAIRS = [(one, one) for one in _ORDERED] + [(a, b) for a in _NUMBERS for b in _NUMBERS if a != b]
+_PAIRS = [(one, one) for one in ORDERED_TYPES] + [(a, b) for a in _NUMBERS for b in _NUMBERS if a != b]
 
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
-    *((f"{name}({a}, {b}): bool", decide) for name, decide in COMPARISONS.items() for a, b in _PAIRS),
+    *(
+        (f"{name}({a}, {b}): bool", _comparison(name, decide))
+        for name, decide in COMPARISONS.items()
+        for a, b in _PAIRS
+    ),
     *((f"_+_({one}, {one}): {one}", add) for one in (*_NUMBERS, "string", "bytes", "list(A)", "duration")),
     ("_+_(timestamp, duration): timestamp", add),
     ("_+_(duration, timestamp): timestamp", add),
@@ -182,8 +194,6 @@ FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("_==_(A, A): bool", equal),
     ("_!=_(A, A): bool", lambda left, right: not equal(left, right)),
     ("!_(bool): bool", operator.not_),
-    ("_&&_(bool, bool): bool", operator.and_),
-    ("_||_(bool, bool): bool", operator.or_),
     ("_?_:_(bool, A, A): A", lambda test, yes, no: yes if test else no),
     ("@not_strictly_false(bool): bool", bool),
 )

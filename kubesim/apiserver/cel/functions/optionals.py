@@ -2,25 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from datetime import timedelta
+from collections.abc import Sequence
+from datetime import UTC, datetime
 from typing import Any
 
 from kubesim.apiserver.cel.errors import EvaluationError
-from kubesim.apiserver.cel.escaping import unescape
 from kubesim.apiserver.cel.functions.operators import optional_index
 from kubesim.apiserver.cel.functions.overload import Implementation
 from kubesim.apiserver.cel.values import Optional
-
-
-def optional_select(container: Any, field: str) -> Optional:
-    """`container.?field`."""
-    if isinstance(container, Optional):
-        return optional_select(container.value, field) if container.present else container
-    if isinstance(container, Mapping):
-        name = field if field in container else unescape(field)
-        return Optional(True, container[name]) if name in container else Optional()
-    raise EvaluationError("no such overload: _?._")
 
 
 def _value(optional: Optional) -> Any:
@@ -30,7 +19,7 @@ def _value(optional: Optional) -> Any:
 
 
 def _of_non_zero(value: Any) -> Optional:
-    is_zero = value is None or value == timedelta() or (not isinstance(value, timedelta) and not value)
+    is_zero = not value or value == datetime(1, 1, 1, tzinfo=UTC)
     return Optional() if is_zero else Optional(True, value)
 
 

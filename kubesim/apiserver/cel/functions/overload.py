@@ -6,13 +6,15 @@ Signatures are text, so that the libraries read as tables: `size(list(A)): int` 
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.types import Type, parse_type
 from kubesim.apiserver.cel.values import type_of
 
 Implementation = Callable[..., Any]
+_ANY_ELEMENTS = ("flatten", "sort", "@sortByAssociatedKeys")  # These functions check the elements themselves.
 
 
 class Overload(NamedTuple):
@@ -24,8 +26,10 @@ class Overload(NamedTuple):
     result: Type
     implementation: Implementation
 
-    def accepts(self, arguments: list[Any]) -> bool:
-        """Whether the arguments match the parameter types. The elements of lists and maps are not checked."""
+    def accepts(self, arguments: Sequence[Any]) -> bool:
+        """Whether the arguments match the parameter types. Only the first element of a list is checked."""
+        if self.function in _ANY_ELEMENTS:
+            return [type_of(value).name for value in arguments] == [param.name for param in self.params]
         return len(arguments) == len(self.params) and all(map(_fits, self.params, arguments))
 
 
@@ -40,6 +44,21 @@ def parse_overload(signature: str, implementation: Implementation) -> Overload:
     return Overload(name, bool(is_member), types, parse_type(result), implementation)
 
 
+def parses_with(parse: Implementation) -> Implementation:
+    """Builds a function such as `isURL`, which returns whether `parse` accepts its arguments."""
+
+    def check(*arguments: Any) -> bool:
+        try:
+            parse(*arguments)
+        except EvaluationError:
+            return False
+        return True
+
+    return check
+
+
 def _fits(expected: Type, value: Any) -> bool:
     name = expected.name
+    if name == "list" and isinstance(value, list | tuple) and value:
+        return _fits(expected.params[0], value[0])
     return len(name) == 1 or name == "dyn" or type_of(value).name == name

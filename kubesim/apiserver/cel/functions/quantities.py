@@ -3,63 +3,60 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
 
-from kubesim.api.quantity import NANO, parse
+from kubesim.api.quantity import NANO, is_stored_as_integer, parse
 from kubesim.apiserver.cel.errors import EvaluationError
-from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import INT_MAX, INT_MIN, Opaque
+from kubesim.apiserver.cel.functions.overload import Implementation, parses_with
+from kubesim.apiserver.cel.values import INT_MAX, INT_MIN, Opaque, compare
 
 KIND = "kubernetes.Quantity"
 
 
+class Quantity(Opaque):
+    """An amount in nano units. As upstream, it is not an integer if it was computed from a fraction, such as 1.5Gi."""
+
+    __slots__ = ("is_integer",)
+
+    def __init__(self, nano: int, is_integer: bool) -> None:
+        super().__init__(KIND, nano)
+        self.is_integer = is_integer and INT_MIN <= nano // NANO <= INT_MAX
+
+
 def _quantity(text: str) -> Opaque:
     try:
-        return Opaque(KIND, parse(text).nano)
+        return Quantity(parse(text).nano, is_stored_as_integer(text))
     except ValueError as error:
         raise EvaluationError(str(error)) from None
 
 
-def _is_quantity(text: str) -> bool:
-    try:
-        parse(text)
-    except ValueError:
-        return False
-    return True
-
-
-def _nano(other: Any) -> int:
-    return int(other.value if isinstance(other, Opaque) else other * NANO)
-
-
-def _is_integer(quantity: Opaque) -> bool:
-    return bool(quantity.value % NANO == 0 and INT_MIN <= quantity.value // NANO <= INT_MAX)
-
-
-def _as_integer(quantity: Opaque) -> int:
-    if not _is_integer(quantity):
+def _as_integer(quantity: Quantity) -> int:
+    if not quantity.is_integer:
         raise EvaluationError("cannot convert value to integer")
     return int(quantity.value // NANO)
 
 
 def _compare(one: Opaque, other: Opaque) -> int:
-    return int(one.value > other.value) - int(one.value < other.value)
+    return compare(one.value, other.value)
 
 
 def _arithmetic(count: Callable[[int, int], int]) -> Implementation:
-    return lambda one, other: Opaque(KIND, count(one.value, _nano(other)))
+    def evaluate(one: Quantity, other: Quantity | int) -> Quantity:
+        if isinstance(other, int):
+            other = Quantity(other * NANO, True)
+        return Quantity(count(one.value, other.value), one.is_integer and other.is_integer)
+
+    return evaluate
 
 
 def _sign(quantity: Opaque) -> int:
-    return int(quantity.value > 0) - int(quantity.value < 0)
+    return compare(quantity.value, 0)
 
 
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("quantity(string): kubernetes.Quantity", _quantity),
-    ("isQuantity(string): bool", _is_quantity),
-    ("kubernetes.Quantity::sign(): int", _sign),
+    ("isQuantity(string): bool", parses_with(_quantity)),
     ("sign(kubernetes.Quantity): int", _sign),
-    ("kubernetes.Quantity::isInteger(): bool", _is_integer),
+    ("kubernetes.Quantity::isInteger(): bool", lambda quantity: quantity.is_integer),
     ("kubernetes.Quantity::asInteger(): int", _as_integer),
     ("kubernetes.Quantity::asApproximateFloat(): double", lambda quantity: quantity.value / NANO),
     ("kubernetes.Quantity::isLessThan(kubernetes.Quantity): bool", lambda a, b: _compare(a, b) < 0),

@@ -21,12 +21,12 @@ _UPPER = {code: code - 32 for code in range(ord("a"), ord("z") + 1)}
 _LOWER = {code: code + 32 for code in range(ord("A"), ord("Z") + 1)}
 
 
-def pattern(text: str) -> regexp.Pattern:
+def pattern(text: str, error_prefix: str = "") -> regexp.Pattern:
     """A compiled pattern."""
     try:
         return regexp.compile(text)
     except regexp.PatternError as error:
-        raise EvaluationError(str(error)) from None
+        raise EvaluationError(f"{error_prefix}{error}") from None
 
 
 def _matches(text: str, expression: str) -> bool:
@@ -34,12 +34,12 @@ def _matches(text: str, expression: str) -> bool:
 
 
 def _find(text: str, expression: str) -> str:
-    begin, end = pattern(expression).find(text) or (0, 0)
+    begin, end = pattern(expression, "Illegal regex: ").find(text) or (0, 0)
     return text[begin:end]
 
 
 def _find_all(text: str, expression: str, limit: int = -1) -> list[str]:
-    return pattern(expression).find_all(text, limit)
+    return pattern(expression, "Illegal regex: ").find_all(text, limit)
 
 
 def _char_at(text: str, at: int) -> str:
@@ -49,9 +49,9 @@ def _char_at(text: str, at: int) -> str:
 
 
 def _index_of(text: str, wanted: str, start: int = 0) -> int:
-    if wanted and not 0 <= start < max(len(text), 1):
-        if start == 0:
-            return -1
+    if not wanted:
+        return start
+    if start < 0:
         raise EvaluationError(f"index out of range: {start}")
     return text.find(wanted, start)
 
@@ -59,9 +59,11 @@ def _index_of(text: str, wanted: str, start: int = 0) -> int:
 def _last_index_of(text: str, wanted: str, start: int | None = None) -> int:
     if start is None:
         return text.rfind(wanted)
-    if not 0 <= start < max(len(text), 1):
+    if not wanted:
+        return start
+    if start < 0:
         raise EvaluationError(f"index out of range: {start}")
-    return text.rfind(wanted, 0, start + len(wanted))
+    return text.rfind(wanted, 0, start + len(wanted)) if start < len(text) else -1
 
 
 def _replace(text: str, old: str, new: str, limit: int = -1) -> str:
@@ -78,14 +80,14 @@ def _split(text: str, separator: str, limit: int = -1) -> list[str]:
 
 
 def _substring(text: str, start: int, end: int | None = None) -> str:
+    if end is not None and start > end:
+        raise EvaluationError(f"invalid substring range. start: {start}, end: {end}")
     if not 0 <= start <= len(text):
         raise EvaluationError(f"index out of range: {start}")
     if end is None:
         return text[start:]
     if not 0 <= end <= len(text):
         raise EvaluationError(f"index out of range: {end}")
-    if start > end:
-        raise EvaluationError(f"invalid substring range. start: {start}, end: {end}")
     return text[start:end]
 
 

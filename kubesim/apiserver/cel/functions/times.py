@@ -6,64 +6,66 @@ Values are truncated to microseconds, the precision of Python's datetime.
 from __future__ import annotations
 
 import re
-from datetime import UTC, datetime, timedelta, timezone, tzinfo
+from datetime import UTC, datetime, timedelta
 from typing import Any
 from zoneinfo import ZoneInfo
 
 from kubesim.api.durations import parse_go_duration
-from kubesim.apiserver.cel.errors import EvaluationError
+from kubesim.apiserver.cel.errors import ConversionError, EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
+from kubesim.apiserver.cel.types import DURATION, TIMESTAMP
 
-_RFC3339 = re.compile(r"(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:\.(\d+))?(?:([Zz])|([+-])(\d\d):(\d\d))\Z")
-_OFFSET = re.compile(r"([+-]?)(\d\d):(\d\d)\Z")
+DURATION_MAX = timedelta(microseconds=2**63 // 1000)  # About 292 years.
+_RFC3339 = re.compile(r"\d{4}-\d\d-\d\dT([01]\d|2[0-3]):\d\d:\d\d([.,]\d+)?(Z|[+-]\d\d:\d\d)")
+_OFFSET = re.compile(r"([+-]?)(\d\d?):(\d\d?)")
 
 
 def parse_timestamp(text: str) -> datetime:
-    """RFC 3339 to a time in UTC."""
-    found = _RFC3339.match(text)
-    message = f'parsing time "{text}" as "2006-01-02T15:04:05Z07:00": cannot parse "{text}" as "2006"'
-    if found is None:
-        raise EvaluationError(message)
-    micros = int(((found[7] or "") + "000000")[:6])
-    offset = timedelta(hours=int(found[10] or 0), minutes=int(found[11] or 0))
+    """Parses RFC 3339. The timestamp keeps its offset from UTC."""
+    if not _RFC3339.fullmatch(text):
+        raise ConversionError(TIMESTAMP.runtime_name)
     try:
-        year, month, day, hour, minute, second = (int(part) for part in found.groups()[:6])
-        moment = datetime(year, month, day, hour, minute, second, micros, UTC)
-        return moment + offset if found[9] == "-" else moment - offset
-    except (ValueError, OverflowError):
-        raise EvaluationError(message) from None
+        moment = datetime.fromisoformat(text)
+    except ValueError:
+        raise ConversionError(TIMESTAMP.runtime_name) from None
+    _local_time(moment, "UTC")  # Checks the range.
+    return moment
 
 
 def timestamp_text(moment: datetime) -> str:
     """RFC 3339, with a fraction only where there is one."""
-    text = moment.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S")
-    fraction = f".{moment.microsecond:06}".rstrip("0") if moment.microsecond else ""
-    return f"{text}{fraction}Z"
+    text = moment.isoformat(timespec="microseconds")
+    offset = text[-len("+00:00") :]
+    return text.removesuffix(offset).rstrip("0").rstrip(".") + offset.replace("+00:00", "Z")
 
 
 def parse_duration(text: str) -> timedelta:
     """Parses a duration in Go's format, such as `1h30m`."""
     try:
-        return timedelta(seconds=parse_go_duration(text))
+        seconds = parse_go_duration(text)
     except ValueError:
-        raise EvaluationError(f'time: invalid duration "{text}"') from None
+        raise ConversionError(DURATION.runtime_name) from None
+    if abs(seconds) > DURATION_MAX.total_seconds():
+        raise ConversionError(DURATION.runtime_name)
+    return timedelta(seconds=seconds)
 
 
 def duration_text(duration: timedelta) -> str:
     """Seconds with `s`, as string() gives them."""
-    seconds = duration / timedelta(seconds=1)
-    return f"{int(seconds) if seconds.is_integer() else seconds}s"
+    return f"{duration.total_seconds():.6f}".rstrip("0").rstrip(".") + "s"
 
 
-def _zone(name: str) -> tzinfo:
-    offset = _OFFSET.match(name)
-    if offset:
-        delta = timedelta(hours=int(offset[2]), minutes=int(offset[3]))
-        return timezone(-delta if offset[1] == "-" else delta)
+def _local_time(moment: datetime, zone: str) -> datetime:
+    """The date and time in a zone, which is a name or an offset such as `-02:30`."""
     try:
-        return ZoneInfo(name)
+        if offset := _OFFSET.fullmatch(zone):
+            delta = timedelta(hours=int(offset[2]), minutes=int(offset[3]))
+            return moment.astimezone(UTC) + (-delta if offset[1] == "-" else delta)
+        return moment.astimezone(UTC if zone in ("", "UTC", "Local") else ZoneInfo(zone))
+    except OverflowError:
+        raise EvaluationError("timestamp overflow") from None
     except (KeyError, ValueError, OSError):
-        raise EvaluationError(f"unknown time zone {name}") from None
+        raise EvaluationError(f"unknown time zone {zone}") from None
 
 
 _PARTS = {
@@ -82,7 +84,7 @@ _DURATION_PARTS = {"getHours": 3600.0, "getMinutes": 60.0, "getSeconds": 1.0}
 
 
 def _of_timestamp(part: Any) -> Implementation:
-    return lambda moment, zone="UTC": part(moment.astimezone(_zone(zone)))
+    return lambda moment, zone="UTC": part(_local_time(moment, zone))
 
 
 def _of_duration(unit: float) -> Implementation:

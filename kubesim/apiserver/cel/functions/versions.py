@@ -4,54 +4,64 @@ from __future__ import annotations
 
 import re
 
+from kubesim.api.go_text import go_quote
 from kubesim.apiserver.cel.errors import EvaluationError
-from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import Opaque
+from kubesim.apiserver.cel.functions.overload import Implementation, parses_with
+from kubesim.apiserver.cel.values import UINT_MAX, Opaque
 
 KIND = "kubernetes.Semver"
-_NUMBER = r"(0|[1-9]\d*)"
-_VERSION = re.compile(rf"{_NUMBER}\.{_NUMBER}\.{_NUMBER}(?:-([0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?\Z")
-Key = tuple[int, int, int, bool, tuple[tuple[bool, int, str], ...]]
 
 
 def _parse(text: str, normalize: bool = False) -> Opaque:
     """Parses a version into a tuple that sorts by semantic version precedence."""
-    given = _normalize(text) if normalize else text
-    found = _VERSION.match(given)
-    if found is None:
-        reason = "Version string empty" if not given else _parse_error(given)
-        raise EvaluationError(f"semver parse error during conversion from string: {reason}")
-    parts = (found[4] or "").split(".") if found[4] else []
-    pre = tuple((not part.isdigit(), int(part) if part.isdigit() else 0, part) for part in parts)
-    key: Key = (int(found[1]), int(found[2]), int(found[3]), not pre, pre)
-    return Opaque(KIND, key)
+    if normalize:
+        text = _normalize(text)
+    if not text:
+        raise EvaluationError("Version string empty")
+    if text.count(".") < 2:
+        raise EvaluationError("No Major.Minor.Patch elements found")
+    major, minor, rest = text.split(".", 2)
+    rest, has_build, build = rest.partition("+")
+    patch, has_prerelease, prerelease = rest.partition("-")
+    numbers = (_number(major, "Major number"), _number(minor, "Minor number"), _number(patch, "Patch number"))
+    identifiers = _identifiers(prerelease, "Prerelease") if has_prerelease else []
+    if has_build:
+        _identifiers(build, "Build meta data")
+    return Opaque(KIND, (*numbers, not has_prerelease, tuple(map(_precedence, identifiers))))
 
 
 def _normalize(text: str) -> str:
-    text = text.removeprefix("v")
-    match = re.match(r"([^-+]*)([-+]?)(.*)\Z", text, re.DOTALL)
-    assert match is not None, "every text has these three parts"
-    core, sign, rest = match.groups()
-    numbers = [part.lstrip("0") or "0" if part.isdigit() else part for part in core.split(".")]
-    return ".".join(numbers + ["0"] * (3 - len(numbers))) + sign + rest
+    parts = [re.sub("^0+(?=[0-9])", "", part) for part in text.removeprefix("v").split(".", 2)]
+    if len(parts) < 3 and re.search("[-+]", parts[-1]):
+        raise EvaluationError("short version cannot contain PreRelease/Build meta data")
+    return ".".join(parts + ["0"] * (3 - len(parts)))
 
 
-def _parse_error(text: str) -> str:
-    parts = text.split(".", 2)
-    if len(parts) != 3:
-        return "No Major.Minor.Patch elements found"
-    for name, part in zip(("major", "minor", "patch"), parts, strict=True):
-        if name != "patch" and not part.isdigit():
-            return f'Invalid character(s) found in {name} number "{part}"'
-    return f'Invalid character(s) found in patch number "{parts[2]}"'
+def _number(text: str, name: str) -> int:
+    if not text:
+        raise EvaluationError('strconv.ParseUint: parsing "": invalid syntax')
+    if not re.fullmatch("[0-9]+", text):
+        raise EvaluationError(f"Invalid character(s) found in {name.lower()} {go_quote(text)}")
+    if text != "0" and text.startswith("0"):
+        raise EvaluationError(f'{name} must not contain leading zeroes "{text}"')
+    if len(text) > len(str(UINT_MAX)) or int(text) > UINT_MAX:
+        raise EvaluationError(f'strconv.ParseUint: parsing "{text}": value out of range')
+    return int(text)
 
 
-def _is_semver(text: str, normalize: bool = False) -> bool:
-    try:
-        _parse(text, normalize)
-    except EvaluationError:
-        return False
-    return True
+def _identifiers(text: str, name: str) -> list[str]:
+    identifiers = text.split(".")
+    for identifier in identifiers:
+        if not identifier:
+            raise EvaluationError(f"{name} is empty")
+        if not re.fullmatch("[0-9A-Za-z-]+", identifier):
+            raise EvaluationError(f"Invalid character(s) found in {name.lower()} {go_quote(identifier)}")
+    return identifiers
+
+
+def _precedence(identifier: str) -> tuple[str, int]:
+    """Numbers sort by value, and before all other identifiers."""
+    return ("", _number(identifier, "Numeric PreRelease version")) if identifier.isdigit() else (identifier, 0)
 
 
 def _compare(one: Opaque, other: Opaque) -> int:
@@ -61,8 +71,8 @@ def _compare(one: Opaque, other: Opaque) -> int:
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("semver(string): kubernetes.Semver", _parse),
     ("semver(string, bool): kubernetes.Semver", _parse),
-    ("isSemver(string): bool", _is_semver),
-    ("isSemver(string, bool): bool", _is_semver),
+    ("isSemver(string): bool", parses_with(_parse)),
+    ("isSemver(string, bool): bool", parses_with(_parse)),
     ("kubernetes.Semver::major(): int", lambda version: version.value[0]),
     ("kubernetes.Semver::minor(): int", lambda version: version.value[1]),
     ("kubernetes.Semver::patch(): int", lambda version: version.value[2]),
