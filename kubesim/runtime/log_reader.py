@@ -10,14 +10,13 @@ from collections.abc import Callable, Iterable
 from itertools import count
 from typing import Any
 
-from kubesim.api.session import STDERR, STDOUT, Session
+from kubesim.api.session import Session
 from kubesim.containers.log import ContainerLog, Entry
 from kubesim.runtime.cri import Container, ContainerState
 from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, next_turn
 from kubesim.sim.clock import format_seconds, parse_timestamp_ns
 
-STREAMS = {"Stdout": STDOUT, "Stderr": STDERR}
 LINES_PER_TURN = 256
 
 Options = dict[str, Any]
@@ -35,7 +34,6 @@ class LogReader:
         self._container = container
         self._read = read
         self._timestamps = bool(options.get("timestamps"))
-        self._stream = STREAMS.get(options.get("stream", ""))
         self._since_ns = since_ns(options, clock.unix_ns())
         self._tail: int | None = options.get("tailLines")
         self._left: int | None = options.get("limitBytes")
@@ -58,7 +56,7 @@ class LogReader:
                 ended = self._container.state is ContainerState.EXITED
                 await self._runtime.catch_up.wait(self._read(), is_abandoned=lambda: session.outgoing.is_closed)
                 if round_number == 0:
-                    await self._begin(log)
+                    self._begin(log)
                 await self._send_new(log, session)
                 if not follow or ended or self._left == 0 or session.incoming.is_closed:
                     return
@@ -67,20 +65,13 @@ class LogReader:
             unsubscribe()
             log.listeners.pop(self._woken, None)
 
-    async def _begin(self, log: ContainerLog) -> None:
+    def _begin(self, log: ContainerLog) -> None:
         """Skips the lines before the requested tail."""
         self._seen = log.dropped
         if self._tail is None:
             return
-        entries = log.entries  # Rotation replaces the list, so this one keeps its positions.
-        start = len(entries)
-        missing = self._tail
-        while start and missing:
-            start -= 1
-            if self._stream in (None, entries[start].stream):
-                missing -= 1
-            if start and not start % LINES_PER_TURN:
-                await next_turn()
+        entries = log.entries
+        start = max(0, len(entries) - self._tail)
         self._seen += start
         self._seen_bytes = len(entries[start - 1].data) if start else 0
 
@@ -103,7 +94,7 @@ class LogReader:
 
     def _lines(self, entries: Iterable[Entry]) -> Iterable[tuple[bytes, int]]:
         for entry in entries:
-            if entry.time_ns < self._since_ns or self._stream not in (None, entry.stream) or self._left == 0:
+            if entry.time_ns < self._since_ns or self._left == 0:
                 continue
             data = entry.data
             if self._timestamps and self._is_new_line:

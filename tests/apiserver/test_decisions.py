@@ -94,7 +94,9 @@ async def protected_pod(api: Any) -> None:
 
 
 def evict(api: Any, **options: Any) -> Any:
-    return api.call("create", PODS, "web", {"deleteOptions": options}, subresource="eviction")
+    return api.call(
+        "create", PODS, "web", {"metadata": {"name": "web"}, "deleteOptions": options}, subresource="eviction"
+    )
 
 
 async def test_a_refused_eviction_is_outdated_when_the_budget_allows_it(sim: Simulation, boot: Any) -> None:

@@ -68,7 +68,7 @@ async def test_an_eviction_that_would_violate_a_pdb_is_refused(cluster: SimClust
     assert str(refused.value) == "Cannot evict pod as it would violate the pod's disruption budget."
     cause = (refused.value.details or {})["causes"][0]
     assert cause["reason"] == "DisruptionBudget"
-    assert cause["message"] == "The disruption budget web needs 2 healthy pods and has 3 currently"
+    assert cause["message"] == "The disruption budget web does not allow evicting pods currently"
     await cluster.settle()
     assert status(cluster)["disruptionsAllowed"] == 1
     evicted = [each for each in cluster.all(PODS) if each.name == first]

@@ -134,7 +134,8 @@ async def test_a_request_to_an_unreachable_kubelet_fails(cluster: SimCluster) ->
     with pytest.raises(ApiError) as refused:
         await cluster.client.logs("web")
     assert str(refused.value) == f'Get "{where}": dial tcp 192.168.49.2:10250: connect: connection refused'
-    assert "error sending request: Post" in (await cluster.client.execute("web", ["ls"])).message
+    with pytest.raises(ApiError, match=r"^error dialing backend: dial tcp .* connection refused$"):
+        await cluster.client.execute("web", ["ls"])
     cluster.faults.hosts["node-1"].crash()
     before = cluster.sim.clock.now()
     with pytest.raises(ApiError, match=r"i/o timeout$"):

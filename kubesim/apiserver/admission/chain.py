@@ -23,7 +23,7 @@ from kubesim.apiserver.explanation import Explanation, Rejection
 from kubesim.apiserver.request_progress import Stage
 from kubesim.sim import Effect, Rule
 
-WEBHOOK_ROUNDS_MAX = 10  # How often an update calls the mutating webhooks again because the object changed meanwhile.
+WEBHOOK_ROUNDS_MAX = 100  # How often an update calls the mutating webhooks again because the object changed meanwhile.
 Result = TypeVar("Result")
 
 

@@ -61,7 +61,9 @@ class ServiceAccount(AdmissionPlugin):
         obj = attributes.obj
         spec: Object = obj.get("spec") or {}
         if attributes.old is not None:
-            self._check_ephemeral_containers(attributes, spec)
+            if MIRROR_POD not in (attributes.old["metadata"].get("annotations") or {}):  # Validation rejects those.
+                requested = {"ephemeralContainers": spec.get("ephemeralContainers")}
+                self._check_ephemeral_containers(attributes, attributes.old["spec"] | requested)
             return obj
         if MIRROR_POD in (obj["metadata"].get("annotations") or {}):
             _check_mirror(attributes)

@@ -39,8 +39,9 @@ def decode_continue(token: str) -> tuple[int, str]:
         found = json_codec.loads(data)
     except json_codec.JSONDecodeError:
         raise ValueError(f"{INVALID}: {_json_error(data)}") from None
-    if not isinstance(found, dict) or found.get("v") != VERSION:
-        raise ValueError(f"{INVALID}: server does not recognize this encoded version {_quote_version(found)}")
+    encoding = found.get("v", "") if isinstance(found, dict) else ""
+    if encoding != VERSION:
+        raise ValueError(f"{INVALID}: server does not recognize this encoded version {encoding}")
     version = found.get("rv")
     start = found.get("start")
     if not isinstance(version, int) or version == 0:
@@ -48,11 +49,6 @@ def decode_continue(token: str) -> tuple[int, str]:
     if not isinstance(start, str) or not start:
         raise ValueError(f"{INVALID}: encoded start key empty (version {VERSION})")
     return version, start
-
-
-def _quote_version(found: object) -> str:
-    version = found.get("v") if isinstance(found, dict) else ""
-    return f'"{version if isinstance(version, str) else ""}"'
 
 
 def _json_error(data: bytes) -> str:

@@ -4,6 +4,8 @@ The steps are: decoding and defaulting, mutating admission, system fields (UID, 
 strategy's `prepare_for_create`, validation, validating admission (quota last), allocation of ClusterIPs and NodePorts,
 and the write to etcd. The write fails if the name is taken; a generated name is then generated again.
 
+Left out: a client's `metadata.generation`, which upstream keeps for kinds that do not use it; repeating the other steps
+when a name is generated again.
 Upstream: Store.Create in k8s.io/apiserver/pkg/registry/generic/registry, rest.BeforeCreate.
 """
 
@@ -12,7 +14,9 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from kubesim.api.errors import ApiError, FieldError, already_exists, invalid
+import msgspec
+
+from kubesim.api.errors import AlreadyExistsError, ApiError, FieldError, already_exists, invalid
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.metadata import finalizer_warnings, validate_metadata
@@ -30,15 +34,24 @@ REVISION = re.compile("[0-9]*[1-9][0-9]*")
 GENERATE_ATTEMPTS_MAX = 8
 GENERATED_PREFIX_LENGTH_MAX = 58  # The 63 characters of a DNS label, minus the five of the suffix.
 # Metadata that only the server sets; values from the client are dropped.
-SYSTEM_FIELDS = ("uid", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "generation",
-                 "selfLink", "managedFields")  # fmt: skip
+SYSTEM_FIELDS = (
+    "uid",
+    "creationTimestamp",
+    "deletionTimestamp",
+    "deletionGracePeriodSeconds",
+    "generation",
+    "selfLink",
+)
 
 
 async def create(registry: Registry, context: RequestContext) -> Response:
     """Creates an object from the request body."""
     obj = _decode(registry, context, context.request.body)
     dedup_owner_references(obj["metadata"], context, after_admission=False)
-    registry.tracker.track_create(context, obj)
+    if "managedFields" in obj["metadata"]:  # As in a restored backup. Invalid entries are removed.
+        registry.tracker.track_update(context, obj, {"metadata": {}})
+    if "managedFields" not in obj["metadata"]:
+        registry.tracker.track_create(context, obj)
     return await create_decoded(registry, context, obj)
 
 
@@ -53,6 +66,8 @@ async def create_applied(registry: Registry, context: RequestContext, applied: O
 
 async def create_decoded(registry: Registry, context: RequestContext, obj: Object) -> Response:
     """Runs admission and validation on a decoded object, and stores it."""
+    request = context.request
+    metadata = obj["metadata"]
     try:
         obj = registry.admission.mutate(context, obj, None)
     except ApiError:
@@ -60,10 +75,12 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
         await registry.catch_up()
         obj = registry.admission.mutate(context, obj, None)
     obj = await registry.admission.call_mutating_webhooks(context, obj, None)
+    if obj["metadata"] is not metadata:
+        ensure_namespace_matches_request(registry.resource, obj["metadata"], request.namespace)
     dedup_owner_references(obj["metadata"], context, after_admission=True)
 
     generated = _fill_system_fields(registry.resource.kind, context, obj)
-    dry_run = bool(context.request.options.dry_run)
+    dry_run = bool(request.options.dry_run)
     registry.strategy.begin_write(obj, None, dry_run=dry_run)
     registry.strategy.prepare_for_create(obj)
     _validate(registry, context, obj)
@@ -72,9 +89,11 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
         context.warnings.extend(finalizer_warnings(obj["metadata"], {}))
     registry.strategy.canonicalize(obj)
 
+    if request.verb != "create":  # An update or an apply of an object that does not exist.
+        registry.peers.authorize(context.user, msgspec.structs.replace(request, verb="create"))
     registry.admission.validate(context, obj, None)
     await registry.admission.reserve(context, obj, None)  # Validating webhooks, then ResourceQuota.
-    if "resourceVersion" in obj["metadata"]:  # Upstream's storage layer checks this, so other errors take precedence.
+    if "resourceVersion" in obj["metadata"] and not dry_run:  # Upstream checks this last, in its storage layer.
         raise ApiError("resourceVersion should not be set on objects to be created")
 
     if registry.custom is not None:
@@ -83,7 +102,10 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
     warnings = (*context.warnings, *omission_warnings(context, obj, None))
     if dry_run:
         registry.strategy.release(obj, None)
-        return Response(201, dry_run_result(obj), warnings=warnings)
+        result = dry_run_result(obj)
+        if not generated and (existing := await registry.storage.get(result.key)) is not None:
+            raise _already_exists_error(registry.resource, obj, existing)
+        return Response(201, result, warnings=warnings)
     try:
         stored = await _write(registry, context, obj, attempts=GENERATE_ATTEMPTS_MAX if generated else 1)
     except BaseException:  # Also on cancellation, or the allocated ClusterIP would leak.
@@ -100,7 +122,7 @@ async def _write(registry: Registry, context: RequestContext, obj: Object, *, at
         except OutdatedError as error:
             attempts -= 1
             if not attempts:
-                raise _already_exists_error(registry.resource, obj, error) from None
+                raise _already_exists_error(registry.resource, obj, error.actual) from None
             obj["metadata"]["name"] = _generate_name(registry.resource.kind, context, obj["metadata"])
 
 
@@ -110,11 +132,14 @@ def _decode(registry: Registry, context: RequestContext, body: Any) -> Object:
     resource = registry.resource
     strategy = registry.strategy
     if strategy.has_status and not strategy.accepts_status and isinstance(body, dict) and "status" in body:
+        if body["status"]:  # The status is dropped, but its unknown fields and wrong types are reported.
+            body = registry.decoder.decode(body, context)
         body = {name: value for name, value in body.items() if name != "status"}
     obj = registry.decoder.decode(body, context)
     metadata = obj["metadata"] = dict(obj.get("metadata") or {})
-    if not REVISION.fullmatch(str(metadata.get("resourceVersion"))):
-        metadata.pop("resourceVersion", None)  # Upstream ignores a resourceVersion that is not a number.
+    # Upstream ignores a resourceVersion that is not a number, and that of an update or an apply.
+    if request.verb != "create" or not REVISION.fullmatch(str(metadata.get("resourceVersion"))):
+        metadata.pop("resourceVersion", None)
     ensure_namespace_matches_request(resource, metadata, request.namespace)
     for name in SYSTEM_FIELDS:
         metadata.pop(name, None)
@@ -157,12 +182,16 @@ def _validate(registry: Registry, context: RequestContext, obj: Object) -> None:
         raise error
 
 
-def _already_exists_error(resource: Resource, obj: Object, error: OutdatedError) -> ApiError:
-    exists = already_exists(resource, obj["metadata"]["name"])
-    if error.actual is not None and error.actual.object["metadata"].get("deletionTimestamp"):
-        exists.message = f"object is being deleted: {exists.message}"
-        exists.args = (exists.message,)
-    return exists
+def _already_exists_error(resource: Resource, obj: Object, existing: Stored | None) -> ApiError:
+    error = already_exists(resource, obj["metadata"]["name"])
+    message = error.message
+    details = dict(error.details or {})
+    if obj["metadata"].get("generateName"):
+        message += ", the server was not able to generate a unique name for the object"
+        details["retryAfterSeconds"] = 1
+    if existing is not None and existing.object["metadata"].get("deletionTimestamp"):
+        message = f"object is being deleted: {message}"
+    return AlreadyExistsError(message, details)
 
 
 INVALID = Rule(

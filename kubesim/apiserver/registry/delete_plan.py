@@ -15,7 +15,7 @@ from typing import Any
 
 import msgspec
 
-from kubesim.api.errors import ConflictError
+from kubesim.api.errors import conflict
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
@@ -30,10 +30,10 @@ class DeleteOptions(msgspec.Struct, frozen=True, rename="camel"):
     """The body of a DELETE."""
 
     grace_period_seconds: int | None = None
-    propagation_policy: str = ""
+    propagation_policy: str | None = None
     orphan_dependents: bool | None = None  # Deprecated in favor of propagationPolicy.
-    preconditions: dict[str, str] = {}
-    dry_run: tuple[str, ...] = ()
+    preconditions: dict[str, str | None] | None = None
+    dry_run: tuple[str, ...] | None = None
 
 
 class Deletion(msgspec.Struct, frozen=True):
@@ -55,18 +55,16 @@ def plan_deletion(
     dependents are orphaned when the request has no propagation policy.
     """
     metadata = obj["metadata"]
-    _check_preconditions(resource, metadata, options)
+    check_preconditions(resource, metadata, options.preconditions)
+    if is_graceful_deletion_pending(metadata, options):
+        return NOTHING_TO_DO
     finalizers = _deletion_finalizers(metadata, options, orphans=orphans)
-    pending = metadata.get("deletionGracePeriodSeconds")
     changes: dict[str, Any] = {}
     if grace is not None and "deletionTimestamp" not in metadata:
-        changes = _mark_as_deleting(metadata, _timestamp_after(clock, grace), grace)
-    elif grace is not None and pending:  # A repeated delete can only shorten the grace period.
-        requested = options.grace_period_seconds
-        if requested is None or requested >= pending:
-            return NOTHING_TO_DO
-        grace = requested if requested >= 0 else 1
-        changes = {"deletionTimestamp": _timestamp_after(clock, grace), "deletionGracePeriodSeconds": grace}
+        changes = _mark_as_deleting(metadata, _timestamp_after(clock.timestamp(), grace), grace)
+    elif metadata.get("deletionGracePeriodSeconds") and options.grace_period_seconds is not None:
+        changes = _shorten_grace_period(metadata, options.grace_period_seconds, clock.timestamp())
+        grace = changes["deletionGracePeriodSeconds"]
     else:
         grace = None
     if grace is None and finalizers:
@@ -77,25 +75,44 @@ def plan_deletion(
     return Deletion(update if update != obj else None, removes=not finalizers and not grace)
 
 
-def _check_preconditions(resource: Resource, metadata: Object, options: DeleteOptions) -> None:
-    kind = resource.kind
-    name = metadata["name"]
-    uid = options.preconditions.get("uid")
-    version = options.preconditions.get("resourceVersion")
+def is_graceful_deletion_pending(metadata: Object, options: DeleteOptions) -> bool:
+    """Whether the object already has a grace period, and this delete does not shorten it."""
+    pending: int = metadata.get("deletionGracePeriodSeconds", 0)
+    requested = options.grace_period_seconds
+    return pending > 0 and (requested is None or requested >= pending)
+
+
+def _shorten_grace_period(metadata: Object, requested: int, now: str) -> dict[str, Any]:
+    """Returns the metadata for a shorter grace period, which counts from the first delete."""
+    if requested == 0:
+        return {"deletionTimestamp": now, "deletionGracePeriodSeconds": 0}
+    grace = max(requested, 1)
+    shift = bounded_duration(grace) - bounded_duration(metadata["deletionGracePeriodSeconds"])
+    deadline = _timestamp_after(metadata["deletionTimestamp"], shift.total_seconds())
+    if deadline < now:  # A period of 0 would remove the Pod without waiting for the kubelet.
+        return {"deletionTimestamp": now, "deletionGracePeriodSeconds": 1}
+    return {"deletionTimestamp": deadline, "deletionGracePeriodSeconds": grace}
+
+
+def check_preconditions(resource: Resource, metadata: Object, preconditions: Object | None) -> None:
+    """Raises ConflictError if the object does not have the UID or resourceVersion that a delete requires."""
+    if not preconditions:
+        return
+    uid = preconditions.get("uid")
+    version = preconditions.get("resourceVersion")
     why = ""
-    if uid and uid != metadata["uid"]:
+    if uid not in (None, metadata["uid"]):
         why = (
             f"the UID in the precondition ({uid}) does not match the UID in record ({metadata['uid']}). "
             "The object might have been deleted and then recreated"
         )
-    elif version and version != metadata["resourceVersion"]:
+    elif version not in (None, metadata["resourceVersion"]):
         why = (
             f"the ResourceVersion in the precondition ({version}) does not match the ResourceVersion in record "
             f"({metadata['resourceVersion']}). The object might have been modified"
         )
     if why:
-        message = f'Operation cannot be fulfilled on {kind} "{name}": {why}'
-        raise ConflictError(message, {"name": name, "group": resource.group, "kind": kind})
+        raise conflict(msgspec.structs.replace(resource, plural=resource.kind), metadata["name"], why)
 
 
 def _deletion_finalizers(metadata: Object, options: DeleteOptions, *, orphans: bool) -> list[str]:
@@ -128,6 +145,6 @@ def _mark_as_deleting(metadata: Object, timestamp: str, grace: int) -> dict[str,
     return changes
 
 
-def _timestamp_after(clock: Clock, seconds: int) -> str:
-    moment = datetime.fromisoformat(clock.timestamp()) + bounded_duration(seconds)
+def _timestamp_after(timestamp: str, seconds: float) -> str:
+    moment = datetime.fromisoformat(timestamp) + bounded_duration(seconds)
     return moment.strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -2,7 +2,7 @@
 
 A list's resourceVersion decides where it is served from:
 
-- Unset (most recent): the watch cache, after it has caught up with etcd.
+- Unset (most recent): the watch cache, after it has caught up with etcd; etcd itself if that takes too long.
 - "0" (any): the watch cache as it is.
 - N with NotOlderThan: the watch cache, once it has reached N.
 - N with Exact, or a later page of a list that started at N: etcd's history, unless N has been compacted.
@@ -50,9 +50,10 @@ LIST_EXPIRED = "The resourceVersion for the provided list is too old."
 
 
 async def get(registry: Registry, context: RequestContext) -> Response:
-    """Reads one object from etcd, or from the watch cache if resourceVersion is "0"."""
+    """Reads one object from etcd, or from the watch cache if the request has a resourceVersion."""
     key = registry.key(context)
-    if context.request.options.resource_version == "0":
+    if version := context.request.options.resource_version:
+        await wait_until_fresh(registry, version)
         stored = registry.cache.state.get(key)
     else:
         stored = await registry.storage.get(key)
@@ -73,7 +74,12 @@ async def list_objects(registry: Registry, context: RequestContext) -> Response:
     match = options.resource_version_match
     if version and (match == EXACT or (options.limit > 0 and not match)):
         return await _history_page(registry, selection, options, version, "")
-    await wait_until_fresh(registry, options.resource_version)
+    try:
+        await wait_until_fresh(registry, options.resource_version)
+    except ServerTimeoutError:
+        if options.resource_version:
+            raise
+        return await _history_page(registry, selection, options, await registry.storage.revision(), "")
     # As upstream, a list with resourceVersion "0" ignores the limit.
     return _cached_page(registry, selection, options.limit if options.resource_version != "0" else 0)
 
@@ -109,7 +115,7 @@ async def _reaches_revision_soon(registry: Registry, version: int) -> bool:
 
 def too_large_resource_version_error(version: int, current: int) -> ServerTimeoutError:
     """The error for a revision in the future."""
-    message = f"Too large resource version: {version}, current: {current}"
+    message = f"Timeout: Too large resource version: {version}, current: {current}"
     causes = [{"reason": "ResourceVersionTooLarge", "message": "Too large resource version"}]
     return ServerTimeoutError(message, {"causes": causes, "retryAfterSeconds": 1})
 

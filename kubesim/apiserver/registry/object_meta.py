@@ -33,6 +33,14 @@ def check_name(metadata: Object, name: str) -> None:
         raise BadRequestError(f"the name of the object ({in_body}) does not match the name on the URL ({name})")
 
 
+def check_subresource_body(resource: Resource, body: Object, context: RequestContext) -> None:
+    """Raises BadRequestError unless a Binding or an Eviction names the Pod that is in the URL."""
+    metadata = dict(body.get("metadata") or {})
+    ensure_namespace_matches_request(resource, metadata, context.request.namespace)
+    if metadata.get("name") != context.request.name:
+        raise BadRequestError(f"name in URL does not match name in {resource.kind} object")
+
+
 def dedup_owner_references(metadata: Object, context: RequestContext, *, after_admission: bool) -> None:
     """Removes repeated owner references in place, and warns the client."""
     references = metadata.get("ownerReferences")

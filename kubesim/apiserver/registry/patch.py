@@ -4,7 +4,6 @@ A patch contains only the fields to change, so it does not overwrite concurrent 
 conflicts, the patch is applied again to the newer object. Server-side apply
 (`kubesim.apiserver.managed_fields.applying`) also creates the object if it does not exist.
 
-Left out: an apply that creates an object is not additionally authorized for the verb create.
 Upstream: k8s.io/apiserver/pkg/endpoints/handlers/patch.go.
 """
 
@@ -13,7 +12,6 @@ from __future__ import annotations
 from typing import Any
 
 from kubesim.api.errors import (
-    AlreadyExistsError,
     ApiError,
     BadRequestError,
     UnsupportedMediaTypeError,
@@ -32,7 +30,7 @@ from kubesim.apiserver.managed_fields.applying import apply as apply_configurati
 from kubesim.apiserver.managed_fields.applying import gvk_text, object_gvknn
 from kubesim.apiserver.registry.create import create_applied
 from kubesim.apiserver.registry.object_meta import check_name, ensure_namespace_matches_request
-from kubesim.apiserver.registry.registry import Registry
+from kubesim.apiserver.registry.registry import Handler, Registry
 from kubesim.apiserver.registry.update import BeforeUpdate, before_status_update, before_update, guaranteed_update
 
 PATCH_TYPES = (JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH, APPLY_PATCH)
@@ -42,9 +40,7 @@ PATCH_OPTIONS = Resource("meta.k8s.io", "v1", "PatchOptions", "")
 
 async def patch(registry: Registry, context: RequestContext) -> Response:
     """PATCH of the main resource."""
-    if context.request.patch_type == APPLY_PATCH:
-        return await _apply_or_create(registry, context)
-    return await patch_with(registry, context, before_update)
+    return await patch_with(registry, context, before_update, _create_on_apply)
 
 
 async def patch_status(registry: Registry, context: RequestContext) -> Response:
@@ -52,7 +48,9 @@ async def patch_status(registry: Registry, context: RequestContext) -> Response:
     return await patch_with(registry, context, before_status_update)
 
 
-async def patch_with(registry: Registry, context: RequestContext, finish: BeforeUpdate) -> Response:
+async def patch_with(
+    registry: Registry, context: RequestContext, finish: BeforeUpdate, create_on_apply: Handler | None = None
+) -> Response:
     """Handles a PATCH. `finish` admits and validates the patched object, and differs between subresources."""
     body = context.request.body
     patch_type = context.request.patch_type
@@ -60,31 +58,25 @@ async def patch_with(registry: Registry, context: RequestContext, finish: Before
     if patch_type == APPLY_PATCH:
         context.managed_fields_updated = True
         return await guaranteed_update(
-            registry, context, lambda current: server_side_apply(registry, context, current.object), finish
+            registry,
+            context,
+            lambda current: server_side_apply(registry, context, current.object),
+            finish,
+            create_on_apply,
         )
     return await guaranteed_update(
         registry, context, lambda current: apply_patch(registry, current, body, patch_type), finish
     )
 
 
-async def _apply_or_create(registry: Registry, context: RequestContext) -> Response:
-    """Server-side apply: updates the object, or creates it if it does not exist."""
-    storage = registry.storage
-    key = registry.key(context)
-    if key not in storage.latest and await storage.get(key) is None:
-        obj = server_side_apply(registry, context, {})
-        if uid := obj["metadata"].get("uid"):
-            why = f"uid mismatch: the provided object specified uid {uid}, and no existing object was found"
-            raise conflict(registry.resource, context.request.name, why)
-        obj["metadata"].pop("resourceVersion", None)
-        ensure_namespace_matches_request(registry.resource, obj["metadata"], context.request.namespace)
-        check_name(obj["metadata"], context.request.name)
-        try:
-            return await create_applied(registry, context, obj)
-        except AlreadyExistsError:
-            if await storage.get(key) is None:
-                raise
-    return await patch_with(registry, context, before_update)
+async def _create_on_apply(registry: Registry, context: RequestContext) -> Response:
+    obj = server_side_apply(registry, context, {})
+    if uid := obj["metadata"].get("uid"):
+        why = f"uid mismatch: the provided object specified uid {uid}, and no existing object was found"
+        raise conflict(registry.resource, context.request.name, why)
+    ensure_namespace_matches_request(registry.resource, obj["metadata"], context.request.namespace)
+    check_name(obj["metadata"], context.request.name)
+    return await create_applied(registry, context, obj)
 
 
 def server_side_apply(registry: Registry, context: RequestContext, live: Object) -> Object:
@@ -110,7 +102,7 @@ def applied_configuration(context: RequestContext) -> Object:
         raise invalid(PATCH_OPTIONS, "", [required("fieldManager", "is required for apply patch")])
     if not isinstance(body, dict):
         message = f"json: cannot unmarshal {json_type(body)} into Go value of type map[string]interface {{}}"
-        raise BadRequestError(f"error decoding YAML: {message}")
+        raise BadRequestError(f"error decoding YAML: error unmarshaling JSON: while decoding JSON: {message}")
     return body
 
 

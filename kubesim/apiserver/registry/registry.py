@@ -14,9 +14,10 @@ import msgspec
 
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
-from kubesim.api.wire import Response, WatchStream
+from kubesim.api.wire import Request, Response, WatchStream
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.admission.chain import AdmissionChain
+from kubesim.apiserver.auth.users import User
 from kubesim.apiserver.decoding import Decoder
 from kubesim.apiserver.managed_fields.tracking import FieldTracker
 from kubesim.apiserver.registry.strategy import Strategy
@@ -27,7 +28,7 @@ from kubesim.sim import Simulation
 
 
 class Peers(Protocol):
-    """Access to the other resources of the same API server."""
+    """Access to the authorizer and the other resources of the same API server."""
 
     def latest(self, resource: Resource, name: str, namespace: str = "") -> Stored | None:
         """Returns the latest revision of an object that the server has seen."""
@@ -39,6 +40,10 @@ class Peers(Protocol):
 
     async def replace(self, context: RequestContext, resource: Resource, current: Stored, obj: Object) -> Stored:
         """Updates an object. Raises ConflictError if `current` is outdated."""
+        ...
+
+    def authorize(self, user: User, request: Request) -> None:
+        """Raises ForbiddenError if the user is not allowed to send the request."""
         ...
 
     async def catch_up(self) -> None:

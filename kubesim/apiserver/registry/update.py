@@ -6,6 +6,7 @@ recomputation fails with a 409 Conflict instead: that is optimistic concurrency.
 
 Unchanged fields are not validated again, and an update that changes nothing is not written.
 
+Left out: the second attempt without managedFields for an object that is too large for etcd.
 Upstream: Store.Update in k8s.io/apiserver/pkg/registry/generic/registry, rest.BeforeUpdate.
 """
 
@@ -16,7 +17,7 @@ from typing import Any
 
 import msgspec
 
-from kubesim.api.errors import ApiError, FieldError, conflict, invalid, not_found
+from kubesim.api.errors import AlreadyExistsError, ApiError, FieldError, conflict, invalid, not_found
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import invalid as invalid_field
@@ -30,17 +31,20 @@ from kubesim.apiserver.omissions.finding import omission_warnings
 from kubesim.apiserver.registry.create import create
 from kubesim.apiserver.registry.delete_status import record_pending_deletion, record_removal
 from kubesim.apiserver.registry.object_meta import check_name, dedup_owner_references, ensure_namespace_matches_request
-from kubesim.apiserver.registry.registry import Registry, dry_run_result
-from kubesim.apiserver.storage import OutdatedError, Storage
+from kubesim.apiserver.registry.registry import Handler, Registry, dry_run_result
+from kubesim.apiserver.storage import OutdatedError, Storage, at_revision
 
-ATTEMPTS_MAX = 5
+# Of N concurrent writers, the last needs N attempts. Upstream retries until the request times out.
+ATTEMPTS_MAX = 1000
 SET_BY_SERVER = ("resourceVersion", "generation", "creationTimestamp", "selfLink")
 # The kinds whose update also applies their own name rule to generateName.
 REVALIDATED_KINDS = frozenset(
     ("ConfigMap", "EndpointSlice", "Ingress", "Job", "LimitRange", "Namespace", "Node", "PersistentVolume",
      "PersistentVolumeClaim", "Pod", "Secret", "ServiceAccount", "StorageClass", "ControllerRevision", "CSINode",
      "CSIStorageCapacity", "IngressClass", "IPAddress", "ResourceClaim", "ResourceClaimTemplate", "RuntimeClass",
-     "VolumeAttachment", "VolumeAttributesClass")
+     "VolumeAttachment", "VolumeAttributesClass", "Endpoints", "APIService", "FlowSchema",
+     "PriorityLevelConfiguration", "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding",
+     "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
 )  # fmt: skip
 
 # Computes the requested object from the current one.
@@ -52,11 +56,14 @@ BeforeUpdate = Callable[[Registry, RequestContext, Object, Object], Object]
 async def update(registry: Registry, context: RequestContext) -> Response:
     """Handles a PUT of the main resource."""
     body = request_object(registry, context)
-    storage = registry.storage
-    key = registry.key(context)
-    if registry.strategy.allow_create_on_update and key not in storage.latest and await storage.get(key) is None:
-        return await create(registry, context)
-    return await guaranteed_update(registry, context, replace_with(body), before_update)
+    create_missing = _create_on_update if registry.strategy.allow_create_on_update else None
+    return await guaranteed_update(registry, context, replace_with(body), before_update, create_missing)
+
+
+async def _create_on_update(registry: Registry, context: RequestContext) -> Response:
+    if uid := context.request.body["metadata"].get("uid"):
+        raise precondition_error(registry, context, "UID", uid, "")
+    return await create(registry, context)
 
 
 async def update_status(registry: Registry, context: RequestContext) -> Response:
@@ -72,9 +79,16 @@ def replace_with(body: Object) -> UpdateFunction:
 
 
 async def guaranteed_update(
-    registry: Registry, context: RequestContext, compute: UpdateFunction, finish: BeforeUpdate
+    registry: Registry,
+    context: RequestContext,
+    compute: UpdateFunction,
+    finish: BeforeUpdate,
+    create_missing: Handler | None = None,
 ) -> Response:
-    """Computes and writes an update, and retries if another writer changed the object first."""
+    """Computes and writes an update, and retries if another writer changed the object first.
+
+    If the object does not exist, `create_missing` handles the request.
+    """
     storage = registry.storage
     key = registry.key(context)
     current = storage.latest.get(key)
@@ -83,7 +97,14 @@ async def guaranteed_update(
         current = await storage.get(key)
     for _ in range(ATTEMPTS_MAX):
         if current is None:
-            raise not_found(registry.resource, context.request.name)
+            if create_missing is None:
+                raise not_found(registry.resource, context.request.name)
+            try:
+                return await create_missing(registry, context)
+            except AlreadyExistsError:
+                current = await storage.get(key)
+                if current is None:
+                    raise
         try:
             old = current if registry.custom is None else await registry.from_storage(current)
             try:
@@ -127,9 +148,10 @@ async def _retry_with_webhook_results(
 async def _write(registry: Registry, context: RequestContext, current: Stored, obj: Object) -> Stored:
     strategy = registry.strategy
     storage = registry.storage
-    if obj == current.object or equal_ignoring_timestamps(obj, current.object):
-        return current
     if context.request.options.dry_run:
+        await ensure_current(storage, current)
+        if _is_unchanged(obj, current.object):
+            return current
         strategy.allocate(obj, current.object, dry_run=True)
         strategy.release(obj, current.object)
         return dry_run_result(obj, current.revision)
@@ -137,7 +159,10 @@ async def _write(registry: Registry, context: RequestContext, current: Stored, o
         stored = await storage.delete(current, context)
         strategy.release(current.object, None)
         record_removal(context, stored)
-        return stored
+        return at_revision(Stored(current.revision, obj), stored.revision)
+    if _is_unchanged(obj, current.object):
+        await ensure_current(storage, current)
+        return current
     if strategy.uses_pools:
         stored = await _update_with_pools(registry, context, current, obj)
     else:
@@ -145,6 +170,17 @@ async def _write(registry: Registry, context: RequestContext, current: Stored, o
     if "deletionTimestamp" in obj["metadata"]:
         record_pending_deletion(context, stored)
     return stored
+
+
+def _is_unchanged(obj: Object, old: Object) -> bool:
+    return obj == old or equal_ignoring_timestamps(obj, old)
+
+
+async def ensure_current(storage: Storage, cached: Stored) -> None:
+    """Raises OutdatedError if etcd has another revision. A request that writes nothing has no transaction to fail."""
+    actual = await storage.get(cached.key)
+    if actual is None or actual.revision != cached.revision:
+        raise OutdatedError(actual)
 
 
 async def _update_with_pools(registry: Registry, context: RequestContext, current: Stored, obj: Object) -> Stored:
@@ -169,7 +205,7 @@ def before_update(registry: Registry, context: RequestContext, requested: Object
         strategy.prepare_for_update(obj, old)
 
     validate = strategy.validate_update
-    obj = _admit_and_validate(registry, context, decoded, old, prepare, validate)
+    obj = admit_and_validate(registry, context, decoded, old, prepare, validate)
     context.warnings.extend(strategy.warnings_on_update(obj, old))
     if registry.resource.custom:
         context.warnings.extend(finalizer_warnings(obj["metadata"], old["metadata"]))
@@ -182,10 +218,10 @@ def before_status_update(registry: Registry, context: RequestContext, requested:
     decoded = registry.decoder.decode_status(requested, old, context)
     prepare = strategy.prepare_for_status_update
     validate = strategy.validate_status_update
-    return _admit_and_validate(registry, context, decoded, old, prepare, validate)
+    return admit_and_validate(registry, context, decoded, old, prepare, validate)
 
 
-def _admit_and_validate(
+def admit_and_validate(
     registry: Registry,
     context: RequestContext,
     decoded: Object,
@@ -193,14 +229,16 @@ def _admit_and_validate(
     prepare: Callable[[Object, Object], None],
     validate: Callable[[Object, Object], list[FieldError]],
 ) -> Object:
+    """Runs mutating admission, `prepare`, `validate` and validating admission. Returns the object to store."""
     same_metadata = decoded.get("metadata") is old["metadata"]
-    obj = prepare_metadata(registry, context, decoded, old)
+    obj = _prepare_metadata(registry, context, decoded, old)
     if not context.managed_fields_updated:
         registry.tracker.track_update(context, obj, old, same_metadata=same_metadata)
     metadata = obj["metadata"]
     obj = registry.admission.mutate(context, obj, old)
     if obj["metadata"] is not metadata and obj["metadata"] != metadata:
         same_metadata = False
+        _restore_system_fields(obj["metadata"], old["metadata"])
     dedup_owner_references(obj["metadata"], context, after_admission=True)
     prepare(obj, old)
     if problems := validate(obj, old):
@@ -232,7 +270,7 @@ def request_object(registry: Registry, context: RequestContext) -> Object:
     return body
 
 
-def prepare_metadata(registry: Registry, context: RequestContext, obj: Object, old: Object) -> Object:
+def _prepare_metadata(registry: Registry, context: RequestContext, obj: Object, old: Object) -> Object:
     """Copies the new object's metadata, checks its identity and resourceVersion, and restores the system fields."""
     if "kind" not in obj or "apiVersion" not in obj:
         obj["kind"] = registry.resource.kind
@@ -248,9 +286,14 @@ def prepare_metadata(registry: Registry, context: RequestContext, obj: Object, o
     uid = metadata.setdefault("uid", old_metadata["uid"])
     if request.verb == "update":
         if uid != old_metadata["uid"]:  # In a patch, another UID is not a precondition but a validation error.
-            raise uid_conflict(registry.storage, registry.resource, old_metadata, uid)
+            raise precondition_error(registry, context, "UID", uid, old_metadata["uid"])
         dedup_owner_references(metadata, context, after_admission=False)
     _check_resource_version(registry.resource, registry.strategy.allow_unconditional_update, metadata, old_metadata)
+    _restore_system_fields(metadata, old_metadata)
+    return obj
+
+
+def _restore_system_fields(metadata: Object, old_metadata: Object) -> None:
     for name in SET_BY_SERVER:
         if name in old_metadata:
             metadata[name] = old_metadata[name]
@@ -260,7 +303,6 @@ def prepare_metadata(registry: Registry, context: RequestContext, obj: Object, o
         metadata["deletionTimestamp"] = old_metadata["deletionTimestamp"]
         if "deletionGracePeriodSeconds" in old_metadata:
             metadata.setdefault("deletionGracePeriodSeconds", old_metadata["deletionGracePeriodSeconds"])
-    return obj
 
 
 def _check_resource_version(
@@ -280,13 +322,14 @@ def _check_resource_version(
     raise conflict(resource, name)
 
 
-def uid_conflict(storage: Storage, resource: Resource, metadata: Object, uid: str) -> ApiError:
-    """The error for a request whose UID belongs to an earlier object with the same name."""
-    name = f"{metadata['namespace']}/{metadata['name']}" if resource.namespaced else metadata["name"]
-    key = storage.prefix.removeprefix("/registry") + name
+def precondition_error(registry: Registry, context: RequestContext, field: str, given: str, actual: str) -> ApiError:
+    """The storage layer's error for a request whose UID or ResourceVersion is not that of the stored object."""
+    key = registry.storage.prefix + registry.key(context)
+    if context.request.options.dry_run:  # Upstream checks a dry run before it adds etcd's prefix.
+        key = key.removeprefix("/registry")
     return conflict(
-        resource,
-        metadata["name"],
+        registry.resource,
+        context.request.name,
         f"StorageError: invalid object, Code: 4, Key: {key}, ResourceVersion: 0, AdditionalErrorMsg: "
-        f"Precondition failed: UID in precondition: {uid}, UID in object meta: {metadata['uid']}",
+        f"Precondition failed: {field} in precondition: {given}, {field} in object meta: {actual}",
     )

@@ -82,7 +82,7 @@ async def watch(registry: Registry, context: RequestContext, etcd: EtcdClient) -
     except (EtcdError, asyncio.CancelledError):
         watcher.end()
         raise
-    if options.timeout_seconds is not None:
+    if options.timeout_seconds:
         context.sim.loop.call_later(options.timeout_seconds, watcher.end)
     return watcher
 
@@ -129,13 +129,13 @@ class InitialEvents(Sequence[WatchEvent]):
 
 
 def _initial_events(registry: Registry, selection: SelectionPredicate, options: Options) -> InitialEvents:
-    """Returns ADDED events for all matching objects, and a final bookmark if the client requested one."""
+    """Returns ADDED events for all matching objects, and a final bookmark if the client allows bookmarks."""
     matches = selection.matches
     objects = registry.cache.candidates(selection.namespace, selection.index_key)
     if matches is not None:
         objects = [stored for stored in objects if matches(stored.object)]
-    wants_end = bool(options.send_initial_events) and options.allow_watch_bookmarks
-    return InitialEvents(objects, registry.cache.bookmark(INITIAL_EVENTS_END) if wants_end else None)
+    end = registry.cache.bookmark(INITIAL_EVENTS_END) if options.allow_watch_bookmarks else None
+    return InitialEvents(objects, end)
 
 
 async def _resume(registry: Registry, watcher: Watcher, version: int, etcd: EtcdClient) -> None:

@@ -19,9 +19,9 @@ from kubesim.api.validation.field import not_supported, required
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.decoding import decode_unstored
-from kubesim.apiserver.registry.object_meta import ensure_namespace_matches_request
+from kubesim.apiserver.registry.object_meta import check_subresource_body, ensure_namespace_matches_request
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.update import guaranteed_update, uid_conflict
+from kubesim.apiserver.registry.update import guaranteed_update, precondition_error
 
 
 async def bind_named_pod(registry: Registry, context: RequestContext) -> Response:
@@ -39,6 +39,7 @@ async def bind_named_pod(registry: Registry, context: RequestContext) -> Respons
 async def bind(registry: Registry, context: RequestContext) -> Response:
     """Assigns the Pod to the node of the Binding."""
     body, warnings = decode_unstored(BINDINGS, context.request)
+    check_subresource_body(BINDINGS, body, context)
     binding = await registry.admission.admit_unstored(context, body)
     target = binding.get("target") or {}
     name = context.request.name
@@ -47,15 +48,13 @@ async def bind(registry: Registry, context: RequestContext) -> Response:
     if not target.get("name"):
         raise invalid(BINDINGS, name, [required("target.name")])
     metadata = binding.get("metadata") or {}
-    if metadata.get("name", name) != name:
-        raise BadRequestError("name in URL does not match name in Binding object")
 
     def compute(current: Stored) -> Object:
         return assign_pod(registry, context, current, target["name"], metadata)
 
     await guaranteed_update(registry, context, compute, lambda _registry, _context, updated, _old: updated)
     status = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
-    return Response(201, status=status, warnings=warnings)
+    return Response(201, status=status, warnings=(*warnings, *context.warnings))
 
 
 def assign_pod(
@@ -65,9 +64,10 @@ def assign_pod(
     pod = current.object
     spec = pod["spec"]
     status = pod.get("status") or {}
-    uid = binding_metadata.get("uid")
-    if uid and uid != pod["metadata"]["uid"]:
-        raise uid_conflict(registry.storage, registry.resource, pod["metadata"], uid)
+    for name, field in (("uid", "UID"), ("resourceVersion", "ResourceVersion")):
+        given = binding_metadata.get(name)
+        if given and given != pod["metadata"][name]:
+            raise precondition_error(registry, context, field, given, pod["metadata"][name])
     why = ""
     if pod["metadata"].get("deletionTimestamp"):
         why = f"pod {current.name} is being deleted, cannot be assigned to a host"

@@ -58,7 +58,10 @@ def object_name(request: Request) -> str:
     """Returns the object's name, without the scheme and port that a proxy URL can include."""
     if request.subresource != "proxy":
         return request.name
-    return split_scheme_name_port(request.name)[1]
+    name = split_scheme_name_port(request.name)[1]
+    if not name or ":" in name:
+        raise BadRequestError(f'invalid {request.resource.kind.lower()} request "{request.name}"')
+    return name
 
 
 def split_scheme_name_port(text: str) -> tuple[str, str, str]:

@@ -8,19 +8,21 @@ in pkg/apis/core/validation/validation.go.
 
 from __future__ import annotations
 
-from kubesim.api.errors import FieldError, invalid
+from collections.abc import Callable
+
+from kubesim.api.errors import FieldError
+from kubesim.api.meta import with_fields
+from kubesim.api.services import MIRROR_POD
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.registry.patch import patch_with
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.update import guaranteed_update, prepare_metadata, replace_with, request_object
-from kubesim.apiserver.validation.containers import (
-    validate_ephemeral_containers,
-)
+from kubesim.apiserver.registry.strategy import reset_field
+from kubesim.apiserver.registry.update import admit_and_validate, guaranteed_update, replace_with, request_object
 from kubesim.apiserver.validation.go_pod import diff, internal_ephemeral_container
-from kubesim.apiserver.validation.pod import pod_context
+from kubesim.apiserver.validation.pod import validate_pod_spec
 
 PATH = "spec.ephemeralContainers"
 
@@ -36,41 +38,44 @@ async def patch_ephemeral(registry: Registry, context: RequestContext) -> Respon
 
 
 def _before_update(registry: Registry, context: RequestContext, requested: Object, old: Object) -> Object:
-    decoded = registry.decoder.decode_update(requested, old, context)
-    ephemeral = (decoded.get("spec") or {}).get("ephemeralContainers")
-    spec = {name: value for name, value in old["spec"].items() if name != "ephemeralContainers"}
-    if ephemeral:
-        spec["ephemeralContainers"] = ephemeral
     return admit_spec_update(
-        registry, context, decoded, old, spec, validate_ephemeral_containers_update(spec, old["spec"])
+        registry, context, requested, old, _drop_non_ephemeral_updates, validate_ephemeral_containers_update
     )
 
 
+def _drop_non_ephemeral_updates(requested: Object, old: Object) -> Object:
+    return with_fields(old, {"ephemeralContainers": requested.get("ephemeralContainers") or None})
+
+
 def admit_spec_update(
-    registry: Registry, context: RequestContext, decoded: Object, old: Object, spec: Object, problems: list[FieldError]
+    registry: Registry,
+    context: RequestContext,
+    requested: Object,
+    old: Object,
+    drop_other_updates: Callable[[Object, Object], Object],
+    validate: Callable[[Object, Object], list[FieldError]],
 ) -> Object:
-    """Admits the old Pod with a new spec. Shared by the subresources that update a part of the spec."""
-    if problems:
-        raise invalid(registry.resource, context.request.name, problems)
-    obj = prepare_metadata(registry, context, {**old, "metadata": decoded.get("metadata") or {}}, old)
-    obj["metadata"] = dict(old["metadata"])  # The resourceVersion has been checked; metadata changes are ignored.
-    obj["spec"] = spec
-    if context.managed_fields_updated:
-        obj["metadata"]["managedFields"] = decoded["metadata"].get("managedFields")
-    else:
-        registry.tracker.track_update(context, obj, old, same_metadata=True)
-    obj = registry.admission.mutate(context, obj, old)
-    registry.strategy.prepare_for_update(obj, old)
-    registry.admission.validate(context, obj, old)
-    return obj
+    """Admits an update of one part of a Pod's spec. `drop_other_updates` takes the requested and the old spec."""
+
+    def prepare(pod: Object, old: Object) -> None:
+        metadata = dict(old["metadata"])
+        reset_field(metadata, pod["metadata"], "managedFields")
+        pod["metadata"] = metadata
+        pod["spec"] = drop_other_updates(pod.get("spec") or {}, old["spec"])
+        registry.strategy.prepare_for_update(pod, old)
+
+    decoded = registry.decoder.decode_update(requested, old, context)
+    reset_field(decoded, old, "status")
+    return admit_and_validate(registry, context, decoded, old, prepare, validate)
 
 
-def validate_ephemeral_containers_update(spec: Object, old: Object) -> list[FieldError]:
-    """Validates the ephemeral containers of `spec`, and that none of those in `old` was changed or removed."""
-    pod = pod_context(spec, {volume.get("name", ""): volume for volume in spec.get("volumes") or ()})
-    problems = validate_ephemeral_containers(spec, "spec", pod)
-    requested = {container.get("name"): container for container in spec.get("ephemeralContainers") or ()}
-    for container in old.get("ephemeralContainers") or ():
+def validate_ephemeral_containers_update(pod: Object, old: Object) -> list[FieldError]:
+    """Validates the Pod's spec, and that no ephemeral container of `old` was changed or removed."""
+    if MIRROR_POD in (old["metadata"].get("annotations") or {}):
+        return [forbidden("[]", "static pods do not support ephemeral containers")]
+    problems = validate_pod_spec(pod["spec"], "spec")
+    requested = {container.get("name"): container for container in pod["spec"].get("ephemeralContainers") or ()}
+    for container in old["spec"].get("ephemeralContainers") or ():
         name = container["name"]
         present = requested.get(name)
         if present is None:

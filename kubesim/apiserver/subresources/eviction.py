@@ -12,7 +12,7 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
 from kubesim.api.disruption import with_allowed_condition
-from kubesim.api.errors import ApiError, BadRequestError, ConflictError, not_found
+from kubesim.api.errors import ApiError, ConflictError, not_found
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import POD_DISRUPTION_BUDGETS, Resource
 from kubesim.api.stored import Object, Stored
@@ -21,6 +21,8 @@ from kubesim.apiserver.access import API_SERVER_NAME, RequestContext
 from kubesim.apiserver.decoding import decode_unstored
 from kubesim.apiserver.explanation import Explanation, Rejection
 from kubesim.apiserver.registry.delete import delete_with
+from kubesim.apiserver.registry.delete_plan import check_preconditions
+from kubesim.apiserver.registry.object_meta import check_subresource_body
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.registry.update import guaranteed_update
 from kubesim.apiserver.subresources.eviction_plan import (
@@ -39,11 +41,10 @@ TRIES_MAX = 20
 async def evict(registry: Registry, context: RequestContext) -> Response:
     """Deletes the Pod with the Eviction's deleteOptions, if its PDB allows a disruption."""
     eviction, warnings = decode_unstored(EVICTION, context.request)
-    if (eviction.get("metadata") or {}).get("name", context.request.name) != context.request.name:
-        raise BadRequestError("name in URL does not match name in Eviction object")
+    check_subresource_body(EVICTION, eviction, context)
     eviction = await registry.admission.admit_unstored(context, eviction)
     options: Object = dict(eviction.get("deleteOptions") or {})
-    is_dry = _is_dry_run(options, context)
+    is_dry = bool(context.request.options.dry_run or options.get("dryRun"))
     for tries_left in reversed(range(TRIES_MAX)):
         pod = await registry.storage.get(registry.key(context))
         if pod is None:
@@ -62,17 +63,7 @@ async def evict(registry: Registry, context: RequestContext) -> Response:
             if not tries_left:
                 raise
     status = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
-    return Response(201, status=status, warnings=warnings)
-
-
-def _is_dry_run(options: Object, context: RequestContext) -> bool:
-    """Whether it is a dry run; the request and the Eviction must not disagree."""
-    in_request = ["All"] if context.request.options.dry_run else []
-    in_body = list(options.get("dryRun") or ())
-    if in_request and in_body and in_request != in_body:
-        message = f"Non-matching dry-run options in request and content: {in_request} and {in_body}"
-        raise BadRequestError(message)
-    return bool(in_request or in_body)
+    return Response(201, status=status, warnings=(*warnings, *context.warnings))
 
 
 async def _check_pdb(registry: Registry, context: RequestContext, pod: Stored, *, is_dry: bool) -> EvictionPlan:
@@ -131,25 +122,16 @@ async def _delete(
     preconditions: dict[str, Any] = dict(options.get("preconditions") or {})
     if only_if_unchanged:
         preconditions.setdefault("resourceVersion", pod.object["metadata"]["resourceVersion"])
-    wanted = preconditions.get("resourceVersion")
-    if not is_dry and wanted in (None, pod.object["metadata"]["resourceVersion"]):
-        marked = await _add_disruption_condition(registry, context)
-        if wanted is not None and marked is not None:
-            preconditions["resourceVersion"] = marked.object["metadata"]["resourceVersion"]
-    if is_dry:
-        options = {**options, "dryRun": ["All"]}
-    await delete_with(registry, context, {**options, "preconditions": preconditions} if preconditions else options)
 
+    def add_condition(current: Stored) -> Object:
+        check_preconditions(registry.resource, current.object["metadata"], preconditions)
+        return with_disruption_target(current.object, context.sim.clock.timestamp())
 
-async def _add_disruption_condition(registry: Registry, context: RequestContext) -> Stored | None:
-    """Adds the condition DisruptionTarget to the Pod."""
-    response = await guaranteed_update(
-        registry,
-        context,
-        lambda current: with_disruption_target(current.object, context.sim.clock.timestamp()),
-        lambda _registry, _context, updated, _old: updated,
-    )
-    return response.stored
+    if not is_dry:
+        marked = await guaranteed_update(registry, context, add_condition, lambda _registry, _context, new, _old: new)
+        if "resourceVersion" in preconditions and marked.stored is not None:
+            preconditions["resourceVersion"] = marked.stored.object["metadata"]["resourceVersion"]
+    await delete_with(registry, context, {**options, "preconditions": preconditions})
 
 
 def with_disruption_target(pod: Object, timestamp: str) -> Object:

@@ -96,8 +96,10 @@ def check_budget(budget: Object, pod: Object) -> EvictionPlan:
         problem = str(condition.get("message", ""))
         why = f"The disruption budget {name} does not allow evicting pods currently because it failed sync: {problem}"
         return EvictionPlan(BROKEN_BUDGET(budget=name, problem=problem, waits_for=waits_for), _violation(why), budget)
-    healthy = status.get("currentHealthy", 0)  # As upstream, even if it still counts a Pod that was just evicted.
+    healthy = status.get("currentHealthy", 0)
     why = f"The disruption budget {name} needs {counts['desired']} healthy pods and has {healthy} currently"
+    if healthy > counts["desired"]:  # For example, the status still counts a Pod that was just evicted.
+        why = f"The disruption budget {name} does not allow evicting pods currently"
     rule = BLOCKED if is_ready(pod) else BLOCKED_UNHEALTHY
     return EvictionPlan(rule(waits_for=waits_for, **counts), _violation(why), budget)
 

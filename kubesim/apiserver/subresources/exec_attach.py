@@ -1,7 +1,7 @@
 """`pods/exec`, `pods/attach` and `pods/portforward`: streaming sessions with a Pod's containers.
 
-An invalid request is rejected. Later failures (the kubelet is unreachable, the container is gone) are reported on the
-session's error channel, because the real API server has already accepted the WebSocket by then.
+A request fails if it is invalid or the kubelet is unreachable. The kubelet's errors, such as a missing container, are
+reported on the session's error channel, as upstream does for a kubelet without the feature ExtendWebSocketsToKubelet.
 
 Upstream: pkg/registry/core/pod/rest/subresources.go, k8s.io/apiserver/pkg/util/proxy/streamtranslator.go.
 """
@@ -12,15 +12,15 @@ from typing import Any
 
 from kubesim.api import json_codec
 from kubesim.api.errors import (
+    ApiError,
     BadRequestError,
 )
 from kubesim.api.session import ERROR, Session, session_pair
 from kubesim.api.stored import Stored
 from kubesim.api.wire import ATTACH, EXEC, PORT_FORWARD, KubeletCall, KubeletError
-from kubesim.apiserver.kubelet_client import DialError, url
+from kubesim.apiserver.kubelet_client import DialError
 from kubesim.apiserver.subresources.connect import ConnectRequest, validate_container
 
-QUERY_NAMES = {"stdin": "input", "stdout": "output", "stderr": "error", "tty": "tty"}
 STREAM_FLAGS = ("stdin", "stdout", "stderr")
 SPECIFY_A_STREAM = "you must specify at least 1 of stdin, stdout, stderr"
 
@@ -50,11 +50,7 @@ async def _stream(connect: ConnectRequest, path: str) -> Session:
     try:
         return await connect.kubelets.call(node, address, call)
     except DialError as error:
-        query: dict[str, object] = {name: "1" for flag, name in QUERY_NAMES.items() if options.get(flag)}
-        if command := options.get("command"):
-            query["command"] = list(command)
-        where = url(address, f"{path}/{request.namespace}/{pod.name}/{container}", query)
-        return error_session(f'error sending request: Post "{where}": {error}')
+        raise ApiError(f"error dialing backend: {error}") from None
     except KubeletError as error:
         return error_session(f"unable to upgrade connection: {error.message}")
 
@@ -69,7 +65,7 @@ async def forward_port(connect: ConnectRequest) -> Session:
     try:
         return await connect.kubelets.call(node, address, call)
     except DialError as error:
-        return error_session(f"error dialing backend: {error}")
+        raise ApiError(f"error dialing backend: {error}") from None
     except KubeletError as error:
         return error_session(error.message)
 

@@ -1,5 +1,6 @@
 """`pods/log`: streams a container's log from its kubelet.
 
+Left out: the status 204 for a Pod without a node.
 Upstream: LogREST in pkg/registry/core/pod/rest/log.go, LocationStreamer in k8s.io/apiserver/pkg/registry/generic/rest.
 """
 
@@ -17,24 +18,14 @@ from kubesim.api.errors import (
 )
 from kubesim.api.resources import Resource
 from kubesim.api.session import Session, session_pair
-from kubesim.api.validation.field import NOT_NEGATIVE, forbidden, not_supported
+from kubesim.api.validation.field import NOT_NEGATIVE, forbidden
 from kubesim.api.validation.field import invalid as invalid_field
 from kubesim.api.wire import LOGS, KubeletCall, KubeletError
 from kubesim.apiserver.kubelet_client import DialError, url
 from kubesim.apiserver.subresources.connect import ConnectRequest, validate_container
 
 POD_LOG_OPTIONS = Resource("", "v1", "PodLogOptions", "podlogoptions")
-STREAMS = ("All", "Stdout", "Stderr")
-KUBELET_QUERY_OPTIONS = (
-    "follow",
-    "limitBytes",
-    "previous",
-    "sinceSeconds",
-    "sinceTime",
-    "stream",
-    "tailLines",
-    "timestamps",
-)
+KUBELET_QUERY_OPTIONS = ("follow", "limitBytes", "previous", "sinceSeconds", "sinceTime", "tailLines", "timestamps")
 
 
 async def read_log(connect: ConnectRequest) -> Session:
@@ -54,7 +45,7 @@ async def read_log(connect: ConnectRequest) -> Session:
     query = {
         name: _query_value(options[name])
         for name in KUBELET_QUERY_OPTIONS
-        if options.get(name) not in (None, False, "")
+        if options.get(name) not in (None, "") and options[name] is not False
     }
     call = KubeletCall(LOGS, request.namespace, pod.name, container, options)
     try:
@@ -86,15 +77,11 @@ def validate_log_options(options: dict[str, Any]) -> list[FieldError]:
     if limit is not None and limit < 1:
         problems.append(invalid_field("limitBytes", limit, "must be greater than 0"))
     if seconds is not None and options.get("sinceTime"):
-        problems.append(forbidden("", "at most one of `sinceTime` or `sinceSeconds` may be specified"))
+        problems.append(forbidden("[]", "at most one of `sinceTime` or `sinceSeconds` may be specified"))
     elif seconds is not None and seconds < 1:
         problems.append(invalid_field("sinceSeconds", seconds, "must be greater than 0"))
-    stream = options.get("stream")
-    if stream and stream not in STREAMS:
-        problems.append(not_supported("stream", stream, STREAMS))
-    elif stream and stream != "All" and tail is not None:
-        message = "`tailLines` and specific `stream` are mutually exclusive for now"
-        problems.append(forbidden("", message))
+    if options.get("stream"):  # The feature gate PodLogsQuerySplitStreams is off.
+        problems.append(forbidden("stream", "may not be specified"))
     return problems
 
 

@@ -3,11 +3,13 @@
 The options are `method`, `path` (the part after `proxy`), `headers` and `body`. The result is a session whose `head`
 has the status code and headers.
 
-Left out: connection upgrades.
+Left out: connection upgrades, the scheme in the URL, and ports of a node other than the kubelet's.
 Upstream: pkg/registry/core/{pod,service,node}/rest, and ResourceLocation in their strategies.
 """
 
 from __future__ import annotations
+
+from collections.abc import Iterator
 
 from kubesim.api.errors import (
     ApiError,
@@ -33,35 +35,47 @@ async def proxy_to_pod(connect: ConnectRequest) -> Session:
         containers = pod.object["spec"]["containers"]
         ports = [each["containerPort"] for container in containers for each in container.get("ports") or ()]
         port = str(ports[0]) if ports else DEFAULT_PORT
-    if not port.isdigit():
+    if not port.isdecimal():
         raise BadRequestError(f'address not allowed: port "{port}" is not a number')
     return await _proxy_to_port(connect, pod, int(port))
 
 
 async def proxy_to_service(connect: ConnectRequest) -> Session:
-    """Proxies to a ready Pod behind a Service."""
+    """Proxies to a random ready Pod behind a Service. A URL without a port selects only an unnamed port."""
     service = await connect.stored()
-    _, _, wanted = split_scheme_name_port(connect.request.name)
-    ports = (service.object.get("spec") or {}).get("ports") or []
-    if not wanted and len(ports) == 1:
-        wanted = ports[0].get("name", "") or str(ports[0]["port"])
-    port = next((each for each in ports if wanted in (each.get("name", ""), str(each["port"])) and wanted), None)
-    if port is None and wanted:
-        raise ServiceUnavailableError(f'no service port "{wanted}" found for service "{service.name}"')
-    for slice_ in connect.all_latest(ENDPOINT_SLICES):
-        labels = slice_.object["metadata"].get("labels") or {}
-        if slice_.namespace != service.namespace or labels.get("kubernetes.io/service-name") != service.name:
+    _, _, port = split_scheme_name_port(connect.request.name)
+    if port.isdecimal():
+        names = {str(each["port"]): each.get("name", "") for each in service.object["spec"].get("ports") or ()}
+        if port not in names:
+            raise ServiceUnavailableError(f'no service port {port} found for service "{service.name}"')
+        port = names[port]
+    slices = [each.object for each in connect.all_latest(ENDPOINT_SLICES) if _belongs_to(each, service)]
+    if not any(slice_.get("endpoints") for slice_ in slices):
+        raise ServiceUnavailableError(f'no endpoints available for service "{service.name}"')
+    backends = [backend for slice_ in slices for backend in _ready_backends(connect, slice_, port)]
+    if not backends:
+        raise ServiceUnavailableError(f'no endpoints available for service "{connect.request.name}"')
+    pod, number = connect.sim.chance.stream("apiserver/service-proxy").choice(backends)
+    return await _proxy_to_port(connect, pod, number)
+
+
+def _belongs_to(slice_: Stored, service: Stored) -> bool:
+    labels = slice_.object["metadata"].get("labels") or {}
+    return slice_.namespace == service.namespace and labels.get("kubernetes.io/service-name") == service.name
+
+
+def _ready_backends(connect: ConnectRequest, slice_: Object, port_name: str) -> Iterator[tuple[Stored, int]]:
+    """Yields the ready Pods of an EndpointSlice, each with the number of the named port."""
+    number = next((each.get("port") for each in slice_.get("ports") or () if each.get("name", "") == port_name), None)
+    if number is None:
+        return
+    for endpoint in slice_.get("endpoints") or ():
+        target = endpoint.get("targetRef") or {}
+        if (endpoint.get("conditions") or {}).get("ready") is False or target.get("kind") != "Pod":
             continue
-        port_name = (port or {}).get("name", "")
-        numbers = [each["port"] for each in slice_.object.get("ports") or () if each.get("name", "") == port_name]
-        for endpoint in slice_.object.get("endpoints") or ():
-            target = endpoint.get("targetRef") or {}
-            if not numbers or (endpoint.get("conditions") or {}).get("ready") is False or target.get("kind") != "Pod":
-                continue
-            pod = connect.latest(PODS, target["name"], service.namespace)
-            if pod is not None:
-                return await _proxy_to_port(connect, pod, numbers[0])
-    raise ServiceUnavailableError(f'no endpoints available for service "{connect.request.name}"')
+        pod = connect.latest(PODS, target.get("name", ""), connect.request.namespace)
+        if pod is not None:
+            yield pod, number
 
 
 async def proxy_to_node(connect: ConnectRequest) -> Session:

@@ -9,6 +9,7 @@ pkg/apis/core/validation/validation.go.
 from __future__ import annotations
 
 from kubesim.api.errors import FieldError
+from kubesim.api.quantity import milli
 from kubesim.api.services import MIRROR_POD
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden, invalid
@@ -37,9 +38,7 @@ async def patch_resize(registry: Registry, context: RequestContext) -> Response:
 
 
 def _before_update(registry: Registry, context: RequestContext, requested: Object, old: Object) -> Object:
-    decoded = registry.decoder.decode_update(requested, old, context)
-    spec = drop_non_resize_updates(decoded.get("spec") or {}, old["spec"])
-    return admit_spec_update(registry, context, decoded, old, spec, validate_resize(spec, old))
+    return admit_spec_update(registry, context, requested, old, drop_non_resize_updates, validate_resize)
 
 
 def drop_non_resize_updates(requested: Object, old: Object) -> Object:
@@ -63,14 +62,15 @@ def _resize_container(requested: Object, old: Object) -> Object:
     return container | {name: requested[name] for name in RESIZED if name in requested}
 
 
-def validate_resize(spec: Object, old_pod: Object) -> list[FieldError]:
-    """Validates resizing a Pod to `spec`."""
-    problems = validate_pod_spec(spec, "spec")
+def validate_resize(pod: Object, old_pod: Object) -> list[FieldError]:
+    """Validates the resize of a Pod."""
+    spec = pod["spec"]
     old = old_pod["spec"]
     if MIRROR_POD in (old_pod["metadata"].get("annotations") or {}):
-        return [*problems, forbidden("", "static pods cannot be resized")]
+        return [forbidden("[]", "static pods cannot be resized")]
     if (old.get("os") or {}).get("name") == "windows":
-        return [*problems, forbidden("", "windows pods cannot be resized")]
+        return [forbidden("[]", "windows pods cannot be resized")]
+    problems = validate_pod_spec(spec, "spec")
     status = old_pod.get("status") or {}
     qos = compute_pod_qos(spec)
     old_qos = status.get("qosClass") or compute_pod_qos(old)
@@ -148,7 +148,8 @@ def _without_resizable(holder: Object | None) -> Object:
         return {}
     resources: Object = dict(holder.get("resources") or {}) if "name" in holder else dict(holder)
     for kind in ("limits", "requests"):
-        rest = {name: amount for name, amount in (resources.pop(kind, None) or {}).items() if name not in RESIZABLE}
+        amounts = resources.pop(kind, None) or {}
+        rest = {name: milli(amount) for name, amount in amounts.items() if name not in RESIZABLE}
         if rest:
             resources[kind] = rest
     return {**holder, "resources": resources} if "name" in holder else resources

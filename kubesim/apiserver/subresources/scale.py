@@ -6,6 +6,7 @@ ReplicaSets, StatefulSets and ReplicationControllers, and for custom resources w
 For server-side apply, the managedFields entries that own the replica count are converted to entries of the Scale and
 back. As upstream, the entry of a new manager has no timestamp.
 
+Left out: upstream leaves the replica count without an owner after an update to 0, which a Scale omits.
 Upstream: ScaleREST in pkg/registry/{apps,core}/KIND/storage, and in pkg/registry/customresource/etcd.go of
 k8s.io/apiextensions-apiserver; scalehandler.go in k8s.io/apimachinery/pkg/util/managedfields.
 """
@@ -14,32 +15,37 @@ from __future__ import annotations
 
 import msgspec
 
-from kubesim.api.errors import BadRequestError, InternalError, invalid, not_found
+from kubesim.api.errors import BadRequestError, InternalError, conflict, invalid, not_found
 from kubesim.api.meta import with_fields
 from kubesim.api.patch import apply_json_patch, apply_merge_patch, apply_strategic_merge_patch
 from kubesim.api.resources import Resource
-from kubesim.api.schema import DecodeError
-from kubesim.api.schema.schema import cannot_be_handled
 from kubesim.api.selectors import equality_selector, label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import NOT_NEGATIVE
 from kubesim.api.validation.field import invalid as invalid_field
+from kubesim.api.validation.metadata import dns_subdomain, validate_metadata
 from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, Response
 from kubesim.apiserver.access import RequestContext, ScaleView
 from kubesim.apiserver.crd.custom_object import CustomStrategy, value_at
-from kubesim.apiserver.decoding import check_kind
+from kubesim.apiserver.decoding import Decoder, check_kind
 from kubesim.apiserver.managed_fields.applying import apply
 from kubesim.apiserver.managed_fields.entries import Entries, Entry, entry_of, identity_of, sort_entries
 from kubesim.apiserver.managed_fields.fieldset import FieldSet, difference, field_set_of
 from kubesim.apiserver.managed_fields.tracking import FieldTracker
+from kubesim.apiserver.registry.object_meta import check_name, ensure_namespace_matches_request
 from kubesim.apiserver.registry.patch import applied_configuration, check_patch_type
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.update import UpdateFunction, before_update, guaranteed_update, replace_with
+from kubesim.apiserver.registry.update import (
+    UpdateFunction,
+    before_update,
+    guaranteed_update,
+    precondition_error,
+    replace_with,
+)
 
 SCALE = Resource("autoscaling", "v1", "Scale", "scales")
 COPIED = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp")
-
-
+UNSET_REPLICAS = -(1 << 31)  # What a patch starts from if a custom resource has no replica count.
 REPLICAS = field_set_of("spec.replicas")
 
 
@@ -47,15 +53,11 @@ async def get_scale(registry: Registry, context: RequestContext) -> Response:
     """Returns the Scale of an object."""
     stored = await registry.storage.get(registry.key(context))
     if stored is None:
-        resource = registry.resource
-        group = resource.group or SCALE.group  # For ReplicationControllers, upstream's error names the Scale's group.
-        named = msgspec.structs.replace(resource, group=group, plural=f"{resource.plural}/scale")
-        raise not_found(resource if resource.custom else named, context.request.name)
-    as_scale = _stored_scale(registry, await registry.from_storage(stored))
-    if registry.resource.custom and "replicas" not in as_scale.object["spec"]:
-        path = _custom_paths(registry)["specReplicasPath"]
+        raise not_found(registry.resource, context.request.name)
+    stored = await registry.from_storage(stored)
+    if path := _missing_replicas_path(registry, stored):
         raise InternalError(f'Internal error occurred: the spec replicas field "{path}" does not exist')
-    return Response(200, as_scale)
+    return Response(200, _stored_scale(registry, stored))
 
 
 async def update_scale(registry: Registry, context: RequestContext) -> Response:
@@ -71,13 +73,15 @@ async def patch_scale(registry: Registry, context: RequestContext) -> Response:
     """Handles a PATCH of the Scale."""
     body = context.request.body
     patch_type = context.request.patch_type
-    check_patch_type(patch_type)
+    check_patch_type(patch_type, custom=registry.resource.custom)
     if patch_type == APPLY_PATCH:
         applied_configuration(context)
         context.managed_fields_updated = True
 
     def compute(current: Stored) -> Object:
         scale = scale_of(registry, current)
+        if _missing_replicas_path(registry, current):
+            scale["spec"] = {"replicas": UNSET_REPLICAS}
         if patch_type == APPLY_PATCH:
             where = _replicas_path(registry)
             return apply_scale(registry.tracker, scale_type(registry), context, current.object, scale, where)
@@ -119,7 +123,7 @@ def _custom_spec_and_status(registry: Registry, obj: Object) -> tuple[Object, Ob
     present: Object = {"replicas": value_at(obj, paths["statusReplicasPath"]) or 0}
     if (where := paths.get("labelSelectorPath")) and (selector := value_at(obj, where)):
         present["selector"] = selector
-    return {} if replicas is None else {"replicas": replicas}, present
+    return {"replicas": replicas} if replicas else {}, present
 
 
 def _custom_paths(registry: Registry) -> Object:
@@ -134,13 +138,20 @@ def _replicas_path(registry: Registry) -> str:
     return path.removeprefix(".")
 
 
+def _missing_replicas_path(registry: Registry, stored: Stored) -> str:
+    """Returns the specReplicasPath of a custom resource that has no value there, and otherwise an empty string."""
+    if not registry.resource.custom:
+        return ""
+    path: str = _custom_paths(registry)["specReplicasPath"]
+    return path if value_at(stored.object, path) is None else ""
+
+
 async def _update_replicas(registry: Registry, context: RequestContext, compute_scale: UpdateFunction) -> Response:
     def compute(current: Stored) -> Object:
-        scale = _decode_scale(registry, compute_scale(current))
-        metadata = scale.get("metadata") or {}
+        scale = Decoder(SCALE, registry.decoder.schema).decode_update(compute_scale(current), {}, context)
+        metadata = dict(scale.get("metadata") or {})
         replicas = (scale.get("spec") or {}).get("replicas", 0)
-        if replicas < 0:
-            raise invalid(SCALE, context.request.name, [invalid_field("spec.replicas", replicas, NOT_NEGATIVE)])
+        _validate_scale(registry, context, current, metadata, replicas)
         *parents, last = _replicas_path(registry).split(".")
         wanted = with_fields(current.object, {last: replicas}, *parents)
         # A resourceVersion in the Scale is a precondition on the scaled object.
@@ -156,12 +167,29 @@ async def _update_replicas(registry: Registry, context: RequestContext, compute_
     )
 
 
-def _decode_scale(registry: Registry, scale: Object) -> Object:
-    """Decodes a Scale. Raises BadRequestError if a value has the wrong type."""
-    try:
-        return registry.decoder.schema.decode(SCALE.api_version, SCALE.kind, scale, "Ignore").object
-    except DecodeError as error:
-        raise cannot_be_handled(SCALE, error) from None
+def _validate_scale(
+    registry: Registry, context: RequestContext, current: Stored, metadata: Object, replicas: int
+) -> None:
+    """Raises ApiError unless a Scale belongs to `current` and is valid."""
+    request = context.request
+    resource = registry.resource
+    ensure_namespace_matches_request(resource, metadata, request.namespace)
+    check_name(metadata, request.name)
+    uid = metadata.get("uid", current.uid)
+    if uid != current.uid and request.verb == "update":
+        raise precondition_error(registry, context, "UID", uid, current.uid)
+    if resource.custom:  # Its strategy validates the replica count.
+        if replicas == UNSET_REPLICAS:
+            raise BadRequestError(f'the spec replicas field ".{_replicas_path(registry)}" cannot be empty')
+        return
+    problems = validate_metadata(metadata, dns_subdomain, namespaced=True)
+    if replicas < 0:
+        problems.append(invalid_field("spec.replicas", replicas, NOT_NEGATIVE))
+    if problems:
+        raise invalid(SCALE, request.name, problems)
+    if uid != current.uid:
+        why = f"Precondition failed: UID in precondition: {uid}, UID in object meta: {current.uid}"
+        raise conflict(msgspec.structs.replace(resource, plural=f"{resource.plural}/scale"), request.name, why)
 
 
 def scale_type(registry: Registry) -> FieldTracker:

@@ -365,7 +365,8 @@ async def test_a_policy_denies_requests_that_store_no_object(sim, boot, resource
         await rule(api, {"expression": "false", "messageExpression": "request.kind.kind"}, rules=[match])
         await bind(api, "p")
         namespace = "default" if resource.namespaced else ""
-        request = Request("create", resource, namespace, "web", subresource, {}, credential=api.credential)
+        body = {} if operation == "CONNECT" else {"metadata": {"name": "web"}}
+        request = Request("create", resource, namespace, "web", subresource, body, credential=api.credential)
         send = api.server.connect if operation == "CONNECT" else api.server.handle
         assert (await refusal(send(request))).message.endswith(f"denied request: {kind}")
 

@@ -254,7 +254,11 @@ async def test_a_webhook_receives_an_eviction_once(sim: Simulation, boot: Any) -
         heard = listen(sim, "a.b.c", lambda _: {})
         await api.pod()
         await configure(api, VALIDATING_WEBHOOKS, hook("a.b.c", rules=[{**RULE, "resources": ["pods/*"]}]))
-        await api.server.handle(Request("create", PODS, "default", "web", "eviction", {}, credential=api.credential))
+        await api.server.handle(
+            Request(
+                "create", PODS, "default", "web", "eviction", {"metadata": {"name": "web"}}, credential=api.credential
+            )
+        )
         assert [(each["operation"], each["kind"]["kind"]) for each in heard] == [("CREATE", "Eviction")]
 
 
@@ -264,7 +268,11 @@ async def test_a_mutating_webhook_changes_the_delete_options_of_an_eviction(sim:
         listen(sim, "a.b.c", lambda _: patch(operation))
         await api.pod(node="n1")
         await configure(api, MUTATING_WEBHOOKS, hook("a.b.c", rules=[{**RULE, "resources": ["pods/eviction"]}]))
-        await api.server.handle(Request("create", PODS, "default", "web", "eviction", {}, credential=api.credential))
+        await api.server.handle(
+            Request(
+                "create", PODS, "default", "web", "eviction", {"metadata": {"name": "web"}}, credential=api.credential
+            )
+        )
         assert api.server.latest(PODS, "web", "default").object["metadata"]["deletionGracePeriodSeconds"] == 7
 
 

@@ -122,7 +122,7 @@ async def test_the_scale_subresource_uses_the_paths_from_the_crd(sim: Simulation
         scale = response.stored.object
         assert (scale["apiVersion"], scale["kind"], scale["spec"]) == ("autoscaling/v1", "Scale", {"replicas": 4})
         assert (await api.get(row, "one")).object["spec"]["replicas"] == 4
-        with pytest.raises(InvalidError, match="must be greater than or equal to 0"):
+        with pytest.raises(InvalidError, match="should be a non-negative integer"):
             await api.call("patch", row, "one", {"spec": {"replicas": -1}}, patch_type=MERGE_PATCH, subresource="scale")
 
 

@@ -209,7 +209,7 @@ async def test_kubectl_can_upgrade_from_client_side_to_server_side_apply(sim: Si
 @pytest.mark.parametrize(
     ("body", "kind", "words"),
     [
-        ([], BadRequestError, "error decoding YAML: json: cannot unmarshal array into Go value of type map"),
+        ([], BadRequestError, "error decoding YAML: .* json: cannot unmarshal array into Go value of type map"),
         ({**config(), "kind": "Secret"}, BadRequestError, "invalid object type: /v1, Kind=Secret"),
         (
             with_fields(config(), {"managedFields": [{"manager": "x"}]}, "metadata"),

@@ -104,7 +104,7 @@ async def test_name_generation_fails_after_eight_collisions(
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "x-aaaaa"}})
         monkeypatch.setattr(sim.chance, "name_suffix", lambda: "aaaaa")
-        with pytest.raises(AlreadyExistsError, match=r'^configmaps "x-aaaaa" already exists$'):
+        with pytest.raises(AlreadyExistsError, match=r'^configmaps "x-aaaaa" already exists, the server was not able'):
             await api.create(CONFIG_MAPS, {"metadata": {"generateName": "x-"}})
 
 
@@ -225,3 +225,29 @@ async def test_a_dry_run_does_everything_but_write(sim: Simulation, boot: Any) -
         assert (listed.items, listed.revision) == ([], revision)
         with pytest.raises(InvalidError):
             await api.create(PODS, {"metadata": {"name": "p"}, "spec": {}}, dry_run=True)
+
+
+async def test_a_dry_run_reports_that_the_name_is_taken(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(CONFIG_MAPS, {"metadata": {"name": "a", "resourceVersion": "5"}}, dry_run=True)
+        await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
+        with pytest.raises(AlreadyExistsError, match=r"already exists$"):
+            await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}}, dry_run=True)
+        with pytest.raises(AlreadyExistsError, match="not able to generate a unique name"):
+            await api.create(CONFIG_MAPS, {"metadata": {"name": "a", "generateName": "a"}})
+
+
+async def test_the_status_of_a_new_object_is_decoded_before_it_is_dropped(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        body = {"metadata": {"name": "a"}, "status": {"state": "Active"}}
+        response = await api.call("create", NAMESPACES, body=body)
+        assert response.warnings == ('unknown field "status.state"',)
+
+
+async def test_a_create_keeps_the_owners_of_fields_that_it_does_not_set(sim: Simulation, boot: Any) -> None:
+    entry = {"manager": "helm", "operation": "Apply", "apiVersion": "v1", "fieldsType": "FieldsV1"}
+    metadata = {"name": "a", "managedFields": [{**entry, "fieldsV1": {"f:data": {"f:a": {}, "f:b": {}}}}]}
+    async with boot(sim) as api:
+        created = await api.create(CONFIG_MAPS, {"metadata": metadata, "data": {"a": "1"}})
+        owned = [entry["fieldsV1"]["f:data"] for entry in created.object["metadata"]["managedFields"]]
+        assert owned == [{"f:b": {}}, {".": {}, "f:a": {}}]

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 import pytest
 
 from kubesim.api.errors import BadRequestError, ConflictError, InvalidError, NotFoundError
-from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, REPLICATION_CONTROLLERS
+from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, PODS, REPLICATION_CONTROLLERS
 from kubesim.api.wire import DELETED, MODIFIED
+from kubesim.apiserver.admission.plugin import AdmissionPlugin, Attributes, Target
 from kubesim.sim import Simulation
 
 
@@ -195,7 +197,64 @@ async def test_invalid_delete_options_are_rejected(sim: Simulation, boot: Any) -
             await api.delete(CONFIG_MAPS, "a", {"propagationPolicy": "Sideways"})
         assert str(refusal.value) == (
             'DeleteOptions.meta.k8s.io "" is invalid: propagationPolicy: Unsupported value: "Sideways": '
-            'supported values: "Background", "Foreground", "Orphan", "nil"'
+            'supported values: "Foreground", "Background", "Orphan", "nil"'
         )
         with pytest.raises(BadRequestError, match="cannot be handled as a DeleteOptions"):
             await api.delete(CONFIG_MAPS, "a", {"gracePeriodSeconds": "soon"})
+
+
+async def test_a_shorter_grace_period_counts_from_the_first_delete(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.pod(node="n1")
+        await api.delete(PODS, "web")
+        await asyncio.sleep(10)
+        shortened = await api.delete(PODS, "web", {"gracePeriodSeconds": 15})
+        await asyncio.sleep(5)
+        assert shortened.stored.object["metadata"]["deletionTimestamp"] == sim.clock.timestamp()
+        overdue = await api.delete(PODS, "web", {"gracePeriodSeconds": 5})
+        assert overdue.stored.object["metadata"]["deletionGracePeriodSeconds"] == 1
+
+
+async def test_an_eviction_and_a_repeated_delete_bypass_delete_admission(sim: Simulation, boot: Any) -> None:
+    class DenyDeletes(AdmissionPlugin):
+        name = "DenyDeletes"
+
+        def handles(self, target: Target) -> bool:
+            return True
+
+        def validate_deletion(self, attributes: Attributes) -> None:
+            raise BadRequestError("denied")
+
+    async with boot(sim, plugins=[DenyDeletes]) as api:
+        await api.pod(node="n1")
+        await api.call("create", PODS, "web", {"metadata": {"name": "web"}}, subresource="eviction")
+        await api.delete(PODS, "web")
+        with pytest.raises(BadRequestError, match="denied"):
+            await api.delete(PODS, "web", {"gracePeriodSeconds": 0})
+
+
+async def test_delete_options_may_be_null_but_not_misspelt(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.deployment()
+        with pytest.raises(InvalidError, match="dryRun: Unsupported value"):
+            await api.delete(DEPLOYMENTS, "web", {"dryRun": ["all"]})
+        with pytest.raises(ConflictError, match=r'fulfilled on Deployment\.apps "web"'):
+            await api.delete(DEPLOYMENTS, "web", {"preconditions": {"uid": ""}})
+        nulls = {"dryRun": None, "propagationPolicy": None, "preconditions": {"uid": None}}
+        await api.delete(DEPLOYMENTS, "web", nulls)
+
+
+async def test_an_event_does_not_wait_for_the_garbage_collector(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(EVENTS, {"metadata": {"name": "a"}})
+        await api.delete(EVENTS, "a", {"propagationPolicy": "Foreground"})
+        assert not (await api.list(EVENTS)).items
+
+
+async def test_removing_the_last_finalizer_returns_the_object_without_it(sim: Simulation, boot: Any) -> None:
+    """Otherwise `kubectl patch` prints "no change"."""
+    async with boot(sim) as api:
+        await api.create(CONFIG_MAPS, {"metadata": {"name": "a", "finalizers": ["example.com/f"]}})
+        assert (await api.delete(CONFIG_MAPS, "a", {"orphanDependents": False})).code == 202
+        patched = await api.patch(CONFIG_MAPS, "a", {"metadata": {"finalizers": None}})
+        assert "finalizers" not in patched.object["metadata"]

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -160,10 +162,10 @@ async def test_listing_a_future_revision_times_out(sim: Simulation, boot: Any) -
     """The server waits three seconds for the revision."""
     async with boot(sim) as api:
         begin = sim.clock.now()
-        with pytest.raises(ServerTimeoutError, match=r"^Too large resource version: 1000, current: \d+$"):
+        with pytest.raises(ServerTimeoutError, match=r"^Timeout: Too large resource version: 1000, current: \d+$"):
             await api.list(CONFIG_MAPS, resource_version="1000")
         assert sim.clock.now() == begin + 3.0
-        with pytest.raises(ServerTimeoutError, match=r"^Too large resource version: 1000"):
+        with pytest.raises(ServerTimeoutError, match=r"^Timeout: Too large resource version: 1000"):
             await api.list(CONFIG_MAPS, resource_version="1000", resource_version_match="Exact")
 
 
@@ -200,3 +202,21 @@ async def test_a_get_reads_etcd_unless_the_resource_version_is_0(sim: Simulation
         assert (await api.get(NODES, "n1")) is made
         with pytest.raises(NotFoundError, match=r'^nodes "n1" not found$'):
             await api.get(NODES, "n1", resource_version="0")
+
+
+async def test_a_get_waits_for_its_resource_version(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        node = await api.node()
+        assert (await api.get(NODES, "n1", resource_version=str(node.revision))).uid == node.uid
+        with pytest.raises(ServerTimeoutError, match=r"^Timeout: Too large resource version: 1000,"):
+            await api.get(NODES, "n1", resource_version="1000")
+
+
+async def test_a_list_reads_etcd_if_the_watch_cache_does_not_catch_up(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        cache = api.server.registries["", "nodes"].cache
+        api.server.registries["", "nodes"].cache = SimpleNamespace(
+            revision=0, wait_until_fresh=lambda _: asyncio.sleep(60), close=cache.close
+        )
+        await api.node()
+        assert [node.name for node in (await api.list(NODES)).items] == ["n1"]

@@ -2,13 +2,27 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 import pytest
 
-from kubesim.api.errors import ApiError, BadRequestError, ConflictError, InvalidError, NotFoundError
+from kubesim.api.errors import ApiError, BadRequestError, ConflictError, ForbiddenError, InvalidError, NotFoundError
 from kubesim.api.meta import with_fields
-from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, ENDPOINT_SLICES, EVENTS, LEASES, PODS
+from kubesim.api.resources import (
+    CONFIG_MAPS,
+    DEPLOYMENTS,
+    ENDPOINT_SLICES,
+    EVENTS,
+    LEASES,
+    NAMESPACES,
+    PODS,
+    ROLE_BINDINGS,
+    ROLES,
+)
+from kubesim.api.stored import Object
+from kubesim.api.wire import APPLY_PATCH, ClientCertificate
+from kubesim.apiserver.admission.plugin import UPDATE, AdmissionPlugin, Attributes, Target
 from kubesim.etcd import Member
 from kubesim.sim import Simulation
 
@@ -107,7 +121,7 @@ async def test_an_update_with_another_uid_is_rejected(sim: Simulation, boot: Any
             await api.update(CONFIG_MAPS, {"metadata": {"name": "a", "uid": "other"}, "data": {"k": "v"}})
         assert str(refusal.value) == (
             'Operation cannot be fulfilled on configmaps "a": StorageError: invalid object, Code: 4, '
-            "Key: /configmaps/default/a, ResourceVersion: 0, AdditionalErrorMsg: "
+            "Key: /registry/configmaps/default/a, ResourceVersion: 0, AdditionalErrorMsg: "
             f"Precondition failed: UID in precondition: other, UID in object meta: {made.uid}"
         )
 
@@ -183,3 +197,88 @@ async def test_a_dry_run_update_returns_the_object_but_does_not_write(sim: Simul
         tried = await api.update(DEPLOYMENTS, with_fields(made.object, {"replicas": 9}, "spec"), dry_run=True)
         assert tried.object["spec"]["replicas"] == 9
         assert (await api.get(DEPLOYMENTS, "web")) is made
+
+
+async def test_an_update_or_apply_that_creates_needs_the_verb_create(sim: Simulation, boot: Any) -> None:
+    lease = {"apiVersion": LEASES.api_version, "kind": "Lease", "metadata": {"name": "a"}}
+    rule = {"apiGroups": ["*"], "resources": ["leases"], "verbs": ["update", "patch"]}
+    binding = {"roleRef": {"kind": "Role", "name": "r"}, "subjects": [{"kind": "User", "name": "bob"}]}
+    bob = ClientCertificate("bob", ())
+    async with boot(sim) as api:
+        await api.create(ROLES, {"metadata": {"name": "r"}, "rules": [rule]})
+        await api.create(ROLE_BINDINGS, {"metadata": {"name": "r"}, **binding})
+        await asyncio.sleep(1)
+        with pytest.raises(ForbiddenError, match='User "bob" cannot create resource "leases"'):
+            await api.update(LEASES, lease, credential=bob)
+        with pytest.raises(ForbiddenError, match='User "bob" cannot create resource "leases"'):
+            await api.patch(LEASES, "a", lease, APPLY_PATCH, field_manager="m", credential=bob)
+        await api.create(LEASES, lease)
+        await api.patch(LEASES, "a", lease, APPLY_PATCH, field_manager="m", credential=bob)
+
+
+async def test_an_update_recreates_a_deleted_lease_only_without_its_uid(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        lease = await api.create(LEASES, {"metadata": {"name": "a"}})
+        await api.delete(LEASES, "a")
+        with pytest.raises(ConflictError, match=r"Key: /registry/leases/default/a, .* UID in object meta: $"):
+            await api.update(LEASES, lease.object)
+        assert (await api.update(LEASES, with_fields(lease.object, {"uid": None}, "metadata"))).uid != lease.uid
+
+
+async def test_a_server_with_a_stale_cache_loses_no_write(sim: Simulation, boot: Any) -> None:
+    config = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"k": "1"}}
+    async with boot(sim) as api:
+        cached = api.server.registries["", "configmaps"].storage.latest
+        stale = await api.create(CONFIG_MAPS, config)
+        await api.patch(CONFIG_MAPS, "a", {"data": {"k": "2"}})
+        cached[stale.key] = stale
+        await api.patch(CONFIG_MAPS, "a", {"data": {"k": "1"}})
+        assert (await api.get(CONFIG_MAPS, "a")).object["data"] == {"k": "1"}
+        await api.delete(CONFIG_MAPS, "a")
+        cached[stale.key] = stale
+        assert (await api.patch(CONFIG_MAPS, "a", config, APPLY_PATCH, field_manager="m")).uid != stale.uid
+
+
+class SlowLabeler(AdmissionPlugin):
+    """Copies an annotation to a label, tries to set the generation, and takes time like a webhook."""
+
+    name = "SlowLabeler"
+
+    def handles(self, target: Target) -> bool:
+        return target.operation == UPDATE
+
+    def mutate(self, attributes: Attributes) -> Object:
+        labels = attributes.obj["metadata"].get("annotations")
+        return with_fields(attributes.obj, {"labels": labels, "generation": 9}, "metadata")
+
+    async def reserve(self, attributes: Attributes) -> None:
+        await asyncio.sleep(0.01)
+
+
+async def test_concurrent_patches_do_not_conflict(sim: Simulation, boot: Any) -> None:
+    async with boot(sim, plugins=[SlowLabeler]) as api:
+        await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
+        await asyncio.gather(*(api.patch(CONFIG_MAPS, "a", {"data": {key: "1"}}) for key in "abcdefgh"))
+        assert len((await api.get(CONFIG_MAPS, "a")).object["data"]) == 8
+
+
+async def test_the_metadata_that_admission_sets_is_checked(sim: Simulation, boot: Any) -> None:
+    async with boot(sim, plugins=[SlowLabeler]) as api:
+        await api.create(CONFIG_MAPS, {"metadata": {"name": "a", "annotations": {"k": "not a label"}}})
+        with pytest.raises(InvalidError, match=r"metadata\.labels"):
+            await api.patch(CONFIG_MAPS, "a", {"data": {"k": "1"}})
+        patched = await api.patch(CONFIG_MAPS, "a", {"metadata": {"annotations": {"k": "v"}}})
+        assert "generation" not in patched.object["metadata"]
+
+
+async def test_finalizing_a_namespace_runs_admission(sim: Simulation, boot: Any) -> None:
+    async with boot(sim, plugins=[SlowLabeler]) as api:
+        created = await api.create(NAMESPACES, {"metadata": {"name": "a", "annotations": {"k": "v"}}})
+        finalized = await api.update(NAMESPACES, created.object, subresource="finalize")
+        assert finalized.object["metadata"]["labels"]["k"] == "v"
+
+
+async def test_admission_cannot_change_other_fields_through_a_resize(sim: Simulation, boot: Any) -> None:
+    async with boot(sim, plugins=[SlowLabeler]) as api:
+        await api.pod()
+        assert (await api.patch(PODS, "web", {}, subresource="resize")).object["metadata"]["generation"] == 1

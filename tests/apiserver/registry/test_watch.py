@@ -176,7 +176,7 @@ async def test_after_compaction_an_old_revision_is_gone(sim: Simulation, boot: A
 async def test_a_watch_from_a_future_revision_is_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         stream = await api.watch(PODS, resource_version="100000")
-        with pytest.raises(Exception, match=r"^Too large resource version: 100000, current: \d+$"):
+        with pytest.raises(Exception, match=r"^Timeout: Too large resource version: 100000, current: \d+$"):
             await stream.next()
 
 
@@ -248,3 +248,18 @@ async def test_all_watches_end_when_etcd_cancels_the_watch_of_the_cache(
         fresh = await api.watch(CONFIG_MAPS)
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         assert await events_of(fresh) == [(ADDED, "a")]
+
+
+async def test_a_timeout_of_zero_does_not_end_a_watch(sim: Simulation, boot: Any, events_of: Any) -> None:
+    async with boot(sim) as api:
+        stream = await api.watch(PODS, timeout_seconds=0)
+        await asyncio.sleep(1)
+        await api.pod()
+        assert await events_of(stream) == [(ADDED, "web")]
+
+
+async def test_a_bookmark_ends_the_initial_events_by_default(sim: Simulation, boot: Any, drained: Any) -> None:
+    async with boot(sim) as api:
+        await api.pod()
+        stream = await api.watch(PODS, allow_watch_bookmarks=True)
+        assert [event.type for event in await drained(stream)] == [ADDED, BOOKMARK]

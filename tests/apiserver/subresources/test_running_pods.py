@@ -6,9 +6,10 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.errors import InvalidError
-from kubesim.api.resources import PODS
-from kubesim.api.wire import STRATEGIC_MERGE_PATCH
+from kubesim.api.errors import InvalidError, ServiceUnavailableError
+from kubesim.api.resources import ENDPOINT_SLICES, PODS, SERVICES
+from kubesim.api.services import MIRROR_POD
+from kubesim.api.wire import STRATEGIC_MERGE_PATCH, Request
 from kubesim.sim import Simulation
 
 
@@ -119,3 +120,40 @@ async def test_an_invalid_resize_is_rejected(sim: Simulation, boot: Any, wanted:
         await api.pod(containers=[{"name": "c", "image": "nginx", "resources": {"requests": {"cpu": "100m"}}}])
         with pytest.raises(InvalidError, match=words):
             await api.patch(PODS, "web", resources(resources=wanted), STRATEGIC_MERGE_PATCH, subresource="resize")
+
+
+async def test_a_static_pod_cannot_get_an_ephemeral_container(sim: Simulation, boot: Any) -> None:
+    containers = [{"name": "c", "image": "nginx"}]
+    metadata = {"name": "web", "annotations": {MIRROR_POD: "hash"}}
+    patch = {"spec": {"ephemeralContainers": [{"name": "debugger", "image": "busybox"}]}}
+    async with boot(sim) as api:
+        await api.create(PODS, {"metadata": metadata, "spec": {"nodeName": "n1", "containers": containers}})
+        with pytest.raises(InvalidError, match=r"\[\]: Forbidden: static pods do not support ephemeral containers"):
+            await api.patch(PODS, "web", patch, subresource="ephemeralcontainers")
+
+
+async def test_the_service_proxy_needs_a_named_port_and_picks_any_endpoint(sim: Simulation, boot: Any) -> None:
+    ports = [{"name": "http", "port": 80}]
+    async with boot(sim) as api:
+        endpoints = []
+        for name, address in (("a", "10.244.0.1"), ("b", "10.244.0.2")):
+            await api.pod(name, "n1")
+            await api.patch(PODS, name, {"status": {"podIP": address}}, subresource="status")
+            endpoints.append({"addresses": [address], "targetRef": {"kind": "Pod", "name": name}})
+        metadata = {"name": "web", "labels": {"kubernetes.io/service-name": "web"}}
+        await api.create(SERVICES, {"metadata": metadata, "spec": {"ports": ports}})
+        await api.create(
+            ENDPOINT_SLICES, {"metadata": metadata, "addressType": "IPv4", "ports": ports, "endpoints": endpoints}
+        )
+
+        async def error_of(target: str) -> str:
+            with pytest.raises(ServiceUnavailableError) as raised:
+                await api.server.connect(
+                    Request("get", SERVICES, "default", target, "proxy", credential=api.credential)
+                )
+            return raised.value.message
+
+        assert await error_of("web") == 'no endpoints available for service "web"'
+        assert await error_of("web:81") == 'no service port 81 found for service "web"'
+        # There is no kubelet, so each error names the address that was dialed.
+        assert len({await error_of(target) for target in ("web:80", "web:http") * 10}) == 2

@@ -232,3 +232,35 @@ async def test_the_spec_finalizers_of_a_namespace_change_only_through_finalize(s
         )
         assert not (bare.object.get("spec") or {}).get("finalizers")
         assert (await api.get(NAMESPACES, "dev")).object["status"] == {"phase": "Active"}
+
+
+async def test_a_subresource_checks_which_object_its_body_names(sim: Simulation, boot: Any) -> None:
+    requests: list[tuple[str, Any, str, dict[str, Any]]] = [
+        ("update", DEPLOYMENTS, "scale", {}),
+        ("create", PODS, "binding", {"target": {"name": "n1"}}),
+        ("create", PODS, "eviction", {}),
+    ]
+    async with boot(sim) as api:
+        await api.deployment()
+        await api.pod()
+        for verb, resource, subresource, body in requests:
+            for wrong in ({}, {"name": "other"}, {"name": "web", "namespace": "other"}):
+                with pytest.raises(BadRequestError):
+                    await api.call(verb, resource, "web", {**body, "metadata": wrong}, subresource=subresource)
+            for stale in ({"uid": "other"}, {"resourceVersion": "1"}):
+                sent = {**body, "metadata": {"name": "web", **stale}, "deleteOptions": {"preconditions": stale}}
+                before = await api.get(resource, "web")
+                with pytest.raises(ConflictError):
+                    await api.call(verb, resource, "web", sent, subresource=subresource)
+                assert (await api.get(resource, "web")).revision == before.revision
+            await api.call(verb, resource, "web", {**body, "metadata": {"name": "web"}}, subresource=subresource)
+
+
+async def test_an_unknown_field_of_a_scale_is_reported(sim: Simulation, boot: Any) -> None:
+    scale = {"metadata": {"name": "web"}, "spec": {"replica": 2}}
+    async with boot(sim) as api:
+        await api.deployment()
+        with pytest.raises(BadRequestError, match="strict decoding error"):
+            await api.update(DEPLOYMENTS, scale, subresource="scale", field_validation="Strict")
+        response = await api.call("patch", DEPLOYMENTS, "web", scale, subresource="scale", patch_type=MERGE_PATCH)
+        assert response.warnings == ('unknown field "spec.replica"',)

@@ -90,7 +90,7 @@ async def test_a_missing_target_is_reported_as_failed_get_scale(sim: Simulation,
         await world.client.create(HORIZONTAL_POD_AUTOSCALERS, autoscaler("odd", scaleTargetRef=unknown))
         await world.run_for(16)
         assert sorted(world.events("FailedGetScale")) == [
-            'deployments/scale.apps "web" not found',
+            'deployments.apps "web" not found',
             'no matches for kind "Nothing" in group "apps"',
         ]
         (condition,) = (await status_of(world))["conditions"]

@@ -16,7 +16,9 @@ from kubesim.api.validation.metadata import qualified_name
 from kubesim.apiserver.defaulting import add_missing_fields
 from kubesim.apiserver.kinds.columns import NAME, UNKNOWN, Column, Moment, Printer, wide
 from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion
 from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.sim import Clock
 
 FIELD_LENGTH_MAX = 128
 _EVENT: Object = {
@@ -41,6 +43,11 @@ class EventStrategy(Strategy):
     allow_create_on_update: ClassVar[bool] = True
     validates_metadata: ClassVar[bool] = False
     lifetime_seconds: ClassVar[int | None] = 3600
+
+    def plan_deletion(self, obj: Object, options: DeleteOptions, clock: Clock) -> Deletion:
+        """Ignores the propagation policy: the garbage collector does not watch Events, so its finalizer would stay."""
+        background = DeleteOptions(propagation_policy="Background", preconditions=options.preconditions)
+        return super().plan_deletion(obj, background, clock)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """An Event must be in the namespace of its object. One with an `eventTime` must also name its reporter."""
