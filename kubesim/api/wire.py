@@ -104,6 +104,7 @@ class Request(msgspec.Struct, frozen=True):
     causes: tuple[Cause, ...] = ()
     is_from_built_in: bool = False  # See `Client.is_built_in`.
     command: UserCommand | None = None
+    requested_resource: Resource | None = None  # Set if the request was converted to the storage version.
 
 
 class Response(msgspec.Struct, frozen=True):

@@ -10,6 +10,7 @@ import posixpath
 from base64 import b64encode
 from collections.abc import Iterable, Iterator
 
+from kubesim.api.key_pair import key_pair_error
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import CONFIG_MAPS, SECRETS
 from kubesim.api.stored import Object
@@ -66,22 +67,9 @@ def tls_secret(session: Session, name: str) -> Object:
     if not all(paths):
         raise KubectlError("key and cert must be specified")
     certificate, key = (session.read_file(path, f"Cannot read file {path}, ") for path in paths)
-    _check_pair(certificate, key)
+    if problem := key_pair_error(certificate, key):
+        raise KubectlError(problem)
     return _named(session, secret_of(name, [("tls.crt", certificate), ("tls.key", key)], "kubernetes.io/tls"))
-
-
-def _check_pair(certificate: bytes, key: bytes) -> None:
-    from cryptography import x509
-    from cryptography.hazmat.primitives.serialization import load_pem_private_key
-
-    what = "certificate"
-    try:
-        public = x509.load_pem_x509_certificate(certificate).public_key()
-        what = "key"
-        if load_pem_private_key(key, None).public_key() != public:
-            raise KubectlError("tls: private key does not match public key")
-    except (ValueError, TypeError):
-        raise KubectlError(f"tls: failed to find any PEM data in {what} input") from None
 
 
 def config_map_of(name: str, given: Entries) -> Object:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from kubesim.api.errors import InvalidError
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, DEPLOYMENTS, HORIZONTAL_POD_AUTOSCALERS, NODES, PODS
 from kubesim.api.wire import MERGE_PATCH
 from tests.testing.operators import DEFINITION
@@ -24,7 +25,12 @@ async def test_the_owner_of_a_condition_writes_a_complete_one_again(cluster, res
     stored = (await cluster.client.list(resource, namespace)).items[0]
     conditions = [{name: each[name] for name in fields} for each in stored.object["status"]["conditions"]]
     patch = {"status": {"conditions": conditions}}
-    await cluster.client.patch(resource, stored.name, patch, namespace, subresource="status", patch_type=MERGE_PATCH)
+    write = cluster.client.patch(resource, stored.name, patch, namespace, subresource="status", patch_type=MERGE_PATCH)
+    if resource is PODS and "type" not in fields:
+        with pytest.raises(InvalidError, match="name part must be non-empty"):
+            await write
+        return
+    await write
     for node in cluster.nodes:  # A kubelet reads the conditions of its Pods when it starts.
         cluster.faults.crash(f"kubelet/{node.name}")
         cluster.faults.restart(f"kubelet/{node.name}")

@@ -275,6 +275,7 @@ def to_storage_version(request: Request) -> Request:
     return msgspec.structs.replace(
         request,
         resource=storage_resource(resource),
+        requested_resource=resource,
         body=to_stored(resource, request.body) if request.verb in ("create", "update", "patch") else request.body,
         options=msgspec.structs.replace(options, field_selector=selector),
     )

@@ -1,7 +1,7 @@
 """Handles a create (POST).
 
 The steps are: decoding and defaulting, mutating admission, system fields (UID, creation timestamp, generated name), the
-strategy's `prepare_for_create`, validation, validating admission (quota last), allocation of ClusterIPs and NodePorts,
+strategy's `prepare_for_create`, validation, allocation of ClusterIPs and NodePorts, validating admission (quota last),
 and the write to etcd. The write fails if the name is taken; a generated name is then generated again.
 
 Left out: a client's `metadata.generation`, which upstream keeps for kinds that do not use it; repeating the other steps
@@ -91,22 +91,21 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
 
     if request.verb != "create":  # An update or an apply of an object that does not exist.
         registry.peers.authorize(context.user, msgspec.structs.replace(request, verb="create"))
-    registry.admission.validate(context, obj, None)
-    await registry.admission.reserve(context, obj, None)  # Validating webhooks, then ResourceQuota.
-    if "resourceVersion" in obj["metadata"] and not dry_run:  # Upstream checks this last, in its storage layer.
-        raise ApiError("resourceVersion should not be set on objects to be created")
-
-    if registry.custom is not None:
-        obj = await registry.custom.converter.to_storage(obj)
     registry.strategy.allocate(obj, None, dry_run=dry_run)
-    warnings = (*context.warnings, *omission_warnings(context, obj, None))
-    if dry_run:
-        registry.strategy.release(obj, None)
-        result = dry_run_result(obj)
-        if not generated and (existing := await registry.storage.get(result.key)) is not None:
-            raise _already_exists_error(registry.resource, obj, existing)
-        return Response(201, result, warnings=warnings)
     try:
+        registry.admission.validate(context, obj, None)
+        await registry.admission.reserve(context, obj, None)  # Validating webhooks, then ResourceQuota.
+        if "resourceVersion" in obj["metadata"] and not dry_run:  # Upstream checks this last, in its storage layer.
+            raise ApiError("resourceVersion should not be set on objects to be created")
+        if registry.custom is not None:
+            obj = await registry.custom.converter.to_storage(obj)
+        warnings = (*context.warnings, *omission_warnings(context, obj, None))
+        if dry_run:
+            result = dry_run_result(obj)
+            if not generated and (existing := await registry.storage.get(result.key)) is not None:
+                raise _already_exists_error(registry.resource, obj, existing)
+            registry.strategy.release(obj, None)
+            return Response(201, result, warnings=warnings)
         stored = await _write(registry, context, obj, attempts=GENERATE_ATTEMPTS_MAX if generated else 1)
     except BaseException:  # Also on cancellation, or the allocated ClusterIP would leak.
         registry.strategy.release(obj, None)
@@ -176,6 +175,8 @@ def _validate(registry: Registry, context: RequestContext, obj: Object) -> None:
     if found := validate(obj):
         found = print_empty_fields(found, obj, context, validate)
         problems = problems + found if strategy.validates_metadata else found
+    if not context.request.is_from_built_in:
+        problems = problems + strategy.validate_client_write(context.request, obj, None)
     if problems:
         error = invalid(resource, metadata.get("name", ""), problems)
         context.rejection = Rejection(error, Explanation(INVALID(problem=str(problems[0]))), obj)

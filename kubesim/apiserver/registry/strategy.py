@@ -23,6 +23,7 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import Problems
 from kubesim.api.validation.metadata import dns_subdomain, path_segment
+from kubesim.api.wire import Request
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion, plan_deletion
 from kubesim.apiserver.registry.disabled_fields import (
     Path,
@@ -142,6 +143,13 @@ class Strategy:
 
     def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
         """Validates an update of the status subresource."""
+        return []
+
+    def default_client_status(self, obj: Object, old: Object) -> None:
+        """Sets the defaults of a status update. Skipped for built-in components, which write a complete status."""
+
+    def validate_client_write(self, request: Request, obj: Object, old: Object | None) -> list[FieldError]:
+        """Runs further validation of a create or update. Skipped for built-in components, to keep their writes fast."""
         return []
 
     def canonicalize(self, obj: Object) -> None:

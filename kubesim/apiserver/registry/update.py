@@ -216,6 +216,8 @@ def before_status_update(registry: Registry, context: RequestContext, requested:
     """Returns the object to store after a PUT or PATCH of `/status`."""
     strategy = registry.strategy
     decoded = registry.decoder.decode_status(requested, old, context)
+    if not context.request.is_from_built_in:
+        strategy.default_client_status(decoded, old)
     prepare = strategy.prepare_for_status_update
     validate = strategy.validate_status_update
     return admit_and_validate(registry, context, decoded, old, prepare, validate)
@@ -243,6 +245,8 @@ def admit_and_validate(
     prepare(obj, old)
     if problems := validate(obj, old):
         problems = print_empty_fields(problems, obj, context, lambda candidate: validate(candidate, old))
+    if not context.request.is_from_built_in:
+        problems = problems + registry.strategy.validate_client_write(context.request, obj, old)
     if not same_metadata or problems:
         problems = _validate_metadata(registry, obj["metadata"], old["metadata"]) + problems
     if problems:

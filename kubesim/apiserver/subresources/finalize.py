@@ -22,4 +22,6 @@ def _before_update(registry: Registry, context: RequestContext, wanted: Object, 
     strategy = registry.strategy
     assert isinstance(strategy, NamespaceStrategy), "only namespaces are finalized"
     decoded = registry.decoder.decode_update(wanted, old, context)
-    return admit_and_validate(registry, context, decoded, old, strategy.prepare_for_finalize, strategy.validate_update)
+    return admit_and_validate(
+        registry, context, decoded, old, strategy.prepare_for_finalize, strategy.validate_finalize
+    )

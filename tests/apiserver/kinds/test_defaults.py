@@ -106,7 +106,7 @@ def test_explicit_values_are_not_overwritten():
         ("nginx", "Always"), ("nginx:latest", "Always"), ("nginx:1.25", "IfNotPresent"), ("", "IfNotPresent"),
         ("Nginx", "IfNotPresent"), ("my app:latest", "IfNotPresent"),
         ("registry:5000/nginx", "Always"), ("registry:5000/nginx:2", "IfNotPresent"),
-        ("nginx@sha256:ab", "IfNotPresent"), ("nginx:latest@sha256:ab", "Always"),
+        ("nginx@sha256:ab", "IfNotPresent"), ("nginx:latest@sha256:" + "ab" * 32, "Always"),
         ("nginx:1@sha256:ab", "IfNotPresent"),
     ],
 )  # fmt: skip

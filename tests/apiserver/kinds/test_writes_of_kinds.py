@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
 import yaml
 
-from kubesim.api.errors import InvalidError
+from kubesim.api.certificates import make_certificate
+from kubesim.api.errors import ApiError, InvalidError
+from kubesim.api.key_pair import key_pair_error
 from kubesim.api.patch.json_patch import apply_merge_patch
-from kubesim.api.resources import JOBS, RESOURCES, SERVICES
+from kubesim.api.resources import BY_PLURAL, JOBS, NAMESPACES, RESOURCES, SERVICES
 from kubesim.api.stored import Object
+from kubesim.api.wire import MERGE_PATCH, Request
+from kubesim.apiserver.http.api import to_storage_version
+from kubesim.apiserver.http.table import printer_for
 from kubesim.sim import Simulation
 
 RESOURCE_OF = {resource.kind: resource for resource in RESOURCES}
@@ -240,3 +246,95 @@ async def test_dry_run_does_not_keep_a_node_port(sim: Simulation, boot: Any) -> 
         service = {"metadata": {"name": "x"}, "spec": {"type": "NodePort", "ports": [{"port": 80, "nodePort": 30080}]}}
         await api.create(SERVICES, service, dry_run=True)
         await api.create(SERVICES, service)
+
+
+CORE_OBJECTS = yaml.safe_load("""
+pods: &pod {spec: {restartPolicy: Never, containers: [{name: c, image: i}, {name: d, image: i}]}}
+podtemplates: {template: *pod}
+services: {spec: {type: LoadBalancer, ports: [{port: 80, nodePort: 30001}]}}
+persistentvolumeclaims: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+events: {eventTime: "2026-01-01T00:00:00.000000Z", type: Normal, reportingController: a, reportingInstance: a,
+  action: a, reason: a}
+""")
+# Resource | a change to the valid object | merge patches | part of the last error, or of the object and its table row.
+CORE_WRITES = """
+pods | {} | status: {containerStatuses: [{name: c, state: {terminated: {reason: Completed}}},
+    {name: d, state: {terminated: {exitCode: 1, reason: Error}}}]} | '0/2', 'Error'
+pods | {} | status: {podIP: 192.0.2.1} | 'podIPs': [{'ip': '192.0.2.1'}]
+pods | {} | status: {podIPs: [{ip: 192.0.2.1}]} | 'podIP': '192.0.2.1'
+pods | {} | status: {podIP: x} | status.podIPs[0]: Invalid value: "x"
+pods | {} | status: {hostIPs: [{ip: 192.0.2.1}]} | must be equal to `hostIP`
+pods | {} | status: {observedGeneration: 1} | status: {observedGeneration: null} | 'observedGeneration': 1
+pods | {} | status: {conditions: [{type: a b, status: "True"}]} | status.conditions[0].Type: Invalid value
+pods | spec: {nodeName: a} | status: {nominatedNodeName: b} | already bound to a node
+pods | {} | status: {containerStatuses: [{name: c, state: {terminated: {exitCode: 1}}}]}
+    | status: {containerStatuses: [{name: c, state: {running: {}}}]} | may not be transitioned to non-terminated state
+pods | spec: {containers: [{name: c, image: "i:latest@sha256:abc"}]} | IfNotPresent
+podtemplates | {} | template: {metadata: {labels: {a: b}}} | 'generation': 2
+nodes | {} | status: {capacity: {cpu: 4}} | 'allocatable': {'cpu': '4'}
+nodes | {} | status: {capacity: {example.com/dongle: 1.5}} | must be an integer
+namespaces | {} | status: {phase: Terminating} | may only be 'Active'
+secrets | {type: kubernetes.io/dockercfg, stringData: {.dockercfg: '"a"'}} | cannot unmarshal string
+secrets | {type: kubernetes.io/service-account-token, metadata: {annotations: {kubernetes.io/service-account.name: a}}}
+    | metadata: {annotations: null} | Required value
+persistentvolumeclaims | spec: {volumeName: v} | 'Pending', 'v', '0'
+persistentvolumeclaims | {} | spec: {resources: {requests: {storage: "1073741824"}}} | 'storage': '1073741824'
+events | type: Error | has invalid value: Error
+events | eventTime: null | eventTime: Required value
+events | {} | note: b | message: Invalid value: "b": field is immutable
+events | {} | series: {count: 2, lastObservedTime: "2026-01-01T00:00:00.000000Z"} | 'count': 2
+services | spec: {ports: [{name: a, port: 80, nodePort: 30001}, {name: b, port: 81, nodePort: 30001}]}
+    | provided port is already allocated
+services | spec: {ports: [{name: a, port: 53, nodePort: 30001}, {name: b, port: 53, protocol: UDP}]}
+    | spec: {ports: [{name: a, port: 53}, {name: b, port: 53, protocol: UDP}]} | 53:30001/TCP,53:30001/UDP
+services | {} | spec: {externalTrafficPolicy: Local, healthCheckNodePort: 30001} | provided port is already allocated
+services | {} | status: {loadBalancer: {ingress: [{ip: a.example}]}} | must be a valid IP address
+services | {} | status: {loadBalancer: {ingress: [{hostname: 192.0.2.1}]}} | must be a DNS name
+services | spec: {type: ClusterIP, ports: [], clusterIP: None, ipFamilyPolicy: PreferDualStack}
+    | spec: {selector: {a: b}} | 'a=b'
+"""
+
+
+@pytest.mark.parametrize("row", CORE_WRITES.replace("\n    ", " ").strip().splitlines())
+async def test_a_write_has_the_result_of_a_real_api_server(sim: Simulation, boot: Any, row: str) -> None:
+    plural, change, *patches, expected = row.split(" | ")
+    resource = BY_PLURAL["events.k8s.io/v1" if plural == "events" else "v1", plural]
+    namespace = "default" if resource.namespaced else ""
+    obj = apply_merge_patch({"metadata": {"name": "x"}, **CORE_OBJECTS.get(plural, {})}, yaml.safe_load(change))
+    async with boot(sim) as api:
+        await api.account()
+        requests = [Request("create", resource, namespace, body=obj, credential=api.credential)]
+        for patch in map(yaml.safe_load, patches):
+            part = "status" if "status" in patch else ""
+            requests.append(
+                Request("patch", resource, namespace, "x", part, patch, MERGE_PATCH, credential=api.credential)
+            )
+        *earlier, last = map(to_storage_version, requests) if resource.stored_as else requests
+        for request in earlier:
+            await api.server.handle(request)
+        try:
+            obj = (await api.server.handle(last)).stored.object
+            result = f"{obj} {printer_for(last.resource).cells(obj, 0)}"
+        except ApiError as error:
+            result = str(error)
+    assert expected in result
+
+
+async def test_a_terminating_namespace_has_no_grace_period_and_valid_finalizers(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(NAMESPACES, {"metadata": {"name": "x", "finalizers": ["a.example/b"]}})
+        deleted = (await api.delete(NAMESPACES, "x")).stored.object
+        assert "deletionGracePeriodSeconds" not in deleted["metadata"]
+        with pytest.raises(ApiError, match="neither a standard finalizer name"):
+            await api.update(NAMESPACES, {**deleted, "spec": {"finalizers": ["bad"]}}, subresource="finalize")
+
+
+def test_a_tls_key_must_belong_to_its_certificate() -> None:
+    now = datetime(2026, 1, 1, tzinfo=UTC)
+    certificate, key = (text.encode() for text in make_certificate("1", "a", now=now))
+    other = make_certificate("2", "a", now=now).key
+    assert key_pair_error(certificate, key) == ""
+    assert key_pair_error(certificate.replace(b"\n", b"\r\n"), key) == ""
+    assert key_pair_error(certificate, other.encode()) == "tls: private key does not match public key"
+    assert key_pair_error(key, certificate).endswith("PEM inputs may have been switched")
+    assert "found a certificate rather than a key" in key_pair_error(certificate, certificate)

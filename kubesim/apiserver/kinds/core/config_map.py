@@ -10,7 +10,7 @@ from typing import Any
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import IMMUTABLE, config_key, each, forbidden, invalid, too_long
+from kubesim.api.validation.field import config_key, each, forbidden, invalid, too_long
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
@@ -20,28 +20,26 @@ BYTES_MAX = 1024 * 1024
 
 
 class ConfigMapStrategy(Strategy):
-    """The strategy for ConfigMaps, and the base for that of Secrets. Both can be marked immutable."""
+    """The strategy for ConfigMaps."""
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the keys and the total size."""
         return validate_config_map(obj.get("data") or {}, obj.get("binaryData") or {})
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """If `immutable` is set, neither the data nor that field can change."""
-        problems = []
-        if "type" in old and obj.get("type") != old["type"]:
-            problems.append(invalid("type", obj.get("type"), IMMUTABLE))
-        if old.get("immutable"):
-            if not obj.get("immutable"):
-                problems.append(forbidden("immutable", IMMUTABLE_WHEN_SET))
-            problems += [
-                forbidden(name, IMMUTABLE_WHEN_SET)
-                for name in ("data", "binaryData")
-                if (obj.get(name) or {}) != (old.get(name) or {})
-            ]
-        if any(obj.get(name) is not old.get(name) for name in ("data", "binaryData", "type")):
+        """Validates the data if it changed."""
+        problems = validate_immutable_data(obj, old)
+        if any(obj.get(name) is not old.get(name) for name in ("data", "binaryData")):
             problems += self.validate(obj)
         return problems
+
+
+def validate_immutable_data(obj: Object, old: Object) -> list[FieldError]:
+    """If `immutable` is set on a ConfigMap or Secret, neither the data nor that field can change."""
+    if not old.get("immutable"):
+        return []
+    changed = [name for name in ("immutable", "data", "binaryData") if (obj.get(name) or {}) != (old.get(name) or {})]
+    return [forbidden(name, IMMUTABLE_WHEN_SET) for name in changed]
 
 
 def validate_config_map(data: Mapping[str, str], binary: Mapping[str, str]) -> list[FieldError]:

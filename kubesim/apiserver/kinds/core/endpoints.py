@@ -1,5 +1,6 @@
 """Endpoints: the predecessor of EndpointSlices.
 
+Left out: the warning about an IPv6 address that is not in canonical form.
 Upstream: pkg/apis/core/{v1/defaults.go,validation}, pkg/registry/core/endpoint, printEndpoints.
 """
 

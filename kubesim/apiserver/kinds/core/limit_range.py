@@ -12,7 +12,7 @@ from kubesim.api.quantity import canonical, parse
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, required
 from kubesim.api.validation.metadata import qualified_name
-from kubesim.apiserver.defaulting import add_missing_fields, map_field_items, map_field_or_empty
+from kubesim.apiserver.defaulting import map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.container_resources import is_overcommit_allowed
@@ -51,7 +51,7 @@ def default_limit_range(obj: Object) -> Object:
         return {**limit, **{name: value for name, value in result.items() if value}}
 
     def spec(part: Object) -> Object:
-        return map_field_items(add_missing_fields(part, {"limits": None}), "limits", item)
+        return {"limits": None} if part.get("limits", []) == [] else map_field_items(part, "limits", item)
 
     return map_field_or_empty(obj, "spec", spec)
 
@@ -125,7 +125,7 @@ def _validate_bounds(name: str, values: dict[str, Any], path: str) -> list[Field
         amount = nano["maxLimitRequestRatio"]
         if amount < 1_000_000_000:
             problems.append(invalid(at, ratio, f"ratio {ratio} is less than 1"))
-        if nano.get("min") and "max" in nano and amount * nano["min"] > nano["max"] * 1_000_000_000:
+        if nano.get("min") and "max" in nano and amount / 1_000_000_000 > nano["max"] / nano["min"]:
             message = f"ratio {ratio} is greater than max/min = {nano['max'] / nano['min']:f}"
             problems.append(invalid(at, ratio, message))
     if (

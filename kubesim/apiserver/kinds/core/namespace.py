@@ -2,12 +2,13 @@
 
 A deleted namespace first becomes Terminating, and no new objects can be created in it. The namespace controller deletes
 its content, then removes the finalizer `kubernetes` through the `finalize` subresource.
+Left out: this kind's different message for a failed precondition.
 Upstream: pkg/registry/core/namespace, printNamespace.
 """
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import with_fields
@@ -15,7 +16,7 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import Problems, each, invalid
 from kubesim.api.validation.metadata import STANDARD_FINALIZERS, dns_label, qualified_name
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, status_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion
 from kubesim.apiserver.registry.strategy import Strategy, reset_field
@@ -39,6 +40,8 @@ def default_namespace(obj: Object) -> Object:
 
 class NamespaceStrategy(Strategy):
     """The strategy for Namespaces."""
+
+    returns_deleted: ClassVar[bool] = True
 
     def validate_name(self, name: str) -> Problems:
         """The name must be a DNS label, because it becomes part of DNS names."""
@@ -64,10 +67,25 @@ class NamespaceStrategy(Strategy):
         """Validates `spec.finalizers`."""
         problems = []
         for name in obj["spec"]["finalizers"]:
-            problems += each("spec.finalizers", name, qualified_name(name))
-            if "/" not in name and name not in STANDARD_FINALIZERS:
-                message = "name is neither a standard finalizer name nor is it fully qualified"
-                problems.append(invalid("spec.finalizers", name, message))
+            problems += _validate_finalizer_name(name, "spec.finalizers")
+        return problems
+
+    def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The phase is Terminating if the Namespace is being deleted, and Active otherwise."""
+        phase = status_of(obj).get("phase") or "Active"
+        is_deleted = "deletionTimestamp" in old["metadata"]
+        if is_deleted and phase != "Terminating":
+            return [invalid("status.Phase", phase, "may only be 'Terminating' if `deletionTimestamp` is not empty")]
+        if not is_deleted and phase != "Active":
+            return [invalid("status.Phase", phase, "may only be 'Active' if `deletionTimestamp` is empty")]
+        return []
+
+    def validate_finalize(self, obj: Object, old: Object) -> list[FieldError]:
+        """Validates the finalizers that an update of the `finalize` subresource adds."""
+        problems = []
+        for index, name in enumerate(spec_of(obj).get("finalizers") or ()):
+            if name not in (spec_of(old).get("finalizers") or ()):
+                problems += _validate_finalizer_name(name, f"spec.finalizers[{index}]")
         return problems
 
     def prepare_for_finalize(self, obj: Object, old: Object) -> None:
@@ -78,9 +96,8 @@ class NamespaceStrategy(Strategy):
         """The first DELETE makes it Terminating; a later one removes it if it is empty."""
         plan = super().plan_deletion(obj, options, clock)
         if "deletionTimestamp" not in obj["metadata"]:
-            marked = with_fields(plan.update or obj, {"deletionTimestamp": clock.timestamp()}, "metadata")
-            if not marked["metadata"].get("finalizers"):
-                marked = with_fields(marked, {"deletionGracePeriodSeconds": None}, "metadata")
+            changes = {"deletionTimestamp": clock.timestamp(), "deletionGracePeriodSeconds": None}
+            marked = with_fields(plan.update or obj, changes, "metadata")
             return Deletion(with_fields(marked, {"phase": "Terminating"}, "status"), removes=False)
         if (obj.get("spec") or {}).get("finalizers"):
             return Deletion(None, removes=False)
@@ -100,6 +117,13 @@ class NamespaceStrategy(Strategy):
         name = metadata.get("name", "")
         if labels.get(NAME_LABEL) != name:
             metadata["labels"] = {**labels, NAME_LABEL: name}
+
+
+def _validate_finalizer_name(name: str, path: str) -> list[FieldError]:
+    problems = each(path, name, qualified_name(name))
+    if "/" not in name and name not in STANDARD_FINALIZERS:
+        problems.append(invalid(path, name, "name is neither a standard finalizer name nor is it fully qualified"))
+    return problems
 
 
 def _cells(namespace: Object, _now: Moment) -> list[Any]:

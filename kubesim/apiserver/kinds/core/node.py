@@ -1,5 +1,6 @@
 """Nodes. A kubelet registers its Node together with its status.
 
+Left out: validation of `declaredFeatures` and of the swap capacity.
 Upstream: pkg/apis/core/v1/defaults.go, pkg/registry/core/node, printNode.
 """
 
@@ -9,8 +10,10 @@ from collections.abc import Sequence
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
+from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import forbidden, invalid
+from kubesim.api.validation.field import Struct, duplicate, forbidden, invalid
+from kubesim.api.wire import Request
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, UNKNOWN, Column, Moment, Printer, spec_of, status_of, wide
 from kubesim.apiserver.kinds.kind import Kind
@@ -34,13 +37,15 @@ ROLE_LABEL = "kubernetes.io/role"
 
 def default_node(obj: Object) -> Object:
     """Defaults the allocatable resources to the capacity, and keeps `podCIDR` and `podCIDRs` consistent."""
-
-    def status(part: Object) -> Object:
-        capacity = part.get("capacity")
-        return fill_defaults(part, {"allocatable": capacity}) if capacity else part
-
     obj = add_missing_fields(obj, {"spec": {}, "status": _STATUS})
-    return map_field(map_field(obj, "spec", _default_pod_cidrs), "status", status)
+    return map_field(map_field(obj, "spec", _default_pod_cidrs), "status", _default_status)
+
+
+def _default_status(status: Object) -> Object:
+    if "config" in status:  # Dynamic kubelet configuration was removed.
+        status = with_fields(status, {"config": None})
+    capacity = status.get("capacity")
+    return fill_defaults(status, {"allocatable": capacity}) if capacity else status
 
 
 def _default_pod_cidrs(spec: Object) -> Object:
@@ -76,10 +81,24 @@ class NodeStrategy(Strategy):
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the taints, the Pod CIDRs and the resources."""
-        problems = _validate_spec(obj.get("spec") or {})
-        for part in ("capacity", "allocatable"):
-            for name, quantity in (status_of(obj).get(part) or {}).items():
-                problems += validate_resource_quantity_value(name, quantity, f"status.{part}.{name}")
+        return _validate_spec(spec_of(obj)) + _validate_node_resources(status_of(obj))
+
+    def default_client_status(self, obj: Object, old: Object) -> None:
+        """Defaults the allocatable resources to the capacity."""
+        del old
+        obj["status"] = _default_status(status_of(obj))
+
+    def validate_client_write(self, request: Request, obj: Object, old: Object | None) -> list[FieldError]:
+        """Validates the resources and addresses in a status update."""
+        del old
+        if request.subresource != "status":
+            return []
+        problems = _validate_node_resources(status_of(obj))
+        addresses = status_of(obj).get("addresses") or []
+        for index, address in enumerate(addresses):
+            if address in addresses[:index]:
+                printed = Struct(Type=address.get("type", ""), Address=address.get("address", ""))
+                problems.append(duplicate(f"status.addresses[{index}]", printed))
         return problems
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
@@ -94,6 +113,14 @@ class NodeStrategy(Strategy):
         """Returns the same warnings as on create."""
         del old
         return self.warnings_on_create(obj)
+
+
+def _validate_node_resources(status: Object) -> list[FieldError]:
+    problems: list[FieldError] = []
+    for part in ("capacity", "allocatable"):
+        for name, quantity in (status.get(part) or {}).items():
+            problems += validate_resource_quantity_value(name, quantity, f"status.{part}.{name}")
+    return problems
 
 
 def _validate_spec(spec: Object) -> list[FieldError]:
@@ -128,7 +155,7 @@ def _cells(node: Object, _now: Moment) -> list[Any]:
         "Ready" if condition.get("status", "") == "True" else "NotReady"
         for condition in status.get("conditions") or ()
         if condition.get("type", "") == "Ready"
-    ] or ["Unknown"]
+    ][-1:] or ["Unknown"]
     if spec_of(node).get("unschedulable"):
         message.append("SchedulingDisabled")
     info = status.get("nodeInfo") or {}

@@ -134,9 +134,7 @@ class VolumeStrategy(ClockedStrategy):
         problems = self.validate(obj) + _validate_source_update(spec, before)
         problems += validate_immutable("volumeMode", spec.get("volumeMode"), before.get("volumeMode"))
         affinity = spec.get("nodeAffinity")
-        if before.get("nodeAffinity") is not None and _with_stable_labels(affinity) != _with_stable_labels(
-            before["nodeAffinity"]
-        ):
+        if before.get("nodeAffinity") is not None and not _is_same_affinity(affinity, before["nodeAffinity"]):
             message = f"{IMMUTABLE}, except for updating from beta label to GA"
             problems.append(invalid("nodeAffinity", internal_value(affinity, "*core.v1.VolumeNodeAffinity"), message))
         if before.get(ATTRIBUTES_CLASS) is not None and spec.get(ATTRIBUTES_CLASS) is None:
@@ -152,12 +150,16 @@ def _validate_source_update(spec: Object, old: Object) -> list[FieldError]:
     return [forbidden("spec.persistentvolumesource", message)] if printed else []
 
 
-def _with_stable_labels(affinity: Object | None) -> str:
-    """Returns a node affinity as text, with each beta label replaced by its successor."""
+def _is_same_affinity(affinity: Object | None, old: Object) -> bool:
+    """Whether a node affinity is unchanged, except that beta labels may be replaced with their successors."""
     text = show(affinity)
+    before = show(old)
     for beta, stable in STABLE_LABELS.items():
-        text = text.replace(f'"key":"{beta}"', f'"key":"{stable}"')
-    return text
+        if text.count(beta) > before.count(beta):
+            return False
+        text = text.replace(beta, stable)
+        before = before.replace(beta, stable)
+    return text == before
 
 
 def _validate_mount_options_annotation(obj: Object) -> list[FieldError]:
@@ -271,14 +273,14 @@ def get_warnings_for_persistent_volume(obj: Object) -> list[str]:
 def _cells(volume: Object, _now: Moment) -> list[Any]:
     spec = spec_of(volume)
     status = status_of(volume)
-    claim = spec.get("claimRef") or {}
+    claim = spec.get("claimRef")
     phase = status.get("phase", "")
     return [
         str((spec.get("capacity") or {}).get("storage", "")),
         access_modes(spec.get("accessModes") or ()),
         spec.get("persistentVolumeReclaimPolicy", ""),
         "Terminating" if volume["metadata"].get("deletionTimestamp") else phase,
-        f"{claim.get('namespace', '')}/{claim.get('name', '')}" if claim else "",
+        f"{claim.get('namespace', '')}/{claim.get('name', '')}" if claim is not None else "",
         storage_class(volume),
         spec.get("volumeAttributesClassName") or "<unset>",
         status.get("reason", ""),
@@ -294,7 +296,7 @@ def access_modes(modes: Any) -> str:
 def storage_class(obj: Object) -> str:
     """Returns the StorageClass name. The deprecated annotation takes precedence over the field."""
     annotations = obj["metadata"].get("annotations") or {}
-    name: str = annotations.get("volume.beta.kubernetes.io/storage-class") or spec_of(obj).get("storageClassName", "")
+    name: str = annotations.get(STORAGE_CLASS_ANNOTATION, spec_of(obj).get("storageClassName", ""))
     return name
 
 

@@ -142,6 +142,8 @@ def _validate_immutable_fields(spec: Object, before: Object, old: Object) -> lis
         spec = with_fields(spec, {"storageClassName": None})
     if status_of(old).get("phase") == "Bound":
         spec = with_fields(_with_requests_of(spec, before), {ATTRIBUTES_CLASS: before.get(ATTRIBUTES_CLASS)})
+    elif milli(_requests(spec).get("storage", 0)) == milli(_requests(before).get("storage", 0)):
+        spec = _with_requests_of(spec, before)  # The same size can be written in another unit.
     if spec == before:
         return []
     printed = diff(*(go_struct(part, "PersistentVolumeClaimSpec") for part in (before, spec)))
@@ -169,14 +171,14 @@ def _cells(claim: Object, _now: Moment) -> list[Any]:
     modes = ""
     if spec.get("volumeName"):
         modes = access_modes(status.get("accessModes") or ())
-        capacity = str((status.get("capacity") or {}).get("storage", ""))
+        capacity = str((status.get("capacity") or {}).get("storage", 0))
     return [
         phase,
         spec.get("volumeName", ""),
         capacity,
         modes,
         storage_class(claim),
-        spec.get("volumeAttributesClassName") or "<unset>",
+        spec.get(ATTRIBUTES_CLASS, "<unset>"),
         spec.get("volumeMode", "<unset>"),
     ]
 

@@ -19,19 +19,27 @@ from kubesim.api.resources import Resource
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid
+from kubesim.api.wire import Request
 from kubesim.apiserver.defaulting import map_field, map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.columns import (
     NAME,
-    NONE,
     Column,
     Moment,
     Printer,
     containers,
+    labels_text,
+    status_of,
 )
 from kubesim.apiserver.kinds.core.pod_cache import PodDecoder, PodSpecCache
 from kubesim.apiserver.kinds.core.pod_defaults import default_pod, default_pod_spec, default_template
 from kubesim.apiserver.kinds.core.pod_printer import POD_PRINTER
+from kubesim.apiserver.kinds.core.pod_status import (
+    default_pod_ips,
+    preserve_old_observed_generation,
+    validate_pod_status_update,
+)
 from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.registry.disabled_fields import drop_disabled_fields
 from kubesim.apiserver.registry.strategy import ClockedStrategy, Strategy, reset_field
 from kubesim.apiserver.validation.pod import validate_pod_only_fields, validate_pod_spec, validate_pod_template_spec
 from kubesim.apiserver.validation.pod_annotations import (
@@ -148,6 +156,16 @@ class PodStrategy(ClockedStrategy):
         qos, before = ((o.get("status") or {}).get("qosClass") for o in (obj, old))
         return [invalid("status.qosClass", qos, IMMUTABLE)] if qos != before and before else []
 
+    def default_client_status(self, obj: Object, old: Object) -> None:
+        """Keeps `podIP` and `podIPs` consistent, and keeps omitted observed generations."""
+        obj["status"] = preserve_old_observed_generation(default_pod_ips(status_of(obj)), status_of(old))
+
+    def validate_client_write(self, request: Request, obj: Object, old: Object | None) -> list[FieldError]:
+        """Validates a status update."""
+        if old is None or request.subresource != "status":
+            return []
+        return validate_pod_status_update(status_of(obj), status_of(old), old["spec"])
+
     def graceful_period_seconds(self, obj: Object, requested: int | None) -> int | None:
         """Returns the requested grace period or that of the spec; 0 for an unscheduled or terminated Pod."""
         spec: Object = obj.get("spec") or {}
@@ -219,6 +237,12 @@ class PodTemplateStrategy(Strategy):
     returns_deleted: ClassVar[bool] = True
     pod_spec: ClassVar[str] = "template.spec"
 
+    def prepare_for_update(self, obj: Object, old: Object) -> None:
+        """Drops disabled fields, and increments the generation if the template changed. This kind has no `spec`."""
+        drop_disabled_fields(obj, old, self._disabled)
+        if obj.get("template") != old.get("template"):
+            obj["metadata"]["generation"] = old["metadata"].get("generation", 0) + 1
+
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the template."""
         return validate_pod_template_spec(obj.get("template") or {}, "template")
@@ -238,7 +262,7 @@ class PodTemplateStrategy(Strategy):
 
 def _template_cells(template: Object, _now: Moment) -> list[Any]:
     labels = ((template.get("template") or {}).get("metadata") or {}).get("labels") or {}
-    return [",".join(f"{k}={v}" for k, v in sorted(labels.items())) or NONE]
+    return [labels_text(labels)]
 
 
 POD = Kind(default_pod, PodStrategy, POD_PRINTER, PodDecoder)

@@ -3,6 +3,7 @@
 Templates get the defaults of the spec. Only Pods get requests from limits, service links and host ports.
 Pod-level resources (`spec.resources`) are defaulted only if some are set. A missing request defaults to the containers'
 total, or else to the limit. Huge pages cannot be overcommitted, so their limit defaults to the containers' total.
+Left out: dropping the init container annotations of v1.7, and `sources: null` in an empty projected volume.
 Upstream: pkg/apis/core/v1/defaults.go.
 """
 
@@ -45,8 +46,9 @@ REPOSITORY_LENGTH_MAX = 255
 _COMPONENT = "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*"
 _HOST_LABEL = "[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?"
 _REGISTRY = rf"(?:{_HOST_LABEL}(?:\.{_HOST_LABEL})*|\[[a-fA-F0-9:]+\])(?::[0-9]+)?"
+_DIGEST = "(?P<digest>@sha256:[a-f0-9]{64}|@sha384:[a-f0-9]{96}|@sha512:[a-f0-9]{128})"
 _reference_match = re.compile(
-    rf"(?P<name>(?:{_REGISTRY}/)?{_COMPONENT}(?:/{_COMPONENT})*)(?::(?P<tag>\w[\w.-]{{0,127}}))?(?P<digest>@.+)?",
+    rf"(?P<name>(?:{_REGISTRY}/)?{_COMPONENT}(?:/{_COMPONENT})*)(?::(?P<tag>\w[\w.-]{{0,127}}))?{_DIGEST}?",
     re.ASCII,
 ).fullmatch
 _image_id_match = re.compile("[a-f0-9]{64}").fullmatch

@@ -34,7 +34,6 @@ class _ContainerSummary:
     """The ready count, restart count and status reason, computed from a Pod's container statuses."""
 
     def __init__(self, pod: Object, reason: str) -> None:
-        status = status_of(pod)
         spec = spec_of(pod)
         self.reason = reason
         self.total = len(spec.get("containers") or ())
@@ -47,10 +46,7 @@ class _ContainerSummary:
         self.total += len(sidecars)
         self._sidecars = frozenset(sidecars)
         initializing = self._add_init_containers(pod)
-        initialized = any(
-            c.get("type", "") == "Initialized" and c.get("status", "") == "True" for c in status.get("conditions") or ()
-        )
-        if not initializing or initialized:
+        if not initializing or _has_condition(pod, "Initialized"):
             self._add_main_containers(pod)
 
     def _add_init_containers(self, pod: Object) -> bool:
@@ -80,6 +76,7 @@ class _ContainerSummary:
         self.restarts = self.restartable_restarts
         self.last_restart = self.last_restartable_restart
         running = False
+        error_reason = ""
         for container in reversed(status_of(pod).get("containerStatuses") or ()):
             self._count_restarts(container, False)
             state = container.get("state") or {}
@@ -89,13 +86,19 @@ class _ContainerSummary:
                 self.reason = waiting["reason"]
             elif terminated is not None:
                 self.reason = _termination_reason(terminated)
+                if terminated.get("exitCode"):
+                    error_reason = self.reason
             elif container.get("ready") and "running" in state:
                 running = True
                 self.ready += 1
-        if self.reason == "Completed" and running:
-            conditions = status_of(pod).get("conditions") or ()
-            is_ready = any(c.get("type", "") == "Ready" and c.get("status", "") == "True" for c in conditions)
-            self.reason = "Running" if is_ready else "NotReady"
+        if self.reason != "Completed":
+            return
+        if running and _has_condition(pod, "Ready"):
+            self.reason = "Running"
+        elif error_reason:
+            self.reason = error_reason
+        elif running:
+            self.reason = "NotReady"
 
     def _count_restarts(self, container: Object, sidecar: bool) -> None:
         count = container.get("restartCount", 0)
@@ -105,6 +108,11 @@ class _ContainerSummary:
         if sidecar:
             self.restartable_restarts += count
             self.last_restartable_restart = max(self.last_restartable_restart, finished)
+
+
+def _has_condition(pod: Object, name: str) -> bool:
+    conditions = status_of(pod).get("conditions") or ()
+    return any(condition.get("type") == name and condition.get("status") == "True" for condition in conditions)
 
 
 def _termination_reason(terminated: Object) -> str:
@@ -146,13 +154,7 @@ def _cells(pod: Object, now: Moment) -> list[Any]:
     addresses = status.get("podIPs") or ()
     address = addresses[0].get("ip") if addresses else status.get("podIP")
     gates = spec.get("readinessGates") or ()
-    passed = sum(
-        any(
-            c.get("type", "") == gate.get("conditionType", "") and c.get("status", "") == "True"
-            for c in status.get("conditions") or ()
-        )
-        for gate in gates
-    )
+    passed = sum(_has_condition(pod, gate.get("conditionType", "")) for gate in gates)
     return [
         f"{summary.ready}/{summary.total}",
         summary.reason,

@@ -181,7 +181,7 @@ def _cells(quota: Object, _now: Moment) -> list[Any]:
     requests: list[str] = []
     for name in sorted(hard):
         text = f"{name}: {used.get(name, 0)}/{hard[name]}"
-        (limits if name.startswith("limits") else requests).append(text)
+        (limits if name.startswith("limits.") else requests).append(text)
     return [", ".join(requests), ", ".join(limits)]
 
 

@@ -11,13 +11,16 @@ from typing import Any
 
 from kubesim.api.errors import FieldError
 from kubesim.api.go_json import syntax_error
+from kubesim.api.key_pair import key_pair_error
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import config_key, each, invalid, required, too_long
 from kubesim.apiserver.defaulting import fill_defaults
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer
-from kubesim.apiserver.kinds.core.config_map import BYTES_MAX, ConfigMapStrategy, decoded_size
+from kubesim.apiserver.kinds.core.config_map import BYTES_MAX, decoded_size, validate_immutable_data
 from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.validation.common import validate_immutable
 
 TLS = "kubernetes.io/tls"
 SSH_AUTH = "kubernetes.io/ssh-auth"
@@ -35,8 +38,8 @@ BASIC_AUTH = "kubernetes.io/basic-auth"
 BASIC_KEYS = ("username", "password")
 JSON_TYPES = ("kubernetes.io/dockercfg", "kubernetes.io/dockerconfigjson")
 REDACTED = "<secret contents redacted>"
-CERTIFICATE_MISSING = "tls: failed to find any PEM data in certificate input"
-KEY_MISSING = "tls: failed to find any PEM data in key input"
+# Go's name for a JSON value, by its first character. Any other value is a number.
+JSON_VALUES = {"{": "object", "n": "null", "[": "array", '"': "string", "t": "bool", "f": "bool"}
 
 
 def default_secret(obj: Object) -> Object:
@@ -47,16 +50,15 @@ def default_secret(obj: Object) -> Object:
     return fill_defaults(obj, {"type": OPAQUE})
 
 
-class SecretStrategy(ConfigMapStrategy):
+class SecretStrategy(Strategy):
     """The strategy for Secrets."""
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """Returns warnings about invalid TLS certificates and keys; whether they match is not checked."""
+        """Warns if the certificate and the key of a TLS Secret are not a valid pair."""
         if obj.get("type") != TLS:
             return ()
-        texts = [b64decode((obj.get("data") or {}).get(key, "")) for key in KEYS[TLS]]
-        missing = (CERTIFICATE_MISSING, KEY_MISSING)
-        return [message for text, message in zip(texts, missing, strict=True) if b"-----BEGIN " not in text][:1]
+        problem = key_pair_error(b64decode(obj["data"]["tls.crt"]), b64decode(obj["data"]["tls.key"]))
+        return (problem,) if problem else ()
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
         """Returns the same warnings as on create."""
@@ -80,9 +82,23 @@ class SecretStrategy(ConfigMapStrategy):
                 problems.append(required(f"metadata.annotations[{ACCOUNT_NAME}]"))
         if type_ in JSON_TYPES and len(problems) == wrong_keys:
             key = KEYS[type_][0]
-            if problem := syntax_error(b64decode(data[key]).decode(errors="replace")):
+            if problem := _json_object_error(b64decode(data[key]).decode(errors="replace")):
                 problems.append(invalid(f"data[{key}]", REDACTED, problem))
         return problems
+
+    def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The type cannot change."""
+        problems = validate_immutable("type", obj.get("type", OPAQUE), old.get("type", OPAQUE))
+        return problems + validate_immutable_data(obj, old) + self.validate(obj)
+
+
+def _json_object_error(text: str) -> str:
+    if problem := syntax_error(text):
+        return problem
+    value = JSON_VALUES.get(text.lstrip()[0], "number")
+    if value in ("object", "null"):
+        return ""
+    return f"json: cannot unmarshal {value} into Go value of type map[string]interface {{}}"
 
 
 def validate_secret_data(data: Mapping[str, str]) -> list[FieldError]:

@@ -3,7 +3,7 @@
 The API server allocates a cluster IP for each Service that is not headless (`clusterIP: None`), and node ports if the
 type needs them. The cluster IP is immutable.
 Upstream: pkg/apis/core/v1/defaults.go, pkg/registry/core/service/{strategy.go,storage/alloc.go}, printService.
-Left out: IPv6, and the details of ExternalName Services.
+Left out: IPv6. A duplicate node port in an update is a validation error, where upstream returns a 500.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from kubesim.api.errors import invalid as invalid_object_error
 from kubesim.api.meta import field, with_fields
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
-from kubesim.api.validation.field import Problems, forbidden, invalid
+from kubesim.api.validation.field import Problems, invalid
 from kubesim.api.validation.metadata import dns_label
 from kubesim.apiserver.defaulting import (
     add_missing_fields,
@@ -48,6 +48,7 @@ from kubesim.apiserver.kinds.core.service_allocation import (
     PoolError,
     allows_node_ports,
     drop_type_dependent_fields,
+    is_externally_accessible,
     needs_cluster_ip,
     needs_health_check_node_port,
     needs_node_ports,
@@ -56,7 +57,9 @@ from kubesim.apiserver.kinds.core.service_allocation import (
 )
 from kubesim.apiserver.kinds.core.service_ip_families import init_ip_families
 from kubesim.apiserver.kinds.core.service_rules import (
+    TRAFFIC_POLICIES,
     get_warnings_for_service,
+    validate_load_balancer_status,
     validate_service,
     validate_service_annotations,
     validate_service_update,
@@ -85,10 +88,9 @@ def _default_spec(spec: Object) -> Object:
     elif spec["sessionAffinity"] == "None" and "sessionAffinityConfig" in spec:
         spec = {name: value for name, value in spec.items() if name != "sessionAffinityConfig"}
     spec = map_field_items(spec, "ports", _default_port)
-    exposed = spec["type"] in ("NodePort", "LoadBalancer")
-    if exposed or (spec["type"] == "ClusterIP" and spec.get("externalIPs")):
+    if is_externally_accessible(spec):
         spec = fill_defaults(spec, {"externalTrafficPolicy": "Cluster"})
-    if exposed or spec["type"] == "ClusterIP":
+    if spec["type"] in ("ClusterIP", "NodePort", "LoadBalancer"):
         spec = fill_unset(spec, {"internalTrafficPolicy": "Cluster"})
     if spec["type"] == "LoadBalancer":
         spec = fill_defaults(spec, {"allocateLoadBalancerNodePorts": True})
@@ -148,7 +150,9 @@ class ServiceStrategy(Strategy):
         spec, problems = init_ip_families(_normalize_cluster_ips(spec, before), before)
         if problems:
             raise self._invalid(obj, *problems)
-        obj["spec"] = spec if needs_cluster_ip(spec) else with_fields(spec, {"internalTrafficPolicy": None})
+        if not needs_cluster_ip(spec) and spec.get("internalTrafficPolicy") in TRAFFIC_POLICIES:
+            spec = with_fields(spec, {"internalTrafficPolicy": None})
+        obj["spec"] = spec
         address = spec.get("clusterIP") or HEADLESS
         if address != HEADLESS and needs_cluster_ip(spec) and not before.get("clusterIP"):
             self._check_address(obj, address, dry_run=dry_run)
@@ -209,37 +213,31 @@ class ServiceStrategy(Strategy):
         super().prepare_for_status_update(obj, old)
         balancer: Object = (obj.get("status") or {}).get("loadBalancer") or {}
         ingress = [
-            {**each, "ipMode": "VIP"} if each.get("ip") and not each.get("ipMode") else each
-            for each in balancer.get("ingress") or ()
+            fill_unset(each, {"ipMode": "VIP"}) if each.get("ip") else each for each in balancer.get("ingress") or ()
         ]
         if type_of(obj.get("spec") or {}) == LOAD_BALANCER and ingress != (balancer.get("ingress") or []):
             obj["status"] = with_fields(obj["status"], {"ingress": ingress}, "loadBalancer")
 
     def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:  # noqa: ARG002
-        """Only Services of type LoadBalancer can have ingress addresses."""
-        balancer: Object = (obj.get("status") or {}).get("loadBalancer") or {}
-        if balancer.get("ingress") and type_of(obj.get("spec") or {}) != LOAD_BALANCER:
-            message = "may only be used when `spec.type` is 'LoadBalancer'"
-            return [forbidden("status.loadBalancer.ingress", message)]
-        return []
+        """Validates the load balancer's addresses."""
+        return validate_load_balancer_status(field(obj, "status.loadBalancer.ingress") or [], spec_of(obj))
 
     def allocate(self, obj: Object, old: Object | None, *, dry_run: bool = False) -> None:
         """Allocates the address and node ports of the Service."""
         spec: Object = dict(obj.get("spec") or {})
         held_address = _allocated_values(old or {})[0]
-        requested = self._allocate_requested_ports(obj, old, dry_run=dry_run) if allows_node_ports(spec) else []
+        ports = self._allocate_requested_ports(obj, old, dry_run=dry_run) if allows_node_ports(spec) else []
+        address = ""
         try:
             if needs_cluster_ip(spec):
                 self._allocate_address(obj, spec, held_address)
+                address = "" if spec["clusterIP"] in (HEADLESS, held_address) else spec["clusterIP"]
             if needs_node_ports(spec):
-                spec["ports"] = self._with_node_ports(spec.get("ports") or [], share=old is None)
+                spec["ports"] = self._with_node_ports(spec.get("ports") or [], ports, share=old is None)
             if needs_health_check_node_port(spec) and not spec.get("healthCheckNodePort"):
-                spec["healthCheckNodePort"] = self._ports.allocate_next()
-        except PoolError as error:
-            self._release_values("", requested)
-            raise InternalError(f"failed to allocate a serviceIP: {error}") from None
+                spec["healthCheckNodePort"] = self._allocate_next_port(ports)
         except ApiError:
-            self._release_values("", requested)
+            self._release_values(address, ports)
             raise
         if spec != obj.get("spec"):
             obj["spec"] = spec
@@ -261,7 +259,11 @@ class ServiceStrategy(Strategy):
     def _allocate_address(self, obj: Object, spec: Object, held: str) -> None:
         address = spec.get("clusterIP") or (spec.get("clusterIPs") or [""])[0]
         if not address:
-            address = self.addresses.allocate_next()
+            try:
+                address = self.addresses.allocate_next()
+            except PoolError as error:
+                message = f'failed to allocate a serviceIP for Service "{obj["metadata"]["name"]}": {error}'
+                raise InternalError(f"Internal error occurred: {message}") from None
         elif address not in (HEADLESS, held):
             try:
                 self.addresses.allocate(address)
@@ -272,19 +274,8 @@ class ServiceStrategy(Strategy):
 
     def _allocate_requested_ports(self, obj: Object, old: Object | None, *, dry_run: bool) -> list[int]:
         """Allocates all node ports that the Service names and that `old` does not hold, or none. Returns them."""
-        spec: Object = obj["spec"]
-        held = _allocated_values(old or {})[1]
-        requests = [
-            (f"spec.ports[{index}].nodePort", port.get("nodePort"))
-            for index, port in enumerate(spec.get("ports") or ())
-        ]
-        if needs_health_check_node_port(spec):
-            requests.append((HEALTH_CHECK_PORT, spec.get("healthCheckNodePort")))
         allocated: list[int] = []
-        for path, number in requests:
-            is_shared = number in allocated and path != HEALTH_CHECK_PORT  # TCP and UDP can use the same number.
-            if not number or number in held or is_shared:
-                continue
+        for path, number in _requested_node_ports(obj["spec"], spec_of(old or {})):
             if problem := self._try_node_port(number, dry_run=dry_run):
                 self._release_values("", allocated)
                 if path == HEALTH_CHECK_PORT:
@@ -305,16 +296,42 @@ class ServiceStrategy(Strategy):
             return "provided port is already allocated"
         return ""
 
-    def _with_node_ports(self, ports: list[Object], *, share: bool) -> list[Object]:
+    def _allocate_next_port(self, allocated: list[int]) -> int:
+        """Allocates a free node port, and adds it to `allocated` so that the caller can release it after an error."""
+        try:
+            allocated.append(self._ports.allocate_next())
+        except PoolError as error:
+            raise InternalError(f"Internal error occurred: failed to allocate a nodePort: {error}") from None
+        return allocated[-1]
+
+    def _with_node_ports(self, ports: list[Object], allocated: list[int], *, share: bool) -> list[Object]:
         """Gives each port a node port. With `share`, ports with the same number get the same one."""
         by_number = {port.get("port"): port["nodePort"] for port in reversed(ports) if port.get("nodePort")}
         result = []
         for port in ports:
             shared = by_number.get(port.get("port")) if share else None
-            node_port = port.get("nodePort") or shared or self._ports.allocate_next()
+            node_port = port.get("nodePort") or shared or self._allocate_next_port(allocated)
             by_number.setdefault(port.get("port"), node_port)
             result.append({**port, "nodePort": node_port})
         return result
+
+
+def _requested_node_ports(spec: Object, before: Object) -> list[tuple[str, int]]:
+    """Returns the path and number of each node port that must be allocated. `before` is empty on create."""
+    held = {port.get("nodePort") for port in before.get("ports") or ()}
+    requests = []
+    seen = set()
+    for index, port in enumerate(spec.get("ports") or ()):
+        number = port.get("nodePort")
+        # TCP and UDP can share a node port. On create, they must also have the same `port`.
+        key = number if before else (number, port.get("port"))
+        if number and number not in held and key not in seen:
+            requests.append((f"spec.ports[{index}].nodePort", number))
+        seen.add(key)
+    adds_health_check = needs_health_check_node_port(spec) and not needs_health_check_node_port(before)
+    if adds_health_check and spec.get("healthCheckNodePort"):
+        requests.append((HEALTH_CHECK_PORT, spec["healthCheckNodePort"]))
+    return requests
 
 
 def _normalize_cluster_ips(spec: Object, before: Object) -> Object:

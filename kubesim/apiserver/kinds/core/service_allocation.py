@@ -117,7 +117,6 @@ def _with_node_ports(ports: list[Object], old: list[Object]) -> list[Object]:
         if port.get("nodePort") or not before or before in used:
             given.append(port)
             continue
-        used.add(before)
         given.append({**port, "nodePort": before})
     return given
 

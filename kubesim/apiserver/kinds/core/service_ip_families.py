@@ -22,7 +22,8 @@ IPV6 = "IPv6"
 FAMILIES = (IPV4, IPV6)
 SINGLE_STACK = "SingleStack"
 REQUIRE_DUAL_STACK = "RequireDualStack"
-POLICIES = ("PreferDualStack", REQUIRE_DUAL_STACK, SINGLE_STACK)
+PREFER_DUAL_STACK = "PreferDualStack"
+POLICIES = (PREFER_DUAL_STACK, REQUIRE_DUAL_STACK, SINGLE_STACK)
 POLICY = "spec.ipFamilyPolicy"
 # Each list field, with the names that errors use for several of its items and for one.
 LISTS = (("clusterIPs", "cluster IPs", "cluster IP"), ("ipFamilies", "IP families", "IP family"))
@@ -30,7 +31,7 @@ LISTS = (("clusterIPs", "cluster IPs", "cluster IP"), ("ipFamilies", "IP familie
 
 def init_ip_families(spec: Object, old: Object) -> tuple[Object, list[FieldError]]:
     """Returns the spec with `ipFamilyPolicy` and `ipFamilies` set, or errors. `old` is empty on create."""
-    if not needs_cluster_ip(spec):
+    if not needs_cluster_ip(spec) or _is_unchanged_prefer_dual_stack(spec, old):
         return spec, []
     is_unmanaged = spec.get("clusterIP") == HEADLESS and not spec.get("selector")
     policy = spec.get("ipFamilyPolicy", old.get("ipFamilyPolicy"))
@@ -54,6 +55,11 @@ def init_ip_families(spec: Object, old: Object) -> tuple[Object, list[FieldError
         families += [family for family in FAMILIES if family not in families]
     spec["ipFamilies"] = families
     return spec, problems if problems or is_unmanaged else _validate_single_stack_cluster(spec)
+
+
+def _is_unchanged_prefer_dual_stack(spec: Object, old: Object) -> bool:
+    names = ("type", "ipFamilyPolicy", "ipFamilies", "clusterIP", "clusterIPs")
+    return old.get("ipFamilyPolicy") == PREFER_DUAL_STACK and all(spec.get(name) == old.get(name) for name in names)
 
 
 def _family_of(address: str) -> str:

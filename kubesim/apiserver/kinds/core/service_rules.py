@@ -29,15 +29,18 @@ from kubesim.apiserver.kinds.core.service_allocation import (
     LOAD_BALANCER,
     NODE_PORT,
     TYPES,
+    is_externally_accessible,
     needs_health_check_node_port,
 )
 from kubesim.apiserver.validation.addresses import (
     get_warnings_for_cidr,
     get_warnings_for_ip,
+    parse_address,
     validate_cidr,
     validate_ip,
     validate_non_special_ip,
 )
+from kubesim.apiserver.validation.common import validate_enum, validate_optional_enum
 from kubesim.apiserver.validation.containers import PROTOCOLS
 
 AFFINITIES = ("ClientIP", "None")
@@ -91,7 +94,7 @@ def validate_service(spec: Object) -> list[FieldError]:
             problems += each(at, balancer, qualified_name(balancer))
         else:
             problems.append(forbidden(at, ONLY_LOAD_BALANCER))
-    return problems + _validate_traffic_policies(spec, kind)
+    return problems + _validate_traffic_policies(spec)
 
 
 def validate_service_annotations(obj: Object) -> list[FieldError]:
@@ -180,24 +183,10 @@ def _validate_port_conflicts(ports: list[Object], kind: str) -> list[FieldError]
 
 
 def _validate_session_affinity(spec: Object) -> list[FieldError]:
-    affinity = spec.get("sessionAffinity") or ""
-    config = spec.get("sessionAffinityConfig")
-    at = "spec.sessionAffinityConfig"
-    if affinity not in AFFINITIES:
-        where = "spec.sessionAffinity"
-        return [not_supported(where, affinity, AFFINITIES) if affinity else required(where)]
-    if affinity == "None":
-        message = "must not be set when session affinity is None"
-        return [forbidden(at, message)] if config is not None else []
-    message = "when session affinity type is ClientIP"
-    if config is None:
-        return [required(at, message)]
-    if config.get("clientIP") is None:
-        return [required(f"{at}.clientIP", message)]
-    seconds = config["clientIP"].get("timeoutSeconds")
-    where = f"{at}.clientIP.timeoutSeconds"
-    if seconds is None:
-        return [required(where, message)]
+    if spec.get("sessionAffinity") != "ClientIP":
+        return validate_enum("spec.sessionAffinity", spec.get("sessionAffinity"), AFFINITIES)
+    seconds = spec["sessionAffinityConfig"]["clientIP"]["timeoutSeconds"]  # It has a default.
+    where = "spec.sessionAffinityConfig.clientIP.timeoutSeconds"
     if 0 < seconds <= AFFINITY_SECONDS_MAX:
         return []
     return [invalid(where, seconds, f"must be greater than 0 and less than {AFFINITY_SECONDS_MAX}")]
@@ -212,11 +201,11 @@ def _validate_source_ranges(spec: Object, kind: str) -> list[FieldError]:
     return problems
 
 
-def _validate_traffic_policies(spec: Object, kind: str) -> list[FieldError]:
+def _validate_traffic_policies(spec: Object) -> list[FieldError]:
     problems: list[FieldError] = []
     external = spec.get("externalTrafficPolicy") or ""
     at = "spec.externalTrafficPolicy"
-    if kind not in (NODE_PORT, LOAD_BALANCER) and not (kind == CLUSTER_IP and spec.get("externalIPs")):
+    if not is_externally_accessible(spec):
         if external:
             problems.append(invalid(at, external, "may only be set for externally-accessible services"))
     elif external not in TRAFFIC_POLICIES:
@@ -248,6 +237,26 @@ def validate_service_update(spec: Object, old: Object) -> list[FieldError]:
     if needs_health_check_node_port(spec) and needs_health_check_node_port(old) and ports[0] != ports[1]:
         problems.append(forbidden("spec.healthCheckNodePort", "field is immutable"))
     return problems + validate_service(spec)
+
+
+def validate_load_balancer_status(ingress: list[Object], spec: Object) -> list[FieldError]:
+    """Validates the ingress addresses, which only Services of type LoadBalancer can have."""
+    path = "status.loadBalancer.ingress"
+    if ingress and spec.get("type") != LOAD_BALANCER:
+        return [forbidden(path, f"may only be used when `spec.type` is '{LOAD_BALANCER}'")]
+    problems: list[FieldError] = []
+    for index, entry in enumerate(ingress):
+        at = f"{path}[{index}]"
+        if entry.get("ip"):
+            problems += validate_ip(entry["ip"], f"{at}.ip")
+            problems += validate_optional_enum(f"{at}.ipMode", entry.get("ipMode"), ("Proxy", "VIP"))
+        elif entry.get("ipMode") is not None:
+            problems.append(forbidden(f"{at}.ipMode", "may not be specified when `ip` is not set"))
+        if host := entry.get("hostname"):
+            problems += each(f"{at}.hostname", host, dns_subdomain(host))
+            if parse_address(host) is not None:
+                problems.append(invalid(f"{at}.hostname", host, "must be a DNS name, not an IP address"))
+    return problems
 
 
 def get_warnings_for_service(obj: Object) -> list[str]:

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.errors import InvalidError
-from kubesim.api.resources import SERVICES
+from kubesim.api.errors import ApiError, InvalidError
+from kubesim.api.resources import BY_PLURAL, SERVICES
 from kubesim.api.stored import Object
 from kubesim.apiserver.kinds.core.service_allocation import AddressPool, Pool, PoolError
 from kubesim.etcd import Member
@@ -242,3 +242,32 @@ async def test_changing_the_type_from_load_balancer_clears_the_ingress_status(si
         await api.update(SERVICES, {**made, "status": status}, subresource="status")
         changed = await api.patch(SERVICES, "web", {"spec": {"type": "ClusterIP"}})
         assert changed.object["status"] == {"loadBalancer": {}}
+
+
+async def test_validating_admission_sees_the_allocated_values_and_a_denial_releases_them(
+    sim: Simulation, boot: Any
+) -> None:
+    version = "admissionregistration.k8s.io/v1"
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["services"]}
+    expression = "object.spec.clusterIP != 'None' && object.metadata.name == 'web'"
+    policy = {"matchConstraints": {"resourceRules": [rule]}, "validations": [{"expression": expression}]}
+    binding = {"policyName": "p", "validationActions": ["Deny"]}
+    ports = [{"port": 80, "nodePort": 30001}]
+    async with boot(sim) as api:
+        for plural, spec in (("validatingadmissionpolicies", policy), ("validatingadmissionpolicybindings", binding)):
+            await api.create(BY_PLURAL[version, plural], {"metadata": {"name": "p"}, "spec": spec})
+        with pytest.raises(ApiError, match="failed expression"):
+            await api.create(SERVICES, service("other", type="NodePort", ports=ports))
+        await api.create(SERVICES, service(type="NodePort", ports=ports))
+
+
+async def test_a_service_that_gets_too_few_node_ports_releases_everything(
+    sim: Simulation, boot: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in ("NODE_PORT_LAST", "NODE_PORT_FIRST_DYNAMIC"):
+        monkeypatch.setattr(f"kubesim.apiserver.kinds.core.service.{name}", 30000)
+    ports = [{"name": "a", "port": 80}, {"name": "b", "port": 81}]
+    async with boot(sim) as api:
+        with pytest.raises(ApiError, match="failed to allocate a nodePort: range is full"):
+            await api.create(SERVICES, service(type="NodePort", clusterIP="10.96.0.50", ports=ports))
+        await api.create(SERVICES, service(type="NodePort", clusterIP="10.96.0.50"))
