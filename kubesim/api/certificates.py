@@ -6,7 +6,8 @@ are real, and `openssl x509` can read them. Those created here have Ed25519 keys
 reproducible.
 
 Upstream: crypto/x509/x509_vfy.c of OpenSSL, crypto/x509/verify.go of Go. Left out: certificates that are not yet valid
-(the clock of a paused cluster is behind), revocation, name constraints.
+(the clock of a paused cluster is behind), revocation, name constraints, key usages, and the hints that follow Go's
+"unknown authority".
 """
 
 from __future__ import annotations
@@ -28,8 +29,9 @@ SELF_SIGNED = "self-signed certificate"
 SELF_SIGNED_IN_CHAIN = "self-signed certificate in certificate chain"
 NO_ISSUER = "unable to get local issuer certificate"
 EXPIRED = "certificate has expired"
+INVALID_CA = "invalid CA certificate"
 SIGNED = "signed"  # A placeholder for certificates signed by a CA that is only simulated.
-VERIFY_CODES = {EXPIRED: 10, SELF_SIGNED: 18, SELF_SIGNED_IN_CHAIN: 19, NO_ISSUER: 20}
+VERIFY_CODES = {EXPIRED: 10, SELF_SIGNED: 18, SELF_SIGNED_IN_CHAIN: 19, NO_ISSUER: 20, INVALID_CA: 79}
 CHAIN_MAX = 10
 DAYS = 365
 
@@ -107,7 +109,9 @@ def openssl_problem(chain: str, authorities: str, now: datetime) -> str:
     presented = loaded(chain)
     trusted = loaded(authorities)
     if not presented:  # A server without a known certificate is assumed to use a self-signed one.
-        return "" if authorities else NO_ISSUER if chain == SIGNED else SELF_SIGNED
+        if authorities:
+            return ""
+        return NO_ISSUER if chain == SIGNED else SELF_SIGNED
     current = presented[0]
     path = [presented[0]]
     while current not in trusted:
@@ -118,7 +122,18 @@ def openssl_problem(chain: str, authorities: str, now: datetime) -> str:
             return SELF_SIGNED if len(path) == 1 else SELF_SIGNED_IN_CHAIN
         current = issuer
         path.append(current)
+    if not all(_is_authority(each) for each in path[1:]):
+        return INVALID_CA
     return EXPIRED if any(each.not_valid_after_utc < now for each in path) else ""
+
+
+def _is_authority(certificate: x509.Certificate) -> bool:
+    from cryptography import x509
+
+    try:
+        return certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
+    except x509.ExtensionNotFound:
+        return certificate.version == x509.Version.v1  # That version has no extensions.
 
 
 def _has_signed(issuer: x509.Certificate, certificate: x509.Certificate) -> bool:

@@ -25,7 +25,7 @@ from kubesim.api.errors import UnauthorizedError
 from kubesim.api.resources import NODES, Resource
 from kubesim.api.schema.empty_fields import EmptyField
 from kubesim.api.stored import Object, Stored
-from kubesim.api.wire import BearerToken, Credential, Identity, Request
+from kubesim.api.wire import BearerToken, Credential, Identity, Options, Request
 from kubesim.apiserver.auth.attributes import (
     Attributes,
     Decision,
@@ -135,14 +135,14 @@ class Authorizer:
         reasons = [reason for reason in (node_reason, grants.decide(attributes).reason) if reason]
         raise forbidden_error(user, attributes, "\n".join(reasons))
 
-    def decide(self, user: User, attributes: Attributes) -> Decision:
+    def decide(self, user: User, attributes: Attributes, field_selector: str = "") -> Decision:
         """Returns the decision with its reason, for access reviews, non-resource URLs and the audit log."""
         if MASTERS in user.groups:
             return Decision(True)
         grants = self.grants(user)
         node_reason = ""
         if (node := self._nodes[user]) and not attributes.path:
-            denial = self._node_authorizer.denial_reason(node, request_of(attributes))
+            denial = self._node_authorizer.denial_reason(node, request_of(attributes, field_selector))
             if denial is None:
                 return Decision(True)
             node_reason = denial
@@ -178,7 +178,7 @@ class AllowAll(Authorizer):
     def authorize(self, user: User, request: Request) -> None:
         """Allows everything."""
 
-    def decide(self, user: User, attributes: Attributes) -> Decision:  # noqa: ARG002 (it allows everything)
+    def decide(self, user: User, attributes: Attributes, field_selector: str = "") -> Decision:  # noqa: ARG002
         """Allows everything."""
         return Decision(True)
 
@@ -262,11 +262,14 @@ def system_node_rules() -> tuple[PolicyRule, ...]:
     return rules_of(role)
 
 
-def request_of(attributes: Attributes) -> Request:
+def request_of(attributes: Attributes, field_selector: str) -> Request:
     """A request that has these attributes."""
     namespaced = attributes.resource not in (NODES.plural, "persistentvolumes")
     resource = Resource(attributes.group, "", "", attributes.resource, namespaced)
-    return Request(attributes.verb, resource, attributes.namespace, attributes.name, attributes.subresource)
+    options = Options(field_selector=field_selector)
+    return Request(
+        attributes.verb, resource, attributes.namespace, attributes.name, attributes.subresource, options=options
+    )
 
 
 def _no_object(_resource: Resource, _name: str, _namespace: str) -> Stored | None:

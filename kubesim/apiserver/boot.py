@@ -5,8 +5,7 @@ the RBAC bootstrap policy, the built-in APIServices, the flow control configurat
 with the CAs that extension servers trust. A virtual run does not need those (docs/adr/0007).
 
 Upstream: pkg/controlplane/{apiserver,controller}, pkg/registry/{scheduling,rbac}/rest, k8s.io/kube-aggregator.
-Left out: repair of changed roles, APIServices of custom resources, an IPAddress for every Service, the server's
-identity Lease.
+Left out: APIServices of custom resources, an IPAddress for every Service, the server's identity Lease.
 """
 
 from __future__ import annotations
@@ -14,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 
-from kubesim.api.errors import AlreadyExistsError
+from kubesim.api.errors import AlreadyExistsError, ConflictError
 from kubesim.api.resources import (
     API_GROUPS,
     API_SERVICES,
@@ -34,7 +33,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Options, Request
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.auth.node_pods import NodePods
-from kubesim.apiserver.auth.policy import bootstrap_objects
+from kubesim.apiserver.auth.policy import bootstrap_objects, reconciled
 from kubesim.apiserver.auth.rbac import RbacIndex
 from kubesim.apiserver.auth.users import API_SERVER
 from kubesim.apiserver.flow_control import (
@@ -62,7 +61,12 @@ GROUP_PRIORITIES = {
     "admissionregistration.k8s.io": 16700, "scheduling.k8s.io": 16600, "coordination.k8s.io": 16500,
     "node.k8s.io": 16300, "discovery.k8s.io": 16200, "resource.k8s.io": 16200, "flowcontrol.apiserver.k8s.io": 16100,
 }  # fmt: skip
-VERSION_PRIORITIES = {("", "v1"): 1, ("autoscaling", "v2"): 30, ("flowcontrol.apiserver.k8s.io", "v1"): 21}
+VERSION_PRIORITIES = {
+    ("", "v1"): 1,
+    ("autoscaling", "v2"): 30,
+    ("flowcontrol.apiserver.k8s.io", "v1"): 21,
+    ("resource.k8s.io", "v1"): 21,
+}
 VERSION_PRIORITY = 15
 PROXY_HEADERS = {
     "requestheader-allowed-names": '["front-proxy-client"]',
@@ -77,13 +81,26 @@ async def store_boot_objects(server: ServerInterface, address: str, *, is_served
     """Creates the bootstrap objects that do not exist yet. `address` is the server's advertise address."""
     if is_served:
         for resource, obj in bootstrap_objects():
-            stored = await write_missing(server, resource, obj)
+            stored = await write_missing(server, resource, obj) or await _reconcile_policy(server, resource, obj)
             if stored is not None:
                 server.authorizer.index.set(resource, stored.key, stored.object)
         for resource, obj in system_objects(server.sim.clock.timestamp(), server.authority):
             await write_missing(server, resource, obj)
     for resource, obj in boot_objects(address):
         await create_missing(server, resource, obj)
+
+
+async def _reconcile_policy(server: ServerInterface, resource: Resource, expected: Object) -> Stored | None:
+    """Restores what is missing from a bootstrap role or binding. Returns None if it has written nothing."""
+    metadata = expected["metadata"]
+    current = server.latest(resource, metadata["name"], metadata.get("namespace", ""))
+    if current is None or (obj := reconciled(current.object, expected)) == current.object:
+        return None
+    request = Request("update", resource, current.namespace, current.name, user_agent=server.name)
+    try:
+        return await server.replace(RequestContext(server.sim, request, API_SERVER), resource, current, obj)
+    except ConflictError:
+        return None  # Another API server updated it first.
 
 
 async def store_system_namespaces(server: ServerInterface) -> None:

@@ -30,13 +30,18 @@ class Classification(NamedTuple):
 def classify(
     user: User, request: Attributes, flow_schemas: Iterable[Stored], priority_levels: Iterable[Stored]
 ) -> Classification | None:
-    """Returns the first FlowSchema that matches and whose priority level exists. Names break ties."""
+    """Returns the first FlowSchema that matches and whose priority level exists."""
     levels = {level.name: level for level in priority_levels}
-    for schema in sorted(flow_schemas, key=lambda each: (_spec(each).get("matchingPrecedence", 0), each.name)):
+    for schema in sorted(flow_schemas, key=matching_order):
         level = levels.get(priority_level_name(schema))
         if level is not None and any(_matches_rule(rule, user, request) for rule in _spec(schema).get("rules") or ()):
             return Classification(schema, level)
     return None
+
+
+def matching_order(flow_schema: Stored) -> tuple[int, str]:
+    """The sort key of FlowSchemas, for matching and in tables. Names break ties."""
+    return _spec(flow_schema).get("matchingPrecedence", 0), flow_schema.name
 
 
 def priority_level_name(flow_schema: Stored) -> str:

@@ -39,7 +39,6 @@ DEFAULT_LEVELS = ("exempt", *LIMITED)
 Rule = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...], bool]
 EVERYTHING: Rule = (ALL, ALL, ALL, True)
 LEASES: Rule = (LOCK_VERBS, ("coordination.k8s.io",), ("leases",), False)
-OLD_LOCKS: Rule = (LOCK_VERBS, ("",), ("endpoints", "configmaps"), False)
 PROBES: Object = {"verbs": ["get"], "nonResourceURLs": ["/healthz", "/readyz", "/livez"]}
 ALL_PATHS: Object = {"verbs": ["*"], "nonResourceURLs": ["*"]}
 
@@ -48,12 +47,6 @@ SCHEMAS: tuple[tuple[str, str, int, str, tuple[str, ...], tuple[Rule, ...], tupl
     ("exempt", "exempt", 1, "", ("group system:masters",), (EVERYTHING,), (ALL_PATHS,)),
     ("probes", "exempt", 2, "", ALL_USERS, (), (PROBES,)),
     ("system-leader-election", "leader-election", 100, USER, (MANAGER, SCHEDULER, *SYSTEM_ACCOUNTS), (LEASES,), ()),
-    (
-        "endpoint-controller", "workload-high", 150, USER,
-        (MANAGER, "account endpoint-controller", "account endpointslicemirroring-controller"),
-        ((LOCK_VERBS, ("",), ("endpoints",), False),), (),
-    ),
-    ("workload-leader-election", "leader-election", 200, USER, SYSTEM_ACCOUNTS, (OLD_LOCKS, LEASES), ()),
     (
         "system-node-high", "node-high", 400, USER, ("group system:nodes",),
         ((ALL, ("",), ("nodes", "nodes/status"), True), (ALL, ("coordination.k8s.io",), ("leases",), False)), (),

@@ -39,7 +39,7 @@ class FlowSchemaStatusController:
         """Starts watching FlowSchemas and PriorityLevelConfigurations."""
         for resource in (FLOW_SCHEMAS, PRIORITY_LEVELS):
             if registry := self._server.registries.get((resource.group, resource.plural)):
-                registry.cache.subscribe(lambda _key, _stored: self._request_sync())
+                registry.cache.subscribe(lambda _key, _stored: self._request_sync(), self._request_sync)
         self._request_sync()
 
     def _request_sync(self) -> None:

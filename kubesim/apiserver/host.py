@@ -9,7 +9,9 @@ from typing import Protocol
 
 from kubesim.api.schema import Schema
 from kubesim.api.stored import Object
+from kubesim.api.wire import BearerToken, Request
 from kubesim.apiserver.access import Authorizer
+from kubesim.apiserver.auth.users import User
 from kubesim.apiserver.decoding import Decoder
 from kubesim.apiserver.registry.registry import CustomKind, Peers, Registry
 from kubesim.apiserver.registry.strategy import Strategy
@@ -17,7 +19,7 @@ from kubesim.sim import Simulation
 
 
 class ServerInterface(Peers, Protocol):
-    """The parts of `ApiServer` that bootstrapping, aggregation and CRD serving use."""
+    """The parts of `ApiServer` that bootstrapping, reviews, aggregation and CRD serving use."""
 
     sim: Simulation
     name: str
@@ -28,6 +30,14 @@ class ServerInterface(Peers, Protocol):
     @property
     def authorizer(self) -> Authorizer:
         """The authorizer."""
+        ...
+
+    def check_access(self, request: Request) -> User:
+        """Authenticates and authorizes a request, and returns its user."""
+        ...
+
+    def review_token(self, token: BearerToken, audiences: tuple[str, ...]) -> tuple[User, tuple[str, ...]]:
+        """The token's user, and the audiences for which it is valid."""
         ...
 
     def make_registry(

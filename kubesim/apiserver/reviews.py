@@ -3,7 +3,7 @@
 The access and rules reviews (`kubectl auth can-i`) query the authorizer. SelfSubjectReview (`kubectl auth whoami`)
 returns the authenticated user, and TokenReview authenticates a token.
 
-Left out: field and label selectors in access reviews.
+Left out: field and label selectors in access reviews, and admission.
 Upstream: pkg/registry/{authorization,authentication}, pkg/apis/authorization/validation.
 """
 
@@ -20,9 +20,11 @@ from kubesim.api.validation.field import invalid as invalid_field
 from kubesim.api.wire import BearerToken, Request, Response
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.policy_rule import object_of
-from kubesim.apiserver.auth.users import BadTokenError, User, user_info
+from kubesim.apiserver.auth.rbac import join_errors
+from kubesim.apiserver.auth.users import BadTokenError, User, node_name, user_info
 from kubesim.apiserver.decoding import decode_unstored
-from kubesim.apiserver.server import UNKNOWN_METHOD, ApiServer
+from kubesim.apiserver.host import ServerInterface
+from kubesim.apiserver.registry.object_meta import ensure_namespace_matches_request
 
 AUTHORIZATION = "authorization.k8s.io"
 AUTHENTICATION = "authentication.k8s.io"
@@ -35,16 +37,18 @@ def is_review(resource: Resource) -> bool:
     return resource.verbs == ("create",) and resource.group in (AUTHORIZATION, AUTHENTICATION)
 
 
-def handle_review(server: ApiServer, request: Request) -> Response:
+def handle_review(server: ServerInterface, request: Request) -> Response:
     """Handles the create of a review, and returns the review with the result in its status."""
     resource = request.resource
     user = server.check_access(request)
     if request.verb != "create":
-        raise MethodNotSupportedError(UNKNOWN_METHOD)
+        raise MethodNotSupportedError("the server does not allow this method on the requested resource")
     decoded, warnings = decode_unstored(resource, request)
     request = msgspec.structs.replace(request, body=decoded)
     body = {name: value for name, value in request.body.items() if name not in ("status", "metadata")}
     metadata: Object = {name: value for name, value in (request.body.get("metadata") or {}).items() if value}
+    metadata.pop("managedFields", None)
+    ensure_namespace_matches_request(resource, metadata, request.namespace)
     status = HANDLERS[resource.plural](server, user, request, metadata)
     head = {"kind": resource.kind, "apiVersion": resource.api_version, "metadata": metadata}
     return Response(201, status={**head, **body, "status": status}, warnings=warnings)
@@ -55,13 +59,13 @@ def _spec(request: Request) -> Object:
     return spec
 
 
-def _self_access(server: ApiServer, user: User, request: Request, metadata: Object) -> Object:
+def _self_access(server: ServerInterface, user: User, request: Request, metadata: Object) -> Object:
     spec = _spec(request)
     _raise_if_invalid(request, _validate_attributes(spec) + _validate_empty_metadata(metadata))
     return _access_status(server, user, spec)
 
 
-def _subject_access(server: ApiServer, _user: User, request: Request, metadata: Object) -> Object:
+def _subject_access(server: ServerInterface, _user: User, request: Request, metadata: Object) -> Object:
     spec = _spec(request)
     _raise_if_invalid(
         request, _validate_attributes(spec) + _validate_subject(spec) + _validate_empty_metadata(metadata)
@@ -69,11 +73,9 @@ def _subject_access(server: ApiServer, _user: User, request: Request, metadata: 
     return _access_status(server, _subject(spec), spec)
 
 
-def _local_access(server: ApiServer, _user: User, request: Request, metadata: Object) -> Object:
+def _local_access(server: ServerInterface, _user: User, request: Request, metadata: Object) -> Object:
     spec = _spec(request)
     namespace = request.namespace
-    if metadata.setdefault("namespace", namespace) != namespace:
-        raise BadRequestError("the namespace of the provided object does not match the namespace sent on the request")
     rest = {name: value for name, value in metadata.items() if name != "namespace"}
     problems = (
         _validate_attributes(spec)
@@ -95,13 +97,11 @@ def _subject(spec: Object) -> User:
     return User(spec.get("user") or "", tuple(spec.get("groups") or ()), spec.get("uid") or "", extra)
 
 
-def _access_status(server: ApiServer, user: User, spec: Object) -> Object:
+def _access_status(server: ServerInterface, user: User, spec: Object) -> Object:
     decision = server.authorizer.decide(user, _attributes(spec))
     status: Object = {"allowed": decision.allowed}
     if decision.reason:
         status["reason"] = decision.reason
-        if not decision.allowed and decision.reason.startswith("RBAC: "):
-            status["evaluationError"] = decision.reason.removeprefix("RBAC: ")
     return status
 
 
@@ -140,27 +140,30 @@ def _validate_empty_metadata(metadata: Object, message: str = "must be empty") -
     return [invalid_field("metadata", metadata, message)] if metadata else []
 
 
-def _self_rules(server: ApiServer, user: User, request: Request, _metadata: Object) -> Object:
+def _self_rules(server: ServerInterface, user: User, request: Request, _metadata: Object) -> Object:
     namespace = _spec(request).get("namespace")
     if not namespace:
         raise BadRequestError("no namespace on request")
     rules, errors = server.authorizer.rules(user, namespace)
+    is_node = bool(node_name(user))
+    if is_node:
+        errors = ["node authorizer does not support user rule resolution", *errors]
     status: Object = {
         "resourceRules": [object_of(rule) for rule in rules if rule.resources],
         "nonResourceRules": [object_of(rule) for rule in rules if rule.urls],
-        "incomplete": bool(errors),
+        "incomplete": is_node,
     }
     if errors:
-        status["evaluationError"] = errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]"
+        status["evaluationError"] = join_errors(errors)
     return status
 
 
-def _self_review(server: ApiServer, user: User, _request: Request, metadata: Object) -> Object:
+def _self_review(server: ServerInterface, user: User, _request: Request, metadata: Object) -> Object:
     metadata["creationTimestamp"] = server.sim.clock.timestamp()
     return {"userInfo": user_info(user)}
 
 
-def _token_review(server: ApiServer, _user: User, request: Request, _metadata: Object) -> Object:
+def _token_review(server: ServerInterface, _user: User, request: Request, _metadata: Object) -> Object:
     spec = _spec(request)
     token = spec.get("token") or ""
     audiences = tuple(spec.get("audiences") or ())
@@ -174,7 +177,7 @@ def _token_review(server: ApiServer, _user: User, request: Request, _metadata: O
     return {**status, "audiences": list(valid_for)} if valid_for else status
 
 
-HANDLERS: dict[str, Callable[[ApiServer, User, Request, Object], Object]] = {
+HANDLERS: dict[str, Callable[[ServerInterface, User, Request, Object], Object]] = {
     "selfsubjectaccessreviews": _self_access,
     "subjectaccessreviews": _subject_access,
     "localsubjectaccessreviews": _local_access,

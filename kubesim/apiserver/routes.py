@@ -12,6 +12,7 @@ from kubesim.apiserver.registry.get import get, list_objects
 from kubesim.apiserver.registry.patch import patch, patch_status
 from kubesim.apiserver.registry.registry import Handler
 from kubesim.apiserver.registry.update import update, update_status
+from kubesim.apiserver.subresources.approval import patch_approval, update_approval
 from kubesim.apiserver.subresources.binding import bind
 from kubesim.apiserver.subresources.connect import Connector
 from kubesim.apiserver.subresources.ephemeral_containers import patch_ephemeral, update_ephemeral
@@ -36,7 +37,7 @@ MAIN: dict[str, Handler] = {
 }
 SUBRESOURCES: dict[str, dict[str, Handler]] = {
     "status": {"get": get, "update": update_status, "patch": patch_status},
-    "approval": {"get": get, "update": update_status, "patch": patch_status},
+    "approval": {"get": get, "update": update_approval, "patch": patch_approval},
     "scale": {"get": get_scale, "update": update_scale, "patch": patch_scale},
     "binding": {"create": bind},
     "eviction": {"create": evict},

@@ -86,6 +86,7 @@ from kubesim.apiserver.registry.watch import watch
 from kubesim.apiserver.rejection_log import RejectionLog, is_dry_run
 from kubesim.apiserver.request_progress import REQUEST
 from kubesim.apiserver.request_tracer import RequestTracer
+from kubesim.apiserver.reviews import handle_review, is_review
 from kubesim.apiserver.routes import STREAMING, RouteKey, connector_of, routes_of
 from kubesim.apiserver.storage import NO_KEY, OutdatedError
 from kubesim.apiserver.subresources.binding import bind_named_pod
@@ -221,6 +222,8 @@ class ApiServer:
         resource = request.resource
         found = self._routes.get((resource.group, resource.plural, request.subresource, request.verb))
         if found is None:
+            if is_review(resource):
+                return handle_review(self, request)
             if self.aggregation.serves(resource):
                 return await self.aggregation.forward(request)
             raise self._no_route_error(request)

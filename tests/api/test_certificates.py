@@ -57,3 +57,8 @@ def test_a_certificate_is_valid_only_for_its_host_names(pem: str, host: str, cur
     """curl still accepts the common name. Go, and therefore Kubernetes, does not."""
     assert curl_name_problem(pem, host) == curl
     assert go_problem(pem, AUTHORITY.certificate + OLD.certificate, host, NOW) == go
+
+
+def test_only_a_ca_certificate_can_sign_another_one() -> None:
+    chain = make_certificate("7", "other", now=NOW, issuer=SHOP).certificate + SHOP.certificate
+    assert openssl_problem(chain, AUTHORITY.certificate, NOW) == "invalid CA certificate"

@@ -2,18 +2,40 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+from kubesim.api.resources import CLUSTER_ROLES
+from kubesim.api.resources import BY_PLURAL
+from kubesim.apiserver.http.api import to_storage_version
+import asyncio
+import gzip
+import json
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from kubesim.api.errors import ForbiddenError, UnauthorizedError
-from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, LEASES, NODES, PODS, SECRETS, Resource
+from kubesim.api.resources import (
+    ACCESS_REVIEWS,
+    CONFIG_MAPS,
+    DEPLOYMENTS,
+    LEASES,
+    NODES,
+    PODS,
+    ROLE_BINDINGS,
+    SECRETS,
+    SELF_RULES_REVIEWS,
+    SERVICE_ACCOUNTS,
+    Resource,
+)
 from kubesim.api.stored import Stored
 from kubesim.api.wire import BearerToken, ClientCertificate, Options, Request
 from kubesim.apiserver import AllowAll
 from kubesim.apiserver.access import Authenticator, Authorizer
-from kubesim.apiserver.auth.attributes import Attributes
+from kubesim.apiserver.auth.attributes import Attributes, name_of
 from kubesim.apiserver.auth.users import ANONYMOUS, AUTHENTICATED, User, node_name, service_account_user
+from kubesim.apiserver.http.credentials import impersonation_of
+from kubesim.sim import Simulation
 
 JOE = User("joe", (AUTHENTICATED,))
 NODE = User("system:node:n1", ("system:nodes", AUTHENTICATED))
@@ -158,3 +180,58 @@ def test_cached_decisions_depend_on_the_groups_of_the_user() -> None:
 def test_always_allow_authorizes_every_request() -> None:
     AllowAll().authorize(ANONYMOUS, Request("delete", NODES, "", "n1"))  # A refusal would be raised.
     assert AllowAll().decide(ANONYMOUS, Attributes("delete", resource="nodes", name="n1")).allowed
+
+
+async def test_the_node_authorizer_decides_as_a_real_one(sim: Simulation, boot: Any) -> None:
+    """The node, its Pod and all objects that the Pod references are named x."""
+    rows = json.loads(gzip.decompress((Path(__file__).parents[1] / "golden/node_authorizer.json.gz").read_bytes()))
+    volumes = [
+        {"name": "a", "secret": {"secretName": "x"}},
+        {"name": "b", "configMap": {"name": "x"}},
+        {"name": "c", "persistentVolumeClaim": {"claimName": "x"}},
+    ]
+    async with boot(sim) as api:
+        await api.create(SERVICE_ACCOUNTS, {"metadata": {"name": "x"}})
+        await api.pod("x", "x", serviceAccountName="x", volumes=volumes)
+        await asyncio.sleep(0.001)
+        for verb, what, name, status in rows:
+            qualified, _, subresource = what.partition("/")
+            plural, _, group = qualified.partition(".")
+            attributes = {"verb": verb, "group": group, "resource": plural, "subresource": subresource, "name": name}
+            attributes["namespace"] = "" if group or plural in ("nodes", "persistentvolumes") else "default"
+            spec = {"user": "system:node:x", "groups": ["system:nodes"], "resourceAttributes": attributes}
+            assert (await api.call("create", ACCESS_REVIEWS, "", {"spec": spec})).status["status"] == status, attributes
+
+
+async def test_a_review_reports_a_missing_role_once(sim: Simulation, boot: Any) -> None:
+    missing = 'role.rbac.authorization.k8s.io "ghost" not found'
+    binding = {"roleRef": {"kind": "Role", "name": "ghost"}, "subjects": [{"kind": "User", "name": "joe"}]}
+    scope = {"namespace": "default"}
+    async with boot(sim) as api:
+        await api.update(ROLE_BINDINGS, {"metadata": {"name": "b"}, **binding})  # A PUT creates an RBAC object.
+        await asyncio.sleep(0.001)
+        review = {"metadata": scope, "spec": {"user": "joe", "resourceAttributes": scope}}
+        access = await api.call("create", ACCESS_REVIEWS, "", review)
+        assert access.status["status"] == {"allowed": False, "reason": f"RBAC: {missing}"}
+        rules = await api.call("create", SELF_RULES_REVIEWS, "", {"spec": scope}, credential=ClientCertificate("joe"))
+        assert (rules.status["status"]["incomplete"], rules.status["status"]["evaluationError"]) == (False, missing)
+
+
+def test_a_field_selector_does_not_name_the_object_of_a_deletecollection() -> None:
+    options = Options(field_selector="metadata.name=a")
+    assert [name_of(Request(verb, PODS, options=options)) for verb in ("list", "deletecollection")] == ["a", ""]
+
+
+def test_an_invalid_service_account_name_is_impersonated_as_a_user() -> None:
+    identity, checks = impersonation_of("system:serviceaccount::robot", (), "", ())
+    assert (identity.groups, checks[0].resource) == ((AUTHENTICATED,), "users")
+
+
+def test_an_event_is_authorized_for_the_group_in_the_url() -> None:
+    request = to_storage_version(Request("list", BY_PLURAL["events.k8s.io/v1", "events"], "a"))
+    for group in ("", "events.k8s.io"):
+        role = {"metadata": {"name": "system:basic-user"}, "rules": [{"verbs": ["list"], "apiGroups": [group], "resources": ["events"]}]}
+        authorizer = Authorizer()
+        authorizer.index.set(CLUSTER_ROLES, "system:basic-user", role)
+        with nullcontext() if group else pytest.raises(ForbiddenError, match=r'in API group "events.k8s.io"'):
+            authorizer.authorize(JOE, request)

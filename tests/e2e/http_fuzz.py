@@ -42,7 +42,7 @@ THEIR_OWN = (
     "unable to find api field in struct",
     "Too large resource version", "unknown patch type", "resourceVersion should not be set", "etcdserver: request is",
     "does not contain declared merge key", "failed to create typed patch object", "failed to convert new object",
-    "strconv.ParseUint", "without impersonating a user", "no relationship found between node",
+    "strconv.ParseUint", "no relationship found between node",
     "list element types are not identical",
 )  # fmt: skip
 ODD: tuple[Any, ...] = (

@@ -91,6 +91,8 @@ async def test_an_approved_csr_cannot_be_denied(cluster: SimCluster) -> None:
 async def test_a_context_with_a_token_is_another_user(cluster: SimCluster) -> None:
     """With two kubeconfig files, an entry is changed in the file that contains it."""
     shell = StudentShell(cluster.kubectl)
+    # The client certificate of the default user takes precedence over a token.
+    assert (await shell.run("k auth can-i list pods --token=$(k create token default)")).stdout == "yes\n"
     await shell.run(
         """export KUBECONFIG=mine:$HOME/.kube/config
         k config set-credentials robot --token=$(k create token default); k config set-context kubesim --user=robot"""

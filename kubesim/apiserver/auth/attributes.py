@@ -5,14 +5,16 @@ Upstream: k8s.io/apiserver/pkg/authorization/authorizer, RequestInfo in k8s.io/a
 
 from __future__ import annotations
 
+from html import escape
 from typing import NamedTuple
 
 from kubesim.api.errors import ForbiddenError, forbidden
+from kubesim.api.go_text import go_quote
 from kubesim.api.resources import Resource
 from kubesim.api.wire import Request
 from kubesim.apiserver.auth.users import User
 
-WITH_SELECTOR = ("list", "watch", "deletecollection")
+WITH_SELECTOR = ("list", "watch")
 NAME_SELECTOR = "metadata.name="
 
 
@@ -68,15 +70,15 @@ def name_of(request: Request) -> str:
 def forbidden_message(user: User, attributes: Attributes) -> str:
     """`User "x" cannot list resource "pods" in API group "" in the namespace "default"`."""
     if attributes.path:
-        return f'User "{user.name}" cannot {attributes.verb} path "{attributes.path}"'
+        return f'User {go_quote(user.name)} cannot {attributes.verb} path "{attributes.path}"'
     scope = f'in the namespace "{attributes.namespace}"' if attributes.namespace else "at the cluster scope"
     what = f'resource "{attributes.what}" in API group "{attributes.group}"'
-    return f'User "{user.name}" cannot {attributes.verb} {what} {scope}'
+    return f"User {go_quote(user.name)} cannot {attributes.verb} {what} {scope}"
 
 
 def forbidden_error(user: User, attributes: Attributes, reason: str) -> ForbiddenError:
     """The 403 error for a denied request."""
-    message = forbidden_message(user, attributes) + (f": {reason}" if reason else "")
+    message = escape(forbidden_message(user, attributes), quote=False) + (f": {reason}" if reason else "")
     if attributes.path:
         return ForbiddenError(f"forbidden: {message}", {})
     return forbidden(Resource(attributes.group, "", "", attributes.resource), attributes.name, message)

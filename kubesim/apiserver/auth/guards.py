@@ -9,9 +9,11 @@ plugin/pkg/admission/certificates, the strategy in pkg/registry/certificates.
 
 from __future__ import annotations
 
+import re
 from base64 import b64decode
 
-from kubesim.api.errors import NotFoundError, forbidden
+from kubesim.api.errors import ApiError, forbidden, not_found
+from kubesim.api.meta import with_fields
 from kubesim.api.resources import CERTIFICATE_SIGNING_REQUESTS, CLUSTER_ROLES, ROLES
 from kubesim.api.stored import Object
 from kubesim.apiserver.access import Authorizer
@@ -19,10 +21,14 @@ from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, 
 from kubesim.apiserver.admission.plugin import Attributes as Admitted
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.policy_rule import PolicyRule, compact_rules, quote_slice, rules_of, uncovered_rules
-from kubesim.apiserver.auth.rbac import GROUP_SUFFIX, RBAC_KINDS
-from kubesim.apiserver.auth.users import MASTERS, User
+from kubesim.apiserver.auth.rbac import GROUP_SUFFIX, RBAC_KINDS, join_errors
+from kubesim.apiserver.auth.users import MASTERS, User, user_info
 
 FULL_AUTHORITY = (PolicyRule(("*",), ("*",), ("*",)), PolicyRule(("*",), urls=("*",)))
+GC_FIELDS = ("ownerReferences", "finalizers", "managedFields")
+USER_FIELDS = ("username", "uid", "groups", "extra")
+# In DER: the OID of an organization, a string type, the length and the name.
+MASTERS_ORGANIZATION = re.compile(rb"\x06\x03\x55\x04\x0a.\x0esystem:masters")
 CLIENT_SIGNER = "kubernetes.io/kube-apiserver-client"
 CERTIFICATES = "certificates.k8s.io"
 
@@ -43,7 +49,7 @@ class EscalationGuard(AdmissionPlugin):
     def mutate(self, attributes: Admitted) -> Object:
         """Only checks. It is a mutating step because upstream runs this check before validation."""
         user = attributes.context.user
-        if MASTERS not in user.groups:
+        if MASTERS not in user.groups and not is_only_mutating_gc_fields(attributes.obj, attributes.old):
             if attributes.context.request.resource in (ROLES, CLUSTER_ROLES):
                 self._check_role(attributes, user)
             else:
@@ -54,33 +60,29 @@ class EscalationGuard(AdmissionPlugin):
         obj = attributes.obj
         old = attributes.old or {}
         request = attributes.context.request
-        same = attributes.old is not None and obj.get("rules") == old.get("rules")
-        if same and obj.get("aggregationRule") == old.get("aggregationRule"):
-            return
-        name = obj["metadata"].get("name", "")
-        permission = Attributes("escalate", request.namespace, GROUP_SUFFIX, request.resource.plural, "", name)
+        # A POST has no name in its URL, so `escalate` with resourceNames does not apply to it.
+        permission = Attributes("escalate", request.namespace, GROUP_SUFFIX, request.resource.plural, "", request.name)
         if self._authorizer.decide(user, permission).allowed:
             return
-        wanted = FULL_AUTHORITY if obj.get("aggregationRule") or old.get("aggregationRule") else rules_of(obj)
-        self._confirm_no_escalation(attributes, user, wanted)
+        self._confirm_no_escalation(attributes, user, rules_of(obj))
+        is_aggregated = obj.get("aggregationRule") or old.get("aggregationRule")
+        if is_aggregated and uncovered_rules(self._authorizer.grants(user).rules(""), FULL_AUTHORITY):
+            raise attributes.refuse("must have cluster-admin privileges to use the aggregationRule")
 
     def _check_binding(self, attributes: Admitted, user: User) -> None:
-        obj = attributes.obj
-        old = attributes.old or {}
         request = attributes.context.request
-        reference: Object = obj.get("roleRef") or {}
-        if reference == old.get("roleRef") and obj.get("subjects") == old.get("subjects"):
-            return
-        plural = "clusterroles" if reference.get("kind") == "ClusterRole" else "roles"
+        reference: Object = attributes.obj.get("roleRef") or {}
+        kind = reference.get("kind", "")
+        if kind not in (ROLES.kind, CLUSTER_ROLES.kind):
+            raise ApiError(f'unsupported role reference kind: "{kind}"')
+        plural = ROLES.plural if kind == ROLES.kind else CLUSTER_ROLES.plural
         role = reference.get("name", "")
         permission = Attributes("bind", request.namespace, GROUP_SUFFIX, plural, "", role)
         if self._authorizer.decide(user, permission).allowed:
             return
         rules = self._authorizer.index.role_rules(reference, request.namespace)
         if rules is None:
-            raise NotFoundError(
-                f'{plural}.{GROUP_SUFFIX} "{role}" not found', {"name": role, "group": GROUP_SUFFIX, "kind": plural}
-            )
+            raise not_found(request.resource, role)  # As upstream: the binding's resource, but the role's name.
         self._confirm_no_escalation(attributes, user, rules)
 
     def _confirm_no_escalation(self, attributes: Admitted, user: User, wanted: tuple[PolicyRule, ...]) -> None:
@@ -93,34 +95,31 @@ class EscalationGuard(AdmissionPlugin):
         message = f'user "{user.name}" (groups={quote_slice(user.groups)}) is attempting to grant RBAC permissions not '
         message += f"currently held:\n{permissions}"
         if errors:
-            aggregate = errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]"
-            message += f"; resolution errors: [{aggregate}]"
+            # Upstream reads these roles from storage, whose errors have the plural.
+            message += f"; resolution errors: [{join_errors(errors).replace('role.rbac.', 'roles.rbac.')}]"
         raise forbidden(request.resource, attributes.obj["metadata"].get("name", ""), message)
 
 
+def is_only_mutating_gc_fields(obj: Object, old: Object | None) -> bool:
+    """Whether an update changes only fields that the garbage collector must be able to write."""
+    ignored = dict.fromkeys(GC_FIELDS)
+    return old is not None and with_fields(obj, ignored, "metadata") == with_fields(old, ignored, "metadata")
+
+
 class CertificateRequester(AdmissionPlugin):
-    """Sets the fields of a CertificateSigningRequest that depend on the request's user and time."""
+    """Sets the fields of a CertificateSigningRequest that depend on the request's user."""
 
     name = ""  # Upstream does this in the kind's strategy, not in a plugin.
 
     def handles(self, target: Target) -> bool:
-        """CertificateSigningRequests."""
-        return target.resource == CERTIFICATE_SIGNING_REQUESTS
+        """The creation of a CertificateSigningRequest."""
+        return target == Target(CREATE, CERTIFICATE_SIGNING_REQUESTS, "")
 
     def mutate(self, attributes: Admitted) -> Object:
-        """Records the requesting user on create, and sets the timestamps of conditions on update."""
-        if attributes.old is not None:
-            return with_condition_timestamps(attributes)
+        """Records the requesting user."""
         user = attributes.context.user
         spec = {key: value for key, value in (attributes.obj.get("spec") or {}).items() if key not in USER_FIELDS}
-        spec["username"] = user.name
-        if user.uid:
-            spec["uid"] = user.uid
-        if user.groups:
-            spec["groups"] = list(user.groups)
-        if user.extra:
-            spec["extra"] = {key: list(values) for key, values in user.extra}
-        return {**attributes.obj, "spec": spec}
+        return {**attributes.obj, "spec": {**spec, **user_info(user)}}
 
 
 class CertificateSubjectRestriction(AdmissionPlugin):
@@ -171,33 +170,17 @@ class CertificateSigning(CertificateApproval):
     subresource = "status"
     verb = "sign"
 
-
-def with_condition_timestamps(attributes: Admitted) -> Object:
-    """Returns the CertificateSigningRequest with timestamps on its new or changed conditions."""
-    obj = attributes.obj
-    now = attributes.context.sim.clock.timestamp()
-    status = obj.get("status") or {}
-    before = (attributes.old or {}).get("status") or {}
-    conditions = status.get("conditions") or ()
-    if conditions == before.get("conditions") or not attributes.context.request.subresource:
-        return obj
-    known = {(entry["type"], entry.get("status")): entry for entry in before.get("conditions") or ()}
-    updated = []
-    for entry in conditions:
-        old = known.get((entry.get("type"), entry.get("status")), {})
-        since = entry.get("lastTransitionTime") or old.get("lastTransitionTime") or now
-        updated.append({**entry, "lastUpdateTime": entry.get("lastUpdateTime") or now, "lastTransitionTime": since})
-    return {**obj, "status": {**status, "conditions": updated}}
-
-
-USER_FIELDS = ("username", "uid", "groups", "extra")
+    def validate(self, attributes: Admitted) -> None:
+        """An update that leaves the status unchanged needs no permission."""
+        if attributes.obj.get("status") != (attributes.old or {}).get("status"):
+            super().validate(attributes)
 
 
 def requests_masters_group(request: str) -> bool:
-    """Whether a PKCS#10 request contains system:masters. DER stores strings verbatim, so a byte search finds it."""
+    """Whether a PKCS#10 request has the organization system:masters."""
     try:
         body = "".join(line for line in b64decode(request).decode().splitlines() if not line.startswith("-----"))
-        return MASTERS.encode() in b64decode(body)
+        return MASTERS_ORGANIZATION.search(b64decode(body)) is not None
     except ValueError:
         return False
 

@@ -4,7 +4,7 @@ Its permissions are the rules of the ClusterRole system:node, without a binding.
 PV only if a Pod on its node references it. Writes to Pods and Nodes depend on the object's content, so the
 NodeRestriction admission plugin checks those.
 
-Left out: VolumeAttachments, ResourceSlices, ephemeral claims.
+Left out: the checks for ResourceClaims and ResourceSlices, and the Secrets of storage drivers.
 Upstream: plugin/pkg/auth/authorizer/node, which keeps a graph of references; here the node's Pods are searched.
 """
 
@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PODS, Resource
+from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PODS, VOLUME_ATTACHMENTS, Resource
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Request
@@ -22,6 +22,9 @@ from kubesim.apiserver.auth.policy_rule import PolicyRule
 from kubesim.apiserver.auth.rbac import Grant, Grants
 
 READS = ("get", "list", "watch")
+OWN_OBJECT_VERBS = ("get", "create", "update", "patch", "delete")
+# The core resources that a kubelet may access only if one of its Pods references the object.
+REFERENCED = ("secrets", "configmaps", "persistentvolumeclaims", "persistentvolumes", "serviceaccounts")
 LookupLatest = Callable[[Resource, str, str], Stored | None]
 
 
@@ -40,37 +43,44 @@ class NodeAuthorizer:
         group = resource.group
         if group == "coordination.k8s.io" and plural == "leases":
             return authorize_lease(node, request)
+        if not group and plural in REFERENCED:
+            return verb_denial(request) or self._authorize_referenced_object(node, request)
+        if group == "storage.k8s.io":
+            if plural == "csinodes":
+                return authorize_csi_node(node, request)
+            if plural == "volumeattachments":
+                return verb_denial(request) or self._authorize_by_node_name(node, VOLUME_ATTACHMENTS, request)
         if self._rules.names(request.verb, group, plural, request.subresource, request.namespace) is not None:
-            return "can only read resources of this type" if plural in ("secrets", "configmaps") and not group else ""
-        if group:
-            return None
+            return ""
         if plural == "nodes":
             return authorize_node(node, request)
         if plural == "pods":
             return self._authorize_pod(node, request)
-        if plural in ("secrets", "configmaps", "persistentvolumeclaims", "persistentvolumes", "serviceaccounts"):
-            return self._authorize_referenced_object(node, request)
         return None
 
     def _authorize_pod(self, node: str, request: Request) -> str | None:
         if request.subresource or request.verb not in READS:
             return None
-        if request.verb == "get":
-            pod = self._latest(PODS, request.name, request.namespace)
-            if pod is not None and (pod.object.get("spec") or {}).get("nodeName") == node:
+        if request.verb != "get":
+            wanted = (f"spec.nodeName={node}", f"spec.nodeName=={node}")
+            if any(part in wanted for part in request.options.field_selector.split(",")):
                 return None
-            return no_relationship(node)
-        wanted = (f"spec.nodeName={node}", f"spec.nodeName=={node}")
-        if any(part in wanted for part in request.options.field_selector.split(",")):
+            if not name_of(request):
+                return "can only list/watch pods with spec.nodeName field selector"
+        return self._authorize_by_node_name(node, PODS, request)
+
+    def _authorize_by_node_name(self, node: str, resource: Resource, request: Request) -> str | None:
+        if not (name := name_of(request)):
+            return "No Object name found"
+        stored = self._latest(resource, name, request.namespace)
+        if stored is not None and (stored.object.get("spec") or {}).get("nodeName") == node:
             return None
-        return "can only list/watch pods with spec.nodeName field selector"
+        return no_relationship(node)
 
     def _authorize_referenced_object(self, node: str, request: Request) -> str | None:
         plural = request.resource.plural
         name = name_of(request)
         namespace = request.namespace
-        if plural == "serviceaccounts" and request.subresource != "token":
-            return "can only create tokens for individual service accounts"
         if request.resource.namespaced and not namespace:
             return "can only read namespaced object of this type"
         if not name:
@@ -92,6 +102,26 @@ class NodeAuthorizer:
                         yield (claim.object.get("spec") or {}).get("volumeName", "")
 
 
+def verb_denial(request: Request) -> str:
+    """Why a kubelet may not use this verb or subresource, even for an object of its Pods; "" if it may."""
+    plural = request.resource.plural
+    verb = request.verb
+    subresource = request.subresource
+    if plural in ("secrets", "configmaps"):
+        if verb not in READS:
+            return "can only read resources of this type"
+        return "cannot read subresource" if subresource else ""
+    if plural == "serviceaccounts" and (verb != "get" or subresource):
+        if verb != "create" or not request.name:
+            return "can only create tokens for individual service accounts"
+        return "" if subresource == "token" else "can only create token subresource of serviceaccount"
+    if plural == "persistentvolumeclaims" and subresource == "status":
+        return "" if verb in ("update", "patch") else "can only get/update/patch this type"
+    if verb != "get":
+        return "can only get individual resources of this type"
+    return "cannot get subresource" if subresource else ""
+
+
 def no_relationship(node: str) -> str:
     """The reason for denying access to an object that no Pod on the node references."""
     return f"no relationship found between node '{node}' and this object"
@@ -99,12 +129,23 @@ def no_relationship(node: str) -> str:
 
 def authorize_lease(node: str, request: Request) -> str | None:
     """Authorizes a kubelet's request for a Lease: None, or the reason for denying it."""
-    if request.verb not in ("get", "create", "update", "patch", "delete"):
+    if request.verb not in OWN_OBJECT_VERBS:
         return "can only get, create, update, patch, or delete a node lease"
     if request.namespace != NODE_LEASE_NAMESPACE:
         return f'can only access leases in the "{NODE_LEASE_NAMESPACE}" system namespace'
     if request.verb != "create" and request.name != node:
         return "can only access node lease with the same name as the requesting node"
+    return None
+
+
+def authorize_csi_node(node: str, request: Request) -> str | None:
+    """Authorizes a kubelet's request for a CSINode: None, or the reason for denying it."""
+    if request.verb not in OWN_OBJECT_VERBS:
+        return "can only get, create, update, patch, or delete a CSINode"
+    if request.subresource:
+        return "cannot authorize CSINode subresources"
+    if request.verb != "create" and request.name != node:
+        return "can only access CSINode with the same name as the requesting node"
     return None
 
 

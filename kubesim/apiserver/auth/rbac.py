@@ -68,11 +68,9 @@ class RbacIndex:
 
     def grants_of(self, subjects: Iterable[Subject]) -> list[Grant]:
         """What bindings grant to these subjects, ClusterRoleBindings first."""
-        found: dict[Key, tuple[Object, Subject]] = {}
-        for subject in subjects:
-            for key, binding in self._bindings.get(subject, {}).items():
-                found.setdefault(key, (binding, subject))
-        return [self._grant(*found[key]) for key in sorted(found)]
+        wanted = list(subjects)
+        bindings = {key: binding for subject in wanted for key, binding in self._bindings.get(subject, {}).items()}
+        return [self._grant(bindings[key], wanted) for key in sorted(bindings)]
 
     def role_rules(self, role_ref: Object, namespace: str) -> tuple[PolicyRule, ...] | None:
         """The rules of the role that a binding in a namespace refers to; None if there is no such role."""
@@ -103,7 +101,8 @@ class RbacIndex:
             rules = self._rules[key] = rules_of(role)
         return rules
 
-    def _grant(self, binding: Object, subject: Subject) -> Grant:
+    def _grant(self, binding: Object, subjects: list[Subject]) -> Grant:
+        subject = next(each for each in bound_subjects(binding) if each in subjects)
         metadata = binding["metadata"]
         role_ref = binding["roleRef"]
         namespace: str = metadata.get("namespace", "")
@@ -160,7 +159,7 @@ class Grants:
         errors = self.errors(namespace)
         if not errors:
             return Decision(False)
-        return Decision(False, f"RBAC: {errors[0] if len(errors) == 1 else '[' + ', '.join(errors) + ']'}")
+        return Decision(False, f"RBAC: {join_errors(errors)}")
 
     def errors(self, namespace: str) -> list[str]:
         """The errors of bindings in a namespace that refer to a missing role."""
@@ -170,6 +169,11 @@ class Grants:
     def rules(self, namespace: str) -> list[PolicyRule]:
         """All rules that apply in a namespace."""
         return [rule for grant in self._grants if grant.namespace in ("", namespace) for rule in grant.rules]
+
+
+def join_errors(errors: list[str]) -> str:
+    """Formats errors as one message. Several are listed in brackets."""
+    return errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]"
 
 
 def subjects_of(user: User) -> list[Subject]:

@@ -2,6 +2,7 @@
 
 A bound token is a JWT with an expiry, audiences, its ServiceAccount, and optionally a Pod, Secret or Node; deleting
 that object invalidates the token. A legacy token is stored in a Secret and is valid as long as the Secret contains it.
+Left out: the labels that track the use of legacy tokens.
 Upstream: pkg/registry/core/serviceaccount/storage/token.go, pkg/serviceaccount/{claims,legacy,jwt}.go.
 """
 
@@ -21,6 +22,7 @@ from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.auth.policy_rule import quote_slice
 from kubesim.apiserver.auth.users import CREDENTIAL_ID, BadTokenError, User, service_account_user
 from kubesim.apiserver.decoding import decode_unstored
+from kubesim.apiserver.registry.object_meta import ensure_namespace_matches_request
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 from kubesim.sim.clock import format_seconds
@@ -35,8 +37,8 @@ YEAR_SECONDS = 365 * 24 * 3600
 TOKEN_REQUESTS = Resource("authentication.k8s.io", "v1", "TokenRequest", "tokenrequests")
 BINDABLE_KINDS = {"Pod": PODS, "Secret": SECRETS, "Node": NODES}
 EXTRA = "authentication.kubernetes.io/"
+LEEWAY_SECONDS = 60  # For clock skew. It applies to the expiry, and to the deletionTimestamp of a bound object.
 TOKENS_MAX = 4096
-INVALIDATED = "service account token has been invalidated"
 
 Latest = Callable[[Resource, str, str], Stored | None]
 
@@ -55,14 +57,13 @@ class ServiceAccountTokens:
     async def request(self, registry: Registry, context: RequestContext) -> Response:
         """Handles a TokenRequest: POST to serviceaccounts/NAME/token."""
         body, warnings = decode_unstored(TOKEN_REQUESTS, context.request)
-        body = await registry.admission.admit_unstored(context, body)
         name = context.request.name
         namespace = context.request.namespace
-        given: Object = body.get("metadata") or {}
-        for field, wanted in (("name", name), ("namespace", namespace)):
-            if given.get(field, wanted) not in ("", wanted):
-                message = f"must match the service account {field} if specified"
-                raise invalid(TOKEN_REQUESTS, name, [invalid_field(f"metadata.{field}", given[field], message)])
+        given: Object = dict(body.get("metadata") or {})
+        ensure_namespace_matches_request(SERVICE_ACCOUNTS, given, namespace)
+        if given.get("name", "") not in ("", name):
+            message = "must match the service account name if specified"
+            raise invalid(TOKEN_REQUESTS, name, [invalid_field("metadata.name", given["name"], message)])
         account = registry.storage.find(name, namespace)
         if account is None:
             raise not_found(SERVICE_ACCOUNTS, name)
@@ -71,10 +72,9 @@ class ServiceAccountTokens:
                 f"the UID in the token request ({uid}) does not match the UID of the service account ({account.uid})"
             )
             raise conflict(Resource(TOKEN_REQUESTS.group, "v1", "TokenRequest", "TokenRequest"), name, message)
-        spec: Object = dict(body.get("spec") or {})
-        spec["audiences"] = list(spec.get("audiences") or (ISSUER,))
-        if spec.get("expirationSeconds") is None:
-            spec["expirationSeconds"] = SECONDS_DEFAULT
+        head = {"kind": TOKEN_REQUESTS.kind, "apiVersion": TOKEN_REQUESTS.api_version}
+        requested = {**head, "metadata": {**given, "name": name}, "spec": _spec_with_defaults(body)}
+        spec = _spec_with_defaults(await registry.admission.admit_unstored(context, requested))
         if problems := validate_expiration(spec["expirationSeconds"]):
             raise invalid(TOKEN_REQUESTS, "", problems)
         bound = self._bound_object_claims(name, namespace, spec.get("boundObjectRef"))
@@ -83,8 +83,7 @@ class ServiceAccountTokens:
         expiry = format_seconds(now + spec["expirationSeconds"])
         created = self._sim.clock.timestamp()
         token_request = {
-            "kind": "TokenRequest",
-            "apiVersion": TOKEN_REQUESTS.api_version,
+            **head,
             "metadata": {"name": name, "namespace": namespace, "uid": account.uid, "creationTimestamp": created},
             "spec": {**spec, "boundObjectRef": spec.get("boundObjectRef")},
             "status": {"token": make_token(self.signer, claims), "expirationTimestamp": expiry},
@@ -93,7 +92,7 @@ class ServiceAccountTokens:
 
     def _bound_object_claims(self, account: str, namespace: str, reference: Object | None) -> dict[str, Object]:
         """The claims about the object that the token is bound to."""
-        if not reference:
+        if reference is None:
             return {}
         kind = reference.get("kind", "")
         name = reference.get("name", "")
@@ -149,18 +148,18 @@ class ServiceAccountTokens:
         """Returns the token's user and its valid audiences (by default the API server). Raises UnauthorizedError."""
         token = self._verify_signature(text)
         claims = token.claims
-        if claims.get("iss") == LEGACY_ISSUER:
-            return self._legacy_user(claims, text), audiences
         wanted = audiences or (ISSUER,)
-        given = claims.get("aud") or []
-        valid_audiences = tuple(audience for audience in wanted if audience in given)
+        given = claims.get("aud") or [ISSUER]  # A legacy token is valid only for the API server.
+        valid_audiences = tuple(audience for audience in given if audience in wanted)
         if not valid_audiences:
             message = f"token audiences {quote_slice(given)} is invalid for the target audiences {quote_slice(wanted)}"
             raise invalid_token_error(message)
+        if claims.get("iss") == LEGACY_ISSUER:
+            return self._legacy_user(claims, text), valid_audiences
         now = self._sim.clock.unix_ns() // NANOSECONDS_PER_SECOND
-        if now < claims.get("nbf", 0):
+        if now < claims.get("nbf", 0) - LEEWAY_SECONDS:
             raise invalid_token_error("service account token is not valid yet")
-        if now >= claims.get("exp", 0):
+        if now >= claims.get("exp", 0) + LEEWAY_SECONDS:
             raise invalid_token_error("service account token has expired")
         return self._bound_user(claims), valid_audiences
 
@@ -180,43 +179,72 @@ class ServiceAccountTokens:
     def _bound_user(self, claims: Object) -> User:
         private: Object = claims.get(PRIVATE) or {}
         namespace = private.get("namespace", "")
-        account = private.get("serviceaccount") or {}
-        user, uid = self._account(namespace, account.get("name", ""), account.get("uid", ""))
+        name = (private.get("serviceaccount") or {}).get("name", "")
+        uid = (private.get("serviceaccount") or {}).get("uid", "")
+        account = self._account(namespace, name)
+        if account.uid != uid:
+            raise invalid_token_error(f"service account UID ({account.uid}) does not match claim ({uid})")
+        if self._is_deleted(account):
+            raise invalid_token_error(f"service account {namespace}/{name} has been deleted")
         extra = {CREDENTIAL_ID: (f"JTI={claims['jti']}",)} if claims.get("jti") else {}
         for kind, resource in (("node", NODES), ("pod", PODS), ("secret", SECRETS)):
             reference: Object = private.get(kind) or {}
             if not reference:
                 continue
-            is_bound_to = kind != "node" or "pod" not in private
-            stored = self._latest(resource, reference["name"], namespace if resource.namespaced else "")
-            if is_bound_to and (stored is None or stored.uid != reference.get("uid")):
-                raise invalid_token_error(INVALIDATED)
+            if kind != "node" or "pod" not in private:  # The node of a Pod is only informational.
+                self._check_bound_object(resource, reference, namespace)
             if kind != "secret":
                 extra[f"{EXTRA}{kind}-name"] = (reference["name"],)
                 if reference.get("uid"):
                     extra[f"{EXTRA}{kind}-uid"] = (reference["uid"],)
+        user = service_account_user(namespace, name)
         return User(user.name, user.groups, uid, tuple(sorted(extra.items())))
 
-    def _account(self, namespace: str, name: str, uid: str) -> tuple[User, str]:
+    def _check_bound_object(self, resource: Resource, reference: Object, namespace: str) -> None:
+        stored = self._latest(resource, reference["name"], namespace if resource.namespaced else "")
+        if stored is None or self._is_deleted(stored):
+            raise invalid_token_error("service account token has been invalidated")
+        if stored.uid != reference.get("uid"):
+            kind = resource.kind.lower()
+            claim = f"service account {kind} ref claim ({reference.get('uid', '')})"
+            raise invalid_token_error(f"{kind} UID ({stored.uid}) does not match {claim}")
+
+    def _is_deleted(self, stored: Stored) -> bool:
+        """Whether an object counts as deleted, although a finalizer or an unreachable node keeps it."""
+        deleted = stored.metadata.deletion_timestamp
+        return bool(deleted and self._sim.clock.since(deleted) > LEEWAY_SECONDS)
+
+    def _account(self, namespace: str, name: str) -> Stored:
         account = self._latest(SERVICE_ACCOUNTS, name, namespace)
         if account is None:
             raise invalid_token_error(f'serviceaccounts "{name}" not found')
-        if account.uid != uid:
-            raise invalid_token_error(f"service account UID ({account.uid}) does not match claim ({uid})")
-        return service_account_user(namespace, name), account.uid
+        return account
 
     def _legacy_user(self, claims: Object, text: str) -> User:
         namespace = claims.get(f"{LEGACY}namespace", "")
         secret = self._latest(SECRETS, claims.get(f"{LEGACY}secret.name", ""), namespace)
-        if secret is None:
-            raise invalid_token_error("service account token has been invalidated")
+        if secret is None or secret.metadata.deletion_timestamp:
+            raise invalid_token_error("Token has been invalidated")
         data: dict[str, Any] = secret.object.get("data") or {}
         if b64decode(data.get("token", "")) != text.encode():
-            raise invalid_token_error(INVALIDATED)
+            raise invalid_token_error("Token does not match server's copy")
         name = claims.get(f"{LEGACY}service-account.name", "")
         uid = claims.get(f"{LEGACY}service-account.uid", "")
-        user, uid = self._account(namespace, name, uid)
+        account = self._account(namespace, name)
+        if account.metadata.deletion_timestamp:
+            raise invalid_token_error(f"ServiceAccount {namespace}/{name} has been deleted")
+        if account.uid != uid:
+            raise invalid_token_error(f"ServiceAccount UID ({account.uid}) does not match claim ({uid})")
+        user = service_account_user(namespace, name)
         return User(user.name, user.groups, uid)
+
+
+def _spec_with_defaults(token_request: Object) -> Object:
+    spec: Object = dict(token_request.get("spec") or {})
+    spec["audiences"] = list(spec.get("audiences") or (ISSUER,))
+    if spec.get("expirationSeconds") is None:
+        spec["expirationSeconds"] = SECONDS_DEFAULT
+    return spec
 
 
 def invalid_token_error(why: str) -> BadTokenError:

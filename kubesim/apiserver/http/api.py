@@ -12,7 +12,7 @@ import msgspec
 from kubesim.api import json_codec, yaml_writer
 from kubesim.api.errors import ApiError, ForbiddenError
 from kubesim.api.protobuf import encode as to_protobuf
-from kubesim.api.resources import Resource
+from kubesim.api.resources import FLOW_SCHEMAS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import (
     Credential,
@@ -20,6 +20,7 @@ from kubesim.api.wire import (
     Response,
 )
 from kubesim.apiserver.component_statuses import handle_component_status, is_component_status
+from kubesim.apiserver.flow_classification import matching_order
 from kubesim.apiserver.http import encoding, protobuf
 from kubesim.apiserver.http.body import (
     content_type_of,
@@ -167,6 +168,8 @@ class ResourceHandler:
                 yaml_list(resource, response) if form.media == YAML_TYPE else encoding.encode_list(resource, response)
             )
         if form.as_ == TABLE:
+            if resource == FLOW_SCHEMAS:
+                items = tuple(sorted(items, key=matching_order))
             printer = self.printer(resource)
             now = self._server.sim.clock.unix_ns()
             metadata = encoding.list_head("", "", response)["metadata"]

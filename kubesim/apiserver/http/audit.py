@@ -1,7 +1,7 @@
 """The audit log: one line of JSON per request, with the user, the action and the result.
 
 The level is Metadata, so request and response bodies are not logged. The user and the authorization decision are
-recomputed when the line is written, so that a server without an audit log has no overhead.
+computed separately for the log, so that a server without an audit log has no overhead.
 
 Left out: audit policies, other levels, and the stages RequestReceived and ResponseStarted (a watch is logged when it
 ends).
@@ -11,6 +11,7 @@ Upstream: k8s.io/apiserver/pkg/audit, k8s.io/apiserver/pkg/endpoints/filters/aud
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 from aiohttp import web
@@ -18,10 +19,10 @@ from aiohttp import web
 from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
 from kubesim.api.stored import Object
-from kubesim.api.wire import Credential
-from kubesim.apiserver.auth.attributes import Attributes
-from kubesim.apiserver.auth.users import User, user_info
-from kubesim.apiserver.http.credentials import CredentialSource, impersonations
+from kubesim.api.wire import Options, Request
+from kubesim.apiserver.auth.attributes import Attributes, attributes_of
+from kubesim.apiserver.auth.users import user_info
+from kubesim.apiserver.http.credentials import CredentialSource, check_allowed, impersonations
 from kubesim.apiserver.http.paths import RequestInfo, parse_path, verb_of
 from kubesim.apiserver.server import ApiServer
 
@@ -36,9 +37,8 @@ class AuditLog:
         self._credentials = credentials
         self._sink = sink
 
-    def record(self, request: web.BaseRequest, audit_id: str, received: str, code: int, body: bytes) -> None:
-        """Logs a completed request. `body` is used only for errors."""
-        user, impersonated = self._users(request)
+    def begin(self, request: web.BaseRequest, audit_id: str) -> Object:
+        """Creates the event of a new request. Its token or permissions may be gone by the time it completes."""
         target = parse_path(request.rel_url.raw_path, self._server.catalogue.find)
         attributes = request_attributes(request, target)
         event: Object = {
@@ -49,37 +49,46 @@ class AuditLog:
             "stage": "ResponseComplete",
             "requestURI": str(request.rel_url),
             "verb": attributes.verb,
-            "user": user_info(user),
+            "user": {},  # Invalid credentials have no user, not even system:anonymous.
+            "sourceIPs": [request.remote or "127.0.0.1"],
+            "userAgent": request.headers.get("User-Agent", ""),
+            "requestReceivedTimestamp": self._server.sim.clock.micro_timestamp(),
         }
-        if impersonated is not None:
-            event["impersonatedUser"] = user_info(impersonated)
-        event["sourceIPs"] = [request.remote or "127.0.0.1"]
-        event["userAgent"] = request.headers.get("User-Agent", "")
         if target is not None:
-            event["objectRef"] = object_reference(target)
+            event["objectRef"] = object_reference(attributes, target.resource.version)
+        with suppress(ApiError):  # The request does not reach authorization.
+            self._add_access(event, request, attributes)
+        return event
+
+    def _add_access(self, event: Object, request: web.BaseRequest, attributes: Attributes) -> None:
+        credential = self._credentials(request)
+        user = self._server.authenticate(credential)
+        event["user"] = user_info(user)
+        if wanted := impersonations(request.headers):
+            identity, checks = wanted
+            check_allowed(self._server, credential, checks)
+            user = self._server.authenticate(identity)
+            event["impersonatedUser"] = user_info(user)
+        decision = self._server.authorizer.decide(user, attributes, request.query.get("fieldSelector", ""))
+        event["annotations"] = {
+            "authorization.k8s.io/decision": "allow" if decision.allowed else "forbid",
+            "authorization.k8s.io/reason": decision.reason,
+        }
+
+    def record(self, event: Object, code: int, body: bytes) -> None:
+        """Logs the event of a completed request. `body` is used only for errors."""
         event["responseStatus"] = response_status(code, body)
-        event["requestReceivedTimestamp"] = received
         event["stageTimestamp"] = self._server.sim.clock.micro_timestamp()
-        if code != 401:
-            decision = self._server.authorizer.decide(impersonated or user, attributes)
-            event["annotations"] = {
-                "authorization.k8s.io/decision": "allow" if decision.allowed else "forbid",
-                "authorization.k8s.io/reason": decision.reason,
-            }
         self._sink(json_codec.dumps(event) + b"\n")
 
-    def _users(self, request: web.BaseRequest) -> tuple[User, User | None]:
-        try:
-            wanted = impersonations(request.headers)
-        except ApiError:
-            wanted = None
-        return self._user(self._credentials(request)), None if wanted is None else self._user(wanted[0])
 
-    def _user(self, credential: Credential) -> User:
-        try:
-            return self._server.authenticate(credential)
-        except ApiError:
-            return User("")  # Invalid credentials have no user, not even system:anonymous.
+def log_request_object(event: Object, request: Request) -> None:
+    """Completes the objectRef from the body of a write. The name of a new object is not in the URL."""
+    metadata = request.body.get("metadata") if isinstance(request.body, dict) else None
+    if request.verb in ("create", "update") and isinstance(metadata, dict):
+        for field in ("name", "uid", "resourceVersion"):
+            if metadata.get(field):
+                event["objectRef"].setdefault(field, metadata[field])
 
 
 def request_attributes(request: web.BaseRequest, target: RequestInfo | None) -> Attributes:
@@ -90,20 +99,21 @@ def request_attributes(request: web.BaseRequest, target: RequestInfo | None) -> 
         verb = verb_of(request.method, target, dict(request.rel_url.query))
     except ApiError:
         verb = request.method.lower()
-    resource = target.resource
-    return Attributes(verb, target.namespace, resource.group, resource.plural, target.subresource, target.name)
+    options = Options(field_selector=request.query.get("fieldSelector", ""))
+    return attributes_of(
+        Request(verb, target.resource, target.namespace, target.name, target.subresource, options=options)
+    )
 
 
-def object_reference(target: RequestInfo) -> Object:
+def object_reference(attributes: Attributes, version: str) -> Object:
     """Returns the objectRef of an audit event."""
-    resource = target.resource
     parts = {
-        "resource": resource.plural,
-        "namespace": target.namespace,
-        "name": target.name,
-        "apiGroup": resource.group,
-        "apiVersion": resource.version,
-        "subresource": target.subresource,
+        "resource": attributes.resource,
+        "namespace": attributes.namespace,
+        "name": attributes.name,
+        "apiGroup": attributes.group,
+        "apiVersion": version,
+        "subresource": attributes.subresource,
     }
     return {name: value for name, value in parts.items() if value}
 
@@ -117,4 +127,6 @@ def response_status(code: int, body: bytes) -> Object:
         decoded = json_codec.loads(body)
     except json_codec.JSONDecodeError:
         return status
-    return status | {key: decoded[key] for key in ("status", "message", "reason") if decoded.get(key)}
+    if not isinstance(decoded, dict):
+        return status  # A proxied server can return any body.
+    return status | {key: decoded[key] for key in ("status", "message", "reason", "details") if decoded.get(key)}

@@ -11,7 +11,9 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote
 from weakref import WeakKeyDictionary
 
-from kubesim.api.errors import InternalError
+from kubesim.api.errors import BadRequestError
+from kubesim.api.go_text import go_quote
+from kubesim.api.validation.metadata import dns_label, dns_subdomain
 from kubesim.api.wire import BearerToken, ClientCertificate, Credential, Identity
 from kubesim.apiserver.auth.attributes import Attributes, forbidden_error
 from kubesim.apiserver.auth.users import (
@@ -44,10 +46,11 @@ class Credentials:
         self._certificates: _CertificateCache = WeakKeyDictionary()
 
     def __call__(self, request: web.BaseRequest) -> Credential:
-        """The token in the Authorization header, else the certificate of the connection, else None."""
-        token = token_of(request)
-        if token is not None:
-            return token
+        """The client certificate takes precedence, so `kubectl --token` has no effect if the kubeconfig has one."""
+        certificate = self._certificate(request)
+        return certificate if certificate is not None and certificate.common_name else token_of(request)
+
+    def _certificate(self, request: web.BaseRequest) -> ClientCertificate | None:
         connection = request.transport.get_extra_info("ssl_object") if request.transport is not None else None
         if connection is None:
             return None
@@ -64,9 +67,8 @@ class Credentials:
 def token_of(request: web.BaseRequest) -> BearerToken | None:
     """The token in the Authorization header."""
     authorization = request.headers.get("Authorization", "")
-    if authorization.lower().startswith(BEARER):
-        return BearerToken(authorization[len(BEARER) :].strip())
-    return None
+    token = authorization[len(BEARER) :].partition(" ")[0]
+    return BearerToken(token) if token and authorization.lower().startswith(BEARER) else None
 
 
 def credential_of(request: web.BaseRequest) -> Credential:
@@ -95,22 +97,29 @@ def impersonations(headers: CIMultiDictProxy[str]) -> tuple[Identity, list[Attri
     extra = extras(headers)
     if not name:
         if groups or extra or uid:
-            wanted = [f"{{Group  {group}    }}" for group in groups]
-            wanted += [
-                f"{{UserExtra  {value}  {AUTHENTICATION}/v1  {key}}}" for key, values in extra for value in values
-            ]
-            wanted += [f"{{UID  {uid}  {AUTHENTICATION}/v1  }}"] if uid else []
-            raise InternalError(f"requested [{' '.join(wanted)}] without impersonating a user")
+            raise BadRequestError(f"requested {_go_user(uid, groups, extra)} without impersonating a user name")
         return None
     return impersonation_of(name, groups, uid, extra)
+
+
+def _go_user(uid: str, groups: tuple[str, ...], extra: tuple[tuple[str, tuple[str, ...]], ...]) -> str:
+    """A user without a name, in Go syntax."""
+
+    def strings(values: tuple[str, ...]) -> str:
+        return "[]string{" + ", ".join(map(go_quote, values)) + "}" if values else "[]string(nil)"
+
+    entries = ", ".join(f"{go_quote(key)}:{strings(values)}" for key, values in extra)
+    mapping = "map[string][]string" + (f"{{{entries}}}" if extra else "(nil)")
+    return f'&user.DefaultInfo{{Name:"", UID:{go_quote(uid)}, Groups:{strings(groups)}, Extra:{mapping}}}'
 
 
 def impersonation_of(
     name: str, groups: tuple[str, ...], uid: str, extra: tuple[tuple[str, tuple[str, ...]], ...]
 ) -> tuple[Identity, list[Attributes]]:
     """A user to impersonate, and the permissions that this needs."""
-    namespace, colon, account = name.removeprefix(SERVICE_ACCOUNT_PREFIX).partition(":")
-    is_account = name.startswith(SERVICE_ACCOUNT_PREFIX) and colon and ":" not in account
+    namespace, _, account = name.removeprefix(SERVICE_ACCOUNT_PREFIX).partition(":")
+    name_problems = dns_label(namespace) or dns_subdomain(account)
+    is_account = name.startswith(SERVICE_ACCOUNT_PREFIX) and not name_problems
     if is_account:
         checks = [Attributes("impersonate", namespace, "", "serviceaccounts", name=account)]
     else:
@@ -147,7 +156,6 @@ def extras(headers: CIMultiDictProxy[str]) -> tuple[tuple[str, tuple[str, ...]],
 
 
 def with_authentication_group(name: str, groups: tuple[str, ...]) -> tuple[str, ...]:
-    """Adds system:authenticated (system:unauthenticated for the anonymous user), unless either is present."""
-    if AUTHENTICATED in groups or UNAUTHENTICATED in groups:
-        return groups
-    return (*groups, UNAUTHENTICATED if name == ANONYMOUS.name else AUTHENTICATED)
+    """Adds system:authenticated, or system:unauthenticated for the anonymous user."""
+    added = UNAUTHENTICATED if name == ANONYMOUS.name else AUTHENTICATED
+    return groups if added in groups or UNAUTHENTICATED in groups else (*groups, added)

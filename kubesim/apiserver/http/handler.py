@@ -19,6 +19,7 @@ from kubesim.api.errors import (
     ServiceUnavailableError,
     TransportError,
 )
+from kubesim.api.stored import Object
 from kubesim.api.wire import Credential, Request
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.http.api import (
@@ -29,7 +30,7 @@ from kubesim.apiserver.http.api import (
     parse_query,
     reformat_response,
 )
-from kubesim.apiserver.http.audit import AuditLog, Sink
+from kubesim.apiserver.http.audit import AuditLog, Sink, log_request_object
 from kubesim.apiserver.http.body import read_body
 from kubesim.apiserver.http.connections import ConnectHandler
 from kubesim.apiserver.http.credentials import CredentialSource, check_allowed, impersonations
@@ -118,10 +119,10 @@ class RequestHandler:
                 self._notify_idle()
 
     async def _handle(self, request: web.BaseRequest, audit_id: str) -> web.StreamResponse:
-        received = "" if self._audit is None else self._server.sim.clock.micro_timestamp()
+        audit_event = {} if self._audit is None else self._audit.begin(request, audit_id)
         headers: dict[str, str] = {}
         try:
-            response = await self._route(request, audit_id, headers)
+            response = await self._route(request, audit_id, audit_event, headers)
         except ApiError as error:
             response = error_response(error)
             await self._discard_body(request)
@@ -136,9 +137,9 @@ class RequestHandler:
             )
         if self._audit is not None:
             if isinstance(response, web.StreamResponse):
-                self._audit.record(request, audit_id, received, response.status, b"")
+                self._audit.record(audit_event, response.status, b"")
             else:
-                self._audit.record(request, audit_id, received, response.code, response.body)
+                self._audit.record(audit_event, response.code, response.body)
         if isinstance(response, web.StreamResponse):
             return response
         response = response._replace(headers={**headers, **(response.headers or {})})
@@ -155,7 +156,7 @@ class RequestHandler:
             await read_body(request)
 
     async def _route(
-        self, request: web.BaseRequest, audit_id: str, headers: dict[str, str]
+        self, request: web.BaseRequest, audit_id: str, audit_event: Object, headers: dict[str, str]
     ) -> HttpResponse | web.StreamResponse:
         """Calls the handler of a request, and adds the `headers` that an error response needs too."""
         credential = self._credential(request)
@@ -163,7 +164,7 @@ class RequestHandler:
         headers.update(flow_headers(self._server, request, target, credential))
         if target is None:
             return await self._non_resource(request, credential)
-        return await self._resource(request, target, credential, audit_id)
+        return await self._resource(request, target, credential, audit_id, audit_event)
 
     async def _non_resource(self, request: web.BaseRequest, credential: Credential) -> HttpResponse:
         check_timeout(request.query.get("timeout", ""))
@@ -188,12 +189,14 @@ class RequestHandler:
         return len(parts) > 2 and parts[0] == "apis" and self._server.catalogue.is_stale(parts[1], parts[2])
 
     async def _resource(
-        self, request: web.BaseRequest, target: RequestInfo, credential: Credential, audit_id: str
+        self, request: web.BaseRequest, target: RequestInfo, credential: Credential, audit_id: str, audit_event: Object
     ) -> HttpResponse | web.StreamResponse:
         if self._connections.handles(target):
             return await self._connections.respond(request, target, credential, audit_id)
         with self._timeouts.reading():
             call = await self._api.read_call(request, target, credential)
+        if audit_event:
+            log_request_object(audit_event, call.request)
         if call.request.verb == "watch":
             return await self._watches.watch(request, call, audit_id)
         check_timeout(request.query.get("timeout", ""))

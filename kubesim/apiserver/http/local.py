@@ -133,10 +133,10 @@ class LocalConnection:
         user = self._login.user
         certificate = user.get("client-certificate-data")
         credential: Credential = None
-        if user.get("token"):
-            credential = BearerToken(user["token"])
-        elif certificate:
+        if certificate:
             credential = self._own if certificate == OWN_CERTIFICATE else self._certificate_user(certificate)
+        elif user.get("token"):
+            credential = BearerToken(user["token"])
         if not user.get("as"):
             return credential
         extra = tuple((key, tuple(values)) for key, values in sorted(user.get("as-user-extra", {}).items()))

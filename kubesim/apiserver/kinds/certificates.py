@@ -1,28 +1,46 @@
 """CertificateSigningRequests: only their status can change.
 
+An approver adds the condition Approved or Denied through `/approval`. A signer writes the certificate to `/status`.
+
 Upstream: pkg/registry/certificates/certificates/strategy.go, pkg/apis/certificates/validation,
 printCertificateSigningRequest.
-Left out: parsing the request inside the PEM block. The signer does that.
+Left out: parsing the contents of PEM blocks. The signer parses the request.
 """
 
 from __future__ import annotations
 
 import re
 from base64 import b64decode
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, ClassVar
 
 from kubesim.api.durations import duration
 from kubesim.api.errors import FieldError
+from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import invalid, not_supported, required
-from kubesim.apiserver.defaulting import always_serialized
+from kubesim.api.validation.field import (
+    Problems,
+    duplicate,
+    each,
+    forbidden,
+    invalid,
+    not_supported,
+    required,
+    too_long,
+)
+from kubesim.api.validation.metadata import dns_label, dns_subdomain, path_segment
+from kubesim.apiserver.defaulting import always_serialized, fill_defaults
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.kind import Kind
-from kubesim.apiserver.registry.strategy import Strategy, reset_field
+from kubesim.apiserver.registry.strategy import ClockedStrategy, reset_field
 
 PEM = re.compile(rb"-----BEGIN ([A-Z ]+)-----\s.*?-----END \1-----", re.DOTALL)
 SECONDS_MIN = 600
+DOMAIN_LENGTH_MAX = 253
+SIGNER_LENGTH_MAX = 571
+CONDITIONS = "status.conditions"
+DECISIONS = ("Approved", "Denied")
+FINAL_CONDITIONS = (*DECISIONS, "Failed")
 LEGACY_SIGNER = "kubernetes.io/legacy-unknown"
 USAGES = (
     "signing", "digital signature", "content commitment", "key encipherment", "key agreement", "data encipherment",
@@ -32,10 +50,14 @@ USAGES = (
 )  # fmt: skip
 
 
-class CertificateSigningRequestStrategy(Strategy):
+class CertificateSigningRequestStrategy(ClockedStrategy):
     """The strategy for CertificateSigningRequests."""
 
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"": ("spec",)}
+
+    def validate_name(self, name: str) -> Problems:
+        """The name can be any path segment, such as an email address."""
+        return path_segment(name)
 
     def prepare_for_update(self, obj: Object, old: Object) -> None:
         """Reverts changes of the spec."""
@@ -54,6 +76,9 @@ class CertificateSigningRequestStrategy(Strategy):
             for index, usage in enumerate(usages)
             if usage not in USAGES
         ]
+        problems += [
+            duplicate(f"spec.usages[{index}]", usage) for index, usage in enumerate(usages) if usage in usages[:index]
+        ]
         problems += validate_signer_name(spec.get("signerName") or "")
         seconds = spec.get("expirationSeconds")
         if seconds is not None and seconds < SECONDS_MIN:
@@ -61,23 +86,89 @@ class CertificateSigningRequestStrategy(Strategy):
             problems.append(invalid("spec.expirationSeconds", seconds, message))
         return problems
 
-    def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """A request is approved or denied, not both, and the decision is final."""
-        now, before = (
-            {entry.get("type") for entry in (o.get("status") or {}).get("conditions") or ()} for o in (obj, old)
-        )
-        if {"Approved", "Denied"} <= now:
-            message = "Approved and Denied conditions are mutually exclusive"
-            return [invalid("status.conditions", "Denied", message)]
-        return [
-            FieldError(
-                "FieldValueForbidden",
-                "status.conditions",
-                f"Forbidden: updates may not remove a condition of type {kind!r}".replace("'", '"'),
-            )
-            for kind in ("Approved", "Denied", "Failed")
-            if kind in before and kind not in now
+    def prepare_for_approval(self, obj: Object, old: Object) -> None:
+        """Keeps only changes of the conditions."""
+        super().prepare_for_status_update(obj, old)
+        conditions = [self._with_timestamps(condition, old) for condition in _conditions(obj)]
+        obj["status"] = with_fields(status_of(old), {"conditions": conditions or None})
+
+    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
+        """Reverts changes of the approver's conditions."""
+        super().prepare_for_status_update(obj, old)
+        kept = {entry["type"]: entry for entry in _conditions(old) if entry["type"] in DECISIONS}
+        conditions = [kept.get(entry["type"]) or self._with_timestamps(entry, old) for entry in _conditions(obj)]
+        obj["status"] = with_fields(status_of(obj), {"conditions": conditions or None})
+
+    def _with_timestamps(self, condition: Object, old: Object) -> Object:
+        since = self.now()
+        for before in _conditions(old):
+            if before["type"] == condition["type"] and before.get("status") == condition.get("status"):
+                since = before.get("lastTransitionTime") or since
+        return fill_defaults(condition, {"lastUpdateTime": self.now(), "lastTransitionTime": since})
+
+    def validate_approval(self, obj: Object, old: Object) -> list[FieldError]:
+        """The conditions must be valid, and a decision is final."""
+        removed = _condition_types(old) - _condition_types(obj)
+        return validate_conditions(_conditions(obj)) + [
+            forbidden(CONDITIONS, f'updates may not remove a condition of type "{kind}"')
+            for kind in FINAL_CONDITIONS
+            if kind in removed
         ]
+
+    def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """A signer cannot approve or deny a request, and can write its certificate only once."""
+        added = _condition_types(obj) - _condition_types(old)
+        problems = self.validate_approval(obj, old) + [
+            forbidden(CONDITIONS, f'updates may not add a condition of type "{kind}"')
+            for kind in DECISIONS
+            if kind in added
+        ]
+        certificate = status_of(obj).get("certificate")
+        issued = status_of(old).get("certificate")
+        if issued and certificate != issued:
+            problems.append(forbidden("status.certificate", "updates may not modify existing certificate content"))
+        elif certificate and not issued:
+            problems += each("status.certificate", "<certificate data>", validate_certificate(certificate))
+        return problems
+
+
+def _conditions(obj: Object) -> list[Object]:
+    return status_of(obj).get("conditions") or []
+
+
+def _condition_types(obj: Object) -> set[str]:
+    return {condition["type"] for condition in _conditions(obj)}
+
+
+def validate_conditions(conditions: list[Object]) -> list[FieldError]:
+    """Each type occurs once, and a request is not both approved and denied."""
+    problems = []
+    seen: list[str] = []
+    for index, condition in enumerate(conditions):
+        path = f"{CONDITIONS}[{index}]"
+        kind = condition["type"]
+        if not kind:
+            problems.append(required(f"{path}.type"))
+        allowed = ["True"] if kind in FINAL_CONDITIONS else ["False", "True", "Unknown"]
+        if not condition.get("status"):
+            problems.append(required(f"{path}.status"))
+        elif condition["status"] not in allowed:
+            problems.append(not_supported(f"{path}.status", condition["status"], allowed))
+        if kind in seen:
+            problems.append(duplicate(f"{path}.type", kind))
+        elif kind in DECISIONS and any(other in seen for other in DECISIONS):
+            problems.append(invalid(CONDITIONS, kind, "Approved and Denied conditions are mutually exclusive"))
+        seen.append(kind)
+    return problems
+
+
+def validate_certificate(certificate: str) -> Problems:
+    """Validates that an issued certificate consists of PEM blocks of the right type."""
+    blocks = PEM.findall(b64decode(certificate))
+    for block in blocks:
+        if block != b"CERTIFICATE":
+            return (f'only CERTIFICATE PEM blocks are allowed, found "{block.decode()}"',)
+    return () if blocks else ("must contain at least one CERTIFICATE PEM block",)
 
 
 def validate_csr(request: str) -> list[FieldError]:
@@ -98,10 +189,25 @@ def validate_signer_name(signer: str) -> list[FieldError]:
         return [required(path)]
     if signer == LEGACY_SIGNER:
         return [invalid(path, signer, "the legacy signerName is not allowed via this API version")]
-    domain, slash, rest = signer.partition("/")
-    if not slash or not rest or "." not in domain:
+    if signer.count("/") != 1:
         message = "must be a fully qualified domain and path of the form 'example.com/signer-name'"
         return [invalid(path, signer, message)]
+    domain, _, rest = signer.partition("/")
+    problems = [too_long(path, DOMAIN_LENGTH_MAX)] if len(domain) > DOMAIN_LENGTH_MAX else []
+    problems += each(path, domain, _validate_labels(domain, dns_label))
+    if "." not in domain:
+        problems.append(invalid(path, domain, "should be a domain with at least two segments separated by dots"))
+    problems += each(path, rest, _validate_labels(rest, dns_subdomain))
+    if len(signer) > SIGNER_LENGTH_MAX:
+        problems.append(too_long(path, SIGNER_LENGTH_MAX))
+    return problems
+
+
+def _validate_labels(name: str, rule: Callable[[str], Problems]) -> list[str]:
+    """The problems of the first invalid label in a dotted name."""
+    for label in name.split("."):
+        if problems := rule(label):
+            return [f'validating label "{label}": {problem}' for problem in problems]
     return []
 
 

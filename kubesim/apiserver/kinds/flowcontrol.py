@@ -22,7 +22,7 @@ def default_flow_schema(obj: Object) -> Object:
     """Sets the defaults of a FlowSchema."""
     precedence = {"matchingPrecedence": 1000}
     return add_missing_fields(
-        map_field_or_empty(obj, "spec", lambda spec: fill_defaults(spec, precedence)), {"status": {}}
+        map_field_or_empty(obj, "spec", lambda spec: _fill_zeros(spec, precedence)), {"status": {}}
     )
 
 
@@ -32,7 +32,7 @@ def default_priority_level(obj: Object) -> Object:
     def limited(part: Object) -> Object:
         part = fill_defaults(part, {"nominalConcurrencyShares": 30, "lendablePercent": 0})
         return map_field(
-            part, "limitResponse", lambda response: map_field(response, "queuing", lambda q: fill_defaults(q, _QUEUING))
+            part, "limitResponse", lambda response: map_field(response, "queuing", lambda q: _fill_zeros(q, _QUEUING))
         )
 
     def spec(part: Object) -> Object:
@@ -41,6 +41,12 @@ def default_priority_level(obj: Object) -> Object:
         return map_field(part, "limited", limited)
 
     return add_missing_fields(map_field_or_empty(obj, "spec", spec), {"status": {}})
+
+
+def _fill_zeros(obj: Object, defaults: Object) -> Object:
+    """Sets the defaults of numbers for which 0 means unset, as Go clients send it."""
+    missing = {name: value for name, value in defaults.items() if not obj.get(name)}
+    return {**obj, **missing} if missing else obj
 
 
 class FlowSchemaStrategy(Strategy):

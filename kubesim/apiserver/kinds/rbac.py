@@ -5,7 +5,7 @@ Upstream: pkg/apis/rbac/{v1/defaults.go,validation}, printRoleBinding.
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
@@ -36,24 +36,22 @@ def _default_subject(subject: Object) -> Object:
     return fill_defaults(subject, {"apiGroup": RBAC_GROUP}) if subject.get("kind") in ("User", "Group") else subject
 
 
-class RoleStrategy(Strategy):
-    """The strategy for Roles and ClusterRoles."""
+class RbacStrategy(Strategy):
+    """The rules that roles and bindings share."""
+
+    allow_create_on_update: ClassVar[bool] = True
 
     def validate_name(self, name: str) -> Problems:
         """The name can be any path segment, such as `system:node`."""
         return path_segment(name)
 
+
+class RoleStrategy(RbacStrategy):
+    """The strategy for Roles and ClusterRoles."""
+
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the rules."""
         problems: list[FieldError] = []
-        aggregation: Object | None = obj.get("aggregationRule")
-        if aggregation is not None and not aggregation.get("clusterRoleSelectors"):
-            message = "at least one clusterRoleSelector required if aggregationRule is non-nil"
-            problems.append(required("aggregationRule.clusterRoleSelectors", message))
-        for index, selector in enumerate((aggregation or {}).get("clusterRoleSelectors") or ()):
-            at = f"aggregationRule.clusterRoleSelectors[{index}]"
-            if malformed := validate_label_selector(selector, at):
-                problems += [*malformed, invalid(at, None, "invalid label selector.")]
         for index, rule in enumerate(obj.get("rules") or ()):
             path = f"rules[{index}]"
             if not rule.get("verbs"):
@@ -71,15 +69,19 @@ class RoleStrategy(Strategy):
                 problems.append(required(f"{path}.apiGroups", message))
             if not rule.get("resources"):
                 problems.append(required(f"{path}.resources", "resource rules must supply at least one resource"))
+        aggregation: Object | None = obj.get("aggregationRule")
+        if aggregation is not None and not aggregation.get("clusterRoleSelectors"):
+            message = "at least one clusterRoleSelector required if aggregationRule is non-nil"
+            problems.append(required("aggregationRule.clusterRoleSelectors", message))
+        for index, selector in enumerate((aggregation or {}).get("clusterRoleSelectors") or ()):
+            at = f"aggregationRule.clusterRoleSelectors[{index}]"
+            if malformed := validate_label_selector(selector, at):
+                problems += [*malformed, invalid(at, None, "invalid label selector.")]
         return problems
 
 
-class RoleBindingStrategy(Strategy):
+class RoleBindingStrategy(RbacStrategy):
     """The strategy for RoleBindings and ClusterRoleBindings."""
-
-    def validate_name(self, name: str) -> Problems:
-        """The name can be any path segment, such as `system:node`."""
-        return path_segment(name)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the role reference and the subjects."""

@@ -18,6 +18,7 @@ from kubesim.api.resources import (
 )
 from kubesim.api.stored import Object
 from kubesim.api.wire import MERGE_PATCH, ClientCertificate
+from kubesim.apiserver.auth.guards import requests_masters_group
 from kubesim.apiserver.request_progress import REQUEST
 from kubesim.sim import Simulation
 from tests.apiserver.test_request_tracer import traced
@@ -83,7 +84,7 @@ async def test_a_user_cannot_bind_a_role_with_permissions_that_they_do_not_have(
         await editor_of_roles(api)
         with pytest.raises(ForbiddenError, match=r"is attempting to grant RBAC permissions not currently held"):
             await api.create(ROLE_BINDINGS, binding("ClusterRole", "edit", "ann"), credential=JOE)
-        with pytest.raises(NotFoundError, match=r'^roles.rbac.authorization.k8s.io "ghost" not found$'):
+        with pytest.raises(NotFoundError, match=r'^rolebindings.rbac.authorization.k8s.io "ghost" not found$'):
             await api.create(ROLE_BINDINGS, binding("Role", "ghost", "ann"), credential=JOE)
         may_bind = {"verbs": ["bind"], "apiGroups": ["rbac.authorization.k8s.io"], "resources": ["clusterroles"],
                     "resourceNames": ["edit"]}  # fmt: skip
@@ -121,6 +122,8 @@ async def test_a_csr_records_the_authenticated_requester(sim: Simulation, boot: 
         (request("CERTIFICATE"), "PEM block type must be CERTIFICATE REQUEST"),
         (request(usages=[]), "spec.usages: Required value"),
         (request(expirationSeconds=60), "may not specify a duration less than 600 seconds"),
+        (request(usages=["any", "any"]), "spec.usages[1]: Duplicate value"),
+        (request(signerName="example.com/My_Signer"), 'validating label "My_Signer"'),
         (request(signerName="joe"), "must be a fully qualified domain and path"),
     ],
 )
@@ -149,3 +152,40 @@ async def test_approving_a_csr_needs_the_approve_permission_on_the_signer(sim: S
             await api.call("patch", CERTIFICATE_SIGNING_REQUESTS, "joe", approved, credential=JOE, **more)
         response = await api.call("patch", CERTIFICATE_SIGNING_REQUESTS, "joe", approved, **more)
         assert response.stored.object["status"]["conditions"][0]["type"] == "Approved"
+
+
+async def test_only_garbage_collection_fields_are_exempt_from_the_escalation_check(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await editor_of_roles(api)
+        await api.create(ROLES, role(RULES))
+        await api.patch(ROLES, "r", {"metadata": {"finalizers": ["example.com/a"]}}, credential=JOE)
+        with pytest.raises(ForbiddenError, match="not currently held"):
+            await api.patch(ROLES, "r", {"metadata": {"labels": {"a": "b"}}}, credential=JOE)
+
+
+async def test_approval_writes_the_decision_and_status_writes_the_certificate_once(sim: Simulation, boot: Any) -> None:
+    async def write(subresource: str, **status: Any) -> list[str]:
+        stored = await api.patch(CERTIFICATE_SIGNING_REQUESTS, "Joe@dev", {"status": status}, subresource=subresource)
+        return sorted(stored.object["status"])
+
+    approved = [{"type": "Approved", "status": "True"}]
+    certificate = request("CERTIFICATE")["spec"]["request"]
+    async with boot(sim) as api:
+        await api.create(CERTIFICATE_SIGNING_REQUESTS, {**request(), "metadata": {"name": "Joe@dev"}})
+        with pytest.raises(InvalidError, match='may not add a condition of type "Approved"'):
+            await write("status", conditions=approved)
+        with pytest.raises(InvalidError, match=r"type: Required value, .*status: Required value"):
+            await write("approval", conditions=[{}])
+        assert await write("approval", conditions=approved, certificate=certificate) == ["conditions"]
+        with pytest.raises(InvalidError, match="at least one CERTIFICATE PEM block"):
+            await write("status", certificate="YQ==")
+        assert await write("status", certificate=certificate) == ["certificate", "conditions"]
+        with pytest.raises(InvalidError, match="may not modify existing certificate"):
+            await write("status", certificate=None)
+
+
+def test_system_masters_is_restricted_only_as_an_organization() -> None:
+    organization = b"\x06\x03\x55\x04\x0a\x0c\x0esystem:masters"
+    common_name = b"\x06\x03\x55\x04\x03\x0c\x0esystem:masters"
+    assert requests_masters_group(b64encode(b64encode(organization)).decode())
+    assert not requests_masters_group(b64encode(b64encode(common_name)).decode())

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from kubesim.api.resources import NAMESPACES
+from kubesim.api.wire import ClientCertificate
+from tests.apiserver.conftest import pod_object
 import asyncio
 from typing import Any
 
@@ -16,7 +19,7 @@ from kubesim.api.errors import (
     NotFoundError,
     UnauthorizedError,
 )
-from kubesim.api.resources import PODS, SECRETS, SERVICE_ACCOUNTS
+from kubesim.api.resources import BY_PLURAL, PODS, SECRETS, SERVICE_ACCOUNTS
 from kubesim.api.stored import Object
 from kubesim.api.tokens import KeyedSigner, legacy_claims, make_token, parse_token
 from kubesim.api.wire import BearerToken
@@ -56,7 +59,7 @@ async def test_a_token_expires_by_the_cluster_clock(sim: Simulation, boot: Any) 
     async with boot(sim) as api:
         await api.account()
         answer = await token(api, expirationSeconds=600)
-        await asyncio.sleep(599)
+        await asyncio.sleep(659)  # The server allows one minute of clock skew.
         who(api, answer)
         await asyncio.sleep(1)
         with pytest.raises(UnauthorizedError, match=r"^Unauthorized$"):
@@ -157,3 +160,60 @@ def test_a_legacy_token_has_no_expiry() -> None:
     claims = legacy_claims("a", "tok", "bot", "uid-1")
     assert claims["sub"] == "system:serviceaccount:a:bot"
     assert "exp" not in claims
+
+
+async def test_a_finalizer_keeps_a_token_valid_for_only_one_minute(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.account()
+        for resource in (SERVICE_ACCOUNTS, SECRETS):
+            await api.create(resource, {"metadata": {"name": "held", "finalizers": ["example.com/a"]}})
+            await api.delete(resource, "held")
+        answers = [await token(api, "held"), await token(api, boundObjectRef={"kind": "Secret", "name": "held"})]
+        await asyncio.sleep(60)
+        assert all(who(api, answer) for answer in answers)
+        await asyncio.sleep(1)
+        for answer in answers:
+            with pytest.raises(UnauthorizedError):
+                who(api, answer)
+
+
+async def test_a_legacy_token_is_valid_only_for_the_api_server(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        account = await api.create(SERVICE_ACCOUNTS, {"metadata": {"name": "bot"}})
+        text = make_token(api.server.tokens.signer, legacy_claims("default", "tok", "bot", account.uid))
+        await api.create(SECRETS, {"metadata": {"name": "tok"}, "stringData": {"token": text}})
+        with pytest.raises(UnauthorizedError):
+            api.server.review_token(BearerToken(text), ("vault",))
+        assert api.server.review_token(BearerToken(text), ())[1] == (ISSUER,)
+
+
+async def test_an_admission_policy_can_limit_the_lifetime_of_tokens(sim: Simulation, boot: Any) -> None:
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["serviceaccounts/token"]}
+    limit = {"expression": "object.spec.expirationSeconds <= 3600"}
+    specs = {
+        "validatingadmissionpolicies": {"matchConstraints": {"resourceRules": [rule]}, "validations": [limit]},
+        "validatingadmissionpolicybindings": {"policyName": "p", "validationActions": ["Deny"]},
+    }
+    async with boot(sim) as api:
+        await api.account()
+        for plural, spec in specs.items():
+            await api.create(
+                BY_PLURAL["admissionregistration.k8s.io/v1", plural], {"metadata": {"name": "p"}, "spec": spec}
+            )
+        await token(api)
+        with pytest.raises(ApiError, match="denied request"):
+            await token(api, expirationSeconds=7200)
+
+
+async def test_only_a_kubelet_gets_a_token_in_a_terminating_namespace(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(NAMESPACES, {"metadata": {"name": "a"}})
+        await api.account("a")
+        pod = await api.create(PODS, pod_object("web", nodeName="n1"), namespace="a")
+        await api.delete(NAMESPACES, "a")
+        await asyncio.sleep(0.001)
+        body = {"spec": {"boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": "web", "uid": pod.uid}}}
+        with pytest.raises(ForbiddenError, match="being terminated"):
+            await api.call("create", SERVICE_ACCOUNTS, "default", body, namespace="a", subresource="token")
+        api.credential = ClientCertificate("system:node:n1", ("system:nodes",))
+        await api.call("create", SERVICE_ACCOUNTS, "default", body, namespace="a", subresource="token")

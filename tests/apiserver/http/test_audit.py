@@ -35,10 +35,22 @@ async def test_every_request_logs_the_user_the_outcome_and_the_authorization_rea
                 assert (await answer.json())["message"] == 'forbidden: User "system:anonymous" cannot get path "/api"'
             async with session.get(f"{url}/version") as answer:
                 assert answer.status == 200
+            async with session.get(f"{url}/version", headers=headers) as answer:
+                assert answer.status == 403
+            credential[0] = ADMIN
+            async with session.post(f"{url}/api/v1/namespaces", json={"metadata": {"name": "new"}}) as answer:
+                assert answer.status == 201
+            credential[0] = ClientCertificate("system:node:n1", ("system:nodes",))
+            for path in ("pods?fieldSelector=spec.nodeName=n1", "nodes?fieldSelector=metadata.name=n1"):
+                async with session.get(f"{url}/api/v1/{path}") as answer:
+                    assert answer.status == 200
     finally:
         await http_server.stop()
         await server.stop()
-    first, second, third = lines
+    first, second, third, denied_impersonation, created, *selected = lines
+    assert not {"impersonatedUser", "annotations"} & denied_impersonation.keys()
+    assert created["objectRef"]["name"] == "new"
+    assert [event["annotations"]["authorization.k8s.io/decision"] for event in selected] == ["allow", "allow"]
     assert first["user"]["username"] == "kubernetes-admin"
     assert first["impersonatedUser"] == {
         "username": "joe", "uid": "77", "groups": ["system:authenticated"], "extra": {"scopes": ["a"]},

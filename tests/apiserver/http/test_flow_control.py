@@ -96,3 +96,14 @@ def test_a_response_names_the_flow_schema_and_priority_level(served: Any) -> Non
         assert 'apiserver_flowcontrol_nominal_limit_seats{priority_level="slow"} 600' in await http.get("/metrics")
 
     served(test)
+
+
+def test_a_table_lists_flow_schemas_by_precedence_and_zero_means_the_default(served: Any) -> None:
+    async def test(http: Any) -> None:
+        for name, precedence in (("a", 0), ("b", 500)):
+            spec = {**flow_schema("slow")["spec"], "matchingPrecedence": precedence}
+            await http.call("POST", f"/apis/{GROUP}/flowschemas", {"metadata": {"name": name}, "spec": spec})
+        table = await http.get(f"/apis/{GROUP}/flowschemas", Accept="application/json;as=Table;v=v1;g=meta.k8s.io")
+        assert [row["cells"][2] for row in table["rows"]] == [500, 1000]
+
+    served(test)

@@ -16,12 +16,14 @@ from kubesim.api.resources import ROLE_BINDINGS, ROLES, Resource
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.policy.cluster_roles import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES
 from kubesim.apiserver.auth.policy.controller_roles import CONTROLLER_ROLES, NAMESPACE_ROLE_BINDINGS, NAMESPACE_ROLES
+from kubesim.apiserver.auth.policy_rule import object_of, rules_of, uncovered_rules
 
-__all__ = ["AGGREGATED", "LABEL", "bootstrap_objects"]
+__all__ = ["AGGREGATED", "LABEL", "bootstrap_objects", "reconciled"]
 
 RBAC = "rbac.authorization.k8s.io"
 AGGREGATED = ("view", "edit", "admin")  # In the order in which one feeds the next.
 LABEL = f"{RBAC}/aggregate-to-"
+AUTOUPDATE = "rbac.authorization.kubernetes.io/autoupdate"
 CONTROLLER = "system:controller:"
 READ = ("get", "list", "watch")
 WRITE = ("create", "update", "patch", "delete", "deletecollection")
@@ -45,6 +47,27 @@ def bootstrap_objects() -> tuple[tuple[Resource, Object], ...]:
         body = {"roleRef": _role_ref("Role", role), "subjects": _subjects(subjects)}
         found.append((ROLE_BINDINGS, {**_head("RoleBinding", name, namespace), **body}))
     return tuple(found)
+
+
+def reconciled(existing: Object, expected: Object) -> Object:
+    """Adds the missing permissions and subjects to a bootstrap role or binding, unless its annotation opts out."""
+    metadata = dict(existing["metadata"])
+    if (metadata.get("annotations") or {}).get(AUTOUPDATE) == "false":
+        return existing
+    for name in ("labels", "annotations"):
+        metadata[name] = {**expected["metadata"][name], **(metadata.get(name) or {})}
+    if existing.get("roleRef") != expected.get("roleRef"):
+        return {**expected, "metadata": metadata}
+    obj = {**existing, "metadata": metadata}
+    subjects = existing.get("subjects") or []
+    if missing := [subject for subject in expected.get("subjects", ()) if subject not in subjects]:
+        obj["subjects"] = [*subjects, *missing]
+    if "aggregationRule" in expected:  # The aggregation controller restores the rules.
+        obj.setdefault("aggregationRule", expected["aggregationRule"])
+    elif existing.get("rules") != expected.get("rules"):
+        uncovered = uncovered_rules(rules_of(existing), rules_of(expected))
+        obj["rules"] = [*(existing.get("rules") or ()), *map(object_of, uncovered)]
+    return obj
 
 
 def aggregate(parts: list[Object]) -> list[Object]:
@@ -98,7 +121,7 @@ def _object(kind: str, name: str, rules: list[Object], namespace: str = "") -> O
 def _head(kind: str, name: str, namespace: str = "") -> Object:
     metadata = {
         "name": name,
-        "annotations": {"rbac.authorization.kubernetes.io/autoupdate": "true"},
+        "annotations": {AUTOUPDATE: "true"},
         "labels": {"kubernetes.io/bootstrapping": "rbac-defaults"},
     }
     if namespace:

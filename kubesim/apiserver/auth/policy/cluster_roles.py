@@ -26,8 +26,9 @@ system:aggregate-to-edit [edit]
  impersonate @ core : serviceaccounts
  W @ core : pods,pods/attach,pods/proxy,pods/exec,pods/portforward
  create @ core : pods/eviction
- W @ core : replicationcontrollers,replicationcontrollers/scale,serviceaccounts,services,services/proxy,persistentvolumeclaims,configmaps,secrets,events
+ W @ core : replicationcontrollers,replicationcontrollers/scale,serviceaccounts,services,services/proxy,persistentvolumeclaims,configmaps,secrets
  create @ core : serviceaccounts/token
+ W @ core,events.k8s.io : events
  W @ apps : statefulsets,statefulsets/scale,daemonsets,deployments,deployments/scale,deployments/rollback,replicasets,replicasets/scale
  W @ autoscaling : horizontalpodautoscalers
  W @ batch : jobs,cronjobs
@@ -38,8 +39,9 @@ system:aggregate-to-edit [edit]
  W @ resource.k8s.io : resourceclaims,resourceclaimtemplates
 system:aggregate-to-view [view]
  R @ core : pods,replicationcontrollers,replicationcontrollers/scale,serviceaccounts,services,services/status,endpoints,persistentvolumeclaims,persistentvolumeclaims/status,configmaps
- R @ core : limitranges,resourcequotas,bindings,events,pods/status,resourcequotas/status,namespaces/status,replicationcontrollers/status,pods/log
+ R @ core : limitranges,resourcequotas,bindings,pods/status,resourcequotas/status,namespaces/status,replicationcontrollers/status,pods/log
  R @ core : namespaces
+ R @ core,events.k8s.io : events
  R @ discovery.k8s.io : endpointslices
  R @ apps : controllerrevisions,statefulsets,statefulsets/status,statefulsets/scale,daemonsets,daemonsets/status,deployments,deployments/status,deployments/scale,replicasets,replicasets/status,replicasets/scale
  R @ autoscaling : horizontalpodautoscalers,horizontalpodautoscalers/status
@@ -87,7 +89,6 @@ system:kube-controller-manager
  create @ core : serviceaccounts/token
 system:kube-dns
  list,watch @ core : endpoints,services
- list,watch @ discovery.k8s.io : endpointslices
 system:kube-scheduler
  create,update,patch @ core,events.k8s.io : events
  create @ coordination.k8s.io : leases
@@ -105,21 +106,24 @@ system:kube-scheduler
  create @ authentication.k8s.io : tokenreviews
  create @ authorization.k8s.io : subjectaccessreviews
  R @ storage.k8s.io : csinodes
+ R @ storage.k8s.io : volumeattachments
  R @ core : namespaces
  R @ storage.k8s.io : csidrivers
  R @ storage.k8s.io : csistoragecapacities
- R @ storage.k8s.io : volumeattachments
  R @ resource.k8s.io : deviceclasses
  U @ resource.k8s.io : resourceclaims
  U @ resource.k8s.io : resourceclaims/status
  update @ core : pods/finalizers
  R @ resource.k8s.io : resourceslices
+ create,delete @ resource.k8s.io : resourceclaims
+ update,patch @ resource.k8s.io : resourceclaims/binding
 system:kubelet-api-admin
  R @ core : nodes
  proxy @ core : nodes
- * @ core : nodes/proxy,nodes/metrics,nodes/stats,nodes/log,nodes/pods,nodes/healthz,nodes/configz
+ * @ core : nodes/proxy,nodes/metrics,nodes/stats,nodes/log
+ * @ core : nodes/pods,nodes/healthz,nodes/configz
 system:monitoring
- get @ /metrics,/metrics/slis,/livez,/readyz,/healthz,/livez/*,/readyz/*,/healthz/*
+ get @ /metrics,/metrics/slis,/livez,/readyz,/healthz,/livez/*,/readyz/*,/healthz/*,/flagz,/statusz
  get @ core : nodes/metrics
 system:node
  create @ authentication.k8s.io : tokenreviews
@@ -146,6 +150,7 @@ system:node
  R @ node.k8s.io : runtimeclasses
  get @ resource.k8s.io : resourceclaims
  deletecollection @ resource.k8s.io : resourceslices
+ get @ core : serviceaccounts
 system:node-bootstrapper
  create,get,list,watch @ certificates.k8s.io : certificatesigningrequests
 system:node-problem-detector
@@ -156,8 +161,8 @@ system:node-proxier
  list,watch @ core : services,endpoints
  R @ core : nodes
  create,update,patch @ core,events.k8s.io : events
- list,watch @ discovery.k8s.io : endpointslices
  list,watch @ networking.k8s.io : servicecidrs
+ list,watch @ discovery.k8s.io : endpointslices
 system:persistent-volume-provisioner
  get,list,watch,create,delete @ core : persistentvolumes
  get,list,watch,update @ core : persistentvolumeclaims

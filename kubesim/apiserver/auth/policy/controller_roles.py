@@ -48,6 +48,13 @@ deployment-controller
  get,list,watch,create,update,patch,delete @ extensions,apps : replicasets
  get,list,watch,update @ core : pods
  E
+device-taint-eviction-controller
+ get,list,watch,delete @ core : pods
+ update,patch @ core : pods/status
+ R @ resource.k8s.io : resourceclaims
+ R @ resource.k8s.io : resourceslices
+ R @ resource.k8s.io : deviceclasses
+ E
 disruption-controller
  R @ extensions,apps : deployments
  R @ extensions,apps : replicasets
@@ -84,7 +91,6 @@ expand-controller
  update,patch @ core : persistentvolumeclaims/status
  R @ core : persistentvolumeclaims
  E
- get @ core : services
 generic-garbage-collector
  get,list,watch,patch,update,delete @ * : *
  E
@@ -126,7 +132,6 @@ persistent-volume-binder
  list,watch @ core : nodes
  E
  watch @ core : events
- get @ core : services
 pod-garbage-collector
  list,watch,delete @ core : pods
  R @ core : nodes
@@ -136,6 +141,7 @@ pv-protection-controller
  E
 pvc-protection-controller
  get,list,watch,update @ core : persistentvolumeclaims
+ update @ core : persistentvolumeclaims/status
  list,watch,get @ core : pods
  E
 replicaset-controller
@@ -157,6 +163,7 @@ resource-claim-controller
  update,patch @ resource.k8s.io : resourceclaims,resourceclaims/status
  update,patch @ core : pods/status
  E
+ update,patch @ resource.k8s.io : resourceclaims/binding
 resourcequota-controller
  list,watch @ * : *
  update @ core : resourcequotas/status
@@ -248,7 +255,8 @@ NAMESPACE_ROLE_BINDINGS: tuple[tuple[str, str, str, tuple[tuple[str, str], ...]]
     ("kube-system", "system::extension-apiserver-authentication-reader", "extension-apiserver-authentication-reader",
      (("User", MANAGER), ("User", SCHEDULER))),
     ("kube-system", "system::leader-locking-kube-controller-manager", "system::leader-locking-kube-controller-manager",
-     (("User", MANAGER), ("ServiceAccount", "kube-controller-manager"))),
+     (("User", MANAGER), ("ServiceAccount", "kube-controller-manager"),
+      ("ServiceAccount", "leader-election-controller"))),
     ("kube-system", "system::leader-locking-kube-scheduler", "system::leader-locking-kube-scheduler",
      (("User", SCHEDULER), ("ServiceAccount", "kube-scheduler"))),
     ("kube-system", "system:controller:bootstrap-signer", "system:controller:bootstrap-signer",
