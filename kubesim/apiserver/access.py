@@ -126,7 +126,7 @@ class Authorizer:
             if denial is None:
                 return
             node_reason = denial
-        resource = request.resource
+        resource = request.requested_resource or request.resource
         # A cached lookup allows the request. Only a denied request needs `decide`, for the error message.
         names = grants.names(request.verb, resource.group, resource.plural, request.subresource, namespace_of(request))
         if names is None or (names and name_of(request) in names):

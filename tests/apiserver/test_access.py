@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from contextlib import nullcontext
-from kubesim.api.resources import CLUSTER_ROLES
-from kubesim.api.resources import BY_PLURAL
-from kubesim.apiserver.http.api import to_storage_version
 import asyncio
 import gzip
 import json
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +14,8 @@ import pytest
 from kubesim.api.errors import ForbiddenError, UnauthorizedError
 from kubesim.api.resources import (
     ACCESS_REVIEWS,
+    BY_PLURAL,
+    CLUSTER_ROLES,
     CONFIG_MAPS,
     DEPLOYMENTS,
     LEASES,
@@ -34,6 +33,7 @@ from kubesim.apiserver import AllowAll
 from kubesim.apiserver.access import Authenticator, Authorizer
 from kubesim.apiserver.auth.attributes import Attributes, name_of
 from kubesim.apiserver.auth.users import ANONYMOUS, AUTHENTICATED, User, node_name, service_account_user
+from kubesim.apiserver.http.api import to_storage_version
 from kubesim.apiserver.http.credentials import impersonation_of
 from kubesim.sim import Simulation
 
@@ -230,7 +230,10 @@ def test_an_invalid_service_account_name_is_impersonated_as_a_user() -> None:
 def test_an_event_is_authorized_for_the_group_in_the_url() -> None:
     request = to_storage_version(Request("list", BY_PLURAL["events.k8s.io/v1", "events"], "a"))
     for group in ("", "events.k8s.io"):
-        role = {"metadata": {"name": "system:basic-user"}, "rules": [{"verbs": ["list"], "apiGroups": [group], "resources": ["events"]}]}
+        role = {
+            "metadata": {"name": "system:basic-user"},
+            "rules": [{"verbs": ["list"], "apiGroups": [group], "resources": ["events"]}],
+        }
         authorizer = Authorizer()
         authorizer.index.set(CLUSTER_ROLES, "system:basic-user", role)
         with nullcontext() if group else pytest.raises(ForbiddenError, match=r'in API group "events.k8s.io"'):

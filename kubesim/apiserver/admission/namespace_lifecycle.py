@@ -11,6 +11,7 @@ from kubesim.api.errors import not_found
 from kubesim.api.resources import NAMESPACES
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.plugin import CREATE, DELETE, AdmissionPlugin, Attributes, Target
+from kubesim.apiserver.auth.users import node_name
 from kubesim.apiserver.explanation import Explanation
 from kubesim.sim import Effect, Rule
 
@@ -37,6 +38,8 @@ class NamespaceLifecycle(AdmissionPlugin):
             raise not_found(NAMESPACES, name)
         if not _is_terminating(namespace.object):
             return attributes.obj
+        if attributes.context.request.subresource == "token" and node_name(attributes.context.user):
+            return attributes.obj  # A real kubelet already has the token. A simulated one requests it on first use.
         why = f"unable to create new content in namespace {name} because it is being terminated"
         explanation = Explanation(TERMINATING(terminating=name), (f"Namespace {name}",), _is_terminating)
         error = attributes.refuse(why, explanation)

@@ -44,7 +44,7 @@ class Decision(NamedTuple):
 
 def attributes_of(request: Request) -> Attributes:
     """Returns the authorization attributes of a request."""
-    resource = request.resource
+    resource = request.requested_resource or request.resource
     return Attributes(
         request.verb, namespace_of(request), resource.group, resource.plural, request.subresource, name_of(request)
     )

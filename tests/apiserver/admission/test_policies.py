@@ -361,6 +361,7 @@ async def test_a_policy_sees_the_uid_and_extra_of_the_user(sim: Simulation, boot
 )
 async def test_a_policy_denies_requests_that_store_no_object(sim, boot, resource, subresource, operation, kind) -> None:
     async with boot(sim) as api:
+        await api.create(SERVICE_ACCOUNTS, {"metadata": {"name": "web"}})
         match = {**MAP_RULE, "operations": [operation], "resources": [f"{resource.plural}/{subresource}"]}
         await rule(api, {"expression": "false", "messageExpression": "request.kind.kind"}, rules=[match])
         await bind(api, "p")

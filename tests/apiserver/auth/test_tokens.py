@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from kubesim.api.resources import NAMESPACES
-from kubesim.api.wire import ClientCertificate
-from tests.apiserver.conftest import pod_object
 import asyncio
 from typing import Any
 
@@ -19,13 +16,14 @@ from kubesim.api.errors import (
     NotFoundError,
     UnauthorizedError,
 )
-from kubesim.api.resources import BY_PLURAL, PODS, SECRETS, SERVICE_ACCOUNTS
+from kubesim.api.resources import BY_PLURAL, NAMESPACES, PODS, SECRETS, SERVICE_ACCOUNTS
 from kubesim.api.stored import Object
 from kubesim.api.tokens import KeyedSigner, legacy_claims, make_token, parse_token
-from kubesim.api.wire import BearerToken
+from kubesim.api.wire import BearerToken, ClientCertificate
 from kubesim.apiserver.auth.service_account_tokens import ISSUER
 from kubesim.apiserver.auth.users import User
 from kubesim.sim import Simulation
+from tests.apiserver.conftest import pod_object
 
 
 async def token(api: Any, account: str = "default", **spec: Any) -> Object:
