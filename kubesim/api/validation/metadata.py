@@ -123,11 +123,14 @@ def validate_metadata_update(
 
 def _validate_generate_name(metadata: Metadata, name_rule: NameRule) -> list[FieldError]:
     prefix = metadata.get("generateName")
-    if not prefix:
-        return []
-    # A prefix may end in a dash. Upstream then also skips the character before it.
+    return each("metadata.generateName", prefix, name_prefix(prefix, name_rule)) if prefix else []
+
+
+def name_prefix(prefix: str, name_rule: NameRule) -> Problems:
+    """Validates the prefix of a name, which may end in a dash."""
+    # Upstream then also skips the character before the dash, which only has to be valid in a URL path.
     as_name = prefix[:-2] + "a" if len(prefix) > 1 and prefix.endswith("-") else prefix
-    return each("metadata.generateName", prefix, name_rule(as_name))
+    return name_rule(as_name) or path_segment(prefix)
 
 
 def validate_labels(labels: Mapping[str, Any], field: str) -> list[FieldError]:
@@ -233,7 +236,7 @@ def _no_new_finalizers(finalizers: list[str], old: list[str]) -> list[FieldError
 def dns_label(name: str) -> Problems:
     """Validates a DNS label, as used for the names of namespaces and containers."""
     problems: Problems = ()
-    if len(name) > LABEL_LENGTH_MAX:
+    if len(name.encode()) > LABEL_LENGTH_MAX:
         problems = (f"must be no more than {LABEL_LENGTH_MAX} characters",)
     if _label_match(name):
         return problems
@@ -244,7 +247,7 @@ def dns_label(name: str) -> Problems:
 def dns_1035_label(name: str) -> Problems:
     """Validates a DNS label that must start with a letter, as used for the names of kinds and versions."""
     problems: Problems = ()
-    if len(name) > LABEL_LENGTH_MAX:
+    if len(name.encode()) > LABEL_LENGTH_MAX:
         problems = (f"must be no more than {LABEL_LENGTH_MAX} characters",)
     return problems if _label_1035_match(name) else (*problems, LABEL_1035_RULE)
 
@@ -252,10 +255,7 @@ def dns_1035_label(name: str) -> Problems:
 @lru_cache(maxsize=2048)
 def dns_subdomain(name: str) -> Problems:
     """Validates a DNS subdomain, as used for the names of most objects."""
-    problems: Problems = ()
-    if len(name) > SUBDOMAIN_LENGTH_MAX:
-        problems = (f"must be no more than {SUBDOMAIN_LENGTH_MAX} characters",)
-    return problems if _subdomain_match(name) else (*problems, SUBDOMAIN_RULE)
+    return _subdomain_like(name, bool(_subdomain_match(name)), SUBDOMAIN_RULE)
 
 
 @lru_cache(maxsize=1024)
@@ -301,7 +301,7 @@ def label_value(value: str) -> Problems:
 
 def _subdomain_like(name: str, matches: bool, rule: str) -> Problems:
     problems: Problems = ()
-    if len(name) > SUBDOMAIN_LENGTH_MAX:
+    if len(name.encode()) > SUBDOMAIN_LENGTH_MAX:
         problems = (f"must be no more than {SUBDOMAIN_LENGTH_MAX} characters",)
     return problems if matches else (*problems, rule)
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection
 from typing import Any
 
 from kubesim.api.errors import FieldError
-from kubesim.api.quantity import canonical, parse
+from kubesim.api.quantity import canonical, milli, parse, value
 from kubesim.api.quota.amounts import Amounts, amounts, container_total, less_or_equal, texts
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, not_supported, required
@@ -44,8 +44,6 @@ def validate_resource_requirements(
     for name, amount in sorted(requests.items()):
         problems += _validate_resource_quantity(name, amount, f"{path}.requests[{name}]", name_rule)
         problems += _validate_request_against_limit(name, amount, limits.get(name), path)
-        if name.startswith(HUGE_PAGES):
-            problems += _validate_huge_page_multiple(name, amount, f"{path}.requests[{name}]")
     names = {*limits, *requests}
     if any(name.startswith(HUGE_PAGES) for name in names) and not names.intersection(COMPUTE):
         problems.append(forbidden(path, "HugePages require cpu or memory"))
@@ -78,7 +76,7 @@ def validate_resize_policy(policies: list[Object], path: str, restart_policy: st
 
 def _validate_resource_quantity(name: str, amount: Any, path: str, name_rule: NameRule) -> list[FieldError]:
     problems = name_rule(name, path) + validate_resource_quantity_value(name, amount, path)
-    if ".limits[" in path and name.startswith(HUGE_PAGES):
+    if name.startswith(HUGE_PAGES):
         problems += _validate_huge_page_multiple(name, amount, path)
     return problems
 
@@ -104,11 +102,11 @@ def is_overcommit_allowed(name: str) -> bool:
 
 def _validate_huge_page_multiple(name: str, amount: Any, path: str) -> list[FieldError]:
     try:
-        size = parse(name.removeprefix(HUGE_PAGES)).nano
+        millibytes = milli(name.removeprefix(HUGE_PAGES))
     except ValueError:
-        size = 0
-    nano = parse(amount).nano
-    if size > 0 and nano % size == 0:
+        millibytes = 0
+    page_bytes, fraction = divmod(millibytes, 1000)
+    if page_bytes > 0 and not fraction and value(amount) % page_bytes == 0:
         return []
     return [invalid(path, canonical(amount), f"{canonical(amount)} is not positive integer multiple of {name}")]
 

@@ -53,7 +53,6 @@ NOT_EPHEMERAL_FIELDS = (
     "ports", "resources", "resizePolicy", "restartPolicy", "restartPolicyRules", "livenessProbe", "readinessProbe",
     "startupProbe", "lifecycle",
 )  # fmt: skip
-STOP_SIGNAL_NEEDS_OS = "may not be set for containers with empty `spec.os.name`"
 
 
 class PodContext(msgspec.Struct, frozen=True):
@@ -64,7 +63,6 @@ class PodContext(msgspec.Struct, frozen=True):
     restart_policy: str | None = None
     grace_seconds: int | None = None
     host_users: bool = True
-    os_name: str = ""
 
 
 def validate_containers(containers: list[Object], path: str, pod: PodContext) -> list[FieldError]:
@@ -81,7 +79,7 @@ def validate_containers(containers: list[Object], path: str, pod: PodContext) ->
             problems.append(duplicate(f"{at}.name", name))
         names.add(name)
         if container.get("lifecycle") is not None:
-            problems += validate_lifecycle(container["lifecycle"], f"{at}.lifecycle", pod.grace_seconds, pod.os_name)
+            problems += validate_lifecycle(container["lifecycle"], f"{at}.lifecycle", pod.grace_seconds)
         problems += validate_probes(container, at, pod.grace_seconds)
         if "restartPolicy" in container or "restartPolicyRules" in container:
             problems += _validate_restart_policy(container, at)
@@ -110,7 +108,7 @@ def validate_init_containers(
         if container.get("restartPolicy") == "Always":
             if container.get("lifecycle") is not None:
                 where = f"{at}.lifecycle"
-                problems += validate_lifecycle(container["lifecycle"], where, pod.grace_seconds, pod.os_name)
+                problems += validate_lifecycle(container["lifecycle"], where, pod.grace_seconds)
             problems += validate_probes(container, at, pod.grace_seconds)
         else:
             fields = ("lifecycle", *PROBES)
@@ -254,14 +252,12 @@ def _validate_host_ports(containers: list[Object], path: str) -> list[FieldError
     return problems
 
 
-def validate_lifecycle(lifecycle: Object, path: str, grace_seconds: int | None, os_name: str = "") -> list[FieldError]:
+def validate_lifecycle(lifecycle: Object, path: str, grace_seconds: int | None) -> list[FieldError]:
     """Validates the lifecycle hooks."""
     problems: list[FieldError] = []
     for name in ("postStart", "preStop"):
         if lifecycle.get(name) is not None:
             problems += _validate_handler(lifecycle[name], f"{path}.{name}", HOOK_HANDLERS, grace_seconds)
-    if lifecycle.get("stopSignal") and not os_name:
-        problems.append(forbidden(f"{path}.stopSignal", STOP_SIGNAL_NEEDS_OS))
     return problems
 
 

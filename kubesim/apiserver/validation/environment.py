@@ -23,7 +23,7 @@ from kubesim.api.validation.field import (
     required,
     variable_name,
 )
-from kubesim.api.validation.metadata import dns_label, dns_subdomain, qualified_name
+from kubesim.api.validation.metadata import dns_label, dns_subdomain, name_prefix, qualified_name
 from kubesim.apiserver.validation.common import validate_required_fields, validate_required_name, visit_containers
 from kubesim.apiserver.validation.file_paths import validate_path_no_backsteps
 
@@ -44,7 +44,7 @@ SOURCES = ("fieldRef", "resourceFieldRef", "configMapKeyRef", "secretKeyRef", "f
 NO_SOURCE = "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, `secretKeyRef` or `fileKeyRef`"
 MANY_SOURCES = "may not have more than one field specified at a time"
 
-_subscripted = re.compile(r"(metadata\.(?:annotations|labels)|[^\[]+)\['(.*)'\]").fullmatch
+_subscripted = re.compile(r"(.+?)\['(.*)'\]").fullmatch
 
 
 def validate_env(variables: list[Object], path: str) -> list[FieldError]:
@@ -79,7 +79,7 @@ def validate_env_from(sources: list[Object], path: str) -> list[FieldError]:
 
 def _name_prefix(name: str) -> Problems:
     """Upstream validates these references like a `generateName`, so they may end in a dash."""
-    return dns_subdomain(f"{name[:-2]}a" if len(name) > 1 and name.endswith("-") else name)
+    return name_prefix(name, dns_subdomain)
 
 
 def _validate_env_var_value_from(source: Object, value: str, path: str) -> list[FieldError]:
@@ -175,8 +175,8 @@ def validate_container_resource_field_selector(part: Object, path: str, *, in_vo
 
 
 def _validate_divisor(name: str, divisor: Any, path: str) -> list[FieldError]:
-    kind = name.partition(".")[2]
-    if not parse(divisor).nano:
+    section, _, kind = name.partition(".")
+    if section not in ("limits", "requests") or not parse(divisor).nano:
         return []
     if kind == "cpu":
         allowed: tuple[str, ...] = ("1m", "1")

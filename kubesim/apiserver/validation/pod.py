@@ -15,7 +15,6 @@ from kubesim.api.validation.field import (
     each,
     forbidden,
     invalid,
-    not_supported,
     required,
     too_long,
 )
@@ -101,7 +100,6 @@ def pod_context(spec: Object, volumes: dict[str, Object]) -> PodContext:
         spec.get("restartPolicy"),
         spec.get("terminationGracePeriodSeconds"),
         host_users=spec.get("hostUsers") is not False,
-        os_name=(spec.get("os") or {}).get("name") or "",
     )
 
 
@@ -158,17 +156,12 @@ def _has_rare_container_fields(spec: Object) -> bool:
 
 
 def _validate_policies(spec: Object, path: str) -> list[FieldError]:
-    problems = []
-    for name, allowed in (("restartPolicy", RESTART_POLICIES), ("dnsPolicy", DNS_POLICIES)):
-        value = spec.get(name) or ""
-        if value not in allowed:
-            at = f"{path}.{name}"
-            problems.append(not_supported(at, value, allowed) if value else required(at))
-    return problems
+    problems = validate_enum(f"{path}.restartPolicy", spec.get("restartPolicy"), RESTART_POLICIES)
+    return problems + validate_enum(f"{path}.dnsPolicy", spec.get("dnsPolicy"), DNS_POLICIES)
 
 
 def _validate_names(spec: Object, path: str) -> list[FieldError]:
-    problems: list[FieldError] = []
+    problems = _validate_hostname_override(spec, path)
     for name in ("serviceAccountName", "nodeName"):
         if value := spec.get(name):
             problems += each(f"{path}.{name}", value, dns_subdomain(value))
@@ -178,7 +171,7 @@ def _validate_names(spec: Object, path: str) -> list[FieldError]:
     for name in ("hostname", "subdomain"):
         if value := spec.get(name):
             problems += each(f"{path}.{name}", value, dns_label(value))
-    return problems + _validate_hostname_override(spec, path)
+    return problems
 
 
 def _validate_hostname_override(spec: Object, path: str) -> list[FieldError]:

@@ -19,12 +19,14 @@ from kubesim.api.validation.field import forbidden, invalid, show
 from kubesim.apiserver.defaulting import map_field_items
 from kubesim.apiserver.validation.common import CONTAINER_LISTS, visit_containers
 from kubesim.apiserver.validation.file_paths import validate_local_descending_path
+from kubesim.apiserver.validation.security_context import validate_app_armor
 
 MIRROR_POD = "kubernetes.io/config.mirror"
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 POD_SECCOMP = "seccomp.security.alpha.kubernetes.io/pod"
 CONTAINER_SECCOMP = "container.seccomp.security.alpha.kubernetes.io/"
 APP_ARMOR = "container.apparmor.security.beta.kubernetes.io/"
+POD_ANNOTATIONS = "metadata.annotations"  # The path in a Pod, as opposed to a template.
 LOCALHOST = "localhost/"
 APP_ARMOR_TYPES = {"runtime/default": "RuntimeDefault", "unconfined": "Unconfined"}
 SECCOMP_TYPES = {**APP_ARMOR_TYPES, "docker/default": "RuntimeDefault"}
@@ -38,7 +40,7 @@ APP_ARMOR_DEPRECATED = 'deprecated since v1.30; use the "appArmorProfile" field 
 
 Annotations = Mapping[str, str]
 
-_cost_match = re.compile("0|-0*[0-9]{1,10}|[1-9][0-9]{0,9}").fullmatch
+_cost_match = re.compile("0|-[0-9]{1,100}|[1-9][0-9]{0,9}").fullmatch
 
 
 def validate_pod_annotations(annotations: Annotations, spec: Object, path: str) -> list[FieldError]:
@@ -47,6 +49,8 @@ def validate_pod_annotations(annotations: Annotations, spec: Object, path: str) 
     for key, value in annotations.items():
         if key == MIRROR_POD and not spec.get("nodeName"):
             problems.append(invalid(f"{path}[{key}]", value, "must set spec.nodeName if mirror pod annotation is set"))
+        elif key == MIRROR_POD and path == POD_ANNOTATIONS and spec.get("resourceClaims"):
+            problems.append(forbidden("[]", "static pods do not support resource claims"))
         elif key == DELETION_COST and not (_cost_match(value) and -(2**31) <= int(value) < 2**31):
             problems.append(invalid(f"{path}[{key}]", value, "must be a 32bit integer"))
         elif key == POD_SECCOMP or key.startswith(CONTAINER_SECCOMP):
@@ -81,7 +85,7 @@ def validate_pod_annotations_update(annotations: Annotations, old: Annotations, 
             noun = "mirror pod annotation" if key == MIRROR_POD else "AppArmor annotations"
             problems.append(forbidden(f"metadata.annotations[{key}]", f"may not {verb} {noun}"))
     present = {key: annotations[key] for key in changed if key in annotations}
-    return problems + validate_pod_annotations(present, spec, "metadata.annotations")
+    return problems + validate_pod_annotations(present, spec, POD_ANNOTATIONS)
 
 
 def validate_annotations_match_fields(annotations: Annotations, spec: Object, path: str) -> list[FieldError]:
@@ -116,8 +120,7 @@ def with_app_armor_fields(spec: Object, annotations: Annotations) -> Object:
         profile = _profile_of(annotations.get(APP_ARMOR + (container.get("name") or ""), ""), APP_ARMOR_TYPES)
         if profile is None or _field(container, "appArmorProfile") is not None:
             return container
-        name = profile.get("localhostProfile", "any")
-        if not name or name != name.strip() or profile == _field(spec, "appArmorProfile"):
+        if validate_app_armor({"appArmorProfile": profile}, "") or profile == _field(spec, "appArmorProfile"):
             return container
         return with_fields(container, {"appArmorProfile": profile}, "securityContext")
 
@@ -136,10 +139,12 @@ def annotation_warnings(annotations: Annotations, spec: Object, path: str) -> li
         name = container.get("name") or ""
         if _field(container, "seccompProfile") is None:
             messages[CONTAINER_SECCOMP + name] = SECCOMP_REMOVED
+        if path == POD_ANNOTATIONS and _is_windows(spec):
+            continue
         profile = _field(container, "appArmorProfile") or _field(spec, "appArmorProfile")
         annotated = _profile_of(annotations.get(APP_ARMOR + name, ""), APP_ARMOR_TYPES)
         # In a Pod, a container's field may be the copy that `with_app_armor_fields` made.
-        is_copy = path == "metadata.annotations" and _field(container, "appArmorProfile") == annotated
+        is_copy = path == POD_ANNOTATIONS and _field(container, "appArmorProfile") == annotated
         if profile is None or is_copy or (profile != annotated and _field(container, "appArmorProfile") is None):
             messages[APP_ARMOR + name] = APP_ARMOR_DEPRECATED
     return [f"{path}[{key}]: {message}" for key, message in messages.items() if key in annotations]

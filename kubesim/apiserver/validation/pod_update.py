@@ -5,10 +5,11 @@ Upstream: ValidatePodUpdate in pkg/apis/core/validation.
 
 from __future__ import annotations
 
+from kubesim.api.equality import is_semantically_equal
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import Struct, forbidden, invalid, required
+from kubesim.api.validation.field import forbidden, invalid, required
 from kubesim.apiserver.validation.containers import validate_image_whitespace
 from kubesim.apiserver.validation.go_pod import diff, internal_pod_spec, internal_struct
 from kubesim.apiserver.validation.pod import DEADLINE_MAX
@@ -44,9 +45,8 @@ def validate_pod_update(spec: Object, old: Object) -> list[FieldError]:
     if old.get("schedulingGates"):
         problems += _validate_node_selector(spec, old) + _validate_node_affinity(spec, old)
         restore_field(munged, old, "nodeSelector")
-        if _without_node_affinity(munged) == _without_node_affinity(old):
-            restore_field(munged, old, "affinity")
-    if munged != old:
+        _revert_node_affinity(munged, old)
+    if not is_semantically_equal(munged, old):
         problems.append(
             forbidden("spec", f"{UPDATES_MAY_NOT}\n{diff(internal_pod_spec(old), internal_pod_spec(munged))}")
         )
@@ -112,7 +112,7 @@ def _validate_node_selector(spec: Object, old: Object) -> list[FieldError]:
     if all(selector.get(key) == value for key, value in before.items()):
         return []
     message = "only additions to spec.nodeSelector are allowed (no mutations or deletions)"
-    return [invalid("spec.nodeSelector", selector or None, message)]
+    return [invalid("spec.nodeSelector", spec.get("nodeSelector"), message)]
 
 
 def _validate_node_affinity(spec: Object, old: Object) -> list[FieldError]:
@@ -120,7 +120,7 @@ def _validate_node_affinity(spec: Object, old: Object) -> list[FieldError]:
     path = f"affinity.nodeAffinity.{REQUIRED}.nodeSelectorTerms"
     terms = field(spec, path) or []
     before = field(old, path) or []
-    printed = [Struct(internal_struct(term, "NodeSelectorTerm")) for term in terms]
+    printed = [internal_struct(term, "NodeSelectorTerm") for term in terms]
     if before and len(terms) != len(before):
         message = "no additions/deletions to non-empty NodeSelectorTerms list are allowed"
         return [invalid(f"spec.{path}", printed or None, message)]
@@ -138,5 +138,13 @@ def _has_only_additions(term: Object, old: Object) -> bool:
     return all((term.get(name) or [])[: len(old[name])] == old[name] for name in names if old.get(name))
 
 
-def _without_node_affinity(spec: Object) -> Object:
-    return {name: value for name, value in (spec.get("affinity") or {}).items() if name != "nodeAffinity"}
+def _revert_node_affinity(spec: Object, old: Object) -> None:
+    affinity = dict(spec.get("affinity") or {})
+    before = old.get("affinity") or {}
+    if affinity.get("nodeAffinity") == before.get("nodeAffinity"):
+        return
+    restore_field(affinity, before, "nodeAffinity")
+    if affinity == before:
+        restore_field(spec, old, "affinity")
+    else:
+        spec["affinity"] = affinity

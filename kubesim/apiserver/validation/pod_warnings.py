@@ -164,7 +164,7 @@ def _overlapping_path_warnings(volume: Object) -> list[str]:
 def _describe_source(kind: str, source: Object) -> str:
     title = kind[0].upper() + kind[1:]
     name = source.get("name") or source.get("secretName")
-    return f'{title} "{name}"' if name else title
+    return f"{title} {show(name)}" if name else title
 
 
 def _overlaps(paths: list[tuple[str, str]]) -> Iterator[str]:
@@ -186,7 +186,7 @@ def _duplicate_warnings(spec: Object, path: str) -> list[str]:
         for index, item in enumerate(spec.get(field) or ()):
             value = item.get(key) or ""
             if value in seen:
-                found.append(f'{path}.{field}[{index}].{key}: duplicate {key} "{value}"')
+                found.append(f"{path}.{field}[{index}].{key}: duplicate {key} {show(value)}")
             seen.add(value)
     for index, item in enumerate(spec.get("imagePullSecrets") or ()):
         if not item.get("name"):
@@ -211,7 +211,7 @@ def _env_warnings(variables: list[Object], path: str) -> list[str]:
         value = variable.get("value") or ""
         reference = f"$({name})"
         if name in seen and (variable.get("valueFrom") is not None or value == reference or reference not in value):
-            message = f'hides previous definition of "{name}", which may be dropped when using apply'
+            message = f"hides previous definition of {show(name)}, which may be dropped when using apply"
             found.append(f"{path}[{index}]: {message}")
         seen.add(name)
     return found

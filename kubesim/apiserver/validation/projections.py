@@ -21,6 +21,7 @@ MODE_RULE = "must be a number between 0 and 0777 (octal), both inclusive"
 VOLUME_FIELDS = ("metadata.annotations", "metadata.labels", "metadata.name", "metadata.namespace", "metadata.uid")
 TOKEN_SECONDS_MIN = 600
 TOKEN_SECONDS_MAX = 1 << 32
+PROJECTIONS = ("secret", "configMap", "downwardAPI", "serviceAccountToken")  # The others are disabled in v1.36.
 CONFLICT = "conflicting duplicate paths"
 
 
@@ -66,18 +67,7 @@ def validate_projected_volume_source(source: Object, path: str) -> list[FieldErr
     taken: set[str] = set()
     for index, part in enumerate(source.get("sources") or ()):
         at = f"{path}.sources[{index}]"
-        given = [
-            kind
-            for kind in (
-                "secret",
-                "configMap",
-                "downwardAPI",
-                "serviceAccountToken",
-                "clusterTrustBundle",
-                "podCertificate",
-            )
-            if part.get(kind) is not None
-        ]
+        given = [kind for kind in PROJECTIONS if part.get(kind) is not None]
         for kind in given:
             problems += _validate_projection(kind, part[kind], path, f"{at}.{kind}", taken)
         if len(given) > 1:
@@ -96,14 +86,8 @@ def _validate_projection(kind: str, part: Object, path: str, at: str, taken: set
         for item in part.get("items") or ():
             problems += _validate_downward_file(item, at)
             problems += _validate_unique_path(item.get("path"), taken, path, item.get("path") or "")
-    elif kind == "serviceAccountToken":
+    else:
         problems += _validate_token(part, path, at)
-    elif kind == "clusterTrustBundle":
-        if part.get("name") is None and part.get("signerName") is None:
-            problems.append(required(at, "either name or signerName must be specified"))
-        problems += [] if part.get("path") else [required(f"{at}.path")]
-        problems += validate_local_non_reserved_path(part.get("path") or "", f"{at}.path")
-        problems += _validate_unique_path(part.get("path"), taken, path, part.get("path") or "")
     return problems
 
 

@@ -19,7 +19,7 @@ from kubesim.api.validation.field import (
     required,
     too_long,
 )
-from kubesim.apiserver.validation.common import visit_containers
+from kubesim.apiserver.validation.common import validate_optional_enum, visit_containers
 from kubesim.apiserver.validation.file_paths import validate_local_descending_path
 from kubesim.apiserver.validation.go_pod import internal_struct
 from kubesim.apiserver.validation.pod_os import validate_windows_options
@@ -55,13 +55,17 @@ def validate_pod_spec_security_context(spec: Object, path: str) -> list[FieldErr
         message = "ShareProcessNamespace and HostPID cannot both be enabled"
         problems.append(invalid(f"{at}.shareProcessNamespace", True, message))
     problems += _validate_sysctls(context.get("sysctls") or (), spec, f"{at}.sysctls")
-    problems += _validate_choice(context, "fsGroupChangePolicy", at, CHANGE_POLICIES)
+    problems += validate_optional_enum(f"{at}.fsGroupChangePolicy", context.get("fsGroupChangePolicy"), CHANGE_POLICIES)
     problems += _validate_seccomp(context, at)
     if context.get("windowsOptions"):
         problems += validate_windows_options(context["windowsOptions"], f"{at}.windowsOptions")
-    problems += _validate_app_armor(context, at)
-    problems += _validate_choice(context, "supplementalGroupsPolicy", at, GROUPS_POLICIES)
-    return problems + _validate_choice(context, "seLinuxChangePolicy", at, SELINUX_POLICIES)
+    problems += validate_app_armor(context, at)
+    problems += validate_optional_enum(
+        f"{at}.supplementalGroupsPolicy", context.get("supplementalGroupsPolicy"), GROUPS_POLICIES
+    )
+    return problems + validate_optional_enum(
+        f"{at}.seLinuxChangePolicy", context.get("seLinuxChangePolicy"), SELINUX_POLICIES
+    )
 
 
 def validate_host_users(spec: Object, path: str) -> list[FieldError]:
@@ -76,20 +80,23 @@ def validate_security_context(context: Object, path: str, *, host_users: bool) -
     """Validates a container's security context."""
     problems = _validate_ids(context, path, ("runAsUser", "runAsGroup"))
     mount = context.get("procMount")
-    problems += [] if mount in (None, *PROC_MOUNTS) else [not_supported(f"{path}.procMount", mount, PROC_MOUNTS)]
+    problems += validate_optional_enum(f"{path}.procMount", mount, PROC_MOUNTS)
     if host_users and mount == "Unmasked":
         problems.append(invalid(f"{path}.procMount", mount, "`hostUsers` must be false to use `Unmasked`"))
     problems += _validate_seccomp(context, path)
     if context.get("allowPrivilegeEscalation") is False:
-        whole = Struct(internal_struct(context, "SecurityContext"))
         message = "cannot set `allowPrivilegeEscalation` to false and "
         if context.get("privileged"):
-            problems.append(invalid(path, whole, message + "`privileged` to true"))
+            problems.append(
+                invalid(path, internal_struct(context, "SecurityContext"), message + "`privileged` to true")
+            )
         if "CAP_SYS_ADMIN" in ((context.get("capabilities") or {}).get("add") or ()):
-            problems.append(invalid(path, whole, message + "`capabilities.Add` CAP_SYS_ADMIN"))
+            problems.append(
+                invalid(path, internal_struct(context, "SecurityContext"), message + "`capabilities.Add` CAP_SYS_ADMIN")
+            )
     if context.get("windowsOptions"):
         problems += validate_windows_options(context["windowsOptions"], f"{path}.windowsOptions")
-    return problems + _validate_app_armor(context, path)
+    return problems + validate_app_armor(context, path)
 
 
 def _validate_ids(context: Object, path: str, names: tuple[str, ...]) -> list[FieldError]:
@@ -98,11 +105,6 @@ def _validate_ids(context: Object, path: str, names: tuple[str, ...]) -> list[Fi
         for name in names
         if context.get(name) is not None and not 0 <= context[name] <= ID_MAX
     ]
-
-
-def _validate_choice(context: Object, name: str, path: str, allowed: tuple[str, ...]) -> list[FieldError]:
-    value = context.get(name)
-    return [] if value in (None, *allowed) else [not_supported(f"{path}.{name}", value, allowed)]
 
 
 def _validate_seccomp(context: Object, path: str) -> list[FieldError]:
@@ -129,7 +131,8 @@ def _validate_seccomp(context: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def _validate_app_armor(context: Object, path: str) -> list[FieldError]:
+def validate_app_armor(context: Object, path: str) -> list[FieldError]:
+    """Validates the AppArmor profile of a security context."""
     profile = context.get("appArmorProfile")
     if profile is None:
         return []
@@ -162,7 +165,7 @@ def _validate_sysctls(sysctls: Any, spec: Object, path: str) -> list[FieldError]
             problems.append(invalid(at, name, SYSCTL_RULE))
         elif name in seen:
             problems.append(duplicate(at, name))
-        dotted = name.replace("/", ".")
+        dotted = name.replace("/", ".") if "/" in name.partition(".")[0] else name
         if spec.get("hostNetwork") and dotted.startswith("net."):
             problems.append(invalid(at, name, "may not be specified when 'hostNetwork' is true"))
         if spec.get("hostIPC") and (dotted in IPC_SYSCTLS or dotted.startswith("fs.mqueue.")):

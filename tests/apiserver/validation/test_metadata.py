@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.validation.field import config_key, port_name
 from kubesim.api.validation.metadata import (
     LABEL_RULE,
     QUALIFIED_RULE,
@@ -120,3 +121,17 @@ def test_unchanged_metadata_is_not_validated_again() -> None:
     assert [str(problem) for problem in validate_metadata_update({**old, "uid": "v"}, old)] == [
         'metadata.uid: Invalid value: "v": field is immutable'
     ]
+
+
+def test_the_length_of_a_name_is_measured_in_bytes() -> None:
+    for rule, maximum in ((dns_label, 63), (dns_subdomain, 253), (config_key, 253), (port_name, 15)):
+        too_long = f"must be no more than {maximum} characters"
+        assert too_long in rule("ä" * (maximum // 2 + 1))
+        assert too_long not in rule("ä" * (maximum // 2))
+
+
+def test_a_trailing_dash_does_not_hide_a_slash_in_a_name_prefix() -> None:
+    expected = ["metadata.generateName: Invalid value: \"a/-\": may not contain '/'"]
+    assert problems(generateName="a.-") == []
+    assert problems(generateName="a/-") == expected
+    assert [str(problem) for problem in validate_metadata_update({"generateName": "a/-"}, {})] == expected

@@ -6,8 +6,17 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.errors import ApiError
+from kubesim.api.resources import PODS
 from kubesim.apiserver.kinds.core.pod_defaults import default_pod_spec
 from kubesim.apiserver.validation.pod import validate_pod_spec
+from kubesim.apiserver.validation.pod_annotations import (
+    APP_ARMOR,
+    DELETION_COST,
+    MIRROR_POD,
+    validate_pod_annotations,
+    with_app_armor_fields,
+)
 from kubesim.apiserver.validation.pod_update import validate_pod_update
 from kubesim.apiserver.validation.pod_warnings import name_warnings, pod_warnings
 
@@ -129,3 +138,89 @@ def test_a_deadline_can_only_decrease_and_scheduling_gates_only_be_removed() -> 
     assert validate_pod_update({**old, "activeDeadlineSeconds": 4}, old) == []
     (problem,) = validate_pod_update({**old, "schedulingGates": [{"name": "g"}]}, old)
     assert problem.message == "Forbidden: only deletion is allowed, but found new scheduling gate 'g'"
+
+
+def test_another_spelling_of_a_quantity_is_not_a_forbidden_update() -> None:
+    def spec(memory: str) -> dict[str, Any]:
+        return {"containers": [{"name": "c", "image": "i", "resources": {"requests": {"memory": memory}}}]}
+
+    assert validate_pod_update(spec("1073741824"), spec("1Gi")) == []
+    assert [problem.field for problem in validate_pod_update(spec("1G"), spec("1Gi"))] == ["spec"]
+
+
+def test_only_the_node_affinity_of_a_gated_pods_affinity_is_mutable() -> None:
+    old = {"schedulingGates": [{"name": "g"}]}
+    assert validate_pod_update({**old, "affinity": {"nodeAffinity": {}}}, old) == []
+    for affinity in ({}, {"nodeAffinity": {}, "podAffinity": {}}):
+        (problem,) = validate_pod_update({**old, "affinity": affinity}, old)
+        assert '+  "NodeAffinity": null' in problem.message
+
+
+def test_an_emptied_node_selector_is_printed_as_an_empty_map() -> None:
+    old = {"schedulingGates": [{"name": "g"}], "nodeSelector": {"a": "b"}}
+    (problem,) = validate_pod_update({**old, "nodeSelector": {}}, old)
+    assert problem.message.startswith("Invalid value: {}: only additions")
+
+
+def test_huge_pages_are_counted_in_whole_bytes() -> None:
+    assert problems(resources={"limits": {"cpu": "1", "hugepages-1Ki": "1023500m"}}) == []
+    (problem,) = problems(resources={"limits": {"cpu": "1", "hugepages-1m": "1"}})
+    assert problem.endswith("1 is not positive integer multiple of hugepages-1m")
+
+
+def test_the_divisor_of_an_unknown_resource_is_not_validated() -> None:
+    for resource, field in (("request.cpu", "resource"), ("requests.cpu", "divisor")):
+        source = {"resourceFieldRef": {"resource": resource, "divisor": "2"}}
+        (problem,) = problems(env=[{"name": "A", "valueFrom": source}])
+        assert f"resourceFieldRef.{field}: " in problem
+
+
+def test_a_subscript_is_recognized_after_a_list_index() -> None:
+    (problem,) = problems(env=[{"name": "A", "valueFrom": {"fieldRef": {"fieldPath": "spec.containers[0].env['A']"}}}])
+    assert "does not support subscript" in problem
+
+
+def test_the_first_separator_of_a_sysctl_applies_to_its_whole_name() -> None:
+    sysctls = [{"name": "fs/mqueue/a"}, {"name": "fs.mqueue/a"}]
+    (problem,) = problems({"hostIPC": True, "securityContext": {"sysctls": sysctls}})
+    assert problem.startswith("spec.securityContext.sysctls[0].name")
+
+
+def test_warnings_escape_the_names_that_they_quote() -> None:
+    twice = [{"name": '"A"'}] * 2
+    warnings = pod_warnings({"containers": [{"env": twice}], "imagePullSecrets": twice}, {})
+    assert [r'"\"A\""' in warning for warning in warnings] == [True, True]
+
+
+def test_a_mirror_pod_cannot_have_resource_claims() -> None:
+    spec = {"nodeName": "n", "resourceClaims": [{"name": "a", "resourceClaimName": "b"}]}
+    (problem,) = validate_pod_annotations({MIRROR_POD: "x"}, spec, "metadata.annotations")
+    assert problem.message == "Forbidden: static pods do not support resource claims"
+    assert validate_pod_annotations({MIRROR_POD: "x"}, spec, "template.annotations") == []
+
+
+def test_a_deletion_cost_with_thousands_of_digits_is_rejected() -> None:
+    assert validate_pod_annotations({DELETION_COST: "-01"}, {}, "metadata.annotations") == []
+    (problem,) = validate_pod_annotations({DELETION_COST: "-" + "0" * 5000}, {}, "metadata.annotations")
+    assert problem.message.endswith("must be a 32bit integer")
+
+
+def test_the_app_armor_annotation_of_a_windows_pod_causes_no_warning() -> None:
+    metadata = {"annotations": {f"{APP_ARMOR}c": "unconfined"}}
+    spec = {"containers": [{"name": "c"}], "os": {"name": "windows"}}
+    assert pod_warnings(spec, metadata) == []
+    assert len(pod_warnings(spec, metadata, "template")) == 1
+
+
+def test_only_a_valid_app_armor_annotation_is_copied_to_the_field() -> None:
+    spec = {"containers": [{"name": "c"}]}
+    assert with_app_armor_fields(spec, {f"{APP_ARMOR}c": "localhost/" + "a" * 4095}) != spec
+    assert with_app_armor_fields(spec, {f"{APP_ARMOR}c": "localhost/" + "a" * 4096}) == spec
+
+
+async def test_a_status_update_cannot_add_the_mirror_pod_annotation(sim: Any, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.pod("web", node="n1")
+        await api.patch(PODS, "web", {"metadata": {"annotations": {"a": "x"}}}, subresource="status")
+        with pytest.raises(ApiError, match="may not add mirror pod annotation"):
+            await api.patch(PODS, "web", {"metadata": {"annotations": {MIRROR_POD: "x"}}}, subresource="status")
