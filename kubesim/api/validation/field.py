@@ -117,7 +117,7 @@ def _with_detail(what: str, detail: str) -> str:
 def config_key(key: str) -> Problems:
     """Validates a ConfigMap or Secret key, which is used as a file name."""
     problems: list[str] = []
-    if len(key.encode()) > CONFIG_KEY_LENGTH_MAX:
+    if len(key.encode(errors="replace")) > CONFIG_KEY_LENGTH_MAX:
         problems.append(f"must be no more than {CONFIG_KEY_LENGTH_MAX} characters")
     if not _config_key_match(key):
         problems.append(CONFIG_KEY_RULE)
@@ -147,7 +147,7 @@ def port_number(number: int) -> Problems:
 def port_name(name: str) -> Problems:
     """Validates a port name."""
     problems: list[str] = []
-    if len(name.encode()) > PORT_NAME_LENGTH_MAX:
+    if len(name.encode(errors="replace")) > PORT_NAME_LENGTH_MAX:
         problems.append(f"must be no more than {PORT_NAME_LENGTH_MAX} characters")
     if not _port_characters_match(name):
         problems.append("must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)")

@@ -2,6 +2,7 @@
 
 Each rule returns the problems with a value, in upstream's wording.
 
+Left out: a ReplicationController's generateName is validated like any other, although upstream exempts it.
 Upstream: ValidateObjectMeta and ValidateObjectMetaUpdate in k8s.io/apimachinery/pkg/api/validation, and
 k8s.io/apimachinery/pkg/util/validation.
 """
@@ -236,7 +237,7 @@ def _no_new_finalizers(finalizers: list[str], old: list[str]) -> list[FieldError
 def dns_label(name: str) -> Problems:
     """Validates a DNS label, as used for the names of namespaces and containers."""
     problems: Problems = ()
-    if len(name.encode()) > LABEL_LENGTH_MAX:
+    if len(name.encode(errors="replace")) > LABEL_LENGTH_MAX:
         problems = (f"must be no more than {LABEL_LENGTH_MAX} characters",)
     if _label_match(name):
         return problems
@@ -247,7 +248,7 @@ def dns_label(name: str) -> Problems:
 def dns_1035_label(name: str) -> Problems:
     """Validates a DNS label that must start with a letter, as used for the names of kinds and versions."""
     problems: Problems = ()
-    if len(name.encode()) > LABEL_LENGTH_MAX:
+    if len(name.encode(errors="replace")) > LABEL_LENGTH_MAX:
         problems = (f"must be no more than {LABEL_LENGTH_MAX} characters",)
     return problems if _label_1035_match(name) else (*problems, LABEL_1035_RULE)
 
@@ -301,7 +302,7 @@ def label_value(value: str) -> Problems:
 
 def _subdomain_like(name: str, matches: bool, rule: str) -> Problems:
     problems: Problems = ()
-    if len(name.encode()) > SUBDOMAIN_LENGTH_MAX:
+    if len(name.encode(errors="replace")) > SUBDOMAIN_LENGTH_MAX:
         problems = (f"must be no more than {SUBDOMAIN_LENGTH_MAX} characters",)
     return problems if matches else (*problems, rule)
 

@@ -1,6 +1,7 @@
 """Validation of IP addresses and CIDRs.
 
 Older releases accepted leading zeros and IPv4-mapped IPv6 addresses. New values must be unambiguous.
+Left out: some messages about an ambiguous IPv6 address, which is rejected with fewer or more general errors.
 Upstream: k8s.io/apimachinery/pkg/util/validation/ip.go (strict since v1.36), ValidateNonSpecialIP in
 pkg/apis/core/validation.
 """

@@ -338,3 +338,16 @@ def test_a_tls_key_must_belong_to_its_certificate() -> None:
     assert key_pair_error(certificate, other.encode()) == "tls: private key does not match public key"
     assert key_pair_error(key, certificate).endswith("PEM inputs may have been switched")
     assert "found a certificate rather than a key" in key_pair_error(certificate, certificate)
+
+
+async def test_the_size_of_a_pending_pvc_can_be_respelled_but_not_changed(sim: Simulation, boot: Any) -> None:
+    def claim(size: str) -> Object:
+        spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": size}}}
+        return {"metadata": {"name": "a"}, "spec": spec}
+
+    claims = RESOURCE_OF["PersistentVolumeClaim"]
+    async with boot(sim) as api:
+        await api.create(claims, claim("1Gi"))
+        await api.patch(claims, "a", claim("1073741824"))
+        with pytest.raises(InvalidError, match="spec is immutable"):
+            await api.patch(claims, "a", claim("2Gi"))

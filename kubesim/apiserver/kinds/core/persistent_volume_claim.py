@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, ClassVar
 
+from kubesim.api.equality import is_semantically_equal
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import field, with_fields
 from kubesim.api.quantity import milli
@@ -144,7 +145,7 @@ def _validate_immutable_fields(spec: Object, before: Object, old: Object) -> lis
         spec = with_fields(_with_requests_of(spec, before), {ATTRIBUTES_CLASS: before.get(ATTRIBUTES_CLASS)})
     elif milli(_requests(spec).get("storage", 0)) == milli(_requests(before).get("storage", 0)):
         spec = _with_requests_of(spec, before)  # The same size can be written in another unit.
-    if spec == before:
+    if is_semantically_equal(spec, before):
         return []
     printed = diff(*(go_struct(part, "PersistentVolumeClaimSpec") for part in (before, spec)))
     return [forbidden("spec", f"{CLAIM_IMMUTABLE}\n{printed}")] if printed else []

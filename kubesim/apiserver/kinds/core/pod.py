@@ -164,7 +164,9 @@ class PodStrategy(ClockedStrategy):
         """Validates a status update."""
         if old is None or request.subresource != "status":
             return []
-        return validate_pod_status_update(status_of(obj), status_of(old), old["spec"])
+        annotations = obj["metadata"].get("annotations") or {}
+        problems = validate_pod_annotations_update(annotations, old["metadata"].get("annotations") or {}, old["spec"])
+        return problems + validate_pod_status_update(status_of(obj), status_of(old), old["spec"])
 
     def graceful_period_seconds(self, obj: Object, requested: int | None) -> int | None:
         """Returns the requested grace period or that of the spec; 0 for an unscheduled or terminated Pod."""
