@@ -42,7 +42,7 @@ REVALIDATED_KINDS = frozenset(
     ("ConfigMap", "EndpointSlice", "Ingress", "Job", "LimitRange", "Namespace", "Node", "PersistentVolume",
      "PersistentVolumeClaim", "Pod", "Secret", "ServiceAccount", "StorageClass", "ControllerRevision", "CSINode",
      "CSIStorageCapacity", "IngressClass", "IPAddress", "ResourceClaim", "ResourceClaimTemplate", "RuntimeClass",
-     "VolumeAttachment", "VolumeAttributesClass", "Endpoints", "APIService", "FlowSchema",
+     "VolumeAttachment", "VolumeAttributesClass", "Endpoints", "FlowSchema",
      "PriorityLevelConfiguration", "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding",
      "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
 )  # fmt: skip

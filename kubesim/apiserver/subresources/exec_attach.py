@@ -21,6 +21,7 @@ from kubesim.api.wire import ATTACH, EXEC, PORT_FORWARD, KubeletCall, KubeletErr
 from kubesim.apiserver.kubelet_client import DialError
 from kubesim.apiserver.subresources.connect import ConnectRequest, validate_container
 
+QUERY_NAMES = {"stdin": "input", "stdout": "output", "stderr": "error", "tty": "tty"}  # In the kubelet's API.
 STREAM_FLAGS = ("stdin", "stdout", "stderr")
 SPECIFY_A_STREAM = "you must specify at least 1 of stdin, stdout, stderr"
 
