@@ -71,11 +71,7 @@ class KubeletClient:
         return session
 
 
-def url(address: str, path: str, query: Mapping[str, object]) -> str:
+def url(address: str, path: str, query: Mapping[str, str]) -> str:
     """The URL of a call as errors show it, with sorted parameters."""
-    pairs: list[tuple[str, object]] = []
-    for name, value in sorted(query.items()):
-        values = value if isinstance(value, list) else [value]
-        pairs += [(name, item) for item in values]
     text = f"https://{address}/{path}"
-    return f"{text}?{urlencode(pairs)}" if pairs else text
+    return f"{text}?{urlencode(sorted(query.items()))}" if query else text
