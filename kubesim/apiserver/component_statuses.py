@@ -1,7 +1,7 @@
 """ComponentStatuses: the health of the other control plane components, computed per request and never stored.
 
 The real server probes their health ports on localhost. Here the scheduler and the controller manager are healthy if
-their leader election Lease is current, and etcd is always reported as healthy. The API is deprecated since v1.19.
+their leader election Lease is current, and etcd is healthy if a read succeeds. The API is deprecated since v1.19.
 
 Upstream: pkg/registry/core/componentstatus.
 """
@@ -20,6 +20,7 @@ from kubesim.sim.clock import parse_timestamp_ns
 # Component → its Lease in kube-system, and its health port for error messages.
 LEADERS = {"scheduler": ("kube-scheduler", 10259), "controller-manager": ("kube-controller-manager", 10257)}
 ETCD = "etcd-0"
+ETCD_ERROR = "error getting data from etcd: context deadline exceeded"
 
 
 def is_component_status(resource: Resource) -> bool:
@@ -27,22 +28,25 @@ def is_component_status(resource: Resource) -> bool:
     return resource == COMPONENT_STATUSES
 
 
-def handle_component_status(server: ApiServer, request: Request) -> Response:
+async def handle_component_status(server: ApiServer, request: Request) -> Response:
     """Handles a get or list of ComponentStatuses."""
     server.check_access(request)
     if request.verb == "get":
         if request.name not in (ETCD, *LEADERS):
             raise NotFoundError(f'componentstatus "{request.name}" not found')
-        return Response(200, _status(server, request.name))
+        return Response(200, await _status(server, request.name))
     if request.verb != "list":
         raise MethodNotSupportedError(UNKNOWN_METHOD)
     matches = SelectionPredicate(request.resource, "", request.options).matches
-    statuses = [_status(server, name) for name in (*LEADERS, ETCD)]
+    statuses = [await _status(server, name) for name in (*LEADERS, ETCD)]
     return Response(200, items=[stored for stored in statuses if matches is None or matches(stored.object)])
 
 
-def _status(server: ApiServer, name: str) -> Stored:
-    problem = _health_error(server, *LEADERS[name]) if name in LEADERS else ""
+async def _status(server: ApiServer, name: str) -> Stored:
+    if name in LEADERS:
+        problem = _health_error(server, *LEADERS[name])
+    else:
+        problem = "" if await server.check_etcd() else ETCD_ERROR
     condition: Object = {"type": "Healthy", "status": "False" if problem else "True", "message": problem or "ok"}
     metadata: Object = {"name": name}
     head = {"kind": COMPONENT_STATUSES.kind, "apiVersion": COMPONENT_STATUSES.api_version, "metadata": metadata}

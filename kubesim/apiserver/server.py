@@ -321,6 +321,8 @@ class ApiServer:
 
     def authorize(self, user: User, request: Request) -> None:
         """Raises ForbiddenError, and records it in the trace, if the user is not allowed to send the request."""
+        if request.requested_resource is not None:  # Events have two API groups, with separate permissions.
+            request = msgspec.structs.replace(request, resource=request.requested_resource)
         try:
             self._authorizer.authorize(user, request)
         except ForbiddenError as error:

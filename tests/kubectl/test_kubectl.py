@@ -215,3 +215,36 @@ def test_three_way_merge_sets_applied_fields_removes_dropped_ones_and_keeps_othe
 @given(st.dictionaries(st.text("ay1_.-", min_size=1), st.text("yn~01e.:-#'\" \n\tü")))
 def test_yaml_output_round_trips(data: dict[str, str]) -> None:
     assert go_yaml.load(to_yaml(data)) == data
+
+
+async def test_the_health_checks_fail_while_etcd_has_no_quorum() -> None:
+    async with SimCluster(nodes=1, etcd_members=3) as cluster:
+        assert "[+]etcd ok" in await cluster.kubectl("get --raw /readyz?verbose")
+        cluster.faults.crash("etcd-0")
+        cluster.faults.crash("etcd-1")
+        for line, words in (
+            ("get --raw /readyz", "[-]etcd-readiness failed"),
+            ("get --raw /livez", "[-]etcd failed"),
+            ("get --raw /healthz/etcd", "error getting data from etcd"),
+            ("get --raw '/livez?exclude=etcd&verbose'", "livez check passed"),
+            ("get componentstatus etcd-0", "Unhealthy"),
+        ):
+            assert words in repr(await cluster.kubectl(line, check=False)), line
+        cluster.faults.find("etcd-0").start()
+        cluster.faults.find("etcd-1").start()
+        await cluster.run_for(30)
+        assert "[+]etcd ok" in await cluster.kubectl("get --raw /readyz?verbose")
+
+
+async def test_get_raw_reads_logs_and_proxied_pages(cluster: SimCluster) -> None:
+    await cluster.kubectl("run web --image=nginx")
+    await cluster.run_for(30)
+    pod = "/api/v1/namespaces/default/pods/web"
+    for path, words in (
+        (f"{pod}/proxy/", "Welcome to nginx"),
+        (f"{pod}/proxy/absent?a=b", "NotFound"),
+        (f"{pod}/log", "GET /absent?a=b"),
+        ("/api/v1/nodes/node-1/proxy/metrics/resource", "node_cpu_usage_seconds_total"),
+        ("/metrics", "kubesim start"),
+    ):
+        assert words in repr(await cluster.kubectl(f"get --raw {path}", check=False)), path

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 
 from kubesim.api import json_codec, yaml_writer
-from kubesim.api.errors import ApiError, ForbiddenError
+from kubesim.api.errors import ApiError, BadRequestError, ForbiddenError, MethodNotSupportedError, NotFoundError
 from kubesim.api.protobuf import encode as to_protobuf
 from kubesim.api.resources import FLOW_SCHEMAS, Resource
 from kubesim.api.stored import Object, Stored
@@ -20,6 +20,7 @@ from kubesim.api.wire import (
     Response,
 )
 from kubesim.apiserver.component_statuses import handle_component_status, is_component_status
+from kubesim.apiserver.decoding import check_kind, decode_unstored
 from kubesim.apiserver.flow_classification import matching_order
 from kubesim.apiserver.http import encoding, protobuf
 from kubesim.apiserver.http.body import (
@@ -42,7 +43,7 @@ from kubesim.apiserver.http.negotiation import (
     negotiate,
     wants_protobuf,
 )
-from kubesim.apiserver.http.options import delete_options, parse_options
+from kubesim.apiserver.http.options import delete_options, include_object, parse_options
 from kubesim.apiserver.http.paths import FIELD_NAME, RequestInfo, verb_of
 from kubesim.apiserver.http.table import printer_for, table
 from kubesim.apiserver.http.table.custom import custom_printer
@@ -50,7 +51,7 @@ from kubesim.apiserver.http.versions import from_stored, selector_to_stored, sto
 from kubesim.apiserver.kinds.autoscaling import SCALE_PRINTER
 from kubesim.apiserver.kinds.columns import Printer
 from kubesim.apiserver.reviews import handle_review, is_review
-from kubesim.apiserver.server import ApiServer
+from kubesim.apiserver.server import UNKNOWN_METHOD, UNKNOWN_RESOURCE, ApiServer
 from kubesim.sim import Cause
 from kubesim.sim.causes import UserCommand
 
@@ -110,11 +111,11 @@ class ResourceHandler:
         request = call.request
         self._continue_expiry.check(request.options)
         response = await (send or self.send)(request)
-        self._continue_expiry.record(response)
+        self._continue_expiry.record(response, continues=bool(request.options.continue_))
         if request.resource.stored_as and call.form.as_ != TABLE and request.subresource != "scale":
             response = to_requested_version(request.resource, response)
         is_list = response.stored is None and response.status is None
-        warnings = response.warnings + self.deprecations(request)
+        warnings = response.warnings + deprecations(self._server, request)
         if is_list:
             chunks = self._encode_list(call, response)
             media = call.form.media if call.form.media in (PROTOBUF_TYPE, YAML_TYPE) else JSON_TYPE
@@ -135,7 +136,21 @@ class ResourceHandler:
             measure = self._server.measure
             return await (measure(self._handle_unstored, request) if measure else self._handle_unstored(request))
         if request.resource.stored_as:
-            request = to_storage_version(request)
+            return await self._send_converted(request)
+        return await self._send_stored(request)
+
+    async def _send_converted(self, request: Request) -> Response:
+        """Sends a request in the storage version, after checking its body against the requested version."""
+        resource = request.resource
+        warnings: tuple[str, ...] = ()
+        if request.verb in ("create", "update") and not resource.custom and isinstance(request.body, dict):
+            check_kind(resource, request.body, resource.api_version)
+            body, warnings = decode_unstored(resource, request)
+            request = msgspec.structs.replace(request, body=body)
+        response = await self._send_stored(to_storage_version(request))
+        return msgspec.structs.replace(response, warnings=warnings + response.warnings)
+
+    async def _send_stored(self, request: Request) -> Response:
         if self._handle is not None:
             return await self._handle(request)
         if request.verb in ("get", "list"):
@@ -146,15 +161,9 @@ class ResourceHandler:
 
     async def _handle_unstored(self, request: Request) -> Response:
         """Handles a review or a ComponentStatus, which are never stored."""
-        handler = handle_review if is_review(request.resource) else handle_component_status
-        return handler(self._server, request)
-
-    def deprecations(self, request: Request) -> tuple[str, ...]:
-        """Returns the deprecation warnings for a request's kind and version, including those of CRDs."""
-        custom = self._server.catalogue.custom(request.resource)
-        if custom is not None:
-            return (custom.warning,) if custom.warning else ()
-        return deprecations(request)
+        if is_review(request.resource):
+            return handle_review(self._server, request)
+        return await handle_component_status(self._server, request)
 
     def _encode_list(self, call: ResourceCall, response: Response) -> Iterator[bytes]:
         """Encodes a list lazily in chunks, so that other requests can be handled in between."""
@@ -217,10 +226,15 @@ def call_for(
     """Builds a call from the method, URL and headers of a request."""
     form = negotiate_format(headers.get("Accept", ""), target)
     verb = verb_of(method, target, {name: values[0] for name, values in query.items()})
+    _check_route(verb, target)
     options = parse_options(verb, query, content_type)
     name = target.name
     if verb == "watch" and name:
-        options = msgspec.structs.replace(options, field_selector=f"{FIELD_NAME}={name}")
+        by_name = f"{FIELD_NAME}={name}"
+        selector = options.field_selector or by_name
+        if by_name not in selector.replace("==", "=").split(","):
+            raise BadRequestError("fieldSelector metadata.name doesn't match requested name")
+        options = msgspec.structs.replace(options, field_selector=selector)
         name = ""
     request = Request(
         verb,
@@ -236,7 +250,16 @@ def call_for(
         causes_of(headers),
         command=command_of(headers),
     )
-    return ResourceCall(request, form, (query.get("includeObject") or ["Metadata"])[0] or "Metadata")
+    return ResourceCall(request, form, include_object(query) if form.as_ == TABLE else "")
+
+
+def _check_route(verb: str, target: RequestInfo) -> None:
+    """Rejects a path below a subresource, and a write to a /watch/ URL or to all namespaces."""
+    if target.rest:
+        raise NotFoundError(UNKNOWN_RESOURCE)
+    spans_namespaces = target.resource.namespaced and not target.namespace
+    if verb in WITH_BODY and (target.watches or spans_namespaces):
+        raise MethodNotSupportedError(UNKNOWN_METHOD)
 
 
 def with_body(call: ResourceCall, data: bytes, content_type: str, query: dict[str, list[str]]) -> ResourceCall:
@@ -246,6 +269,8 @@ def with_body(call: ResourceCall, data: bytes, content_type: str, query: dict[st
     if request.verb not in WITH_BODY:
         return call
     deletes = request.verb in ("delete", "deletecollection")
+    if deletes and not data:
+        content_type = ""  # Without a body, any Content-Type is accepted.
     body = decode_body(
         data, content_type, patch=request.verb == "patch", expected=None if deletes else request.resource
     )
@@ -316,16 +341,19 @@ def causes_of(headers: Mapping[str, str]) -> tuple[Cause, ...]:
     return tuple(int(part) if part.isdecimal() else part for part in parts[:CAUSES_MAX] if part)
 
 
-def deprecations(request: Request) -> tuple[str, ...]:
-    """Returns the deprecation warnings for a built-in kind."""
+def deprecations(server: ApiServer, request: Request) -> tuple[str, ...]:
+    """Returns the deprecation warnings for a request's kind and version, including those of CRDs."""
+    custom = server.catalogue.custom(request.resource)
+    if custom is not None:
+        return (custom.warning,) if custom.warning else ()
     message = WARN_DEPRECATED.get(request.resource.kind)
     return (message,) if message and not request.resource.group else ()
 
 
-def add_deprecations(error: ApiError, request: Request) -> None:
+def add_deprecations(error: ApiError, server: ApiServer, request: Request) -> None:
     """Adds the deprecation warnings to an error. As upstream, a request that was not authorized gets none."""
     if not isinstance(error, ForbiddenError):
-        error.warnings = tuple(dict.fromkeys(deprecations(request) + error.warnings))
+        error.warnings = tuple(dict.fromkeys(deprecations(server, request) + error.warnings))
 
 
 def yaml_list(resource: Resource, response: Response) -> Iterator[bytes]:
@@ -336,7 +364,7 @@ def yaml_list(resource: Resource, response: Response) -> Iterator[bytes]:
     head = encoding.list_head(resource.list_kind, resource.api_version, response)
     before, _, after = to_yaml(json_codec.dumps({**head, "items": []})).partition(b" []\n")
     yield before + b"\n"
-    prefix = encoding.type_meta(resource.kind, resource.api_version)
+    prefix = encoding.item_prefix(resource)
     for stored in response.items:
         item = stored.encoded
         yield to_yaml(b"[{%b]" % item[len(prefix) if item.startswith(prefix) else 1 :])

@@ -95,6 +95,8 @@ class ConnectHandler:
         )
         if target.subresource == "log":
             return await self._log(http, with_options(request, log_options(query)), audit_id)
+        if "dryRun" in query:
+            raise BadRequestError("dryRun is not supported")
         if target.subresource == "proxy":
             return await self._proxy(http, request, target)
         if target.subresource == "portforward":
@@ -114,7 +116,7 @@ class ConnectHandler:
         if wants_websocket(http):
             try:
                 socket = await upgrade(http, LOGS)
-                await serve_log(socket, session)
+                await serve_log(socket, session, self._tasks)
             finally:
                 self._open.pop(session, None)
                 session.close()
@@ -183,11 +185,12 @@ class ConnectHandler:
     # -- proxies --------------------------------------------------------------------------------------
 
     async def _proxy(self, http: web.BaseRequest, request: Request, target: RequestInfo) -> HttpResponse:
-        query = http.rel_url.query_string
+        query = http.rel_url.raw_query_string
         path = http.rel_url.raw_path
         with self._timeouts.reading():
             body = await read_body(http)
         if not target.rest and http.method in ("GET", "HEAD") and not path.endswith("/"):
+            self._server.check_access(request)
             # Without the trailing slash, the page's relative links would resolve outside the proxy path.
             return HttpResponse(b"", 301, "text/html", headers={"Location": f"{path}/{'?' + query if query else ''}"})
         options: dict[str, Any] = {
@@ -203,7 +206,7 @@ class ConnectHandler:
         headers = CIMultiDict(session.head["headers"])
         code: int = session.head["code"]
         self._metrics.record_request(request, code)
-        proxy_path = path.rstrip("/").removesuffix(target.rest)
+        proxy_path = path.removesuffix(target.rest)
         if headers.get("Location", "").startswith("/"):
             headers["Location"] = proxy_path.rstrip("/") + headers["Location"]
         content_type = headers.pop("Content-Type", "text/plain")

@@ -30,9 +30,11 @@ class ContinueExpiry:
         self._now = now
         self._started: dict[int, float] = {}
 
-    def record(self, response: Response) -> None:
-        """Records the start of a list if the response has a continue token."""
+    def record(self, response: Response, *, continues: bool = False) -> None:
+        """Records the start of a list if the response has a continue token. `continues` is set for a later page."""
         if response.continue_:
+            if not continues:  # In an idle or paused cluster, an earlier list can have the same revision.
+                self._started.pop(response.revision, None)
             self._started.setdefault(response.revision, self._now())
             if len(self._started) > LISTS_MAX:
                 del self._started[next(iter(self._started))]

@@ -188,5 +188,6 @@ def _aggregated_subresource(resource: Resource, name: str) -> Object:
 
 def storage_version_hash(resource: Resource) -> str:
     """The hash by which a storage migrator detects that a kind's storage version has changed."""
-    text = f"{resource.stored_as or resource.api_version}/{resource.kind}"
-    return base64.b64encode(hashlib.sha256(text.removeprefix("/").encode()).digest()[:8]).decode()
+    group, _, version = (resource.stored_as or resource.api_version).rpartition("/")
+    text = f"{group}/{version}/{resource.kind}"
+    return base64.b64encode(hashlib.sha256(text.encode()).digest()[:8]).decode()

@@ -1,6 +1,6 @@
 """Encodes responses as JSON. Each object's encoding is cached, so a list is a concatenation of those bytes.
 
-The real server omits kind and apiVersion from the items of a list. Here that prefix is cut off each item.
+The real server omits kind and apiVersion from the items of a built-in list. Here that prefix is cut off each item.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
-from kubesim.api.wire import BOOKMARK, Response, WatchEvent
+from kubesim.api.wire import Response, WatchEvent
 
 CHUNK_BYTES = 128 * 1024  # A larger response is sent in chunks.
 CHUNK_ITEMS = 100  # Items per chunk when they have to be converted, which takes a few milliseconds.
@@ -28,18 +28,16 @@ def encode(obj: Any) -> bytes:
     return json_codec.dumps(obj) + b"\n"
 
 
-def encode_object(response: Response, render: Render | None = None) -> bytes:
+def encode_object(response: Response) -> bytes:
     """Encodes the response to any verb except list and watch."""
     if response.stored is None:
         return encode(response.status)
-    if render is not None:
-        return encode(render(response.stored))
     return response.stored.encoded + b"\n"
 
 
 def encode_list(resource: Resource, response: Response) -> Iterator[bytes]:
     """Encodes a list of full objects in chunks, so that a long list is never in memory at once."""
-    begin = type_meta(resource.kind, resource.api_version)
+    begin = item_prefix(resource)
     length = len(begin)
     head = json_codec.dumps(list_head(resource.list_kind, resource.api_version, response))
     prefix = head[:-1] + b',"items":['
@@ -98,19 +96,18 @@ def list_head(kind: str, api_version: str, response: Response) -> Object:
     return {"kind": kind, "apiVersion": api_version, "metadata": metadata}
 
 
-def type_meta(kind: str, api_version: str) -> bytes:
-    """The prefix of every encoded object of a kind."""
-    return b'{"kind":"%b","apiVersion":"%b",' % (kind.encode(), api_version.encode())
+def item_prefix(resource: Resource) -> bytes:
+    """The start of an encoded object that a list replaces with `{`. Custom resources keep their kind and apiVersion."""
+    if resource.custom:
+        return b"{"
+    return b'{"kind":"%b","apiVersion":"%b",' % (resource.kind.encode(), resource.api_version.encode())
 
 
 def watch_lines(events: Sequence[WatchEvent], render: Render | None = None) -> bytes:
     """Encodes watch events, one per line."""
     lines = []
     for event in events:
-        if render is None or event.type == BOOKMARK:
-            encoded = event.stored.encoded
-        else:
-            encoded = json_codec.dumps(render(event.stored))
+        encoded = event.stored.encoded if render is None else json_codec.dumps(render(event.stored))
         lines.append(b'{"type":"%b","object":%b}\n' % (event.type.encode(), encoded))
     return b"".join(lines)
 

@@ -21,7 +21,6 @@ from kubesim.api.errors import (
 )
 from kubesim.api.stored import Object
 from kubesim.api.wire import Credential, Request
-from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.http.api import (
     HttpResponse,
     Intercept,
@@ -39,7 +38,7 @@ from kubesim.apiserver.http.flow_headers import flow_headers
 from kubesim.apiserver.http.metrics import Metrics
 from kubesim.apiserver.http.negotiation import JSON_TYPE
 from kubesim.apiserver.http.non_resource import TEXT, NonResourceHandler
-from kubesim.apiserver.http.paths import RequestInfo, is_in_built_in_version, parse_path
+from kubesim.apiserver.http.paths import RequestInfo, is_in_built_in_version, parse_path, unrouted_attributes
 from kubesim.apiserver.http.response_pacer import CHUNKS_PER_TURN, ResponsePacer
 from kubesim.apiserver.http.response_writer import Revise, unchanged, write_response
 from kubesim.apiserver.http.timeouts import RequestTimeouts, check_timeout
@@ -168,12 +167,15 @@ class RequestHandler:
 
     async def _non_resource(self, request: web.BaseRequest, credential: Credential) -> HttpResponse:
         check_timeout(request.query.get("timeout", ""))
-        check_allowed(self._server, credential, [Attributes(_verb(request), path=request.path)])
+        check_allowed(
+            self._server, credential, [unrouted_attributes(request.method, request.rel_url.raw_path, request.query)]
+        )
         with self._timeouts.reading():
             await read_body(request)
-        response = self._non_resource_handler.respond(
-            request.method, request.path, parse_query(request), request.headers
-        )
+        with self._timeouts.handling():
+            response = await self._non_resource_handler.respond(
+                request.method, request.path, parse_query(request), request.headers
+            )
         if response is None and self._is_stale(request.path):
             raise ServiceUnavailableError("the server is currently unable to handle the request")
         if response is None:
@@ -207,7 +209,7 @@ class RequestHandler:
             with self._timeouts.handling():
                 return await self._api.respond(call, send)
         except ApiError as error:
-            add_deprecations(error, call.request)
+            add_deprecations(error, self._server, call.request)
             return error_response(error)
 
     def _is_large(self, request: Request) -> bool:
@@ -244,7 +246,3 @@ def error_response(error: ApiError) -> HttpResponse:
     if retry is not None:
         headers["Retry-After"] = str(retry)
     return HttpResponse(encode(error.status()), error.code, JSON_TYPE, error.warnings, headers)
-
-
-def _verb(request: web.BaseRequest) -> str:
-    return {"HEAD": "get"}.get(request.method, request.method.lower())

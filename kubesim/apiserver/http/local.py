@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from urllib.parse import unquote
+from urllib.parse import unquote, urlencode
 
 from msgspec.structs import replace
 
@@ -19,24 +19,22 @@ from kubesim.api.errors import ApiError, NotFoundError, TransportError, Unauthor
 from kubesim.api.http_answers import error_of
 from kubesim.api.http_requests import HttpRequest
 from kubesim.api.session import Session
-from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import BearerToken, ClientCertificate, Credential, Request, Response, Transport, WatchStream
-from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.http import encoding
 from kubesim.apiserver.http.api import (
-    ResourceCall,
     ResourceHandler,
     add_deprecations,
     call_for,
+    deprecations,
     reformat_response,
     to_requested_version,
     to_storage_version,
     with_body,
 )
 from kubesim.apiserver.http.credentials import check_allowed, impersonation_of
-from kubesim.apiserver.http.negotiation import TABLE
-from kubesim.apiserver.http.paths import parse_path
-from kubesim.apiserver.http.versions import from_stored
+from kubesim.apiserver.http.options import log_options
+from kubesim.apiserver.http.paths import RequestInfo, parse_path, unrouted_attributes, verb_of
+from kubesim.apiserver.http.watch_encoder import WatchEncoder
 from kubesim.apiserver.server import UNKNOWN_RESOURCE, ApiServer
 from kubesim.sim import CAUSES, Simulation
 from kubesim.sim.causes import USER_COMMAND
@@ -64,11 +62,12 @@ class LocalConnection:
 
     async def request(self, request: Request) -> Response:
         """Sends a request with any verb except watch, including reviews and non-storage versions."""
-        api = ResourceHandler(self._running(), self._handle)
+        server = self._running()
+        api = ResourceHandler(server, self._handle)
         response = await api.send(replace(request, credential=self._credential()))
         if request.resource.stored_as and request.subresource != "scale":
             response = to_requested_version(request.resource, response)
-        return replace(response, warnings=response.warnings + api.deprecations(request))
+        return replace(response, warnings=response.warnings + deprecations(server, request))
 
     async def watch(self, request: Request) -> WatchStream:
         """Starts a watch. Its objects are in the storage version."""
@@ -88,7 +87,9 @@ class LocalConnection:
             query.setdefault(name, []).append(value)
         target = parse_path(http.path, server.catalogue.find)
         if target is None:
-            return self._page(http, query, credential)
+            return await self._page(http, query, credential)
+        if target.subresource in ("log", "proxy"):
+            return await self._open_stream(http, target, query)
         api = ResourceHandler(server, self._handle)
         content_type = http.headers.get("Content-Type", "")
         call = call_for(http.method, target, query, http.headers, content_type, credential)
@@ -96,7 +97,8 @@ class LocalConnection:
         call = call._replace(request=replace(call.request, causes=CAUSES.get(), command=USER_COMMAND.get()))
         if call.request.verb == "watch":
             stream = await self.watch(call.request)
-            return Reply(partial(_events, stream, api, call), stream.close, api.deprecations(call.request))
+            encoder = WatchEncoder(server, call, api.printer(target.resource))
+            return Reply(partial(_events, stream, encoder), stream.close, deprecations(server, call.request))
         response = reformat_response(await api.respond(call), http.headers, dict(http.query).get("pretty", ""))
         return _complete_reply(b"".join((response.body, *response.more)), response.warnings)
 
@@ -110,18 +112,37 @@ class LocalConnection:
         try:
             return await self._transport.request(request)
         except ApiError as error:
-            add_deprecations(error, request)
+            add_deprecations(error, self._latest(), request)
             raise
 
-    def _page(self, http: HttpRequest, query: dict[str, list[str]], credential: Credential) -> Reply:
+    async def _open_stream(self, http: HttpRequest, target: RequestInfo, query: dict[str, list[str]]) -> Reply:
+        """Opens a log or a proxied URL."""
+        if target.subresource == "log":
+            options = log_options(query)
+        else:
+            options = {
+                "method": http.method,
+                "path": f"/{target.rest}?{urlencode(http.query)}".removesuffix("?"),
+                "headers": {name.lower(): value for name, value in http.headers.items()},
+                "body": (http.body or b"").decode("latin-1"),
+            }
+        verb = verb_of(http.method, target, {})
+        request = Request(verb, target.resource, target.namespace, target.name, target.subresource, options)
+        session = await self.connect(request)
+        reply = Reply(partial(_read_session, session), session.close, ())
+        if session.head.get("code", 200) >= 400:
+            raise error_of(session.head["code"], await reply.body())
+        return reply
+
+    async def _page(self, http: HttpRequest, query: dict[str, list[str]], credential: Credential) -> Reply:
         from kubesim.apiserver.http.non_resource import NonResourceHandler  # Most commands do not need it.
 
         server = self._running()
         path = unquote(http.path)
-        check_allowed(server, credential, [Attributes(http.method.lower(), path=path)])
+        check_allowed(server, credential, [unrouted_attributes(http.method, http.path, dict(http.query))])
         pages = NonResourceHandler(server, None)
         pages.bind(self._login.cluster["server"].partition("://")[2])
-        response = pages.respond(http.method, path, query, http.headers)
+        response = await pages.respond(http.method, path, query, http.headers)
         if response is None:
             raise NotFoundError(UNKNOWN_RESOURCE)
         if response.code >= 400:
@@ -154,16 +175,16 @@ class LocalConnection:
         return ClientCertificate(dict(subject).get("CN", ""), tuple(value for key, value in subject if key == "O"))
 
 
-async def _events(stream: WatchStream, api: ResourceHandler, call: ResourceCall) -> bytes:
-    resource = call.request.resource
+async def _read_session(session: Session) -> bytes:
+    while (frame := await session.receive()) is not None:
+        if frame.data:
+            return frame.data
+    return b""
 
-    def render(stored: Stored) -> Object:
-        if call.form.as_ == TABLE:
-            return api.table(call, [stored], {"resourceVersion": str(stored.revision)})
-        return (from_stored(resource, stored) if resource.stored_as else stored).object
 
+async def _events(stream: WatchStream, encoder: WatchEncoder) -> bytes:
     try:
-        return encoding.watch_lines(await stream.next(), render)
+        return encoder.encode_events(await stream.next())
     except ApiError as error:
         stream.close()
         return encoding.error_line(error)

@@ -3,7 +3,8 @@
 Requests from in-process components are counted too, so that dashboards show the traffic of the whole cluster.
 `collectors` add the metrics of those components: as on k3s, one process serves them all.
 
-Left out: admission histograms, response sizes, the queues of API Priority and Fairness.
+Left out: admission histograms, response and storage sizes, deprecated API usage, the queues of API Priority and
+Fairness.
 Upstream: k8s.io/apiserver/pkg/endpoints/metrics.
 """
 

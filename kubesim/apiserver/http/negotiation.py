@@ -18,6 +18,7 @@ from kubesim.api.protobuf import MEDIA_TYPE
 
 META = "meta.k8s.io"
 DISCOVERY = "apidiscovery.k8s.io"
+VERSIONS = {META: ("v1", "v1beta1"), DISCOVERY: ("v2",)}
 TABLE = "Table"
 PARTIAL = "PartialObjectMetadata"
 PARTIAL_LIST = "PartialObjectMetadataList"
@@ -60,7 +61,7 @@ def negotiate(
                 return ResponseFormat(media=media)
         elif is_protobuf and wanted == TABLE:
             continue
-        elif wanted in known and parameters.get("g") == group and parameters.get("v") in ("v1", "v1beta1", "v2"):
+        elif wanted in known and parameters.get("g") == group and parameters.get("v") in VERSIONS[group]:
             return ResponseFormat(wanted, parameters["v"], media)
     raise NotAcceptableError(NOT_ACCEPTABLE)
 

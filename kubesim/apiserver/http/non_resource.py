@@ -7,7 +7,7 @@ from hashlib import sha512
 from typing import TYPE_CHECKING
 
 from kubesim.api import protobuf
-from kubesim.api.errors import MethodNotSupportedError
+from kubesim.api.errors import MethodNotSupportedError, NotFoundError
 from kubesim.api.stored import Object
 from kubesim.api.tokens import KEYS, issuer_page
 from kubesim.apiserver.http.api import HttpResponse
@@ -35,6 +35,10 @@ TEXT = "text/plain; charset=utf-8"
 AGGREGATED = f"g={DISCOVERY};v=v2;as={GROUP_DISCOVERY}"
 OPENAPI = "/openapi/v3"
 OPENAPI_2_TYPE = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
+FIXED_PATHS = (
+    "/.well-known/openid-configuration", "/api", "/api/v1", "/apis", "/healthz", "/livez", "/metrics", "/metrics/slis",
+    "/openapi/v2", OPENAPI, KEYS, "/readyz", "/version",
+)  # fmt: skip
 
 
 class NonResourceHandler:
@@ -51,28 +55,31 @@ class NonResourceHandler:
         self._discovery = Discovery(address, self._server.catalogue)
         self._openapi = OpenApi(self._server.schema, self._discovery, self._server.catalogue)
 
-    def respond(
+    async def respond(
         self, method: str, path: str, query: Mapping[str, list[str]], sent: Mapping[str, str]
     ) -> HttpResponse | None:
         """Returns the response for a path, or None if the path is unknown. `sent` are the request headers."""
-        response = self._page(path.rstrip("/") or "/", query, sent)
+        response = await self._page(path.rstrip("/") or "/", query, sent)
         if response is not None and method not in ("GET", "HEAD"):
             raise MethodNotSupportedError(UNKNOWN_METHOD)
         return response
 
-    def _page(self, path: str, query: Mapping[str, list[str]], sent: Mapping[str, str]) -> HttpResponse | None:
+    async def _page(self, path: str, query: Mapping[str, list[str]], sent: Mapping[str, str]) -> HttpResponse | None:
         first = path.split("/")[1]
         if first in CHECKS:
-            code, text = health(path, query, self._fails)
+            code, text = await health(path, query, self._server.check_etcd)
             return HttpResponse(text.encode(), code, TEXT, headers={"X-Content-Type-Options": "nosniff"})
         if path == "/version":
             return HttpResponse(next(indent(encode(version_info()))))
         if (page := issuer_page(path, self._server.tokens.signer, self._address)) is not None:
             return HttpResponse(encode(page), 200, "application/jwk-set+json" if path == KEYS else JSON_TYPE)
-        if path == "/metrics" and self._metrics is not None:
+        if path == "/metrics":
+            if self._metrics is None:
+                raise NotFoundError("kubesim: only the HTTPS server of `kubesim start` serves /metrics")
             return HttpResponse(self._metrics.text(), 200, METRICS_TYPE)
         if path == "/metrics/slis":
-            return HttpResponse(sli_metrics(self._fails).encode(), 200, METRICS_TYPE)
+            text = await sli_metrics(self._server.check_etcd)
+            return HttpResponse(text.encode(), 200, METRICS_TYPE)
         if path == "/openapi/v2":
             if "proto-openapi" in sent.get("Accept", ""):
                 return HttpResponse(self._openapi.version_2_protobuf(), 200, OPENAPI_2_TYPE)
@@ -88,7 +95,7 @@ class NonResourceHandler:
         document: Object | None = None
         if path in ("/api", "/apis"):
             form = negotiate(sent.get("Accept", ""), DISCOVERY, (GROUP_DISCOVERY,))
-            if form.as_ and form.version == "v2":
+            if form.as_:
                 document = self._discovery.aggregated(core=path == "/api")
                 response = _document(document, f"{form.media};{AGGREGATED}", in_protobuf=form.media == PROTOBUF_TYPE)
                 return _with_etag(response, sha512(response.body).hexdigest().upper(), sent, "public")
@@ -114,13 +121,8 @@ class NonResourceHandler:
         groups = []
         for name, versions in self._discovery.groups():
             groups += [f"/apis/{name}", *(f"/apis/{name}/{version}" for version in versions)]
-        return sorted(
-            ["/api", "/api/v1", "/apis", "/healthz", "/livez", "/metrics", OPENAPI, "/readyz", "/version", *groups]
-        )
-
-    def _fails(self, check: str) -> bool:
-        """Whether a health check fails. Only informer-sync can, while the server has no resources."""
-        return check == "informer-sync" and not self._server.registries
+        checks = [f"/{endpoint}/{name}" for endpoint, names in CHECKS.items() for name in names]
+        return sorted([*FIXED_PATHS, *groups, *checks])
 
 
 def _with_etag(response: HttpResponse, tag: str, sent: Mapping[str, str], caching: str) -> HttpResponse:

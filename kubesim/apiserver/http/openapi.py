@@ -35,7 +35,7 @@ from kubesim.apiserver.http.openapi_v2 import (
 
 GENERAL = (META + "APIResourceList", META + "DeleteOptions", META + "Patch", META + "Status", META + "WatchEvent")
 OTHER_PATHS = (".well-known/openid-configuration", "api", "apis", "logs", "openid/v1/jwks", "version")
-EDITION = 3  # Part of the hash. Increment it when the format changes, since clients cache by hash.
+EDITION = 4  # Part of the hash. Increment it when the format changes, since clients cache by hash.
 # Types that are either a string or a number.
 STRING_OR_NUMBER: dict[str, Definition] = {
     INT_OR_STRING: {"format": "int-or-string", "oneOf": [{"type": "integer"}, {"type": "string"}]},

@@ -2,18 +2,19 @@
 
 kubectl reads them to find out whether PATCH supports `fieldValidation`, and which patch types it accepts.
 
-Left out: descriptions, and media types other than JSON.
+Left out: descriptions, media types other than JSON, discovery paths, and the paths below a proxy.
 Upstream: k8s.io/apiserver/pkg/endpoints/installer.go.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable
 
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
-from kubesim.apiserver.http.discovery import subresource_of
+from kubesim.apiserver.http.discovery import subresource_of, verbs_of
 from kubesim.apiserver.kinds.builtin import kind_of
 
 META = "io.k8s.apimachinery.pkg.apis.meta.v1."
@@ -51,7 +52,7 @@ METHODS = {
     "list": "get", "watch": "get", "watchlist": "get",
 }  # fmt: skip
 ACTIONS = {"create": "post", "update": "put"}
-ID_VERBS = {"get": "read", "update": "replace", "deletecollection": "deletecollection"}
+ID_VERBS = {"get": "read", "update": "replace", "deletecollection": "delete", "watchlist": "watch"}
 STREAMS = ("attach", "exec", "portforward", "proxy")
 
 # (apiVersion, kind) → the name of its definition, "" if there is none.
@@ -70,7 +71,7 @@ class Paths:
     def all(self) -> dict[str, Object]:
         """Every path with its operations."""
         resource = self._resource
-        verbs = self._resource.verbs
+        verbs = verbs_of(resource)
         scope = "/namespaces/{namespace}" if resource.namespaced else ""
         many = f"{self._prefix}{scope}/{resource.plural}"
         one = f"{many}/{{name}}"
@@ -175,13 +176,14 @@ class Paths:
     def _id(self, verb: str, subresource: str, *, everywhere: bool, method: str) -> str:
         """`replaceAppsV1NamespacedDeploymentScale`."""
         resource = self._resource
-        group = "".join(word.capitalize() for word in (tag(resource) or "core").split("_"))
+        group = tag(resource)[0].upper() + tag(resource)[1:]
         scope = "Namespaced" if resource.namespaced and not everywhere else ""
         kind = f"{resource.kind}List" if verb == "watchlist" else resource.kind
         suffix = "ForAllNamespaces" if everywhere else subresource.capitalize()
-        word = "watch" if verb == "watchlist" else ID_VERBS.get(verb, verb)
+        word = ID_VERBS.get(verb, verb)
         version = resource.version[0].upper() + resource.version[1:]
-        return f"{word}{method.capitalize()}{group}{version}{scope}{kind}{suffix}"
+        qualifier = "Collection" if verb == "deletecollection" else method.capitalize()
+        return f"{word}{group}{version}{qualifier}{scope}{kind}{suffix}"
 
     def _reference(self, api_version: str, kind: str) -> Object:
         name = META + kind if kind == "Status" else self._name_of(api_version, kind)
@@ -201,7 +203,7 @@ def reference(name: str) -> Object:
 
 def tag(resource: Resource) -> str:
     """`core`, `apps`, `rbacAuthorization`."""
-    first, *rest = resource.group.removesuffix(".k8s.io").split(".") if resource.group else ["core"]
+    first, *rest = re.split("[.-]", resource.group.removesuffix(".k8s.io") or "core")
     return first + "".join(word.capitalize() for word in rest)
 
 

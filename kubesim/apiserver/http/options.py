@@ -20,7 +20,7 @@ from kubesim.apiserver.managed_fields.entries import validate_field_manager
 from kubesim.sim.clock import parse_timestamp_ns
 
 ALL = "All"
-FIELD_VALIDATIONS = ("Ignore", "Strict", "Warn")
+FIELD_VALIDATIONS = ("", "Ignore", "Strict", "Warn")
 INTEGER = re.compile(r"[+-]?[0-9]+")
 DIGITS_MAX = 20
 OPTIONS_KINDS = {"create": "CreateOptions", "update": "UpdateOptions", "patch": "PatchOptions"}
@@ -35,7 +35,10 @@ def parse_options(verb: str, query: Query, patch_type: str = "") -> Options:
     if verb in OPTIONS_KINDS:
         problems = _patch_problems(query, patch_type) if verb == "patch" else []
         problems += validate_field_manager(_first_value(query, "fieldManager"))
-    _validate_options(verb, problems, dry_run, _first_value(query, "fieldValidation"))
+    if verb == "get" and is_set(query, "export"):
+        raise BadRequestError("the export parameter, deprecated since v1.14, is no longer supported")
+    if verb not in ("get", "list", "watch"):
+        _validate_options(verb, problems, dry_run, _first_value(query, "fieldValidation"))
     return Options(
         label_selector=_first_value(query, "labelSelector"),
         metric_label_selector=_first_value(query, "metricLabelSelector"),
@@ -66,7 +69,20 @@ def delete_options(query: Query) -> dict[str, Any]:
         options["orphanDependents"] = is_set(query, "orphanDependents")
     if dry_run := query.get("dryRun"):
         options["dryRun"] = list(dry_run)
+    if preconditions := {name: _first_value(query, name) for name in ("uid", "resourceVersion") if name in query}:
+        options["preconditions"] = preconditions
     return options
+
+
+def include_object(query: Query) -> str:
+    """What each row of a Table contains besides its cells."""
+    value = _first_value(query, "includeObject") or "Metadata"
+    if value not in ("Metadata", "Object", "None"):
+        raise BadRequestError(
+            f'Unable to convert to Table as requested: includeObject: Invalid value: "{value}": '
+            "must be 'Metadata', 'Object', 'None', or empty"
+        )
+    return value
 
 
 def _patch_problems(query: Query, patch_type: str) -> list[FieldError]:
@@ -81,10 +97,8 @@ def _validate_options(verb: str, problems: list[FieldError], dry_run: Sequence[s
     kind = OPTIONS_KINDS.get(verb, "DeleteOptions")
     if any(value != ALL for value in dry_run):
         problems.append(not_supported("dryRun", list(dry_run), (ALL,)))
-    if field_validation and field_validation not in FIELD_VALIDATIONS:
-        choices = ", ".join(f'"{choice}"' for choice in FIELD_VALIDATIONS)
-        message = f'Invalid value: "{field_validation}": supported values: {choices}'
-        problems.append(FieldError("FieldValueInvalid", "fieldValidation", message))
+    if field_validation not in FIELD_VALIDATIONS:
+        problems.append(not_supported("fieldValidation", field_validation, FIELD_VALIDATIONS))
     if problems:
         raise invalid(Resource("meta.k8s.io", "v1", kind, ""), "", problems)
 

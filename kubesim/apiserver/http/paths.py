@@ -11,6 +11,7 @@ from urllib.parse import unquote
 
 from kubesim.api.errors import MethodNotSupportedError
 from kubesim.api.resources import BY_PLURAL, Resource
+from kubesim.apiserver.auth.attributes import Attributes
 
 NAMESPACES = "namespaces"
 FIELD_NAME = "metadata.name"
@@ -24,7 +25,7 @@ FindResource = Callable[[str, str], Resource | None]
 
 
 class RequestInfo(NamedTuple):
-    """What a URL names. `rest` is the path after the subresource, for a proxy."""
+    """What a URL names. `rest` is the raw path after the subresource, for a proxy."""
 
     resource: Resource
     namespace: str = ""
@@ -70,7 +71,27 @@ def parse_path(raw_path: str, find: FindResource = built_in) -> RequestInfo | No
     name, subresource = [*parts, "", ""][1:3]
     if name and resource.namespaced and not namespace:
         return None
-    return RequestInfo(resource, namespace, name, subresource, "/".join(parts[3:]), watches)
+    rest = ""
+    if extra := len(parts[3:]):
+        before = raw_path.rstrip("/").rsplit("/", extra)[0]
+        rest = raw_path[len(before) + 1 :]
+    return RequestInfo(resource, namespace, name, subresource, rest, watches)
+
+
+def unrouted_attributes(method: str, raw_path: str, query: Mapping[str, str]) -> Attributes:
+    """The authorization attributes of a non-resource URL, or of a resource that the server does not have."""
+
+    def assume_resource(api_version: str, plural: str) -> Resource:
+        group, _, version = api_version.rpartition("/")
+        return Resource(group, version, "", plural, namespaced=f"/{NAMESPACES}/" in raw_path)
+
+    target = parse_path(raw_path, assume_resource)
+    verbs = WITH_NAME if target is not None and target.name else WITHOUT_NAME
+    if target is None or method not in verbs:
+        return Attributes("get" if method == "HEAD" else method.lower(), path=unquote(raw_path))
+    verb = verb_of(method, target, query) if method == "GET" else verbs[method]
+    resource = target.resource
+    return Attributes(verb, target.namespace, resource.group, resource.plural, target.subresource, target.name)
 
 
 def flag(text: str | None) -> bool:
@@ -86,7 +107,7 @@ def verb_of(method: str, target: RequestInfo, query: Mapping[str, str]) -> str:
     if verb is None:
         raise MethodNotSupportedError(UNKNOWN_METHOD)
     if method in ("GET", "HEAD") and not target.subresource:
-        if target.watches or (verb in ("list", "get") and flag(query.get("watch"))):
+        if target.watches or (verb == "list" and flag(query.get("watch"))):
             return "watch"
     elif verb == "create" and target.name and not target.subresource:
         raise MethodNotSupportedError(UNKNOWN_METHOD)

@@ -101,8 +101,7 @@ class ForwardedConnection:
         self.streams: dict[str, int] = {}
         self.port = 0
         self.session: Session | None = None
-        self.waiting: list[bytes] = []  # Data that arrived before the session was open.
-        self.is_done = False
+        self.waiting: list[SpdyFrame] = []  # Data that arrived before the session was open.
 
 
 class Tunnel:
@@ -158,10 +157,11 @@ class Tunnel:
 
     def _copy_to_pod(self, connection: ForwardedConnection, frame: SpdyFrame) -> None:
         if connection.session is None:
-            connection.waiting.append(frame.data)
-        elif frame.data:
+            connection.waiting.append(frame)
+            return
+        if frame.data:
             connection.session.send(STDIN, frame.data)
-        if frame.is_last and connection.session is not None:
+        if frame.is_last:
             connection.session.end_channel(STDIN)
 
     async def _copy_to_client(self, name: str, connection: ForwardedConnection) -> None:
@@ -174,8 +174,8 @@ class Tunnel:
             except ApiError as error:
                 await self._send(self._framer.data(error_stream, error.message.encode()))
                 return
-            for data in connection.waiting:
-                session.send(STDIN, data)
+            for early in connection.waiting:
+                self._copy_to_pod(connection, early)
             while (frame := await session.receive()) is not None:
                 if frame.channel == STDOUT:
                     await self._send(self._framer.data(data_stream, frame.data))

@@ -24,4 +24,9 @@ def rewrite_links(body: bytes, content_type: str, path: str) -> bytes:
     if not content_type.startswith(HTML):
         return body
     prefix = path.rstrip("/").encode()
-    return TAG.sub(lambda tag: LINK.sub(rb"\1" + prefix.replace(b"\\", rb"\\") + rb"\2", tag[0]), body)
+
+    def add_prefix(link: re.Match[bytes]) -> bytes:
+        has_prefix = link.string.startswith(prefix, link.start(2))
+        return link[0] if has_prefix else link[1] + prefix + link[2]
+
+    return TAG.sub(lambda tag: LINK.sub(add_prefix, tag[0]), body)

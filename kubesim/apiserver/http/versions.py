@@ -2,13 +2,16 @@
 
 Objects are stored in one version and converted for each request.
 
+Left out: the annotations in which autoscaling/v1 keeps the other metrics, the behavior and the conditions.
 Upstream: pkg/apis/*/v1/conversion.go.
 """
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
+from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import BY_PLURAL, Resource
 from kubesim.api.stored import Object, Stored
 
@@ -23,6 +26,9 @@ EVENT_FIELDS = {
     "deprecatedCount": "count",
 }
 CPU = "cpu"
+TARGET_CPU = "targetCPUUtilizationPercentage"
+CURRENT_CPU = "currentCPUUtilizationPercentage"
+SELECTOR_FIELD = re.compile(r"(?<![^,])[\w.]+")  # The field name at the start of each requirement.
 
 
 def storage_resource(resource: Resource) -> Resource:
@@ -34,7 +40,11 @@ def storage_resource(resource: Resource) -> Resource:
 
 def to_stored(resource: Resource, body: Any) -> Any:
     """Converts a request body to the storage version."""
-    if not resource.stored_as or resource.custom or not isinstance(body, dict):
+    if not resource.stored_as or resource.custom:
+        return body
+    if isinstance(body, list):
+        return [_operation_to_stored(resource, operation) for operation in body]
+    if not isinstance(body, dict):
         return body
     if resource.kind == "Event":
         return _with_type(
@@ -63,9 +73,27 @@ def selector_to_stored(resource: Resource, field_selector: str) -> str:
     """Converts a field selector to the storage version's field names."""
     if resource.kind != "Event" or resource.custom or not resource.stored_as:
         return field_selector
-    for name in ("regarding", "reportingController"):
-        field_selector = field_selector.replace(name, EVENT_FIELDS[name])
-    return field_selector
+    return SELECTOR_FIELD.sub(lambda match: _event_label_to_core(match[0]), field_selector)
+
+
+def _event_label_to_core(label: str) -> str:
+    name, dot, rest = label.partition(".")
+    if name not in ("metadata", "reason", "regarding", "reportingController", "type"):
+        raise BadRequestError(f"field label not supported: {label}")
+    return EVENT_FIELDS.get(name, name) + dot + rest
+
+
+def _operation_to_stored(resource: Resource, operation: Any) -> Any:
+    """Converts one operation of a JSON patch."""
+    path = operation.get("path") if isinstance(operation, dict) else None
+    if not isinstance(path, str) or not path.startswith("/"):
+        return operation
+    if resource.kind == "Event":
+        name, slash, rest = path[1:].partition("/")
+        return {**operation, "path": f"/{EVENT_FIELDS.get(name, name)}{slash}{rest}"}
+    if path == f"/spec/{TARGET_CPU}":
+        return {**operation, "path": "/spec/metrics", "value": _cpu_target(operation.get("value"))}
+    return operation
 
 
 def _with_type(resource: Resource, obj: Object) -> Object:
@@ -73,26 +101,42 @@ def _with_type(resource: Resource, obj: Object) -> Object:
 
 
 def _autoscaler_to_v2(obj: Object) -> Object:
-    given = obj.get("spec") or {}
-    if not isinstance(given, dict):
-        return obj  # The decoder reports the error.
-    spec = dict(given)
-    percent = spec.pop("targetCPUUtilizationPercentage", None)
-    if percent is not None:
-        target = {"type": "Utilization", "averageUtilization": percent}
-        spec["metrics"] = [{"type": "Resource", "resource": {"name": CPU, "target": target}}]
-    return {name: value for name, value in obj.items() if name != "status"} | {"spec": spec}
+    converted = dict(obj)
+    if isinstance(obj.get("spec"), dict) and TARGET_CPU in obj["spec"]:
+        spec = converted["spec"] = dict(obj["spec"])
+        spec["metrics"] = _cpu_target(spec.pop(TARGET_CPU))
+    if isinstance(obj.get("status"), dict) and CURRENT_CPU in obj["status"]:
+        status = converted["status"] = dict(obj["status"])
+        current = {"averageUtilization": status.pop(CURRENT_CPU)}
+        status["currentMetrics"] = [{"type": "Resource", "resource": {"name": CPU, "current": current}}]
+    return converted
+
+
+def _cpu_target(percent: Any) -> list[Object] | None:
+    """The `metrics` for a target utilization. In a patch, None removes the field."""
+    if percent is None:
+        return None
+    target = {"type": "Utilization", "averageUtilization": percent}
+    return [{"type": "Resource", "resource": {"name": CPU, "target": target}}]
 
 
 def _autoscaler_to_v1(obj: Object) -> Object:
     spec = dict(obj.get("spec") or {})
     status = obj.get("status") or {}
-    for metric in spec.pop("metrics", None) or ():
-        resource = metric.get("resource") or {}
-        target = resource.get("target") or {}
-        if resource.get("name") == CPU and target.get("averageUtilization") is not None:
-            spec["targetCPUUtilizationPercentage"] = target["averageUtilization"]
+    if (target := _cpu_utilization(spec.pop("metrics", None), "target")) is not None:
+        spec[TARGET_CPU] = target
     spec.pop("behavior", None)
     kept = ("observedGeneration", "lastScaleTime", "currentReplicas", "desiredReplicas")
     old = {name: status[name] for name in kept if name in status}
+    if (current := _cpu_utilization(status.get("currentMetrics"), "current")) is not None:
+        old[CURRENT_CPU] = current
     return {**obj, "spec": spec, "status": {"currentReplicas": 0, "desiredReplicas": 0, **old}}
+
+
+def _cpu_utilization(metrics: list[Object] | None, field: str) -> int | None:
+    for metric in metrics or ():
+        resource = metric.get("resource") or {}
+        percent: int | None = (resource.get(field) or {}).get("averageUtilization")
+        if resource.get("name") == CPU and percent is not None:
+            return percent
+    return None

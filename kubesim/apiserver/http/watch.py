@@ -6,25 +6,22 @@ Upstream: k8s.io/apiserver/pkg/endpoints/handlers/watch.go.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from contextlib import suppress
 
 import msgspec
 from aiohttp import HttpVersion11, web
 
 from kubesim.api.errors import ApiError
-from kubesim.api.stored import Object
-from kubesim.api.wire import BOOKMARK, WatchEvent, WatchStream
+from kubesim.api.wire import WatchStream
 from kubesim.apiserver.http import encoding, protobuf
-from kubesim.apiserver.http.api import ResourceCall, ResourceHandler, to_storage_version
+from kubesim.apiserver.http.api import ResourceCall, ResourceHandler, deprecations, to_storage_version
 from kubesim.apiserver.http.metrics import Metrics
-from kubesim.apiserver.http.negotiation import PROTOBUF_TYPE, TABLE
+from kubesim.apiserver.http.negotiation import PROTOBUF_TYPE
 from kubesim.apiserver.http.response_pacer import ResponsePacer
-from kubesim.apiserver.http.table import table
 from kubesim.apiserver.http.timeouts import RequestTimeouts
-from kubesim.apiserver.http.versions import from_stored
-from kubesim.apiserver.http.websocket import offered_protocols, upgrade, wants_websocket
-from kubesim.apiserver.kinds.columns import Printer
+from kubesim.apiserver.http.warning_headers import warning_headers
+from kubesim.apiserver.http.watch_encoder import WatchEncoder
+from kubesim.apiserver.http.websocket import discard_messages, offered_protocols, upgrade, wants_websocket
 from kubesim.apiserver.server import ApiServer
 from kubesim.sim import Tasks
 from kubesim.sim.wall_timers import WallTimers, wall_time
@@ -89,8 +86,8 @@ class WatchHandler:
         response.headers["Content-Type"] = protobuf.STREAM_TYPE if in_protobuf else "application/json"
         response.headers["Audit-Id"] = audit_id
         response.headers["Cache-Control"] = "no-cache, private"
-        for warning in self._api.deprecations(call.request):
-            response.headers.add("Warning", f'299 - "{warning}"')
+        for warning in warning_headers(deprecations(self._server, call.request)):
+            response.headers.add("Warning", warning)
         allow_any_length(response, http)
         await response.prepare(http)
         encoder = WatchEncoder(self._server, call, self._api.printer(call.request.resource))
@@ -122,7 +119,7 @@ class WatchHandler:
     ) -> web.StreamResponse:
         """Sends one WebSocket message per event: text for JSON, binary for protobuf."""
         socket = await upgrade(http, tuple(offered_protocols(http)[:1]))
-        reading = self._tasks.spawn(discard_messages(socket, stream), "websocket")
+        reading = self._tasks.spawn(discard_messages(socket, stream.close), "websocket")
         encoder = WatchEncoder(self._server, call, self._api.printer(call.request.resource))
         in_protobuf = call.form.media == PROTOBUF_TYPE
 
@@ -141,58 +138,9 @@ class WatchHandler:
         return socket
 
 
-async def discard_messages(socket: web.WebSocketResponse, stream: WatchStream) -> None:
-    """Discards the client's messages, and ends the watch when the client disconnects."""
-    with suppress(ConnectionError):
-        async for _ in socket:
-            pass
-    stream.close()
-
-
 def allow_any_length(response: web.StreamResponse, http: web.BaseRequest) -> None:
     """Enables chunked encoding. For HTTP/1.0, which lacks it, closing the connection ends the response."""
     if http.version >= HttpVersion11:
         response.enable_chunked_encoding()
     else:
         response.force_close()
-
-
-class WatchEncoder:
-    """Encodes the events of one watch. For a Table, only the first event has the column definitions."""
-
-    def __init__(self, server: ApiServer, call: ResourceCall, printer: Printer) -> None:
-        self._clock = server.sim.clock
-        self._call = call
-        self._printer = printer
-        self._headers = True
-
-    def encode_events(self, events: Sequence[WatchEvent]) -> bytes:
-        """Encodes a batch of events."""
-        form = self._call.form.as_
-        resource = self._call.request.resource
-        if resource.stored_as and form != TABLE:
-            events = [WatchEvent(event.type, from_stored(resource, event.stored)) for event in events]
-        if self._call.form.media == PROTOBUF_TYPE:
-            return protobuf.watch_frames(events, partial=bool(form))
-        if not form:
-            return encoding.watch_lines(events)
-        if form != TABLE:
-            return encoding.watch_lines(events, encoding.partial_metadata)
-        return b"".join(self._table_line(event) for event in events)
-
-    def _table_line(self, event: WatchEvent) -> bytes:
-        rows = [] if event.type == BOOKMARK else [event.stored]
-        metadata: Object = {"resourceVersion": str(event.stored.revision)}
-        obj = table(
-            self._printer,
-            rows,
-            self._clock.unix_ns(),
-            metadata=metadata,
-            include=self._call.include,
-            headers=self._headers,
-        )
-        if event.type == BOOKMARK:  # Its row carries the annotation that ends the initial events.
-            cells = [""] * len(self._printer.definitions())
-            obj["rows"] = [{"cells": cells, "object": encoding.partial_metadata(event.stored)}]
-        self._headers = False
-        return encoding.encode({"type": event.type, "object": obj})

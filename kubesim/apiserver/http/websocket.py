@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import base64
 import binascii
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
@@ -119,9 +120,18 @@ async def _read(channels: Channels, session: Session) -> None:
         session.close()
 
 
-async def serve_log(socket: web.WebSocketResponse, session: Session) -> None:
+async def discard_messages(socket: web.WebSocketResponse, on_disconnect: Callable[[], None]) -> None:
+    """Discards the client's messages until it disconnects. aiohttp answers pings only while the socket is read."""
+    with suppress(ConnectionError):
+        async for _ in socket:
+            pass
+    on_disconnect()
+
+
+async def serve_log(socket: web.WebSocketResponse, session: Session, tasks: Tasks) -> None:
     """Streams a log. An initial empty message signals that the connection is open."""
     is_text = socket.ws_protocol == LOGS[1]
+    reading = tasks.spawn(discard_messages(socket, session.close), "websocket")
     data = b""
     with suppress(ConnectionError):
         while True:
@@ -130,6 +140,7 @@ async def serve_log(socket: web.WebSocketResponse, session: Session) -> None:
                 break
             data = frame.data
         await socket.close()
+    reading.cancel()
 
 
 def final_status(data: bytes, protocol: str) -> bytes:

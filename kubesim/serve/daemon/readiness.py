@@ -22,6 +22,8 @@ from kubesim.sim.wall_timers import WallTimers
 
 ANSWER_SECONDS_MAX = 30.0
 READY = b"HTTP/1.1 200 "
+# A cluster that starts paused, or with an etcd fault, has still started.
+READYZ = "/readyz?exclude=etcd&exclude=etcd-readiness"
 PARTS = 10
 DNS_SECONDS_MAX = 8  # In virtual time. With a custom scheduler configuration, CoreDNS may never start.
 
@@ -70,7 +72,7 @@ async def first_line(host: str, port: int, authority: Path) -> bytes:
         host, port, ssl=context, ssl_handshake_timeout=NO_TIMEOUT_SECONDS, ssl_shutdown_timeout=NO_TIMEOUT_SECONDS
     )
     try:
-        writer.write(f"GET /readyz HTTP/1.1\r\nHost: {host}:{port}\r\nConnection: close\r\n\r\n".encode())
+        writer.write(f"GET {READYZ} HTTP/1.1\r\nHost: {host}:{port}\r\nConnection: close\r\n\r\n".encode())
         return await reader.readline()
     finally:
         writer.close()

@@ -24,3 +24,13 @@ def test_an_expired_continue_token_returns_a_token_for_an_inconsistent_list() ->
     rest = caught.value.status()["metadata"]["continue"]
     assert decode_continue(rest) == (-1, "b\0")
     pages.check(Options(continue_=rest))
+
+
+def test_a_new_list_of_an_unchanged_cluster_has_not_expired() -> None:
+    now = [0.0]
+    pages = ContinueExpiry(lambda: now[0])
+    first_page = Response(revision=7, continue_=encode_continue(7, "b\0"))
+    pages.record(first_page)
+    now[0] = 300.0
+    pages.record(first_page)
+    pages.check(Options(continue_=first_page.continue_))

@@ -231,3 +231,17 @@ def test_openapi_v2_in_protobuf_has_the_schemas_of_custom_kinds(served: Any) -> 
         assert [fields(extension, 1) for extension in fields(kind, 31)] == [[b"x-kubernetes-group-version-kind"]]
 
     served(test)
+
+
+def test_operation_ids_and_storage_hashes_are_those_of_a_real_server(served: Any) -> None:
+    async def test(http: Any) -> None:
+        resources = {each["name"]: each for each in (await http.get("/api/v1"))["resources"]}
+        assert resources["configmaps"]["storageVersionHash"] == "qFsyl6wFWjQ="
+        core = (await http.get("/openapi/v3/api/v1"))["paths"]
+        assert "delete" not in core["/api/v1/namespaces"]
+        assert core["/api/v1/nodes/{name}/proxy"]["get"]["operationId"] == "connectCoreV1GetNodeProxy"
+        rbac = await http.get("/openapi/v3/apis/rbac.authorization.k8s.io/v1")
+        assert "deleteRbacAuthorizationV1CollectionClusterRole" in str(rbac["paths"])
+        assert "/openapi/v2" in (await http.get("/"))["paths"]
+
+    served(test)

@@ -17,6 +17,7 @@ PROXY = "/api/v1/namespaces/default/pods/web/proxy/"
         ('<a href="/next">', '<a href="/api/v1/namespaces/default/pods/web/proxy/next">'),
         ("<img alt='/x' src='/a.png'>", "<img alt='/x' src='/api/v1/namespaces/default/pods/web/proxy/a.png'>"),
         ('<a href="next">', '<a href="next">'),
+        (f'<a href="{PROXY}next">', f'<a href="{PROXY}next">'),
         ('<a href="//elsewhere/">', '<a href="//elsewhere/">'),
         ('href="/no-tag"', 'href="/no-tag"'),
     ],
@@ -33,3 +34,10 @@ def test_a_proxy_forwards_every_http_method() -> None:
     assert verb_of("OPTIONS", target, {}) == "options"
     with pytest.raises(MethodNotSupportedError):
         verb_of("OPTIONS", pod, {})
+
+
+@pytest.mark.parametrize("rest", ["", "docs", "docs/", "a%20b%3F"])
+def test_a_proxied_path_keeps_its_trailing_slash_and_its_escapes(rest: str) -> None:
+    target = parse_path(PROXY + rest)
+    assert target is not None
+    assert target.rest == rest

@@ -237,3 +237,105 @@ def test_the_kubesim_cause_header_is_recorded_in_the_trace(served: Any) -> None:
         assert (origin.by, origin.causes) == ("teacher", (4, "a timer"))
 
     served(test)
+
+
+TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io"
+AUTOSCALERS = "/apis/autoscaling/v1/namespaces/default/horizontalpodautoscalers"
+EVENTS = "/apis/events.k8s.io/v1/namespaces/default/events"
+JSON_PATCH = {"Content-Type": "application/json-patch+json"}
+MERGE_PATCH = {"Content-Type": "application/merge-patch+json"}
+
+
+def test_unusual_urls_and_options_get_the_responses_of_a_real_server(served: Any) -> None:
+    bob = {"Impersonate-User": "bob"}
+    watched = "/api/v1/watch/namespaces/default/configmaps/a?timeoutSeconds=1"
+    pod = "/api/v1/namespaces/default/pods/web"
+    rows: list[tuple[str, str, dict[str, str], int, str]] = [
+        ("GET", f"{CONFIG_MAPS}/a?dryRun=x&fieldValidation=x", {}, 200, "ConfigMap"),
+        ("GET", f"{CONFIG_MAPS}/a?export=true", {}, 400, "no longer supported"),
+        ("GET", f"{watched}&fieldSelector=metadata.name=b", {}, 400, "match requested name"),
+        ("GET", f"{CONFIG_MAPS}?includeObject=x", {"Accept": TABLE}, 400, "Unable to convert to Table"),
+        ("GET", CONFIG_MAPS, {"Accept": TABLE.replace("v1", "v2")}, 406, "media types"),
+        ("GET", "/api/v1/namespaces/default/status/x", {}, 404, "could not find"),
+        ("GET", "/apis/example.com/v1/widgets", bob, 403, 'cannot list resource "widgets" in API group "example.com"'),
+        ("GET", "/apis/example.com/v1/widgets", {}, 404, "404 page not found"),
+        ("GET", f"{pod}/proxy", bob, 403, "pods/proxy"),
+        ("GET", EVENTS, bob, 403, 'in API group "events.k8s.io"'),
+        ("GET", f"{pod}/exec?dryRun=All", {}, 400, "dryRun is not supported"),
+        ("GET", f"{EVENTS}?fieldSelector=involvedObject.name=a", {}, 400, "not supported: involvedObject.name"),
+        ("POST", f"{CONFIG_MAPS}?fieldValidation=x", {}, 422, 'Unsupported value: "x": supported values: "", "Ignore"'),
+        ("DELETE", f"{CONFIG_MAPS}/a?dryRun=All", {"Content-Type": "text/plain"}, 200, "Success"),
+        ("DELETE", f"{CONFIG_MAPS}/a?uid=other", {}, 409, "precondition"),
+        ("DELETE", watched, {}, 405, "does not allow"),
+        ("DELETE", "/api/v1/configmaps", {}, 405, "does not allow"),
+        ("POST", "/api/v1/configmaps", {}, 405, "does not allow"),
+    ]
+
+    async def test(http: Any) -> None:
+        _, created = await http.call("POST", CONFIG_MAPS, config_map("a"))
+        assert await http.get(f"{CONFIG_MAPS}/a?watch=1&timeoutSeconds=1") == created
+        for method, path, headers, expected, words in rows:
+            code, body = await http.call(method, path, headers=headers, allow_redirects=False)
+            assert (code, words in str(body)) == (expected, True), (method, path, body)
+
+    served(test)
+
+
+def test_custom_resources_keep_their_kind_in_lists_and_their_warning_in_errors(served: Any) -> None:
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    columns = [{"name": "Host", "type": "string", "jsonPath": ".hosts[*]"}]
+    version = {"name": "v1", "served": True, "storage": True, "schema": schema, "additionalPrinterColumns": columns}
+    version |= {"deprecated": True, "deprecationWarning": 'use "v2"'}
+    spec = {"group": "a.io", "scope": "Cluster", "names": {"plural": "sites", "kind": "Site"}, "versions": [version]}
+    sites = "/apis/a.io/v1/sites"
+
+    async def test(http: Any) -> None:
+        definition = {"metadata": {"name": "sites.a.io"}, "spec": spec}
+        await http.call("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition)
+        while (await http.call("GET", sites))[0] == 404:
+            pass
+        for name, hosts in (("a", ["x", "y"]), ("b", [None])):
+            site = {"apiVersion": "a.io/v1", "kind": "Site", "metadata": {"name": name}, "hosts": hosts}
+            await http.call("POST", sites, site)
+        assert (await http.get(sites))["items"][0] == await http.get(f"{sites}/a")
+        assert (await http.get(sites, Accept="application/yaml")).count("kind: Site\n") == 2
+        assert [row["cells"][1] for row in (await http.get(sites, Accept=TABLE))["rows"]] == ["x", "<no value>"]
+        for suffix in ("/absent", "?watch=1"):
+            async with http.session.get(http.base + sites + suffix) as response:
+                assert response.headers["Warning"] == r'299 - "use \"v2\""'
+
+    served(test)
+
+
+def test_an_autoscaler_is_validated_and_patched_in_the_requested_version(served: Any) -> None:
+    spec = {"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}, "maxReplicas": 3}
+    target = "targetCPUUtilizationPercentage"
+    web = f"{AUTOSCALERS}/web"
+
+    async def test(http: Any) -> None:
+        body = {"metadata": {"name": "web"}, "spec": {**spec, "metrics": []}}
+        code, status = await http.call("POST", f"{AUTOSCALERS}?fieldValidation=Strict", body)
+        assert (code, 'unknown field "spec.metrics"' in str(status)) == (400, True)
+        assert (await http.call("POST", AUTOSCALERS, {**body, "apiVersion": "autoscaling/v2"}))[0] == 400
+        async with http.session.post(http.base + AUTOSCALERS, json=body) as response:
+            assert "spec.metrics" in response.headers["Warning"]
+        patch = [{"op": "replace", "path": f"/spec/{target}", "value": 9}]
+        assert (await http.call("PATCH", web, patch, headers=JSON_PATCH))[1]["spec"][target] == 9
+        assert (await http.call("PATCH", web, {"spec": {target: None}}, headers=MERGE_PATCH))[1]["spec"][target] == 80
+        status = {"currentReplicas": 1, "desiredReplicas": 2, "currentCPUUtilizationPercentage": 3}
+        await http.call("PATCH", f"{web}/status", {"status": status}, headers=MERGE_PATCH)
+        assert (await http.get(web))["status"] == status
+
+    served(test)
+
+
+def test_selectors_and_json_patches_use_the_field_names_of_the_events_group(served: Any) -> None:
+    async def test(http: Any) -> None:
+        involved = {"namespace": "default", "name": "regarding"}
+        event = {"metadata": {"name": "a"}, "involvedObject": involved, "message": "hello"}
+        await http.call("POST", "/api/v1/namespaces/default/events", event)
+        assert (await http.get(f"{EVENTS}?fieldSelector=regarding.name=regarding"))["items"]
+        patch = [{"op": "test", "path": "/note", "value": "hello"}]
+        assert (await http.call("PATCH", f"{EVENTS}/a", patch, headers=JSON_PATCH))[0] == 200
+
+    served(test)

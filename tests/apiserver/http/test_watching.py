@@ -94,10 +94,10 @@ def test_a_name_in_the_path_of_a_watch_is_a_selector(served: Any) -> None:
     async def test(http: Any) -> None:
         for name in "ab":
             await http.call("POST", CONFIG_MAPS, config_map(name))
-        for path in (f"{CONFIG_MAPS}/b?watch=1&", "/api/v1/watch/namespaces/default/configmaps/b?"):
-            async with http.session.get(f"{http.base}{path}timeoutSeconds=1") as response:
-                events = [json.loads(line) for line in (await response.read()).splitlines()]
-            assert [e["object"]["metadata"]["name"] for e in events] == ["b"]
+        path = "/api/v1/watch/namespaces/default/configmaps/b?timeoutSeconds=1"
+        async with http.session.get(http.base + path) as response:
+            events = [json.loads(line) for line in (await response.read()).splitlines()]
+        assert [e["object"]["metadata"]["name"] for e in events] == ["b"]
 
     served(test)
 
@@ -136,5 +136,16 @@ def test_a_paused_cluster_still_answers(served: Any) -> None:
         code, _ = await http.call("POST", CONFIG_MAPS, config_map("a"))
         assert (code, http.sim.clock.now_ns()) == (201, now)
         http.sim.loop.pace(1.0)
+
+    served(test)
+
+
+def test_the_bookmarks_of_a_metadata_watch_are_partial_objects(served: Any) -> None:
+    async def test(http: Any) -> None:
+        query = "watch=1&sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan"
+        headers = {"Accept": TABLE.replace("Table", "PartialObjectMetadata")}
+        async with http.session.get(f"{http.base}{CONFIG_MAPS}?{query}", headers=headers) as response:
+            event = json.loads(await response.content.readline())
+        assert (event["type"], event["object"]["kind"]) == ("BOOKMARK", "PartialObjectMetadata")
 
     served(test)

@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import json
 from collections.abc import Callable, Coroutine
 from typing import Any
+from unittest.mock import AsyncMock
 
 import aiohttp
 import pytest
 
 from kubesim.api.resources import PODS
+from kubesim.api.session import CLOSE, STDIN, Frame, session_pair
 from kubesim.apiserver.http import HttpServer
+from kubesim.apiserver.http.port_forward import Tunnel
+from kubesim.apiserver.http.spdy import Framer
 from kubesim.cluster import ADMIN, SimCluster
-from kubesim.sim import run
+from kubesim.sim import Tasks, run
 
 POD = "/api/v1/namespaces/default/pods/web"
 GET = b"GET / HTTP/1.1\r\nHost: web\r\nConnection: close\r\n\r\n"
@@ -35,7 +40,9 @@ def beside_a_pod() -> Callable[[Callable[[Open], Coroutine[Any, Any, None]]], No
                 base = f"http://127.0.0.1:{await http_server.start()}"
                 try:
                     async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(None)) as session:
-                        await test(lambda path, *protocols: session.ws_connect(base + path, protocols=protocols))
+                        await test(
+                            lambda path, *names, **more: session.ws_connect(base + path, protocols=names, **more)
+                        )
                 finally:
                     await http_server.stop()
                     cluster.sim.loop.virtual()
@@ -120,5 +127,29 @@ def test_logs_and_watches_work_over_websockets(beside_a_pod: Any) -> None:
         async with open_("/api/v1/namespaces/default/pods?watch=1&timeoutSeconds=1") as socket:
             (event,) = [json.loads(each) for each in await messages(socket)]
             assert (event["type"], event["object"]["metadata"]["name"]) == ("ADDED", "web")
+
+    beside_a_pod(test)
+
+
+async def test_a_tunnel_forwards_an_end_of_input_that_arrives_before_the_port_is_connected() -> None:
+    framer = Framer()
+    frames = framer.open(1, {"streamtype": "error", "port": "80"}) + framer.open(
+        3, {"streamtype": "data", "port": "80"}
+    )
+    incoming = asyncio.Queue[bytes]()
+    incoming.put_nowait(frames + framer.data(3, b"hi", is_last=True))
+    client, pod = session_pair()
+    async with Tasks("test") as tasks, asyncio.timeout(1):
+        tasks.spawn(Tunnel(AsyncMock(receive=incoming.get), AsyncMock(return_value=client), tasks).serve(), "tunnel")
+        assert await pod.receive() == Frame(STDIN, b"hi")
+        assert await pod.receive() == Frame(CLOSE, bytes((STDIN,)))
+
+
+def test_a_followed_log_answers_pings(beside_a_pod: Any) -> None:
+    async def test(open_: Open) -> None:
+        async with open_(f"{POD}/log?follow=true", autoping=False) as socket, asyncio.timeout(20):
+            await socket.ping()
+            while (await socket.receive()).type is not aiohttp.WSMsgType.PONG:
+                assert not socket.closed
 
     beside_a_pod(test)

@@ -44,7 +44,7 @@ class Answering(asyncio.Protocol):
         self.transport = transport
 
     def data_received(self, data: bytes) -> None:
-        assert data.startswith(b"GET /readyz HTTP/1.1\r\n")
+        assert data.startswith(b"GET /readyz?exclude=etcd&exclude=etcd-readiness HTTP/1.1\r\n")
         if self.answer:
             assert isinstance(self.transport, asyncio.Transport)
             self.transport.write(self.answer)

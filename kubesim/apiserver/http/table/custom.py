@@ -51,7 +51,7 @@ def cell(column: Object, obj: Object, now: Moment) -> Any:
     kind = column["type"]
     value = found[0]
     if kind == "string":
-        return " ".join(map(_text, found))
+        return _text(value)
     if value is None:
         return None
     if kind == "date":
@@ -68,7 +68,7 @@ def _text(value: Any) -> str:
     if isinstance(value, str):
         return value
     if value is None:
-        return "<nil>"
+        return "<no value>"
     return json_codec.dumps(value, sort_keys=True).decode()
 
 
