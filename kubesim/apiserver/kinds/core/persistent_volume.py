@@ -295,9 +295,9 @@ def access_modes(modes: Any) -> str:
 
 def storage_class(obj: Object) -> str:
     """Returns the StorageClass name. The deprecated annotation takes precedence over the field."""
-    annotations = obj["metadata"].get("annotations") or {}
-    name: str = annotations.get(STORAGE_CLASS_ANNOTATION, spec_of(obj).get("storageClassName", ""))
-    return name
+    annotations: dict[str, str] = obj["metadata"].get("annotations") or {}
+    name: str = spec_of(obj).get("storageClassName", "")
+    return annotations.get(STORAGE_CLASS_ANNOTATION, name)
 
 
 PERSISTENT_VOLUME = Kind(
