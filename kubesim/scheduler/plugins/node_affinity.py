@@ -9,11 +9,11 @@ Upstream: pkg/scheduler/framework/plugins/nodeaffinity.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import Any
 
-from kubesim.api.scheduling import NodePredicate, compile_term, compile_terms
+from kubesim.api.scheduling import NodePredicate, compile_term, compile_terms, parse_int64
+from kubesim.api.validation.metadata import label_value
 from kubesim.api.views import Node, NodeSelector, NodeSelectorTerm
 from kubesim.api.views import NodeAffinity as NodeAffinityView
 from kubesim.api.views.core_affinity import PreferredSchedulingTerm
@@ -134,15 +134,16 @@ def compiled_affinity(pod: PodInfo) -> CompiledAffinity:
 
 
 def _check_preferred_terms(terms: Sequence[PreferredSchedulingTerm]) -> Status:
-    """Returns an error for the first Gt or Lt with a value such as "4Gi", which the API server accepts."""
+    """Returns an error for the first invalid value, such as "4Gi" for Gt, which the API server accepts."""
     for term_index, term in enumerate(terms):
         for index, expression in enumerate(term.preference.match_expressions if term.preference else ()):
-            value = next(iter(expression.values), "")
-            if expression.operator in ("Gt", "Lt") and not re.fullmatch(r"[+-]?[0-9]+", value):
-                return failed(
-                    f'[{term_index}].matchExpressions[{index}].values[0]: Invalid value: "{value}": '
-                    "for 'Gt', 'Lt' operators, the value must be an integer"
-                )
+            for value_index, value in enumerate(expression.values):
+                path = f"[{term_index}].matchExpressions[{index}].values[{value_index}]"
+                invalid = f'Invalid value: "{value}"'
+                if expression.operator in ("Gt", "Lt") and parse_int64(value) is None:
+                    return failed(f"{path}: {invalid}: for 'Gt', 'Lt' operators, the value must be an integer")
+                if problems := label_value(value):
+                    return failed(f"{path}[{expression.key}]: {invalid}: {'; '.join(problems)}")
     return SUCCESS
 
 

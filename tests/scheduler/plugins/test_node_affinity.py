@@ -40,6 +40,7 @@ def named(*names: str, operator: str = "In") -> dict[str, Any]:
         ("NotIn", ("a",), None, True), ("NotIn", ("a",), "a", False), ("Exists", (), "", True),
         ("Exists", (), None, False), ("DoesNotExist", (), None, True), ("Gt", ("4",), "5", True),
         ("Gt", ("5",), "5", False), ("Lt", ("5",), "4", True), ("Lt", ("5",), "x", False), ("Gt", (), "5", False),
+        ("Gt", ("1",), "22_04", False), ("Lt", ("9" * 20,), "1", False),
         ("Gt", ("1",), None, False), ("Near", ("a",), "a", False),
     ],
 )  # fmt: skip
@@ -141,3 +142,5 @@ def test_a_preferred_term_that_compares_with_a_non_integer_is_an_error(
         'running PreScore plugin "NodeAffinity": [0].matchExpressions[0].values[0]: Invalid value: "4Gi": '
         "for 'Gt', 'Lt' operators, the value must be an integer"
     )
+    with pytest.raises(PluginError, match=r'values\[0\]\[memory\]: Invalid value: "-1": a valid label must be'):
+        two.schedule(above("-1"))
