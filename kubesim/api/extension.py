@@ -11,7 +11,7 @@ Upstream: k8s.io/kube-aggregator, k8s.io/metrics.
 
 from __future__ import annotations
 
-from kubesim.api.resources import Resource
+from kubesim.api.resources import Resource, find_resource
 
 METRICS_GROUP = "metrics.k8s.io"
 METRICS_VERSION = "v1beta1"
@@ -46,10 +46,9 @@ def is_metrics_server(image: str) -> bool:
 
 def custom_metric_of(resource: Resource) -> Resource:
     """The `Resource` for the custom metrics of a kind; each metric is a subresource of it."""
-    plural = resource.plural if not resource.group else f"{resource.plural}.{resource.group}"
     return Resource(
-        CUSTOM_METRICS_GROUP, CUSTOM_METRICS_VERSION, "MetricValueList", plural, resource.namespaced, verbs=READ,
-        has_generation=False,
+        CUSTOM_METRICS_GROUP, CUSTOM_METRICS_VERSION, "MetricValueList", resource.qualified, resource.namespaced,
+        verbs=READ, has_generation=False, list_kind_name="MetricValueList",
     )  # fmt: skip
 
 
@@ -57,5 +56,14 @@ def external_metric(name: str) -> Resource:
     """The `Resource` for an external metric."""
     return Resource(
         EXTERNAL_METRICS_GROUP, EXTERNAL_METRICS_VERSION, "ExternalMetricValueList", name, verbs=READ,
-        has_generation=False,
+        has_generation=False, list_kind_name="ExternalMetricValueList",
     )  # fmt: skip
+
+
+def find_metric_resource(group: str, version: str, plural: str) -> Resource | None:
+    """The `Resource` in the URL of a custom or external metric, which discovery does not have to list."""
+    if (group, version) == (EXTERNAL_METRICS_GROUP, EXTERNAL_METRICS_VERSION):
+        return external_metric(plural)
+    if (group, version) == (CUSTOM_METRICS_GROUP, CUSTOM_METRICS_VERSION) and (described := find_resource(plural)):
+        return custom_metric_of(described)
+    return None

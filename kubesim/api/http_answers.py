@@ -21,6 +21,7 @@ from kubesim.api.errors import (
     ExpiredError,
     ForbiddenError,
     InternalError,
+    InvalidError,
     MethodNotSupportedError,
     NotAcceptableError,
     NotFoundError,
@@ -33,9 +34,10 @@ from kubesim.api.errors import (
     UnauthorizedError,
     UnsupportedMediaTypeError,
 )
+from kubesim.api.go_text import go_quote
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
-from kubesim.api.wire import BOOKMARK, Request, Response, WatchEvent
+from kubesim.api.wire import Request, Response, WatchEvent
 
 # Status reasons without a dedicated error class.
 OTHER_REASONS: dict[str, type[ApiError]] = {"Gone": ExpiredError, "ServerTimeout": ServerTimeoutError}
@@ -50,13 +52,18 @@ BY_CODE: dict[int, tuple[type[ApiError], str]] = {
     410: (ExpiredError, "the requested resource version is too old"),
     413: (RequestEntityTooLargeError, "the request is too large"),
     415: (UnsupportedMediaTypeError, "the server does not accept the content type of the request"),
+    422: (InvalidError, "the server rejected our request due to an error in our request"),
     429: (TooManyRequestsError, "the server has received too many requests and has asked us to try again later"),
     502: (ServiceUnavailableError, "the server is currently unable to handle the request"),
     503: (ServiceUnavailableError, "the server is currently unable to handle the request"),
-    504: (ServerTimeoutError, "the server was unable to return a response in the time allotted"),
+    504: (
+        ServerTimeoutError,
+        "the server was unable to return a response in the time allotted, but may still be processing the request",
+    ),
 }
 ETCD_TIMEOUT = "etcdserver: request timed out"
 TEXT_SHOWN = 200
+ERROR_BYTES_MAX = 2048
 WARNING = re.compile(r'299 \S+ "((?:[^"\\]|\\.)*)"')
 
 
@@ -64,10 +71,9 @@ def response_of(request: Request, code: int, body: bytes, warnings: tuple[str, .
     """The `Response` for a successful request."""
     obj = decode(body)
     metadata: Object = obj.get("metadata") or {}
-    kind = obj.get("kind", "")
-    if kind == "Status":
-        return Response(code, status=obj, warnings=warnings)
-    if isinstance(obj.get("items"), list) and request.verb in ("list", "deletecollection"):
+    if metadata.get("name"):
+        return Response(code, stored=Stored(number(metadata.get("resourceVersion")), obj), warnings=warnings)
+    if isinstance(obj.get("items"), list):  # A get of a custom metric also returns a list.
         return Response(
             code,
             items=[stored_of(item, request.resource) for item in obj["items"]],
@@ -76,16 +82,17 @@ def response_of(request: Request, code: int, body: bytes, warnings: tuple[str, .
             remaining_item_count=metadata.get("remainingItemCount"),
             warnings=warnings,
         )
-    if not metadata.get("name"):
-        return Response(code, status=obj, warnings=warnings)  # The result of a review, which is not stored.
-    return Response(code, stored=Stored(number(metadata.get("resourceVersion")), obj), warnings=warnings)
+    return Response(code, status=obj, warnings=warnings)  # A Status, or the result of a review.
 
 
 def stored_of(obj: Object, resource: Resource) -> Stored:
     """An object from a list or a watch, with kind and apiVersion restored."""
     if "kind" not in obj:
         obj = {"kind": resource.kind, "apiVersion": resource.api_version, **obj}
-    return Stored(number(obj["metadata"].get("resourceVersion")), obj)
+    metadata = obj.get("metadata") or {}
+    if "name" not in metadata:  # A bookmark, or the value of a metric.
+        obj = {**obj, "metadata": {"name": "", **metadata}}
+    return Stored(number(metadata.get("resourceVersion")), obj)
 
 
 def number(version: object) -> int:
@@ -113,9 +120,11 @@ def error_of(code: int, body: bytes) -> ApiError:
         obj = None
     if isinstance(obj, dict) and obj.get("kind") == "Status":
         return error_of_status(obj, code)
+    said = body[:ERROR_BYTES_MAX].decode(errors="replace").strip()
+    if code >= 500 and code not in BY_CODE:
+        return InternalError(f"an error on the server ({go_quote(said)}) has prevented the request from succeeding")
     kind, words = BY_CODE.get(code, (InternalError, f"the server responded with status code {code}"))
-    said = body.decode(errors="replace").strip()[:TEXT_SHOWN]
-    return kind(f"{words} ({said})" if said and "<" not in said else words)
+    return kind(f"{words} ({said[:TEXT_SHOWN]})" if said and "<" not in said else words)
 
 
 def error_of_status(status: Object, code: int = 0) -> ApiError:
@@ -124,8 +133,27 @@ def error_of_status(status: Object, code: int = 0) -> ApiError:
     code = status.get("code") or code
     if code == StorageTimeoutError.code and str(status.get("message")).startswith(ETCD_TIMEOUT):
         return StorageTimeoutError(status["message"])
-    kind = ERRORS_BY_REASON.get(reason) or OTHER_REASONS.get(reason) or BY_CODE.get(code, (InternalError, ""))[0]
-    return kind(status.get("message") or f"the server responded with status code {code}", status.get("details"))
+    message = status.get("message") or f"the server responded with status code {code}"
+    error = error_class(reason, code)(message, status.get("details"))
+    if isinstance(error, ExpiredError):
+        error.continue_ = (status.get("metadata") or {}).get("continue") or ""
+    return error
+
+
+def error_class(reason: str, code: int) -> type[ApiError]:
+    """The class of errors with this reason and code. A webhook can return any combination of the two.
+
+    As in upstream's `IsNotFound` and similar functions, a known reason selects the base class, and otherwise the code.
+    """
+    base = ERRORS_BY_REASON.get(reason) or OTHER_REASONS.get(reason)
+    if base is None and code in BY_CODE:
+        base = BY_CODE[code][0]
+    if base is None:
+        base = ApiError if 400 <= code < 500 else InternalError
+    code = code or base.code
+    if (base.reason, base.code) == (reason, code):
+        return base
+    return type(base.__name__, (base,), {"reason": reason, "code": code})
 
 
 def event_of(line: bytes, resource: Resource) -> WatchEvent:
@@ -136,8 +164,6 @@ def event_of(line: bytes, resource: Resource) -> WatchEvent:
         raise TransportError("a watch event contains no object", definite=False)
     if event.get("type") == "ERROR":
         raise error_of_status(obj)
-    if event.get("type") == BOOKMARK:
-        obj = {**obj, "metadata": {"name": "", **obj.get("metadata", {})}}
     return WatchEvent(str(event.get("type")), stored_of(obj, resource))
 
 

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from urllib.parse import quote
 
 from kubesim.api import json_codec
+from kubesim.api.errors import BadRequestError
 from kubesim.api.extension import CUSTOM_METRICS_GROUP
 from kubesim.api.wire import Options, Request
 
@@ -35,7 +36,9 @@ class HttpRequest(NamedTuple):
 
 
 def http_request(request: Request) -> HttpRequest:
-    """The HTTP request for a `Request` with any verb."""
+    """The HTTP request for a `Request` with any verb. Raises BadRequestError if it lacks a required name."""
+    if not request.name and request.verb in ("get", "update", "patch", "delete"):
+        raise BadRequestError("resource name may not be empty")  # The path would address the whole collection.
     headers = {"Accept": JSON_TYPE, "User-Agent": request.user_agent or "kubesim"}
     if request.causes:
         headers["Kubesim-Cause"] = ",".join(map(str, request.causes))  # A real API server ignores this header.
@@ -92,6 +95,8 @@ def session_query(options: Mapping[str, Any] | None) -> Query:
     """The query for PodLogOptions, PodExecOptions and so on. A list becomes a repeated parameter."""
     query: Query = []
     for name, value in (options or {}).items():
+        if value is None:
+            continue
         for each in value if isinstance(value, list | tuple) else (value,):
             query.append((name, str(each).lower() if isinstance(each, bool) else str(each)))
     return query

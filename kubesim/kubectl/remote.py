@@ -16,7 +16,7 @@ from urllib.parse import urlencode, urlsplit
 from msgspec.structs import replace
 
 from kubesim.api.connection import OWN_CERTIFICATE, Login, Reply
-from kubesim.api.errors import ApiError, InternalError, TransportError
+from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.http_answers import BY_CODE, error_of, event_of, response_of, warnings_of
 from kubesim.api.http_requests import HttpRequest, http_request
 from kubesim.api.resources import Resource
@@ -141,13 +141,10 @@ class RemoteConnection:
 
 
 def _refusal(code: int, body: bytes) -> ApiError:
-    """The error for a failed response. Unlike other clients, kubectl shows whether a Status has a reason."""
+    """The error for a failed response. Unlike other clients, kubectl omits the text of most error pages."""
     if not body.startswith(b"{") and code in BY_CODE:
         return error_of(code, b"")
-    error = error_of(code, body)
-    if isinstance(error, InternalError) and body.startswith(b"{") and b'"InternalError"' not in body:
-        return ApiError(error.message, error.details)
-    return error
+    return error_of(code, body)
 
 
 def access_of(login: Login, own: Access | None) -> Access:

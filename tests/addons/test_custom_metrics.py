@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from kubesim.addons import Addons
+from kubesim.api import json_codec
 from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, HORIZONTAL_POD_AUTOSCALERS, PODS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
@@ -177,3 +178,17 @@ async def test_a_missing_metric_is_reported_and_nothing_is_scaled(
     assert (conditions[0]["status"], conditions[0]["reason"]) == ("False", reason)
     assert conditions[0]["message"] == f"the HPA was unable to compute the replica count: {words}"
     assert replicas(cluster) == 2
+
+
+async def test_kubectl_reads_metrics_by_their_urls(cluster: SimCluster) -> None:
+    await begin(cluster, of_pods())
+    await annotate(cluster, "5")
+    await cluster.kubectl.run("create configmap external-metrics --from-literal=queue=5")
+    for path, kind in (
+        (f"custom.metrics.k8s.io/v1beta2/namespaces/default/pods/*/{RATE}", "MetricValueList"),
+        (f"custom.metrics.k8s.io/v1beta2/namespaces/default/services/web/{RATE}", "MetricValueList"),
+        ("external.metrics.k8s.io/v1beta1/namespaces/default/queue", "ExternalMetricValueList"),
+    ):
+        [line] = await cluster.kubectl.run(f"get --raw /apis/{path}")
+        values = json_codec.loads(line)
+        assert (values["kind"], values["items"][0]["value"]) == (kind, "5")

@@ -5,7 +5,12 @@ import pytest
 from kubesim.api.errors import (
     ERRORS_BY_REASON,
     ApiError,
+    BadRequestError,
+    ExpiredError,
     FieldError,
+    ForbiddenError,
+    InternalError,
+    InvalidError,
     ServerTimeoutError,
     TransportError,
     already_exists,
@@ -14,6 +19,7 @@ from kubesim.api.errors import (
     invalid,
     not_found,
 )
+from kubesim.api.http_answers import error_of, error_of_status
 from kubesim.api.resources import DEPLOYMENTS, PODS
 
 
@@ -59,3 +65,28 @@ def test_errors_are_found_by_their_reason_and_say_whether_they_are_definite():
     with pytest.raises(TransportError) as caught:
         raise TransportError("connection refused", definite=True)
     assert caught.value.definite
+
+
+@pytest.mark.parametrize(
+    ("fields", "kind"),
+    [
+        ({"code": 403, "reason": "Forbidden"}, ForbiddenError),
+        ({"code": 403, "reason": "no team label"}, ForbiddenError),
+        ({"code": 400}, BadRequestError),
+        ({"code": 422}, InvalidError),
+        ({"code": 402}, ApiError),
+        ({"code": 500}, InternalError),
+        ({"code": 410, "reason": "Expired", "metadata": {"continue": "rest"}}, ExpiredError),
+    ],
+)
+def test_an_error_keeps_the_status_that_the_server_sent(fields, kind):
+    status = ApiError("denied").status() | fields
+    error = error_of_status(status)
+    assert isinstance(error, kind)
+    assert error.status() == status
+
+
+def test_a_failed_health_check_is_quoted_in_full():
+    error = error_of(500, b"[+]ping ok\n" * 30 + b"readyz check failed\n")
+    assert error.message.startswith(r'an error on the server ("[+]ping ok\n')
+    assert error.message.endswith('readyz check failed") has prevented the request from succeeding')

@@ -1,4 +1,4 @@
-"""From requests to paths, queries and bodies, as client-go writes them."""
+"""From requests to paths, queries and bodies, as client-go writes them, and from responses to objects."""
 
 from __future__ import annotations
 
@@ -7,6 +7,9 @@ from typing import Any
 import pytest
 
 from kubesim.api import json_codec
+from kubesim.api.errors import BadRequestError
+from kubesim.api.extension import custom_metric_of, external_metric
+from kubesim.api.http_answers import response_of
 from kubesim.api.http_requests import http_request, session_query
 from kubesim.api.resources import DEPLOYMENTS, LEASES, NODES, PODS
 from kubesim.api.wire import MERGE_PATCH, Options, Request
@@ -40,7 +43,8 @@ def test_each_verb_sends_its_own_options() -> None:
         dry_run=True, field_manager="me", field_validation="Strict", force=True,
     )  # fmt: skip
     queries = {
-        verb: dict(http_request(Request(verb, PODS, options=options)).query) for verb in ("get", "watch", "patch")
+        verb: dict(http_request(Request(verb, PODS, "a", "p", options=options)).query)
+        for verb in ("get", "watch", "patch")
     }
     assert queries == {
         "get": {},
@@ -71,5 +75,25 @@ def test_the_server_reads_the_kubectl_command_that_a_request_names() -> None:
 
 
 def test_a_list_option_of_a_session_becomes_repeated_query_parameters() -> None:
-    options: dict[str, Any] = {"command": ["ls", "-l"], "stdout": True, "tailLines": 3}
+    options: dict[str, Any] = {"command": ["ls", "-l"], "stdout": True, "tailLines": 3, "container": None}
     assert session_query(options) == [("command", "ls"), ("command", "-l"), ("stdout", "true"), ("tailLines", "3")]
+
+
+@pytest.mark.parametrize("verb", ["get", "update", "patch", "delete"])
+def test_a_request_with_an_empty_name_is_not_sent_to_the_whole_collection(verb: str) -> None:
+    with pytest.raises(BadRequestError, match="resource name may not be empty"):
+        http_request(Request(verb, PODS, "a", ""))
+
+
+@pytest.mark.parametrize(
+    "request_", [Request("get", custom_metric_of(PODS), "a", "*", "qps"), Request("list", external_metric("qps"), "a")]
+)
+def test_the_values_of_a_metric_are_a_list_of_items_without_metadata(request_: Request) -> None:
+    body = json_codec.dumps({"kind": request_.resource.kind, "metadata": {}, "items": [{"value": "5"}]})
+    assert [item.object["value"] for item in response_of(request_, 200, body).items] == ["5"]
+
+
+@pytest.mark.parametrize("kind", ["Order", "Status"])
+def test_a_named_object_is_neither_a_list_nor_a_status(kind: str) -> None:
+    body = json_codec.dumps({"kind": kind, "metadata": {"name": "p"}, "items": []})
+    assert response_of(Request("get", PODS, "a", "p"), 200, body).stored is not None

@@ -18,6 +18,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, NamedTuple
 
 from kubesim.api.errors import ApiError, forbidden
+from kubesim.api.http_answers import error_class
 from kubesim.api.resources import MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS, Resource
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.matching import EQUIVALENT, match_rules, matches_selectors
@@ -214,16 +215,9 @@ def _denial_error(name: str, status: Object) -> ApiError:
     denied = f'admission webhook "{name}" denied the request'
     why = status.get("message") or status.get("reason")
     given = status.get("code")
-    code_ = given if isinstance(given, int) and given >= CODE_MIN else CODE_MIN
-    reason_ = str(status.get("reason") or "")
-
-    class DeniedError(ApiError):
-        """A rejection by a webhook."""
-
-        reason = reason_
-        code = code_
-
-    return DeniedError(f"{denied}: {why}" if why else f"{denied} without explanation", status.get("details"))
+    code = given if isinstance(given, int) and given >= CODE_MIN else CODE_MIN
+    kind = error_class(str(status.get("reason") or ""), code)
+    return kind(f"{denied}: {why}" if why else f"{denied} without explanation", status.get("details"))
 
 
 DENIED = Rule(

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubesim.api.custom_resources import priority_of, rows_of
+from kubesim.api.extension import find_metric_resource
 from kubesim.api.resources import API_GROUPS, BY_PLURAL, Resource, resources_of_group
 from kubesim.api.stored import Object
 from kubesim.apiserver.crd.version import CustomVersion, versions_of
@@ -64,7 +65,11 @@ class Catalogue:
         if custom is not None:
             return custom.resource
         group, _, version = api_version.rpartition("/")
-        return next((row for row in self._aggregated.get((group, version)) or () if row.plural == plural), None)
+        rows = self._aggregated.get((group, version))
+        if rows is None:
+            return None
+        listed = next((row for row in rows if row.plural == plural), None)
+        return listed or find_metric_resource(group, version, plural)
 
     def custom(self, resource: Resource) -> CustomVersion | None:
         """The custom version; None for a built-in or removed kind."""

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from kubesim.api import json_codec
-from kubesim.api.errors import ApiError, BadRequestError, InternalError
+from kubesim.api.errors import ApiError, BadRequestError, InternalError, TooManyRequestsError
 from kubesim.api.resources import (
     CONFIG_MAPS,
     CUSTOM_RESOURCE_DEFINITIONS,
@@ -82,6 +82,15 @@ async def test_a_denial_has_the_code_reason_and_message_of_the_webhook(sim: Simu
         assert (heard[-1]["operation"], "data" in heard[-1]["oldObject"]) == ("UPDATE", False)
         await api.delete(CONFIG_MAPS, "good")
         assert (heard[-1]["operation"], heard[-1]["object"]) == ("DELETE", None)
+
+
+async def test_a_denial_has_the_error_class_of_its_code(sim: Simulation, boot: Any) -> None:
+    """`kubectl drain` retries an eviction that a webhook denies with 429."""
+    async with boot(sim) as api:
+        listen(sim, "a.b.c", lambda _request: {"allowed": False, "status": {"code": 429}})
+        await configure(api, VALIDATING_WEBHOOKS, hook("a.b.c"))
+        with pytest.raises(TooManyRequestsError):
+            await api.create(CONFIG_MAPS, config())
 
 
 async def test_a_mutating_webhook_changes_creates_and_updates(sim: Simulation, boot: Any) -> None:
