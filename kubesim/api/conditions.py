@@ -6,9 +6,13 @@ from kubesim.api.stored import Object
 
 
 def condition(obj: Object, type_: str) -> Object:
-    """The condition of that type, or an empty one."""
-    for entry in (obj.get("status") or {}).get("conditions") or ():
-        if entry["type"] == type_:
+    """The condition of that type, or an empty one. The status of a custom resource can have any form."""
+    status = obj.get("status")
+    conditions = status.get("conditions") if isinstance(status, dict) else None
+    if not isinstance(conditions, list):
+        return {}
+    for entry in conditions:
+        if isinstance(entry, dict) and entry.get("type") == type_:
             found: Object = entry
             return found
     return {}

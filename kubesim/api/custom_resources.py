@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
+from kubesim.api.conditions import condition
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 
@@ -23,19 +24,9 @@ VERBS = ("delete", "deletecollection", "get", "list", "patch", "create", "update
 STAGES = {"alpha": 0, "beta": 1, "": 2}
 
 
-def condition_of(definition: Object, kind: str) -> Object | None:
-    """The CustomResourceDefinition's condition of that type, or None."""
-    for condition in (definition.get("status") or {}).get("conditions") or ():
-        if condition.get("type") == kind:
-            found: Object = condition
-            return found
-    return None
-
-
 def is_true(definition: Object, kind: str) -> bool:
     """Whether a condition is True."""
-    condition = condition_of(definition, kind)
-    return condition is not None and condition.get("status") == "True"
+    return condition(definition, kind).get("status") == "True"
 
 
 def storage_version(spec: Object) -> str:
@@ -91,6 +82,6 @@ def priority_of(version: str) -> tuple[Any, ...]:
     """The sort key of a version, highest preferred: v2 over v1 over v1beta1 over v1alpha1 over anything else."""
     match = re.fullmatch(r"v([0-9]+)(?:(alpha|beta)([0-9]+))?", version)
     if match is None:
-        return (0, tuple(-ord(letter) for letter in version))
+        return (0, *(-ord(letter) for letter in version), 0)  # Alphabetical. The last 0 puts foo1 before foo10.
     major, stage, minor = match.groups()
     return (1, STAGES[stage or ""], int(major), int(minor or 0))

@@ -91,7 +91,7 @@ EVENTS = Resource(
 LIMIT_RANGES = Resource("", "v1", "LimitRange", "limitranges", True, ("limits",), has_generation=False)
 NAMESPACES = Resource(
     "", "v1", "Namespace", "namespaces", False, ("ns",), (), ("status", "finalize"), ("status.phase",),
-    has_generation=False,
+    has_generation=False, verbs=("create", "delete", "get", "list", "patch", "update", "watch"),
 )  # fmt: skip
 NODES = Resource(
     "", "v1", "Node", "nodes", False, ("no",), (), ("status", "proxy"), ("spec.unschedulable",), ("metadata.name",),
@@ -280,12 +280,16 @@ def resources_of_group(group: str, version: str) -> tuple[Resource, ...]:
 
 
 def find_resource(word: str) -> Resource | None:
-    """Finds a resource by its plural, singular or short name, optionally with a group: `deploy`, `jobs.batch`.
+    """Finds a resource by its plural, singular or short name, which may be qualified: `jobs.batch`, `jobs.v1.batch`.
 
     If several match, the first in the table wins: the core group before the others, and preferred versions first.
     """
     name, _, group = word.lower().partition(".")
     for row in SERVED:
-        if name in (row.plural, row.singular, *row.short_names) and (not group or group == row.group):
+        if name in (row.plural, row.singular, *row.short_names) and group in (
+            "",
+            row.group,
+            f"{row.version}.{row.group}",
+        ):
             return row
     return None

@@ -2,6 +2,7 @@
 
 The best match is the smallest volume that is large enough and has the claim's classes, volume mode, access modes and
 selected labels. If a volume is pre-bound to the claim, no other is considered, and its storage class does not matter.
+Upstream's controller would first try the volumes that have fewer access modes than the pre-bound one.
 
 Upstream: pkg/controller/volume/persistentvolume/index.go and volume.FindMatchingVolume in component-helpers.
 """

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field, owner_reference, with_fields
 
 POD = {
@@ -34,3 +35,9 @@ def test_an_object_has_one_controlling_owner():
     assert controller_of(owned) is reference
     assert controller_of(POD) is None
     assert (reference["controller"], reference["blockOwnerDeletion"]) == (True, True)
+
+
+def test_the_conditions_of_a_custom_resource_can_have_any_form():
+    assert is_ready({"status": {"conditions": [{"reason": "Started"}, "Ready", {"type": "Ready", "status": "True"}]}})
+    for status in ("Ready", {"conditions": {"Ready": "True"}}, {"conditions": 2}):
+        assert not is_ready({"status": status})

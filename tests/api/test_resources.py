@@ -1,7 +1,12 @@
 from __future__ import annotations
 
+import gzip
+from pathlib import Path
+
 import pytest
 
+from kubesim.api import json_codec
+from kubesim.api.custom_resources import priority_of
 from kubesim.api.resources import (
     API_GROUPS,
     BY_KIND,
@@ -17,35 +22,31 @@ from kubesim.api.resources import (
 )
 
 
-def test_the_core_group_matches_a_real_server():
-    printed = [(row.plural, row.short_names, row.namespaced, row.kind) for row in resources_of_group("", "v1")]
-    assert printed == [
-        ("bindings", (), True, "Binding"),
-        ("componentstatuses", ("cs",), False, "ComponentStatus"),
-        ("configmaps", ("cm",), True, "ConfigMap"),
-        ("endpoints", ("ep",), True, "Endpoints"),
-        ("events", ("ev",), True, "Event"),
-        ("limitranges", ("limits",), True, "LimitRange"),
-        ("namespaces", ("ns",), False, "Namespace"),
-        ("nodes", ("no",), False, "Node"),
-        ("persistentvolumeclaims", ("pvc",), True, "PersistentVolumeClaim"),
-        ("persistentvolumes", ("pv",), False, "PersistentVolume"),
-        ("pods", ("po",), True, "Pod"),
-        ("podtemplates", (), True, "PodTemplate"),
-        ("replicationcontrollers", ("rc",), True, "ReplicationController"),
-        ("resourcequotas", ("quota",), True, "ResourceQuota"),
-        ("secrets", (), True, "Secret"),
-        ("serviceaccounts", ("sa",), True, "ServiceAccount"),
-        ("services", ("svc",), True, "Service"),
-    ]
+def test_the_resources_match_the_discovery_of_a_real_server():
+    recording = json_codec.loads(gzip.decompress((Path(__file__).parents[1] / "golden/discovery.json.gz").read_bytes()))
+    assert set(recording) == {row.api_version for row in SERVED}
+    for api_version, entries in recording.items():
+        group, _, version = api_version.rpartition("/")
+        rows = resources_of_group(group, version)
+        real = {entry["name"]: entry for entry in entries}
+        assert [row.plural for row in rows] == [name for name in real if "/" not in name]
+        subresources = {f"{row.plural}/{name}" for row in rows for name in row.subresources}
+        assert subresources == {name for name in real if "/" in name}
+        for row in rows:
+            entry = real[row.plural]
+            assert (row.kind, row.singular, row.namespaced) == (
+                entry["kind"],
+                entry["singularName"],
+                entry["namespaced"],
+            )
+            assert list(row.verbs) == entry["verbs"], row.plural
+            assert list(row.short_names) == entry.get("shortNames", [])
+            assert list(row.categories) == entry.get("categories", [])
 
 
-def test_the_category_all_matches_a_real_server():
-    found = {row.qualified for row in RESOURCES if "all" in row.categories}
-    assert found == {
-        "pods", "replicationcontrollers", "services", "daemonsets.apps", "deployments.apps", "replicasets.apps",
-        "statefulsets.apps", "horizontalpodautoscalers.autoscaling", "cronjobs.batch", "jobs.batch",
-    }  # fmt: skip
+def test_versions_are_ordered_by_stability_then_by_number_then_alphabetically():
+    versions = ["v3", "v1", "v4beta2", "v4beta1", "v5alpha1", "new", "newer", "old"]
+    assert sorted(versions, key=priority_of) == versions[::-1]
 
 
 def test_every_resource_has_a_served_group_and_every_group_has_resources():
@@ -71,6 +72,7 @@ def test_each_listable_resource_is_stored_once():
     [
         ("po", "pods"), ("pod", "pods"), ("Deployment", "deployments.apps"), ("deploy", "deployments.apps"),
         ("jobs.batch", "jobs.batch"), ("ev", "events"), ("events.events.k8s.io", "events.events.k8s.io"),
+        ("deployment.v1.apps", "deployments.apps"), ("pods.v1.", "pods"),
         ("crds", "customresourcedefinitions.apiextensions.k8s.io"), ("netpol", "networkpolicies.networking.k8s.io"),
     ],
 )  # fmt: skip

@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from urllib.parse import urlsplit
 
-from kubesim.api.custom_resources import ESTABLISHED, NAMES_ACCEPTED, condition_of
+from kubesim.api.conditions import condition
+from kubesim.api.custom_resources import ESTABLISHED, NAMES_ACCEPTED
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
@@ -29,17 +30,17 @@ MISSING = "MissingAnnotation"
 
 def with_condition(definition: Object, kind: str, status: str, reason: str, message: str, now: str) -> Object:
     """Returns the CRD with a condition set. `lastTransitionTime` changes only with the status."""
-    old = condition_of(definition, kind)
-    since = old.get("lastTransitionTime") if old is not None and old.get("status") == status else None
+    old = condition(definition, kind)
+    since = old.get("lastTransitionTime") if old.get("status") == status else None
     result = {"type": kind, "status": status, "lastTransitionTime": since or now, "reason": reason, "message": message}
     result = {name: value for name, value in result.items() if value}
     if result == old:
         return definition
     conditions = (definition.get("status") or {}).get("conditions") or []
-    if old is None:
+    if not old:
         conditions = [*conditions, result]
     else:
-        conditions = [result if condition.get("type") == kind else condition for condition in conditions]
+        conditions = [result if each.get("type") == kind else each for each in conditions]
     return with_fields(definition, {"conditions": conditions}, "status")
 
 
@@ -80,12 +81,12 @@ def with_accepted_names(definition: Object, others: Iterable[Object], now: str) 
 
 def _with_established(definition: Object, *, accepted: bool, now: str) -> Object:
     """Established starts as False; once True it stays True."""
-    old = condition_of(definition, ESTABLISHED)
-    if old is not None and old.get("status") == "True":
+    old = condition(definition, ESTABLISHED)
+    if old.get("status") == "True":
         return definition
     if accepted:
         return with_condition(definition, ESTABLISHED, "False", "Installing", INITIAL_NAMES, now)
-    if old is None:
+    if not old:
         message = "not all names are accepted"
         return with_condition(definition, ESTABLISHED, "False", "NotAccepted", message, now)
     return definition

@@ -55,10 +55,10 @@ def subresource_of(resource: Resource, subresource: str) -> Subresource:
 
 
 def verbs_of(resource: Resource) -> list[str]:
-    """Returns a resource's verbs, sorted unless it is a custom resource. Namespaces have no deletecollection."""
+    """Returns a resource's verbs, sorted unless it is a custom resource."""
     if resource.custom:
         return list(resource.verbs)
-    return sorted(verb for verb in resource.verbs if (resource.plural, verb) != ("namespaces", "deletecollection"))
+    return sorted(resource.verbs)
 
 
 class Discovery:

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.custom_resources import condition_of
+from kubesim.api.conditions import condition
 from kubesim.api.errors import (
     AlreadyExistsError,
     BadRequestError,
@@ -43,8 +43,8 @@ async def test_a_crd_is_established_at_once_and_then_its_kind_is_served(
         assert sim.clock.now() - began < 0.000_01
         assert api.server.catalogue.find("example.com/v1", "vases") is not None
         found = (await api.get(CUSTOM_RESOURCE_DEFINITIONS, "vases.example.com", namespace="")).object
-        assert condition_of(found, "NamesAccepted")["reason"] == "NoConflicts"
-        assert condition_of(found, "Established")["reason"] == "InitialNamesAccepted"
+        assert condition(found, "NamesAccepted")["reason"] == "NoConflicts"
+        assert condition(found, "Established")["reason"] == "InitialNamesAccepted"
         assert found["status"]["acceptedNames"] == {
             "plural": "vases", "singular": "vase", "kind": "Vase", "listKind": "VaseList",
         }  # fmt: skip
@@ -134,9 +134,9 @@ async def test_a_second_crd_with_the_same_kind_waits_until_the_first_is_deleted(
         await api.create(CUSTOM_RESOURCE_DEFINITIONS, definitions.make("urns"), namespace="")
         await asyncio.sleep(0.01)
         found = (await api.get(CUSTOM_RESOURCE_DEFINITIONS, "urns.example.com", namespace="")).object
-        condition = condition_of(found, "NamesAccepted")
-        assert (condition["status"], condition["reason"]) == ("False", "ListKindConflict")
-        assert condition_of(found, "Established")["reason"] == "NotAccepted"
+        accepted = condition(found, "NamesAccepted")
+        assert (accepted["status"], accepted["reason"]) == ("False", "ListKindConflict")
+        assert condition(found, "Established")["reason"] == "NotAccepted"
         assert api.server.catalogue.find("example.com/v1", "urns") is None
 
 
@@ -150,7 +150,7 @@ async def test_deleting_a_crd_deletes_its_objects_first(sim: Simulation, boot: A
         await api.delete(CUSTOM_RESOURCE_DEFINITIONS, "vases.example.com", namespace="")
         await asyncio.sleep(1)
         found = (await api.get(CUSTOM_RESOURCE_DEFINITIONS, "vases.example.com", namespace="")).object
-        assert condition_of(found, "Terminating")["reason"] == "InstanceDeletionInProgress"
+        assert condition(found, "Terminating")["reason"] == "InstanceDeletionInProgress"
         with pytest.raises(ForbiddenError, match="while custom resource definition is terminating"):
             await api.create(row, definitions.vase("three"))
         assert [stored.name for stored in (await api.list(row)).items] == ["one"]
@@ -387,7 +387,7 @@ async def test_an_api_service_reports_what_its_service_lacks(
 
     async def reason() -> str:
         await asyncio.sleep(60)
-        return condition_of((await api.get(API_SERVICES, "v1.a.b")).object, "Available")["reason"]
+        return condition((await api.get(API_SERVICES, "v1.a.b")).object, "Available")["reason"]
 
     async def discover_nothing(_message: object) -> tuple[()]:
         return ()

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.errors import BadRequestError, ConflictError, InvalidError, NotFoundError
-from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, PODS, REPLICATION_CONTROLLERS
+from kubesim.api.errors import BadRequestError, ConflictError, InvalidError, MethodNotSupportedError, NotFoundError
+from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, NAMESPACES, PODS, REPLICATION_CONTROLLERS
 from kubesim.api.wire import DELETED, MODIFIED
 from kubesim.apiserver.admission.plugin import AdmissionPlugin, Attributes, Target
 from kubesim.sim import Simulation
@@ -180,6 +180,12 @@ async def test_a_collection_is_deleted_by_selector(sim: Simulation, boot: Any) -
         response = await api.call("deletecollection", CONFIG_MAPS, label_selector="tier=x")
         assert [item.name for item in response.items] == ["a", "c"]
         assert [item.name for item in (await api.list(CONFIG_MAPS)).items] == ["b"]
+
+
+async def test_namespaces_cannot_be_deleted_as_a_collection(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        with pytest.raises(MethodNotSupportedError, match="does not allow this method"):
+            await api.call("deletecollection", NAMESPACES, label_selector="tier=x")
 
 
 async def test_a_dry_run_deletes_nothing(sim: Simulation, boot: Any) -> None:
