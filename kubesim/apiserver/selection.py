@@ -3,6 +3,8 @@
 A field selector (`spec.nodeName=node-1,status.phase!=Running`) supports only =, == and !=, and only the fields that the
 kind declares (`Resource.selectable_fields`). Commas, equals signs and backslashes in a value are escaped with a
 backslash.
+
+Left out: upstream's choice among several errors in one label selector.
 Upstream: SelectionPredicate in k8s.io/apiserver/pkg/storage, k8s.io/apimachinery/pkg/fields/selector.go, and
 ToSelectableFields of each registry strategy.
 """
@@ -15,6 +17,7 @@ from functools import lru_cache
 from typing import Any
 
 from kubesim.api.errors import BadRequestError
+from kubesim.api.go_text import go_quote
 from kubesim.api.resources import METADATA_FIELDS, Resource
 from kubesim.api.selectors import Selector, parse_label_selector
 from kubesim.api.stored import Object
@@ -40,9 +43,9 @@ class SelectionPredicate:
         self.namespace = namespace if resource.namespaced else ""
         self._namespaced = resource.namespaced
         try:
-            self.fields = parse_field_selector(options.field_selector)
             labels = parse_label_selector(options.label_selector)
             _check_labels(labels)
+            self.fields = parse_field_selector(options.field_selector, is_custom=resource.custom)
         except ValueError as error:
             raise BadRequestError(str(error)) from None
         if message := self.fields.unsupported(resource, error_format):
@@ -89,7 +92,7 @@ def _check_labels(labels: Selector) -> None:
 
 def _check_label_part(path: str, text: str, problems: Sequence[str]) -> None:
     if problems:
-        raise ValueError(f'unable to parse requirement: {path}: Invalid value: "{text}": {"; ".join(problems)}')
+        raise ValueError(f"unable to parse requirement: {path}: Invalid value: {go_quote(text)}: {'; '.join(problems)}")
 
 
 def _compile(labels: Selector, fields: FieldSelector) -> Matches | None:
@@ -105,9 +108,10 @@ class FieldSelector:
 
     __slots__ = ("_readers", "requirements")
 
-    def __init__(self, requirements: tuple[FieldRequirement, ...] = ()) -> None:
+    def __init__(self, requirements: tuple[FieldRequirement, ...] = (), *, is_custom: bool = False) -> None:
         self.requirements = requirements
-        self._readers = tuple((field_reader(path), op == "=", value) for path, op, value in requirements)
+        reader = _path_reader if is_custom else field_reader
+        self._readers = tuple((reader(path), op == "=", value) for path, op, value in requirements)
 
     @property
     def empty(self) -> bool:
@@ -142,24 +146,31 @@ class FieldSelector:
 
 
 @lru_cache(256)  # A client repeats its list's selector in every watch.
-def parse_field_selector(text: str) -> FieldSelector:
+def parse_field_selector(text: str, *, is_custom: bool = False) -> FieldSelector:
     """Parses the `fieldSelector` query parameter. Raises ValueError if it is malformed."""
-    return FieldSelector(tuple(_parse_requirement(term, text) for term in _split(text) if term))
+    terms = sorted(term for term in _split(text) if term not in ("=", "==", "!="))
+    return FieldSelector(tuple(_parse_requirement(term, text) for term in terms), is_custom=is_custom)
 
 
 def field_reader(path: str) -> Callable[[dict[str, Any]], str]:
-    """Returns a function that reads a field of an object as a string, for comparison with a selector."""
+    """Returns a function that reads a field of a built-in kind as a string, for comparison with a selector."""
     if path == "source":
         return _event_source
     if path == "status.successful":  # The selector of Jobs is not named after its field.
-        return lambda job: str((job.get("status") or {}).get("succeeded", 0))
+        return _path_reader("status.succeeded", "0")
+    return _path_reader(path, _ABSENT.get(path, ""))
+
+
+def _path_reader(path: str, absent: str = "") -> Callable[[dict[str, Any]], str]:
     names = tuple(path.split("."))
-    absent = _ABSENT.get(path, "")
 
     def read(obj: dict[str, Any]) -> str:
         value: Any = obj
         for name in names:
-            value = value.get(name)
+            try:
+                value = value.get(name)
+            except AttributeError:  # A custom resource that was stored with an earlier schema.
+                return absent
             if value is None:
                 return absent
         if value is True or value is False:
@@ -175,12 +186,12 @@ def _event_source(event: dict[str, Any]) -> str:
 
 
 def _split(text: str) -> list[str]:
-    """The terms between commas that are not escaped."""
-    return [term.strip() for term in re.findall(r"(?:\\.|[^\\,])+", text)]
+    """The terms between commas that are not escaped. Spaces are part of a term."""
+    return re.findall(r"(?:\\.|[^,])+", text)
 
 
 def _parse_requirement(term: str, text: str) -> FieldRequirement:
-    match = re.fullmatch(r"((?:\\.|[^\\=!])*)(==|!=|=)(.*)", term, re.DOTALL)
+    match = re.fullmatch(r"(.*?)(==|!=|=)(.*)", term, re.DOTALL)
     if match is None:
         raise ValueError(f"invalid selector: '{text}'; can't understand '{term}'")
     return match[1], "!=" if match[2] == "!=" else "=", _unescape(match[3])

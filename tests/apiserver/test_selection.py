@@ -4,9 +4,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubesim.api.resources import DEPLOYMENTS, EVENTS, JOBS, NODES, PODS
+from kubesim.api.errors import BadRequestError
+from kubesim.api.resources import DEPLOYMENTS, EVENTS, JOBS, NODES, PODS, Resource
+from kubesim.api.wire import Options
 from kubesim.apiserver.kinds.batch.job import JobStrategy
-from kubesim.apiserver.selection import parse_field_selector
+from kubesim.apiserver.selection import SelectionPredicate, parse_field_selector
 
 POD = {"metadata": {"name": "web", "namespace": "a"}, "spec": {"nodeName": "n1"}, "status": {"phase": "Running"}}
 
@@ -16,8 +18,8 @@ POD = {"metadata": {"name": "web", "namespace": "a"}, "spec": {"nodeName": "n1"}
     [
         ("", True), ("spec.nodeName=n1", True), ("spec.nodeName==n1", True), ("spec.nodeName=n2", False),
         ("spec.nodeName!=n2", True), ("spec.nodeName=n1,status.phase!=Running", False), ("status.podIP=", True),
-        ("metadata.name=web, metadata.namespace=a", True), ("spec.hostNetwork=false", True),
-        ("spec.schedulerName!=x", True),
+        ("metadata.name=web,metadata.namespace=a", True), ("spec.hostNetwork=false", True),
+        ("spec.schedulerName!=x", True), ("metadata.name=web ", False), ("!=", True),
     ],
 )  # fmt: skip
 def test_a_field_selector_selects_by_a_few_fields(text, selected):
@@ -82,3 +84,26 @@ def test_escaped_values_survive_a_round_trip(value):
     selector = parse_field_selector(f"metadata.name={escaped}")
     assert selector.requirements == (("metadata.name", "=", value),)
     assert parse_field_selector(str(selector)).requirements == selector.requirements
+
+
+@pytest.mark.parametrize(
+    ("labels", "fields", "message"),
+    [
+        ("", "metadata.name=a, metadata.namespace=b", '" metadata.namespace" is not a known field selector'),
+        ("", "metadata.name=a\\", "invalid escape sequence"),
+        ("", "z=1,a!b=2", '"a!b" is not a known field selector'),
+        ('a="b"', "a", r'values[0][a]: Invalid value: "\"b\""'),
+    ],
+)
+def test_an_invalid_selector_is_rejected_with_its_first_error(labels, fields, message):
+    with pytest.raises(BadRequestError) as caught:
+        SelectionPredicate(DEPLOYMENTS, "", Options(label_selector=labels, field_selector=fields))
+    assert message in caught.value.message
+
+
+@pytest.mark.parametrize("text", ["source=git", "status.replicas=", "status.successful=2", "source.url="])
+def test_the_fields_of_a_custom_resource_are_read_as_they_are_stored(text):
+    resource = Resource("example.com", "v1", "App", "apps", selectable_fields=(text.partition("=")[0],), custom=True)
+    matches = SelectionPredicate(resource, "", Options(field_selector=text)).matches
+    assert matches is not None
+    assert matches({"source": "git", "status": {"successful": 2}})
