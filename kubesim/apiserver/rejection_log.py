@@ -58,12 +58,13 @@ class RejectionLog:
         if is_dry_run(request) or len(name) + len(request.namespace) > 2 * NAME_LENGTH_MAX:
             return
         kind = request.resource.kind
-        is_generated = not request.name and not _requested_name(request) and bool(metadata.get("generateName"))
+        is_create = request.verb == "create" and not request.name
+        is_generated = is_create and not _requested_name(request) and bool(metadata.get("generateName"))
         if is_generated:
             name = metadata["generateName"][:NAME_LENGTH_MAX]
         subject = _subject(kind, request.namespace, name)
         target = f"a new {kind}" if is_generated else f"{kind} {name}"
-        owner = None if request.name else _owner_subject(request.namespace, rejection.obj)
+        owner = _owner_subject(request.namespace, rejection.obj) if is_create else None
         if owner is not None:
             owner_kind, _, key = owner.partition(" ")
             for_owner = f"{target} for {owner_kind} {key.rpartition('/')[2]}"

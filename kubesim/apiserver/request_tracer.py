@@ -10,6 +10,7 @@ Upstream has no counterpart; the closest is the audit log.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -33,6 +34,7 @@ CREDENTIALS: dict[type, str] = {ClientCertificate: "certificate", BearerToken: "
 IMPLIED_GROUPS = (AUTHENTICATED, "system:serviceaccounts")
 POD_NAME = "authentication.kubernetes.io/pod-name"  # The Pod that a token is bound to.
 OBSERVER = "observer"  # The client that records the run. It is no part of the cluster.
+QUOTED_PATCH = re.compile(r'(?<=patch: Invalid value: )"(?:\\.|[^"\\])*"')  # It can be the whole patched object.
 # Requests that write nothing are limited, because a client can send any number of them at one instant.
 BURST = 200
 REFILL_PER_SECOND = 5.0
@@ -75,7 +77,7 @@ class RequestTracer:
         """Records a request that failed authentication (`user` is None) or authorization."""
         if REQUEST in self.details:
             stage = Stage.AUTHENTICATION if user is None else Stage.AUTHORIZATION
-            self._emit(_describe_request(request, user) | _describe_error(error, stage))
+            self._emit(_describe_request(request, user) | _describe_error(request, error, stage))
 
     def failed(self, request: Request, context: RequestContext, error: ApiError) -> None:
         """Records an authorized request that failed."""
@@ -93,7 +95,7 @@ class RequestTracer:
             fields["rule"] = rejection.explanation.decision.rule.id
         if rejection is not None and not request.name:
             fields["name"] = shorten((rejection.obj.get("metadata") or {}).get("name") or "")
-        self._emit(fields | _describe_error(error, stage))
+        self._emit(fields | _describe_error(request, error, stage))
 
     def succeeded(self, request: Request, context: RequestContext, response: Response) -> None:
         """Records a successful request, as soon as the watch cache has dispatched the event of its last write."""
@@ -214,8 +216,9 @@ def _describe_progress(progress: RequestProgress) -> Object:
     return fields | {stage.value: plugins for stage, plugins in progress.plugins.items()}
 
 
-def _describe_error(error: ApiError, stage: Stage) -> Object:
-    return {"code": error.code, "reason": error.reason, "message": shorten(error.message), "refused_at": stage.value}
+def _describe_error(request: Request, error: ApiError, stage: Stage) -> Object:
+    message = QUOTED_PATCH.sub("REDACTED", error.message) if request.resource == SECRETS else error.message
+    return {"code": error.code, "reason": error.reason, "message": shorten(message), "refused_at": stage.value}
 
 
 def _group_by_program(watchers: Iterable[Watcher]) -> dict[str, list[Watcher]]:

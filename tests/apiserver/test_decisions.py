@@ -302,3 +302,13 @@ async def test_a_graceful_deletion_ends_with_a_second_delete(sim: Simulation, bo
         deciding(sim, WEB, "deletion.awaits-kubelet", node="n1", grace=5)
         await api.delete(PODS, "web", {"gracePeriodSeconds": 0})
         deciding(sim, WEB, "deletion.confirmed", client="test")
+
+
+async def test_a_denied_deletecollection_is_recorded_for_the_denied_object(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        stored = await api.create(CONFIG_MAPS, {"metadata": owned_pod()["metadata"]})
+        listen(sim, "deny.b.c", lambda _: {"allowed": False, "status": {"message": "no"}})
+        await configure(api, VALIDATING_WEBHOOKS, hook("deny.b.c"))
+        await refusal(api.call("deletecollection", CONFIG_MAPS))
+        deciding(sim, stored, "admission.webhook-denied", verb="delete", target=f"ConfigMap {stored.name}")
+        assert sim.decisions.count == 1

@@ -170,3 +170,13 @@ def test_changes_name_their_fields() -> None:
     new = {"a": 1, "b": {"c": "d"}, "items": [{"x": 2}], "names": ["c"], "volumes": [{"name": "data"}]}
     changes = ["b.c = d", "items[0].x = 2", "names = [c]", "volumes += data", "gone removed"]
     assert list(describe_changes(old, new, redacts=False)) == changes
+
+
+async def test_the_error_of_a_patch_does_not_reveal_a_secret(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(SECRETS, {"metadata": {"name": "s"}, "data": {"key": "c2VjcmV0"}})
+        sim.trace.enable_details((REQUEST,))
+        error = await refusal(api.patch(SECRETS, "s", {"data": {"other": "not base64"}}))
+        assert "c2VjcmV0" in error.message
+        assert "c2VjcmV0" not in traced(sim)[-1]["message"]
+        assert "illegal base64" in traced(sim)[-1]["message"]
