@@ -44,6 +44,7 @@ from kubesim.apiserver.host import ServerInterface
 from kubesim.apiserver.kinds.core.service import SERVICE_NETWORK, ServiceStrategy
 from kubesim.apiserver.kinds.scheduling import SYSTEM_PRIORITY_CLASSES
 from kubesim.apiserver.registry.create import create
+from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.storage import OutdatedError
 from kubesim.apiserver.watch_cache import WatchCache
 
@@ -226,6 +227,27 @@ def sync_node_pods(cache: WatchCache, pods: NodePods) -> None:
             pods.set(key, stored)
 
     cache.subscribe(pods.set, on_relist)
+
+
+def sync_pools(cache: WatchCache, strategy: Strategy) -> None:
+    """Keeps a strategy's allocators in sync with the watch cache of its resource."""
+    keys: set[str] = set()
+
+    def on_change(key: str, stored: Stored | None) -> None:
+        strategy.sync_pools(key, stored)
+        if stored is None:
+            keys.discard(key)
+        else:
+            keys.add(key)
+
+    def on_relist() -> None:
+        for key in sorted(keys):
+            on_change(key, None)
+        for stored in cache.ordered():
+            on_change(stored.key, stored)
+
+    on_relist()
+    cache.subscribe(on_change, on_relist)
 
 
 def sync_service_cidrs(server: ServerInterface) -> None:

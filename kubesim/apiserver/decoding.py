@@ -37,6 +37,7 @@ from kubesim.apiserver.defaulting import (
 
 NO_KIND = Resource("", "", "", "")
 SCHEME = "pkg/api/legacyscheme/scheme.go:30"
+BETA_EVICTION = "policy/v1beta1"  # The eviction subresource still accepts this version.
 # The packages of internal types, if they differ from the name of the group.
 PACKAGES = {"": "core", "events.k8s.io": "core"}
 
@@ -80,7 +81,7 @@ class Decoder:
         changed = [name for name, value in wanted.items() if old.get(name, LEFT_OUT) is not value]
         if changed or context.request.options.duplicate_fields:
             self._decode_fields(obj, changed, old, context)
-        if changed not in ([], ["metadata"]) or len(obj) < len(old):
+        if changed not in ([], ["metadata"]) or len(obj) < len(old) or _has_lost_labels(obj, old):
             obj.setdefault("metadata", {})
             obj = dict(self._set_defaults(obj, old))
         return obj
@@ -89,7 +90,7 @@ class Decoder:
         """Like `decode_update`, but without defaulting, since a status update ignores the spec."""
         obj = dict(wanted)
         changed = [name for name, value in wanted.items() if old.get(name, LEFT_OUT) is not value]
-        if changed:
+        if changed or context.request.options.duplicate_fields:
             self._decode_fields(obj, changed, old, context)
             self._complete_status(obj, context)
         if obj.get("status") is None and self.node is not None and not self.resource.custom:
@@ -153,10 +154,17 @@ class Decoder:
         return decoded.object
 
 
+def _has_lost_labels(obj: Object, old: Object) -> bool:
+    """Whether an update removes all labels. Some kinds then default them from their Pod template."""
+    return "labels" in old.get("metadata", ()) and not obj["metadata"].get("labels")
+
+
 def decode_unstored(resource: Resource, request: Request) -> tuple[Object, tuple[str, ...]]:
     """Decodes a body that is never stored, such as an Eviction or a review. Also returns the warnings."""
     if not isinstance(request.body, dict):
         raise BadRequestError(f"the object provided is unrecognized (must be of type {resource.kind})")
+    is_beta_eviction = resource.kind == "Eviction" and request.body.get("apiVersion") == BETA_EVICTION
+    check_kind(resource, request.body, BETA_EVICTION if is_beta_eviction else resource.api_version)
     options = request.options
     mode = options.field_validation or WARN
     try:

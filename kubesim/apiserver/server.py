@@ -63,6 +63,7 @@ from kubesim.apiserver.boot import (
     store_boot_objects,
     store_system_namespaces,
     sync_node_pods,
+    sync_pools,
     sync_rbac_index,
     sync_service_cidrs,
 )
@@ -450,14 +451,14 @@ class ApiServer:
         """Keeps the ClusterIP and NodePort allocators in sync with objects that other API servers write."""
         for registry in self.registries.values():
             if registry.strategy.uses_pools:
-                for stored in registry.cache.ordered():
-                    registry.strategy.sync_pools(stored.key, stored)
-                registry.cache.subscribe(registry.strategy.sync_pools)
+                sync_pools(registry.cache, registry.strategy)
         sync_service_cidrs(self)
 
     def _no_route_error(self, request: Request) -> ApiError:
         resource = request.resource
         subresource = request.subresource
+        if request.verb == "watch" and "list" in resource.verbs and "watch" not in resource.verbs:
+            return MethodNotSupportedError(f'watch is not supported on resources of kind "{resource.qualified}"')
         if self.aggregation.serves(resource):
             return MethodNotSupportedError(UNKNOWN_METHOD)
         if any(key[:3] == (resource.group, resource.plural, subresource) for key in self._routes):

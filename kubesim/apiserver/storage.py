@@ -127,8 +127,7 @@ class Storage:
         if not response.succeeded:
             raise OutdatedError(self._current_object(current.key, response))
         stored = at_revision(current, response.revision)
-        self.latest.pop(current.key, None)
-        self._record_write(stored, context, "delete")
+        self._record_write(current.key, stored, context, "delete")
         return stored
 
     def observe(self, key: str, event_kv: KeyValue, previous: Stored | None, *, deleted: bool) -> Stored:
@@ -136,8 +135,9 @@ class Storage:
         self._observed = max(self._observed, event_kv.mod_revision)
         stored = self._written.pop(event_kv.mod_revision, None)
         if stored is not None:
-            return stored
-        if deleted:
+            if not deleted:  # After our delete, a late event may have put the object back into `latest`.
+                return stored
+        elif deleted:
             assert previous is not None, "etcd reports the deletion only of what was there"
             stored = at_revision(previous, event_kv.mod_revision)
         else:
@@ -172,8 +172,7 @@ class Storage:
             raise OutdatedError(self._current_object(key, response))
         metadata["resourceVersion"] = str(response.revision)
         stored = Stored(response.revision, obj)
-        self.latest[key] = stored
-        self._record_write(stored, context, "put")
+        self._record_write(key, stored, context, "put")
         return stored
 
     def _encode(self, obj: Object) -> bytes:
@@ -193,11 +192,15 @@ class Storage:
         assert isinstance(found, RangeResponse), "the failure branch of our transactions reads the key"
         return self.to_stored(key, found.kvs[0]) if found.kvs else None
 
-    def _record_write(self, stored: Stored, context: RequestContext, operation: str) -> None:
+    def _record_write(self, key: str, stored: Stored, context: RequestContext, operation: str) -> None:
         if context.progress is not None:
-            context.progress.writes.append((stored.revision, operation, self.prefix + stored.key))
-        if stored.revision > self._observed:  # Otherwise the watch event arrived before the response.
+            context.progress.writes.append((stored.revision, operation, self.prefix + key))
+        if stored.revision > self._observed:  # Otherwise the watch event arrived first, maybe with newer ones.
             self._written[stored.revision] = stored
+            if operation == "put":
+                self.latest[key] = stored
+            else:
+                self.latest.pop(key, None)
         request = context.request
         label = f"{request.verb} {request.resource.plural}/{request.subresource}".removesuffix("/")
         self._trace.wrote(stored.revision, context.by, request.causes, sys.intern(label), request.command)

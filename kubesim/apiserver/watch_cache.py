@@ -8,6 +8,7 @@ reached it.
 In a cluster of 5,000 nodes, 5,000 kubelets each watch the Pods of their node. Testing every selector for every change
 would be too slow, so `IndexedWatchers` groups the watchers by the value of an indexed field or by namespace.
 
+Left out: 429 responses during a relist, the last bookmark before a watch times out, and repeating an unchanged one.
 Upstream: k8s.io/apiserver/pkg/storage/cacher.
 """
 
@@ -122,6 +123,7 @@ class WatchCache:
                     return
                 self.terminate_all_watchers()  # Changes were missed, and a watch must never have a gap.
                 await self.list_and_watch()
+                self.terminate_all_watchers()  # Those that started during the list have the same gap.
             except EtcdError:
                 await asyncio.sleep(RETRY_SECONDS)
 

@@ -6,13 +6,10 @@ from collections.abc import Iterator
 
 from kubesim.api.meta import field
 from kubesim.api.stored import Stored
-from kubesim.apiserver.omissions.finding import TEMPLATES, find_omissions
-from kubesim.apiserver.omissions.table import POD
+from kubesim.apiserver.omissions.finding import POD_PATHS, find_omissions
 from kubesim.history.imported import Source
 from kubesim.why.past import History
 from kubesim.why.statement import Statement
-
-POD_SPEC_PREFIXES = {POD: "", **TEMPLATES[POD]}
 
 
 def omissions(past: History, stored: Stored) -> Iterator[Statement]:
@@ -33,7 +30,7 @@ def _with_used(past: History, stored: Stored | None) -> Iterator[Stored]:
     yield stored
     if stored.object["kind"] == "PersistentVolumeClaim":
         yield from _with_used(past, past.get("PersistentVolume", field(stored.object, "spec.volumeName") or ""))
-    elif (prefix := POD_SPEC_PREFIXES.get(stored.object["kind"])) is not None:
+    elif (prefix := POD_PATHS.get(stored.object["kind"])) is not None:
         spec = field(stored.object, f"{prefix}spec") or {}
         yield from _with_used(past, past.get("RuntimeClass", spec.get("runtimeClassName") or ""))
         for volume in spec.get("volumes") or ():

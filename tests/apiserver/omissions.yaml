@@ -32,6 +32,17 @@
 - - spec.dataSource
   - PersistentVolumeClaim
   - spec: {accessModes: *modes, resources: {requests: *size}, dataSource: {kind: PersistentVolumeClaim, name: a}}
+- - spec.volumes[0].ephemeral.volumeClaimTemplate.spec.dataSourceRef
+  - Pod
+  - spec:
+      volumes:
+        - name: v
+          ephemeral:
+            volumeClaimTemplate:
+              spec:
+                accessModes: [ReadWriteOnce]
+                resources: {requests: {storage: 1Gi}}
+                dataSourceRef: {kind: PersistentVolumeClaim, name: original}
 - [parameters, VolumeAttributesClass, {driverName: a.io, parameters: {iops: "9"}}]
 - - metadata.annotations[nginx.ingress.kubernetes.io/canary]
   - Ingress

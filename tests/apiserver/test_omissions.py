@@ -109,3 +109,14 @@ async def test_an_empty_list_warns_if_a_real_cluster_has_such_objects(cluster: S
         (warning,) = await warnings(cluster, f"get {kind.lower()}")
         assert warning.startswith(f"the built-in {kind} objects are not ")
     assert await warnings(cluster, "get pods") == []
+
+
+@pytest.mark.parametrize("field", ["dataSource", "dataSourceRef"])
+def test_the_data_source_of_a_claim_template_is_reported(field: str) -> None:
+    claim = {"spec": {field: {"kind": "PersistentVolumeClaim", "name": "original"}}}
+    template = {"spec": {"volumes": [{"ephemeral": {"volumeClaimTemplate": claim}}]}}
+    obj = manifest("StatefulSet", "db", {"spec": {"template": template, "volumeClaimTemplates": [claim]}})
+    assert [finding.path for finding in find_omissions(obj)] == [
+        f"spec.template.spec.volumes[0].ephemeral.volumeClaimTemplate.spec.{field}",
+        f"spec.volumeClaimTemplates[0].spec.{field}",
+    ]

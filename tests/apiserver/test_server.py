@@ -7,8 +7,25 @@ from typing import Any
 import pytest
 
 from kubesim.api import json_codec
-from kubesim.api.errors import ForbiddenError, MethodNotSupportedError, NotFoundError, UnauthorizedError
-from kubesim.api.resources import CONFIG_MAPS, ENDPOINT_SLICES, LEASES, NAMESPACES, PODS, PRIORITY_CLASSES, SERVICES
+from kubesim.api.errors import (
+    BadRequestError,
+    ForbiddenError,
+    InvalidError,
+    MethodNotSupportedError,
+    NotFoundError,
+    UnauthorizedError,
+)
+from kubesim.api.resources import (
+    COMPONENT_STATUSES,
+    CONFIG_MAPS,
+    ENDPOINT_SLICES,
+    LEASES,
+    NAMESPACES,
+    PODS,
+    PRIORITY_CLASSES,
+    REPLICATION_CONTROLLERS,
+    SERVICES,
+)
 from kubesim.api.wire import BearerToken, ClientCertificate
 from kubesim.etcd import Member
 from kubesim.etcd.messages import RangeRequest
@@ -114,3 +131,41 @@ async def test_a_stopped_server_ends_its_watches(sim: Simulation, boot: Any) -> 
     async with boot(sim) as api:
         stream = await api.watch(PODS)
     assert list(await stream.next()) == []
+
+
+async def test_namespaces_cannot_be_deleted_as_a_collection(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        with pytest.raises(MethodNotSupportedError):
+            await api.call("deletecollection", NAMESPACES, label_selector="team=shop")
+
+
+async def test_component_statuses_cannot_be_watched(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        with pytest.raises(MethodNotSupportedError, match='watch is not supported on resources of kind "components'):
+            await api.watch(COMPONENT_STATUSES)
+
+
+async def test_the_kind_of_a_body_that_is_not_stored_is_checked(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.pod()
+        body = {"kind": "Eviction", "metadata": {"name": "web"}}
+        with pytest.raises(BadRequestError, match='no kind "Eviction" is registered for version "v1"'):
+            await api.call("create", PODS, "web", {**body, "apiVersion": "v1"}, subresource="eviction")
+        await api.call("create", PODS, "web", {**body, "apiVersion": "policy/v1beta1"}, subresource="eviction")
+
+
+async def test_removed_labels_get_their_defaults_again(sim: Simulation, boot: Any) -> None:
+    template = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "c", "image": "nginx"}]}}
+    removal = {"metadata": {"labels": None}}
+    async with boot(sim) as api:
+        await api.create(REPLICATION_CONTROLLERS, {"metadata": {"name": "web"}, "spec": {"template": template}})
+        assert (await api.patch(REPLICATION_CONTROLLERS, "web", removal)).metadata.labels == {"app": "web"}
+        namespace = await api.patch(NAMESPACES, "default", removal, subresource="status")
+        assert namespace.metadata.labels == {"kubernetes.io/metadata.name": "default"}
+
+
+async def test_a_status_patch_without_changes_reports_duplicate_fields(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        options = {"duplicate_fields": ("a",), "field_validation": "Strict"}
+        with pytest.raises(InvalidError, match="strict decoding error"):
+            await api.patch(NAMESPACES, "default", {"a": None}, subresource="status", **options)

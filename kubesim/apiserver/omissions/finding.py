@@ -5,6 +5,7 @@ Upstream has no counterpart; the warnings reach the client like those of `Warnin
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -16,11 +17,8 @@ from kubesim.apiserver.omissions.table import CLAIM, OMISSIONS, POD, Omission
 WARNING_PREFIX = "kubesim: "
 BUILT_IN = frozenset((resource.api_version, resource.kind) for resource in RESOURCES)
 WORKLOADS = ("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job")
-# The kinds that contain a template of a Pod or a PVC, each with the path to it.
-TEMPLATES = {
-    POD: {**dict.fromkeys(WORKLOADS, "spec.template."), "CronJob": "spec.jobTemplate.spec.template."},
-    CLAIM: {"StatefulSet": "spec.volumeClaimTemplates[]."},
-}
+# The kinds that are or contain a Pod, each with the path to it.
+POD_PATHS = {POD: "", **dict.fromkeys(WORKLOADS, "spec.template."), "CronJob": "spec.jobTemplate.spec.template."}
 # The users of Kubernetes' own components, if real ones are attached. They only copy what a user was warned about.
 COMPONENTS = ("system:apiserver", "system:kube-", "system:node:", "system:serviceaccount:kube-system:")
 
@@ -65,11 +63,22 @@ class _Node:
 def _tree_of(kind: str) -> _Node:
     root = _Node()
     for row in OMISSIONS:
-        prefix = "" if kind == row.kind else TEMPLATES.get(row.kind, {}).get(kind)
-        if prefix is not None:
+        for prefix in _paths_to(row.kind, kind):
             path = (prefix + row.path).replace("containers[]", "containers|initContainers[]").replace("[]", ".[]")
             root.add(path.split(".") if path else [], row)
     return root
+
+
+def _paths_to(part: str, kind: str) -> Iterator[str]:
+    """Yields the paths at which an object of `kind` has an object or a template of the kind `part`."""
+    if part == kind:
+        yield ""
+    elif part == POD and kind in POD_PATHS:
+        yield POD_PATHS[kind]
+    elif part == CLAIM and kind in POD_PATHS:
+        yield f"{POD_PATHS[kind]}spec.volumes[].ephemeral.volumeClaimTemplate."
+        if kind == "StatefulSet":
+            yield "spec.volumeClaimTemplates[]."
 
 
 def find_omissions(obj: Object) -> list[Finding]:

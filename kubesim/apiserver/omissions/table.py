@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from kubesim.api.stored import Object
 
 POD = "Pod"  # Its rows also apply to Pod templates, and its `containers` include the init containers.
-CLAIM = "PersistentVolumeClaim"  # Its rows also apply to the volumeClaimTemplates of a StatefulSet.
+CLAIM = "PersistentVolumeClaim"  # Its rows also apply to the PVC templates of StatefulSets and ephemeral volumes.
 NGINX = "nginx.ingress.kubernetes.io/"
 NGINX_SIMULATED = ("rewrite-target", "use-regex", "ssl-redirect", "force-ssl-redirect", "backend-protocol")
 NGINX_CONFIG_MAPS = ("ingress-nginx-controller", "tcp-services", "udp-services")
@@ -23,6 +23,7 @@ REMOTE_VOLUMES = (
 )
 NO_DEVICES = "no device is allocated, and Pods are scheduled and started without waiting for their ResourceClaims"
 NO_NFS_SERVER = "the server is not contacted, so the mount always succeeds and shows only what Pods wrote to that path"
+NO_DATA_SOURCE = "nothing is cloned or restored, and the volume starts empty"
 NO_ENFORCEMENT = "the profile must exist on the node, but it restricts nothing"
 
 
@@ -111,12 +112,8 @@ OMISSIONS = (
         lambda source, _: source.get("driver") != NETWORK_DISK_DRIVER,
         only="of a driver other than that of the addon `network-disk`",
     ),
-    Omission(
-        CLAIM,
-        "spec.dataSource",
-        "nothing is cloned or restored, and the volume starts empty",
-        only="(or `dataSourceRef`, which is copied to it)",
-    ),
+    Omission(CLAIM, "spec.dataSource", NO_DATA_SOURCE, only="(or `dataSourceRef`, which is copied to it)"),
+    Omission(CLAIM, "spec.dataSourceRef", NO_DATA_SOURCE, lambda _, obj: obj["kind"] != CLAIM, only="in a template"),
     Omission(
         "VolumeAttributesClass", "parameters", "a bound volume is not modified when its PVC changes to this class"
     ),

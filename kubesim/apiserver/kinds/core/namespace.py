@@ -63,6 +63,10 @@ class NamespaceStrategy(Strategy):
         reset_field(obj, old, "spec")
         self._set_name_label(obj)
 
+    def default_client_status(self, obj: Object, old: Object) -> None:  # noqa: ARG002
+        """Restores the phase and the name label."""
+        obj.update(default_namespace(obj))
+
     def validate_create(self, obj: Object) -> list[FieldError]:
         """Validates `spec.finalizers`."""
         problems = []
