@@ -39,6 +39,8 @@ TYPE = re.compile(r"^type (\w+)\s+(=\s*)?(.+?)(?:\s*//.*)?$")
 FIELD = re.compile(r"^\s*(?:(\w+)\s+)?([\w.*\[\]]+)\s+`(.*)`")
 EMBEDDED = re.compile(r"^\s*([\w.*]+)\s*`(.*)`")
 CONSTANT = re.compile(r'^\s*(\w+)\s+(\w+)\s*=\s*"([^"]*)"')
+CONVERTED_CONSTANT = re.compile(r'^\s*(\w+)\s*=\s*(\w+)\(("[^"]*"|v1\.\w+)\)')
+IMPORTED_CONSTANTS = {"v1.IPv4Protocol": "IPv4", "v1.IPv6Protocol": "IPv6"}
 IMPORT = re.compile(r'^\s*(?:import )?(?:(\w+)\s+)?"([\w./-]+)"$')
 
 
@@ -51,6 +53,7 @@ class Package:
         self.named: dict[str, str] = {}
         self.marks: dict[str, Marks] = {}
         self.words: dict[str, list[str]] = {}
+        self._constants: dict[str, str] = {}
         self._imports: dict[str, str] = {}
         self._aliases: dict[str, str] = {}
         for path in sorted(folder.glob("*.go")):
@@ -80,8 +83,10 @@ class Package:
                 elif declared[1][0].isupper() and not declared[3].startswith(("interface", "func")):
                     self.named[declared[1]] = self._qualified(declared[3])
                 marks = {}
-            elif constant := CONSTANT.match(line):
-                self.words.setdefault(constant[2], []).append(constant[3])
+            elif constant := CONSTANT.match(line) or CONVERTED_CONSTANT.match(line):
+                value = IMPORTED_CONSTANTS.get(constant[3], constant[3].strip('"'))
+                self.words.setdefault(constant[2], []).append(value)
+                self._constants[constant[1]] = value
             elif not line.strip().startswith("//"):
                 marks = {}
 
@@ -115,7 +120,8 @@ class Package:
             "\n".join((self._heading(name), *map(self._without_aliases, fields)))
             for name, fields in sorted(self.structs.items())
         ]
-        return "\n\n".join((["\n".join(named)] if named else []) + structs) + "\n"
+        text = "\n\n".join((["\n".join(named)] if named else []) + structs) + "\n"
+        return re.sub(r"default=ref\((\w+)\)", lambda match: f'default="{self._constants[match[1]]}"', text)
 
     def _without_aliases(self, field: str) -> str:
         name, type_, *rest = field.split(" ", 2)

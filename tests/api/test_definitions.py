@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+import gzip
+import json
 import re
 import shutil
 from collections.abc import Iterator
@@ -34,6 +36,14 @@ def test_an_enum_field_lists_its_values(schema: Schema) -> None:
     protocol = schema.definition(CORE + "ContainerPort")["properties"]["protocol"]
     assert protocol["enum"] == ["SCTP", "TCP", "UDP"]
     assert protocol["description"].endswith('\n\nPossible enum values:\n - `"SCTP"`\n - `"TCP"`\n - `"UDP"`')
+
+
+def test_defaults_and_enums_equal_those_of_a_real_server(schema: Schema) -> None:
+    recording = Path(__file__).parents[1] / "golden" / "openapi-fields.json.gz"
+    for name, recorded in json.loads(gzip.decompress(recording.read_bytes())).items():
+        for field, published in schema.definition(name)["properties"].items():
+            found = {key: published[key] for key in ("default", "enum") if key in published}
+            assert found == recorded.get(field, {}), f"{name}.{field}"
 
 
 def test_every_type_that_is_published_is_described() -> None:

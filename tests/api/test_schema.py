@@ -213,3 +213,30 @@ def test_converter_errors_differ_from_decoder_errors(schema):
         with pytest.raises(DecodeError) as caught:
             schema.convert("v1", "ConfigMap", {"apiVersion": "v1", "kind": "ConfigMap", **fields})
         assert str(caught.value) == words
+
+
+def test_an_empty_ca_bundle_is_dropped(schema):
+    decoded = schema.decode("apiregistration.k8s.io/v1", "APIService", {"spec": {"caBundle": ""}})
+    assert decoded.object == {"spec": {}}
+
+
+def test_at_most_100_unknown_fields_are_reported(schema):
+    assert len(schema.decode("v1", "Pod", {f"x{number}": 1 for number in range(120)}).warnings) == 100
+
+
+def test_a_whole_float_is_converted_to_an_int_or_string(schema):
+    converted = schema.convert("policy/v1", "PodDisruptionBudget", {"spec": {"minAvailable": 1.0}})
+    assert type(converted.object["spec"]["minAvailable"]) is int
+
+
+def test_the_subresources_and_nested_schemas_of_a_crd_are_typed(schema):
+    def decode(**version):
+        crd = {"spec": {"versions": [version]}}
+        return schema.decode("apiextensions.k8s.io/v1", "CustomResourceDefinition", crd).object["spec"]["versions"][0]
+
+    assert decode(subresources={"status": {"a": 1}}) == {"subresources": {"status": {}}}
+    with pytest.raises(DecodeError, match="cannot unmarshal bool"):
+        decode(subresources={"status": True})
+    assert decode(schema={"openAPIV3Schema": {"items": "string"}}) == {"schema": {"openAPIV3Schema": {}}}
+    with pytest.raises(DecodeError, match="boolean or JSON schema expected"):
+        decode(schema={"openAPIV3Schema": {"additionalProperties": []}})

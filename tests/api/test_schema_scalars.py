@@ -20,6 +20,7 @@ from kubesim.api.schema.scalars import (
     ("text", "canonical"),
     [
         ("2024-01-13T09:00:00Z", "2024-01-13T09:00:00Z"),
+        ("2024-01-13T9:00:00,5Z", "2024-01-13T09:00:00Z"),
         ("2024-01-13T09:00:00+02:00", "2024-01-13T07:00:00Z"),
         ("2024-01-13T09:00:00.999999999Z", "2024-01-13T09:00:00Z"),
     ],
@@ -32,7 +33,7 @@ def test_times_are_kept_in_utc_and_whole_seconds(text, canonical):
 
 def test_micro_times_always_have_six_decimals():
     assert canonical_micro_time("2024-01-13T09:00:00Z") == "2024-01-13T09:00:00.000000Z"
-    assert canonical_micro_time("2024-01-13T09:00:00.5-01:00") == "2024-01-13T10:00:00.500000Z"
+    assert canonical_micro_time("2024-01-13T09:00:00.500000-01:00") == "2024-01-13T10:00:00.500000Z"
     assert is_canonical_micro_time("2024-01-13T09:00:00.000000Z")
     assert not is_canonical_micro_time("2024-01-13T09:00:00Z")
 
@@ -59,7 +60,7 @@ def test_impossible_dates_and_trailing_text_are_refused(text):
 
 @pytest.mark.parametrize(
     ("text", "position"),
-    [("not base64!!", 3), ("abc", 0), ("YWJj=", 4), ("YQ=a", 2), ("YQ==YQ==", 4), ("YQ=", 3), ("YWJjZ", 4)],
+    [("not base64!!", 3), ("abc", 0), ("YWJj=", 4), ("YQ=a", 2), ("YQ==YQ==", 4), ("YQ=", 3), ("YWJjZ", 4), ("Y\n", 1)],
 )
 def test_invalid_base64_is_rejected_with_the_position(text, position):
     with pytest.raises(ValueError, match=f"^illegal base64 data at input byte {position}$"):
@@ -77,3 +78,20 @@ def test_base64_is_accepted_and_line_breaks_are_removed(data):
 
 def test_bytes_must_be_text():
     assert not is_canonical_bytes(5)
+
+
+def test_the_unused_bits_of_base64_are_cleared():
+    assert canonical_bytes("YR==") == "YQ=="
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("2024-01-13T09:00:00.123Z", 'cannot parse ".123Z" as ".000000"'),
+        ("2024-01-13T09:00:00.123456789Z", 'cannot parse "789Z" as "Z07:00"'),
+        ("2024-02-30T09:00:00.123456Z", ": day out of range"),
+    ],
+)
+def test_an_invalid_micro_time_is_rejected(text, message):
+    with pytest.raises(ValueError, match=message):
+        canonical_micro_time(text)

@@ -4,6 +4,7 @@ Each operation copies only the containers on its path. The real server does not 
 (`REFUSED`); here the reason is the error's cause. Upstream's library deviates from the RFC: negative list indexes
 count from the end, and a missing member of an object can be replaced, copied or tested, where it counts as null.
 
+Left out: upstream accepts the body `null` as an empty patch.
 Upstream: gopkg.in/evanphx/json-patch and k8s.io/apiserver/pkg/endpoints/handlers/patch.go.
 """
 
@@ -203,8 +204,10 @@ def _merge(target: Any, patch: Object) -> Object:
             result.pop(name, None)
         elif isinstance(value, dict):
             result[name] = _merge(result.get(name), value)
+        elif isinstance(value, list) and not isinstance(result.get(name), dict):
+            result[name] = without_null_members(value)
         else:
-            result[name] = without_null_members(value) if isinstance(value, list) else value
+            result[name] = value
     return result
 
 

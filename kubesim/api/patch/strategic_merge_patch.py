@@ -24,7 +24,11 @@ DELETE_PREFIX = "$deleteFromPrimitiveList/"
 ORDER_PREFIX = "$setElementOrder/"
 
 BAD_RETAIN_KEYS = "invalid patch format of retainKeys"
-BAD_DELETE_LIST = "invalid patch format of primitive list"
+# The errors for directives that lack the name of their list.
+INCOMPLETE_DIRECTIVES = {
+    "$deleteFromPrimitiveList": "invalid patch format of primitive list",
+    "$setElementOrder": "invalid patch format of setElementOrder list",
+}
 
 
 def apply_strategic_merge_patch(obj: Object, patch: Any, schema: Schema, gvk: tuple[str, str]) -> Object:
@@ -46,6 +50,8 @@ def merge_map(original: Object, patch: Object, node: Node | None) -> Object:
     if directives:
         patch = _retain_keys(result, patch)
         for name in directives:
+            if name in INCOMPLETE_DIRECTIVES:
+                raise BadRequestError(INCOMPLETE_DIRECTIVES[name])
             if name.startswith(ORDER_PREFIX):
                 patch = _merge_ordered(result, patch, name, node)
     for name, value in patch.items():
@@ -55,8 +61,8 @@ def merge_map(original: Object, patch: Object, node: Node | None) -> Object:
             result.pop(name, None)
         elif type(value) is str:  # Most values are strings, so skip the call for them.
             result[name] = value
-        elif type(value) is dict and DIRECTIVE in value and _original(result, name, node) is None:
-            result.pop(name, None)  # A directive has no effect on an absent field, not even `replace`.
+        elif type(value) is dict and DIRECTIVE in value and type(_original(result, name, node)) is not dict:
+            result.pop(name, None)  # Any directive, even `replace`, removes a field that is not an object.
         else:
             result[name] = _merge_value(result.get(name) or _original(result, name, node), name, value, node)
     return result
@@ -147,8 +153,22 @@ def _merge_ordered(result: Object, patch: Object, directive: str, node: Node | N
         merged = items or []
     else:
         merged = _merge_list(original or [], items or [], child)
+        if key:
+            original = _after_merge_in_place(original or [], items or [], key)
     result[name] = order_items(merged, order, original or [], key)
     return rest
+
+
+def _after_merge_in_place(original: ListOfMaps, patch: ListOfMaps, key: str) -> ListOfMaps:
+    """The original list after upstream's merge has reused its memory: for each deleted item, a new one is at its end.
+
+    This list decides the order, so a renamed item comes after the items that only the server has, and not before them.
+    """
+    if not any(item.get(DIRECTIVE) == "delete" for item in patch):
+        return original
+    remaining, changes = _special_items(original, patch, key)
+    added = [item for item in changes if _find(remaining, key, item[key]) is None]
+    return (remaining + added)[: len(original)]
 
 
 def _retain_keys(result: Object, patch: Object) -> Object:
@@ -170,9 +190,9 @@ def _retain_keys(result: Object, patch: Object) -> Object:
 def _delete_scalars(result: Object, directive: str, items: Any) -> None:
     """Removes items from a list of scalars."""
     name = directive.removeprefix(DELETE_PREFIX)
-    if not name or not isinstance(items, list):
-        raise BadRequestError(BAD_DELETE_LIST)
-    if isinstance(result.get(name), list):
+    if items is None:
+        result.pop(name, None)
+    elif isinstance(items, list) and isinstance(result.get(name), list):
         result[name] = [item for item in result[name] if item not in items]
 
 

@@ -16,7 +16,7 @@ from struct import pack, unpack
 from typing import Any, NamedTuple
 
 from kubesim.api import json_codec
-from kubesim.api.durations import parse_go_duration
+from kubesim.api.durations import go_duration, parse_go_duration
 from kubesim.api.types import Field, is_struct, struct, underlying
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import format_seconds, parse_timestamp_ns
@@ -171,10 +171,7 @@ def _duration(value: Any) -> bytes:
 
 
 def _read_duration(value: Value) -> str:
-    minutes, rest = divmod(signed(dict(fields(octets(value))).get(1, 0)), 60 * NANOSECONDS_PER_SECOND)
-    hours, minutes = divmod(minutes, 60)
-    before = f"{hours}h{minutes}m" if hours else f"{minutes}m" if minutes else ""
-    return f"{before}{rest / NANOSECONDS_PER_SECOND:g}s"
+    return go_duration(signed(dict(fields(octets(value))).get(1, 0)) / NANOSECONDS_PER_SECOND)
 
 
 def _read_quantity(value: Value) -> str:
@@ -206,7 +203,7 @@ _NUMBER = Codec(VARINT, varint, signed, int, empty=True)
 _RAW = Codec(BYTES, _raw, _read_raw)
 
 SCALARS: dict[str, Codec] = {
-    "string": Codec(BYTES, _string, lambda value: octets(value).decode(), str, empty=True),
+    "string": Codec(BYTES, _string, lambda value: octets(value).decode(errors="replace"), str, empty=True),
     "bool": Codec(VARINT, lambda value: b"\1" if value else b"\0", lambda value: bool(signed(value)), bool, empty=True),
     "int32": _NUMBER,
     "int64": _NUMBER,

@@ -63,6 +63,7 @@ _SCALARS: dict[str, Definition] = {
     "float64": {"type": "number", "format": "double"},
     "[]byte": {"type": "string", "format": "byte"},
 }
+ZEROS: dict[str, Any] = {"string": "", "bool": False, "int32": 0, "int64": 0, "float64": 0}
 _OPTIONS = {
     "list": "x-kubernetes-list-type",
     "merge": "x-kubernetes-patch-merge-key",
@@ -131,12 +132,24 @@ def _property(field: Field, text: str) -> Definition:
     own |= {key: field.options[option] for option, key in _OPTIONS.items() if option in field.options}
     if "keys" in field.options:
         own["x-kubernetes-list-map-keys"] = field.options["keys"].split(",")
+    if (default := _default(field)) is not None:
+        own["default"] = default
     if words := enum_values(_innermost(field.type)):
         lines = "\n".join(f' - `"{word}"`' for word in words)
         own["description"] = f"{text}\n\nPossible enum values:\n{lines}"
     if "$ref" in schema and own:
         return {**own, "allOf": [schema]}  # OpenAPI clients ignore the siblings of a `$ref`.
     return schema | own
+
+
+def _default(field: Field) -> Any:
+    """The published default, or None. Clients that compute a server-side apply need it for omitted list keys."""
+    if "default" in field.options:
+        return json_codec.loads(field.options["default"])
+    type_ = underlying(field.type)
+    if is_struct(type_):
+        return {}
+    return None if field.omitempty else ZEROS.get(type_)
 
 
 def _schema(type_: str) -> Definition:

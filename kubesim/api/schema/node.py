@@ -74,7 +74,7 @@ class Node:
         self.map_type = ""
         self.merge_key = ""  # How a strategic merge patch pairs items.
         self.patch_strategies: tuple[str, ...] = ()  # merge, replace, retainKeys
-        self.preserves_unknown = False  # For an OBJECT: unknown fields are kept.
+        self.preserves_unknown = False  # For an OBJECT: server-side apply accepts unknown fields.
         self.default: Any = LEFT_OUT  # The value to assume if the field is a list key and is absent.
         self.zero: Any = LEFT_OUT  # The zero value that Go writes for a field that it never omits.
         # Caches that the API server's `managed_fields.fieldset` fills on first use.
@@ -108,6 +108,11 @@ class Node:
     def merges_list(self) -> bool:
         """Whether a strategic merge patch merges this list rather than replaces it."""
         return "merge" in self.patch_strategies
+
+    @property
+    def is_schema_or_bool(self) -> bool:
+        """For a SCHEMA_OR_OTHER: whether the alternative to a schema is a boolean, and not a list."""
+        return self.go_type.endswith("OrBool")
 
     def __repr__(self) -> str:
         return f"<Node {self.kind} {self.go_type}>"

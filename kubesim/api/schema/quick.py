@@ -48,6 +48,8 @@ def quick_of(node: Node) -> Quick:
         quick = _map(node.item, node.drops_zero)
     elif node.kind == SCHEMA_OR_OTHER:
         quick = _schema_or_other(node)
+    elif node.kind == BYTES and node.drops_zero:
+        quick = _bytes_but_empty
     elif node.kind == INT32 and node.drops_zero:
         quick = _int32_but_zero
     elif node.kind == INT64 and node.drops_zero:
@@ -160,9 +162,11 @@ def _schema_or_other(node: Node) -> Predicate:
     check = quick_object(node)
 
     def check_schema(value: Any) -> bool:
+        if node.is_schema_or_bool:
+            return type(value) is bool or check(value)
         if type(value) is list:
             return all(type(item) is str or check(item) for item in value)
-        return type(value) is bool or check(value)
+        return check(value)
 
     return check_schema
 
@@ -188,6 +192,10 @@ def _int64_but_zero(value: Any) -> bool:
 
 def _int32_but_zero(value: Any) -> bool:
     return value != 0 and _int32(value)
+
+
+def _bytes_but_empty(value: Any) -> bool:
+    return value != "" and is_canonical_bytes(value)
 
 
 def _float(value: Any) -> bool:

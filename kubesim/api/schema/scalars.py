@@ -1,6 +1,7 @@
 """Timestamps and bytes: scalars with a canonical text form that the server stores.
 
 Upstream: k8s.io/apimachinery/pkg/apis/meta/v1/{time,micro_time}.go, and Go's time and encoding/base64.
+Left out: Go's zero time (the year 1) does not become null, and bytes cannot be given as a list of numbers.
 """
 
 from __future__ import annotations
@@ -21,11 +22,18 @@ _SECOND = rf"[1-9]\d{{3}}-(?:{_DAY})T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d"
 is_canonical_time = re.compile(rf"{_SECOND}Z", re.ASCII).fullmatch
 is_canonical_micro_time = re.compile(rf"{_SECOND}\.\d{{6}}Z", re.ASCII).fullmatch
 
-# The elements of Go's layout, each with what it accepts.
-_ELEMENTS = (
-    ("2006", r"\d{4}"), ("-", "-"), ("01", r"\d\d"), ("-", "-"), ("02", r"\d\d"), ("T", "T"), ("15", r"\d\d"),
-    (":", ":"), ("04", r"\d\d"), (":", ":"), ("05", r"\d\d(?:\.\d+)?"), ("Z07:00", r"Z|[+-]\d\d:\d\d"),
+# The elements of Go's layouts, each with what it accepts.
+_UP_TO_SECONDS = (
+    ("2006", r"\d{4}"), ("-", "-"), ("01", r"\d\d"), ("-", "-"), ("02", r"\d\d"), ("T", "T"), ("15", r"\d\d?"),
+    (":", ":"), ("04", r"\d\d"), (":", ":"), ("05", r"\d\d"),
 )  # fmt: skip
+_ZONE = ("Z07:00", r"Z|[+-]\d\d:\d\d")
+_ELEMENTS = {
+    TIME_LAYOUT: (*_UP_TO_SECONDS, ("", r"([.,]\d+)?"), _ZONE),
+    # Upstream also rejects a time without decimals. Python's `isoformat` omits them at a whole second, which is rare in
+    # real time but common in virtual time, so correct programs would fail.
+    MICRO_TIME_LAYOUT: (*_UP_TO_SECONDS, (".000000", r"[.,]\d{6}|(?![.,])"), _ZONE),
+}
 _BASE64 = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/")
 
 
@@ -44,7 +52,7 @@ def canonical_bytes(text: str) -> str:
     position = _base64_error(text)
     if position is not None:
         raise ValueError(f"illegal base64 data at input byte {position}")
-    return text.replace("\n", "").replace("\r", "")
+    return binascii.b2a_base64(binascii.a2b_base64(text), newline=False).decode()
 
 
 def is_canonical_bytes(text: object) -> bool:
@@ -60,7 +68,7 @@ def is_canonical_bytes(text: object) -> bool:
 
 def _parse(text: str, layout: str) -> datetime:
     rest = text
-    for element, pattern in _ELEMENTS:
+    for element, pattern in _ELEMENTS[layout]:
         match = re.match(pattern, rest, re.ASCII)
         if match is None:
             raise ValueError(
@@ -69,14 +77,13 @@ def _parse(text: str, layout: str) -> datetime:
         rest = rest[match.end() :]
     if rest:
         raise ValueError(f'parsing time "{text}": extra text: "{rest}"')
-    # Go keeps nanoseconds, Python's parser takes microseconds at most.
-    shortened = re.sub(r"(\.\d{6})\d+", r"\1", text)
+    padded = re.sub(r"T(\d):", r"T0\1:", text)
     try:
-        return datetime.fromisoformat(shortened).astimezone(UTC)
+        return datetime.fromisoformat(padded).astimezone(UTC)
     except OverflowError as error:
         raise ValueError(f'parsing time "{text}": year out of range') from error
     except ValueError as error:
-        raise ValueError(f'parsing time "{text}": {str(error).split(" must", maxsplit=1)[0]} out of range') from error
+        raise ValueError(f'parsing time "{text}": {str(error).split()[0]} out of range') from error
 
 
 def _base64_error(text: str) -> int | None:
@@ -92,7 +99,7 @@ def _base64_error(text: str) -> int | None:
                 return at
             return _padding_error(letters[index:], place, len(text))
         if len(quantum) < 4:
-            return quantum[0][0]
+            return len(text) - len(quantum)
         index += 4
     return None
 

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from kubesim.api import json_codec
 from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import Resource
-from kubesim.api.schema.definitions import Definition, definition, full_name, type_named
+from kubesim.api.schema.definitions import ZEROS, Definition, definition, full_name, type_named
 from kubesim.api.schema.empty_fields import EmptyField
 from kubesim.api.schema.node import (
     ANY,
@@ -52,6 +52,7 @@ OF_OTHER_SERVERS = (
 STRICT = "Strict"
 WARN = "Warn"
 IGNORE = "Ignore"
+STRICT_ERRORS_MAX = 100
 
 
 class Decoded(NamedTuple):
@@ -110,7 +111,7 @@ class Schema:
             return Decoded(obj)
         walk = Walk()
         made = walk.root(node, obj)
-        return _decoded(made, walk, [*walk.unknown_fields(), *duplicates], mode)
+        return _decoded(made, walk, [*walk.unknown_fields(), *duplicates][:STRICT_ERRORS_MAX], mode)
 
     def convert(
         self, api_version: str, kind: str, obj: Object, mode: str = WARN, duplicates: tuple[str, ...] = ()
@@ -168,6 +169,7 @@ def _published(api_version: str, kind: str) -> str:
 # value (`resources: {}`) or a field without omitempty, has no owner in managedFields; only its subfields do.
 
 JSON_SCHEMA = "apiextensions.v1.JSONSchemaProps"
+EMPTY_STRUCT = "apiextensions.v1.CustomResourceSubresourceStatus"  # Server-side apply accepts any field in it.
 # Types with custom marshalling, and their names in Go's error messages.
 _SPECIAL = {
     "resource.Quantity": (QUANTITY, "resource.Quantity"),
@@ -177,7 +179,6 @@ _SPECIAL = {
     "meta.v1.FieldsV1": (ANY, "v1.FieldsV1"),
     "runtime.RawExtension": (ANY, "runtime.RawExtension"),
     "apiextensions.v1.JSON": (ANY, "v1.JSON"),
-    "apiextensions.v1.CustomResourceSubresourceStatus": (ANY, "v1.CustomResourceSubresourceStatus"),
     f"{JSON_SCHEMA}OrArray": (SCHEMA_OR_OTHER, "v1.JSONSchemaPropsOrArray"),
     f"{JSON_SCHEMA}OrBool": (SCHEMA_OR_OTHER, "v1.JSONSchemaPropsOrBool"),
     f"{JSON_SCHEMA}OrStringArray": (SCHEMA_OR_OTHER, "v1.JSONSchemaPropsOrStringArray"),
@@ -185,10 +186,9 @@ _SPECIAL = {
 }
 _SCALARS = {"string": STRING, "bool": BOOL, "int32": INT32, "int64": INT64, "float64": FLOAT}
 TIMES = ("meta.v1.Time", "meta.v1.MicroTime")
-DROPPED = (STRING, BOOL, INT32, INT64, LIST, MAP)
-ZEROS: dict[str, Any] = {"string": "", "bool": False, "int32": 0, "int64": 0, "float64": 0}
+DROPPED = (STRING, BYTES, BOOL, INT32, INT64, LIST, MAP)
 MARSHALLED_ZEROS = {"resource.Quantity": "0", "intstr.IntOrString": 0}  # Structs, so omitempty has no effect.
-# An empty list without omitempty is written as null. These are the only such lists that can be empty in a valid object.
+# An empty list without omitempty is written as null. These lists keep a null, and all others are left out.
 NULL_LISTS = frozenset(
     (
         ("discovery.v1.EndpointSlice", "endpoints"),
@@ -212,6 +212,8 @@ class Compiler:
             node = Node(*special)
             if node.kind == SCHEMA_OR_OTHER:
                 self._fill(node, JSON_SCHEMA)
+            elif type_ == "runtime.RawExtension":
+                node.map_type = "atomic"
         elif scalar := _SCALARS.get(type_):
             node = Node(scalar, scalar)
         elif type_.startswith("[]"):
@@ -251,6 +253,7 @@ class Compiler:
         """Sets the fields and the predicate of an object node."""
         node.struct = struct.rpartition(".")[2]
         node.map_type = "atomic" if is_atomic(struct) else ""
+        node.preserves_unknown = struct == EMPTY_STRUCT
         node.compile_fields = partial(self._fields_of, struct)
         if struct not in self._quick:
             self._quick[struct] = quick_object(node)
@@ -271,8 +274,8 @@ def describe(node: Node, struct: str, field: Field) -> None:
     node.keeps_null = _keeps_null(field) or (struct, field.json) in NULL_LISTS
     node.drops_zero = field.omitempty and node.kind in DROPPED and not field.type.startswith("*")
     node.zero = _zero_of(field)
-    default = field.options.get("default", "ref")
-    node.default = LEFT_OUT if default.startswith("ref") else json_codec.loads(default)
+    if "default" in field.options:
+        node.default = json_codec.loads(field.options["default"])
     if node.kind in (STRING, LIST, MAP):
         node.go_type = printed(field.type.removeprefix("*"))
     if node.item is not None and node.item.kind == STRING:

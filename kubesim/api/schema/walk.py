@@ -4,6 +4,7 @@ It has the effect of decoding into Go structs and encoding again. Unknown fields
 empty optional fields are removed, and quantities, times and bytes become canonical. A value of the wrong type raises
 Go's decoding error. Values that pass the fast checks are shared, not copied.
 
+Left out: every map of quantities is rounded to 1m, where upstream skips a few, such as the overhead of a RuntimeClass.
 Upstream: sigs.k8s.io/json, and k8s.io/apimachinery/pkg/runtime/converter.go.
 """
 
@@ -134,7 +135,7 @@ class Walk:
                 result[name] = part
             else:
                 made = self._value(child, part, at)
-                if made or not child.drops_zero:
+                if made or (made is not None and not child.drops_zero):
                     result[name] = made
                 elif child.kind in (LIST, MAP):
                     self.empty_fields.append(EmptyField(at.steps, made))
@@ -164,6 +165,10 @@ class Walk:
         ]
 
     def _schema_or_other(self, node: Node, value: Any, place: Place) -> Any:
+        if node.is_schema_or_bool and type(value) not in (dict, bool):
+            raise DecodeError("boolean or JSON schema expected")
+        if not node.is_schema_or_bool and type(value) not in (dict, list):
+            return None  # Upstream ignores a scalar, as in `items: string`.
         if type(value) is list:
             return [
                 part if type(part) is str else self._object(node, part or {}, place.item(index))
@@ -199,11 +204,13 @@ class Conversion(Walk):
     """
 
     def _scalar(self, node: Node, value: Any, place: Place) -> Any:
+        if node.kind in (INT32, INT64, INT_OR_STRING) and type(value) is float and value.is_integer():
+            value = int(value)
         if node.kind in UNMARSHALLED:
             return _unmarshal(node.kind, value, Place())
-        if node.kind in LIMITS and (type(value) is int or (type(value) is float and value.is_integer())):
+        if node.kind in LIMITS and type(value) is int:
             limit = LIMITS[node.kind]
-            return (int(value) + limit) % (2 * limit) - limit
+            return (value + limit) % (2 * limit) - limit
         return super()._scalar(node, value, place)
 
     def _mismatch(self, node: Node, value: Any, place: Place) -> DecodeError:

@@ -1,4 +1,4 @@
-"""Finds fields that occur twice in a request body.
+"""Finds fields that occur twice in a request body, and unknown fields in the operations of a JSON patch.
 
 Decoders keep the last value; depending on `fieldValidation`, the client gets a warning or an error.
 
@@ -22,6 +22,7 @@ from kubesim.apiserver.http.body import YAML_TYPES
 
 STRICT = "Strict"
 IGNORE = "Ignore"
+OPERATION_FIELDS = ("op", "path", "from", "value")
 
 
 class _ObjectWithDuplicates(dict[str, Any]):
@@ -35,10 +36,19 @@ def duplicate_fields(body: bytes, content_type: str, validation: str) -> tuple[s
     if validation == IGNORE:
         return ()
     if content_type == JSON_PATCH:
-        return tuple(f"json patch {message}" for message in _json_duplicates(body))
+        return tuple(f"json patch {message}" for message in (*_json_duplicates(body), *_unknown_members(body)))
     if content_type in YAML_TYPES:
         return _yaml_duplicates(body, content_type, validation)
     return () if content_type == PROTOBUF else _json_duplicates(body)
+
+
+def _unknown_members(patch: bytes) -> Iterator[str]:
+    operations = json.loads(patch)
+    if not isinstance(operations, list):
+        return
+    for index, operation in enumerate(operations):
+        if isinstance(operation, dict):
+            yield from (f'unknown field "[{index}].{name}"' for name in operation if name not in OPERATION_FIELDS)
 
 
 def _json_duplicates(body: bytes) -> tuple[str, ...]:

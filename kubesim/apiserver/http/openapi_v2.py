@@ -57,6 +57,9 @@ def definitions_v2(schemas: Object) -> Object:
     for name, definition in definitions.items():
         if not name.startswith(BUILT_IN):
             definitions[name] = custom_schema_v2(definition)
+        else:
+            for field in definition.get("properties", {}).values():
+                field.pop("default", None)
     return dict(sorted(definitions.items()))
 
 

@@ -63,3 +63,7 @@ def test_fields_that_the_patch_does_not_name_are_untouched(target, patch):
 @given(objects)
 def test_an_empty_patch_changes_nothing(target):
     assert apply_merge_patch(target, {}) == target
+
+
+def test_a_list_that_replaces_an_object_keeps_its_nulls():
+    assert apply_merge_patch({"a": {"b": 1}}, {"a": [{"c": None}]}) == {"a": [{"c": None}]}

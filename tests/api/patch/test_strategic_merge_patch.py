@@ -119,7 +119,7 @@ def test_delete_from_primitive_list_removes_scalars(patched):
     assert made["metadata"]["finalizers"] == ["two"]
     assert "annotations" not in patched({"metadata": {"$deleteFromPrimitiveList/annotations": ["x"]}})["metadata"]
     with pytest.raises(BadRequestError, match="invalid patch format of primitive list"):
-        patched({"metadata": {"$deleteFromPrimitiveList/finalizers": "one"}})
+        patched({"metadata": {"$deleteFromPrimitiveList": "one"}})
 
 
 def test_set_element_order_sets_the_order_of_items(patched):
@@ -241,3 +241,27 @@ def test_a_complete_set_element_order_determines_the_order(server, ours, random)
 
     assert names(made(order)["spec"]["containers"]) == order
     assert made(order) == made([*order, "absent-container"])
+
+
+def test_a_renamed_item_follows_the_items_that_only_the_server_has(schema):
+    pod = {"spec": {"containers": [{"name": "old"}, {"name": "sidecar"}]}}
+    spec = {
+        "$setElementOrder/containers": [{"name": "new"}],
+        "containers": [{"name": "new"}, {"name": "old", "$patch": "delete"}],
+    }
+    result = apply_strategic_merge_patch(pod, {"spec": spec}, schema, ("v1", "Pod"))
+    assert result["spec"]["containers"] == [{"name": "sidecar"}, {"name": "new"}]
+
+
+def test_directives_in_unusual_forms_are_handled_as_upstream(schema):
+    def finalizers(patch):
+        pod = {"metadata": {"finalizers": ["a"]}}
+        return apply_strategic_merge_patch(pod, {"metadata": patch}, schema, ("v1", "Pod"))["metadata"].get(
+            "finalizers"
+        )
+
+    assert finalizers({"finalizers": {"$patch": "delete"}}) is None
+    assert finalizers({"$deleteFromPrimitiveList/finalizers": None}) is None
+    assert finalizers({"$deleteFromPrimitiveList/finalizers": "a"}) == ["a"]
+    with pytest.raises(BadRequestError, match="invalid patch format of setElementOrder list"):
+        finalizers({"$setElementOrder": []})

@@ -121,3 +121,7 @@ def test_the_encoding_is_byte_for_byte_that_of_go() -> None:
 
 def test_a_watch_event_has_a_length_prefix() -> None:
     assert watch_frame("ADDED", b"pod") == bytes((0, 0, 0, 14)) + field(1, "ADDED") + field(2, field(1, "pod"))
+
+
+def test_invalid_utf_8_in_a_string_is_replaced() -> None:
+    assert decode(body("v1", "ConfigMap", field(2, field(1, "a") + field(2, b"\xff"))))["data"] == {"a": "\ufffd"}

@@ -13,6 +13,7 @@ import pytest
 from kubesim.api.errors import BadRequestError, InvalidError
 from kubesim.api.resources import CONFIG_MAPS, CUSTOM_RESOURCE_DEFINITIONS, DEPLOYMENTS, SECRETS, Resource
 from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
+from kubesim.apiserver.http.duplicate_fields import duplicate_fields
 from kubesim.sim import Simulation
 
 PATH = "/api/v1/namespaces/default/configmaps"
@@ -126,3 +127,8 @@ async def test_an_error_prints_an_empty_map_and_an_absent_one_differently(
         patch = [{"op": "replace", "path": "/spec/template/metadata/labels", "value": labels}]
         with pytest.raises(InvalidError, match=f"Invalid value: {printed}: `selector` does not match"):
             await api.patch(DEPLOYMENTS, "web", patch, JSON_PATCH)
+
+
+def test_an_unknown_field_in_a_json_patch_is_reported() -> None:
+    body = b'[{"op": "add", "path": "/data/a", "valeu": "1"}]'
+    assert duplicate_fields(body, "application/json-patch+json", "Warn") == ('json patch unknown field "[0].valeu"',)
