@@ -15,6 +15,7 @@ from kubesim.api.schema import IGNORE, DecodeError, Schema
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.plugin import Attributes
 from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.managed_fields.entries import restore_invalid_entries
 from kubesim.apiserver.registry.object_meta import ensure_namespace_matches_request
 
 # How the error begins, by operation, if the parent of the path does not exist.
@@ -84,6 +85,7 @@ def decode_mutated(attributes: Attributes, seen: Object, mutated: Object, kind: 
         return with_fields(attributes.obj, {field: (mutated.get("spec") or {}).get("replicas", 0)}, *parents)
     metadata = dict(holder.get("metadata") or {})
     ensure_namespace_matches_request(request.resource, metadata, request.namespace)
+    attributes.context.warnings.extend(restore_invalid_entries(metadata, seen.get("metadata") or {}))
     return kind.with_defaults({**mutated, "metadata": metadata})
 
 

@@ -10,7 +10,7 @@ pkg/registry/customresource in k8s.io/apiextensions-apiserver.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, ClassVar
 
@@ -27,7 +27,7 @@ from kubesim.api.schema import IGNORE, STRICT, WARN, DecodeError, Node, Schema, 
 from kubesim.api.schema.schema import cannot_be_handled
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid
-from kubesim.api.wire import Request
+from kubesim.api.wire import APPLY_PATCH, Request
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.crd.cel_rules import has_rules
 from kubesim.apiserver.crd.conversion import Converter
@@ -113,7 +113,8 @@ class CustomDecoder(Decoder):
         schema = self._version.schema
         if self._has_embedded:
             body = map_embedded(body, schema, "", lambda part, path: self._with_metadata(part, path, mode, unknown))
-        obj: Object = default(prune(body, schema, unknown, is_resource=True), schema)
+        is_applied = context.request.patch_type == APPLY_PATCH  # The nulls of an apply remain, and fail validation.
+        obj: Object = default(prune(body, schema, unknown, is_resource=True), schema, keep_nulls=is_applied)
         messages = [f'unknown field "{path}"' for path in sorted(unknown)]
         messages += context.request.options.duplicate_fields
         if messages and mode == STRICT:
@@ -143,6 +144,7 @@ class CustomStrategy(Strategy):
     """The strategy for one version of a custom resource."""
 
     allow_unconditional_update: ClassVar[bool] = False
+    reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
 
     def __init__(self, version: CustomVersion, *, is_terminating: bool = False) -> None:
         super().__init__(version.resource)

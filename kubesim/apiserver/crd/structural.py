@@ -106,11 +106,11 @@ def map_embedded(value: Any, schema: Object, path: str, convert: Callable[[Objec
     return result
 
 
-def default(value: Any, schema: Object) -> Any:
-    """Returns the value with the schema's defaults, and without nulls in non-nullable fields."""
+def default(value: Any, schema: Object, *, keep_nulls: bool = False) -> Any:
+    """Returns the value with the schema's defaults. Removes nulls from non-nullable fields, unless `keep_nulls`."""
     if type(value) is list:
         items = schema.get("items") or NO_SCHEMA
-        updated = [default(_default_if_null(item, items), items) for item in value]
+        updated = [default(_default_if_null(item, items), items, keep_nulls=keep_nulls) for item in value]
         return updated if any(new is not old for new, old in zip(updated, value, strict=True)) else value
     if type(value) is not dict:
         return value
@@ -122,9 +122,11 @@ def default(value: Any, schema: Object) -> Any:
         if field is None:
             result[name] = part
         elif part is not None or field.get("nullable"):
-            result[name] = default(part, field)
+            result[name] = default(part, field, keep_nulls=keep_nulls)
         elif field.get("default") is not None:
             result[name] = default(field["default"], field)
+        elif keep_nulls:
+            result[name] = None
     for name, field in properties.items():
         if name not in result and field.get("default") is not None:
             result[name] = default(field["default"], field)

@@ -39,6 +39,7 @@ from kubesim.apiserver.managed_fields.fieldset import (
     ensure_named_fields_are_members,
     intersection,
     merge,
+    reconcile_field_set_with_schema,
     recursive_difference,
     remove_items,
     to_field_set,
@@ -97,7 +98,7 @@ def check_configuration(tracker: FieldTracker, config: Object) -> None:
     if (config.get("apiVersion"), config.get("kind")) != resource.gvk:
         raise BadRequestError(f"invalid object type: {gvk_text(config)}")
     metadata = config.get("metadata")
-    if isinstance(metadata, dict) and metadata.get("managedFields") is not None:
+    if isinstance(metadata, dict) and isinstance(metadata.get("managedFields"), list):
         raise BadRequestError(MUST_BE_NIL)
 
 
@@ -146,6 +147,8 @@ def _apply(
     subresource = context.request.subresource
     applier: Identity = (context.request.options.field_manager, APPLY, "", subresource)
     owners: Owners = {identity_of(entry): entry["fieldsV1"] for entry in entries}
+    if tracker.resource.custom:
+        owners = {owner: reconcile_field_set_with_schema(node, fields) for owner, fields in owners.items()}
     last = owners.get(applier, EMPTY)
     owners[applier] = recursive_difference(to_field_set(node, config), tracker.reset(subresource))
     desired: Object = merge(node, live, config) if live else config

@@ -8,6 +8,7 @@ from __future__ import annotations
 import msgspec
 
 from kubesim.api.errors import ConflictError
+from kubesim.api.go_text import go_quote
 from kubesim.apiserver.managed_fields.entries import (
     UPDATE,
     Identity,
@@ -80,7 +81,7 @@ def _message(conflicts: list[Conflict]) -> str:
 
 def _print_manager(owner: Identity) -> str:
     manager, operation, version, subresource = owner
-    printed = f'"{manager}"'
+    printed = go_quote(manager)
     if subresource:
         printed = f'{printed} with subresource "{subresource}"'
     return f"{printed} using {version}" if operation == UPDATE else printed

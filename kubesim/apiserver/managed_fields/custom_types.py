@@ -3,6 +3,7 @@
 Upstream keeps a custom resource as unstructured JSON, not as a Go struct. It has only the fields that were set, so even
 `spec` has an owner. The type of untyped fields (`x-kubernetes-preserve-unknown-fields`, `int-or-string`) is deduced
 from their values.
+Left out: a field that has properties but no type accepts only objects.
 Upstream: k8s.io/kube-openapi/pkg/schemaconv, and newBuilder in k8s.io/apiextensions-apiserver.
 """
 

@@ -5,6 +5,7 @@ conversion. Entries and their lists are immutable: a revision with the same owne
 
 Fields that the server sets have no owner, and a write does not own fields that it cannot change: a write to the main
 resource cannot change the status, a write to `/status` changes only the status.
+Left out: the manager names in entries that a client sends are not validated.
 Upstream: k8s.io/apimachinery/pkg/util/managedfields/internal, managedfields.go, capmanagers.go and stripmeta.go.
 """
 
@@ -15,6 +16,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from kubesim.api.errors import FieldError
+from kubesim.api.go_text import go_quote
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 from kubesim.apiserver.managed_fields.fieldset import EMPTY, FieldSet, FieldSetError, decode, field_set_of, union
@@ -29,6 +31,10 @@ UPDATE_MANAGERS_MAX = 10
 ANCIENT_CHANGES = "ancient-changes"
 MANAGER_LENGTH_MAX = 128
 STATUS = "status"
+INVALID_AFTER_ADMISSION = (
+    ".metadata.managedFields was in an invalid state after admission; this could be caused by an outdated mutating "
+    "admission controller; please fix your requests"
+)
 SERVER_FIELDS: FieldSet = field_set_of(
     "apiVersion", "kind", "metadata", "metadata.name", "metadata.namespace", "metadata.creationTimestamp",
     "metadata.selfLink", "metadata.uid", "metadata.clusterName", "metadata.generation", "metadata.managedFields",
@@ -96,7 +102,8 @@ def entries_from_request(given: object, before: Entries | None) -> Entries | Non
         return []
     if given == before:
         return before
-    return decode_managed_fields(given) or before
+    decoded = decode_managed_fields(given)
+    return cap_update_managers(decoded) if decoded else before
 
 
 def is_reset(given: Any) -> bool:
@@ -114,6 +121,21 @@ def decode_managed_fields(given: Any) -> Entries | None:
         return None
     # If a manager has two entries, the later one wins.
     return sort_entries(list({identity_of(entry): entry for entry in found}.values()))
+
+
+def restore_invalid_entries(metadata: Object, before: Object) -> list[str]:
+    """Restores the entries in `metadata` if mutating admission has made them invalid. Returns the warnings."""
+    if metadata.get("managedFields") == before.get("managedFields"):
+        return []
+    try:
+        metadata["managedFields"] = [_decode_entry(entry) for entry in metadata.get("managedFields", ())]
+        warnings = []
+    except FieldSetError as error:
+        metadata["managedFields"] = before.get("managedFields")
+        warnings = [f"{INVALID_AFTER_ADMISSION}: {error}"]
+    if not metadata["managedFields"]:
+        del metadata["managedFields"]
+    return warnings
 
 
 def _decode_entry(entry: Any) -> Entry:
@@ -189,9 +211,9 @@ def validate_field_manager(manager: str) -> list[FieldError]:
         problems.append(FieldError("FieldValueTooLong", "fieldManager", message))
     place = 0
     for character in manager:
-        if not character.isprintable() and character != " ":
-            printed = manager.encode("unicode_escape").decode()
-            message = f'Invalid value: "{printed}": invalid character U+{ord(character):04X} (at position {place})'
+        if not character.isprintable():
+            reason = f"invalid character U+{ord(character):04X} (at position {place})"
+            message = f"Invalid value: {go_quote(manager)}: {reason}"
             problems.append(FieldError("FieldValueInvalid", "fieldManager", message))
         place += len(character.encode())
     return problems

@@ -55,7 +55,7 @@ def with_last_applied(obj: Object, config: Object) -> Object:
         bare = with_fields(config, {"annotations": annotations}, "metadata")
     text = json_codec.dumps(bare, sort_keys=True).decode().translate(HTML_ESCAPES) + "\n"
     annotations = {**obj["metadata"]["annotations"], LAST_APPLIED: text}
-    if sum(len(name) + len(part) for name, part in annotations.items()) > ANNOTATIONS_BYTES_MAX:
+    if sum(len((name + (part or "")).encode()) for name, part in annotations.items()) > ANNOTATIONS_BYTES_MAX:
         del annotations[LAST_APPLIED]
     return with_fields(obj, {"annotations": annotations}, "metadata")
 

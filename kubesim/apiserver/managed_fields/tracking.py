@@ -6,7 +6,7 @@ Sets are interned, so a thousand Pods of one shape share one set.
 
 A no-op update keeps the entries and their timestamps. If a client resets the entries, tracking resumes only with the
 next server-side apply.
-Left out: fields whose list or map type has changed since they were written.
+Left out: after a list or map of a CRD has become atomic, only a server-side apply adapts the entries.
 Upstream: FieldManager.Update in k8s.io/apimachinery/pkg/util/managedfields, Updater.Update in
 sigs.k8s.io/structured-merge-diff/v6/merge.
 """
@@ -21,6 +21,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api.resources import PODS, SERVED, Resource
+from kubesim.api.schema.empty_fields import EmptyField
 from kubesim.api.stored import Object
 from kubesim.api.wire import Request
 from kubesim.apiserver.access import RequestContext
@@ -59,6 +60,7 @@ Outline = tuple[Any, ...]
 _SKIPPED_METADATA = frozenset(
     ("name", "namespace", "creationTimestamp", "selfLink", "uid", "generation", "managedFields", "resourceVersion")
 )
+_EMPTY_ENTRIES = EmptyField(("metadata", "managedFields"), [])  # The decoder drops this request for a reset.
 _OWN_KEYS = SERVER_FIELDS.keys()
 _CREATED = entry_of(("", UPDATE, "", ""), "", EMPTY, "now")  # The template for the entry of an object's creator.
 
@@ -147,16 +149,17 @@ class FieldTracker:
         subresource = context.request.subresource
         metadata = obj["metadata"]
         before: Entries | None = old["metadata"].get("managedFields")
-        entries = before if subresource else entries_from_request(metadata.get("managedFields"), before)
+        given = [] if _EMPTY_ENTRIES in context.empty_fields else metadata.get("managedFields")
+        entries = before if subresource else entries_from_request(given, before)
         if entries:
             try:
                 change = self.without_reset_fields(self.compare(old, obj, same_metadata=same_metadata), subresource)
                 if entries is not before:
-                    entries = self.drop_unserved_versions(entries)
+                    entries = [entry for entry in self.drop_unserved_versions(entries) if entry["fieldsV1"]]
                 if not change.is_same:
                     entries = self.entries_after(entries, change, context)
             except TypedError:
-                entries = before
+                entries = None  # The owners are no longer known.
         if entries:
             metadata["managedFields"] = entries
         else:

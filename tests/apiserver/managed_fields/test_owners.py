@@ -22,9 +22,10 @@ from kubesim.apiserver.managed_fields.entries import (
     cap_update_managers,
     decode_managed_fields,
     entry_of,
+    restore_invalid_entries,
     validate_field_manager,
 )
-from kubesim.apiserver.managed_fields.fieldset import EMPTY
+from kubesim.apiserver.managed_fields.fieldset import EMPTY, TypedError, to_field_set, validate
 from kubesim.apiserver.managed_fields.tracking import FieldTracker, manager_of
 from kubesim.sim import Simulation, run
 
@@ -146,7 +147,7 @@ def test_the_field_manager_defaults_to_the_user_agent() -> None:
     assert len(manager_of(Request("create", PODS, user_agent="ä\a" * 100)).encode()) == 128
     assert [str(problem) for problem in validate_field_manager("a\ab" + "x" * 130)] == [
         "fieldManager: Too long: may not be more than 128 bytes",
-        'fieldManager: Invalid value: "a\\x07b' + "x" * 130 + '": invalid character U+0007 (at position 1)',
+        'fieldManager: Invalid value: "a\\ab' + "x" * 130 + '": invalid character U+0007 (at position 1)',
     ]
 
 
@@ -250,6 +251,57 @@ async def test_a_stale_resource_version_is_a_conflict_and_a_dry_run_writes_nothi
         stale = with_fields(config(a="2"), {"resourceVersion": "1"}, "metadata")
         with pytest.raises(ConflictError, match="please apply your changes to the latest version"):
             await apply_to(api, stale)
+
+
+async def test_an_empty_list_or_an_entry_without_fields_resets_managed_fields(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(CONFIG_MAPS, config(a="1"))
+        for entries in ([], [entry_of(("m", "Update", "v1", ""), "v1", {})]):
+            assert not owners(
+                await api.patch(CONFIG_MAPS, "cfg", {"metadata": {"managedFields": entries}}, dry_run=True)
+            )
+        many = [entry_of((f"m{number}", "Update", "v1", ""), "v1", {"f:data": {}}) for number in range(12)]
+        assert len(owners(await api.patch(CONFIG_MAPS, "cfg", {"metadata": {"managedFields": many}}))) == 10
+
+
+async def test_the_last_applied_annotation_is_dropped_if_it_has_too_many_bytes(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(CONFIG_MAPS, with_fields(config(), {"annotations": {LAST_APPLIED: "{}"}}, "metadata"))
+        body = config(a="ä" * 140_000) | {"metadata": {"name": "cfg", "annotations": {"empty": None}}}
+        assert (await apply_to(api, body, "kubectl")).object["metadata"]["annotations"] == {"empty": ""}
+
+
+async def test_a_conflict_quotes_the_manager(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await apply_to(api, config(a="1"), 'a"b')
+        with pytest.raises(ConflictError, match=r'conflict with "a\\"b"'):
+            await apply_to(api, config(a="2"))
+
+
+def test_entries_that_admission_has_made_invalid_are_restored() -> None:
+    before = {"managedFields": [entry_of(("m", "Update", "v1", ""), "v1", {"f:data": {}})]}
+    metadata = {"managedFields": [{"manager": "m"}]}
+    [warning] = restore_invalid_entries(metadata, before)
+    assert warning.endswith("operation must be `Apply` or `Update`")
+    assert metadata == before
+    assert restore_invalid_entries({}, before) == []
+
+
+def test_a_raw_extension_is_owned_as_a_whole() -> None:
+    assert to_field_set(Schema.load().kind("apps/v1", "ControllerRevision"), {"data": {"a": 1}}) == {"f:data": {}}
+
+
+@pytest.mark.parametrize(
+    ("container", "message"),
+    [
+        ({"resources": {"limits": {"cpu": [1]}}}, "cpu: expected any scalar"),
+        ({"ports": [{"containerPort": 80}, {"containerPort": 80.0}]}, "duplicate entries"),
+        ({"image": ["a\n"]}, r'"a\\n"'),
+    ],
+)
+def test_an_applied_container_is_checked_against_its_type(container: Object, message: str) -> None:
+    with pytest.raises(TypedError, match=message):
+        validate(Schema.load().node(PODS), {"spec": {"containers": [container]}})
 
 
 NODE = Schema.load().node(CONFIG_MAPS)

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-from kubesim.apiserver.managed_fields.fieldset.collecting import ensure_named_fields_are_members, to_field_set
+from kubesim.apiserver.managed_fields.fieldset.collecting import (
+    ensure_named_fields_are_members,
+    reconcile_field_set_with_schema,
+    to_field_set,
+)
 from kubesim.apiserver.managed_fields.fieldset.comparing import Comparison, compare
 from kubesim.apiserver.managed_fields.fieldset.elements import TypedError, TypeNode, path_text
 from kubesim.apiserver.managed_fields.fieldset.merging import merge, remove_items
@@ -40,6 +44,7 @@ __all__ = [
     "sorted_set",
     "path_text",
     "paths",
+    "reconcile_field_set_with_schema",
     "recursive_difference",
     "remove_items",
     "union",

@@ -1,4 +1,4 @@
-"""Converts an applied configuration to the set of fields that its manager will own.
+"""Converts an applied configuration to the set of fields that its manager will own, and adapts sets to the schema.
 
 Unlike a comparison, this adds no zero values. Only the leaves of a struct are owned, and an empty associative list is
 left out.
@@ -39,6 +39,16 @@ def ensure_named_fields_are_members(node: TypeNode, fields: FieldSet) -> FieldSe
             updated = {SELF: LEAF, **updated}
         result[element] = updated
     return result
+
+
+def reconcile_field_set_with_schema(node: TypeNode, fields: FieldSet) -> FieldSet:
+    """Adapts a set to a changed CRD: the owner of a part of a list or map that is now atomic owns all of it."""
+    if not (is_granular_map(node) or is_associative_list(node)):
+        return LEAF
+    return {
+        element: reconcile_field_set_with_schema(_child_type(node, element)[0], part) if part else LEAF
+        for element, part in fields.items()
+    }
 
 
 def _child_type(node: TypeNode, element: str) -> tuple[TypeNode, bool]:

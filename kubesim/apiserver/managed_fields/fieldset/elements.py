@@ -22,7 +22,7 @@ from typing import Any
 
 from kubesim.api import json_codec
 from kubesim.api.go_text import HTML_ESCAPES, go_quote
-from kubesim.api.schema.node import ANY, INT_OR_STRING, LIST, MAP, OBJECT, QUANTITY, SCHEMA_OR_OTHER, Node
+from kubesim.api.schema.node import ANY, INT_OR_STRING, LIST, MAP, OBJECT, SCHEMA_OR_OTHER, Node
 
 CACHE_SIZE = 4096  # Elements contain IPs and UIDs, so the caches need a limit.
 FIELD = "f:"
@@ -32,7 +32,7 @@ INDEX = "i:"
 # The order among kinds of elements, and of values: numbers, strings, booleans, lists, maps, null.
 _ORDER = {FIELD: 0, KEY: 1, VALUE: 2, INDEX: 3}
 _VALUE_ORDER: dict[type, int] = {int: 0, float: 0, str: 1, bool: 2, list: 3, dict: 4}
-UNTYPED = frozenset((ANY, SCHEMA_OR_OTHER, INT_OR_STRING, QUANTITY))
+UNTYPED = frozenset((ANY, SCHEMA_OR_OTHER, INT_OR_STRING))
 ATOMIC = "atomic"
 ASSOCIATIVE = ("set", "map")
 TypeNode = Node | None
@@ -135,12 +135,12 @@ def element_text(element: str) -> str:
 def _format_value(value: Any) -> str:
     if isinstance(value, str):
         return go_quote(value)
-    if isinstance(value, bool):
-        return "true" if value else "false"
     return json_codec.dumps(value).decode()
 
 
 def _json(value: Any) -> str:
+    if type(value) is float and value.is_integer():
+        value = int(value)  # 80.0 and 80 are the same key.
     return json_codec.dumps(value, sort_keys=True).decode().translate(HTML_ESCAPES)
 
 
@@ -156,8 +156,8 @@ class TypedError(ValueError):
 
 
 def resolve_type(node: TypeNode) -> TypeNode:
-    """Returns None for a node that allows any value, and otherwise the node."""
-    return None if node is None or node.kind in UNTYPED else node
+    """Returns None for a node whose type is deduced from its value, and otherwise the node."""
+    return None if node is None or (node.kind in UNTYPED and node.map_type != ATOMIC) else node
 
 
 def is_granular_map(node: TypeNode) -> bool:

@@ -1,10 +1,13 @@
 """Merges an applied configuration into an object, and removes fields that are no longer applied.
 
+A map or list that loses its last item becomes null. Kubernetes v1.36.2 keeps it empty, which upstream has reverted.
+
 Upstream: sigs.k8s.io/structured-merge-diff/v6/typed, merge.go and remove.go.
 """
 
 from __future__ import annotations
 
+from operator import is_
 from typing import Any
 
 from kubesim.api.schema.node import Node
@@ -34,12 +37,10 @@ def merge(node: TypeNode, live: Any, config: Any) -> Any:
 
 def remove_items(node: TypeNode, value: Any, fields: FieldSet) -> Any:
     """Returns the value without the members of a set. An atomic value with members below it is removed entirely."""
-    if type(value) is list and node is not None:
-        if not value or not is_associative_list(node):
+    if type(value) is list:
+        if node is None or not is_associative_list(node):
             return None
         return _remove_from_list(node, value, fields)
-    if type(value) is list:
-        return None
     if type(value) is dict:
         if not value or not is_granular_map(node):
             return None
@@ -103,11 +104,7 @@ def _merge_lists(node: Node, live: list[Any], config: list[Any]) -> list[Any]:
             if following == new_items[right]:
                 turn += 1
             right += 1
-    return live if len(result) == len(live) and all(map(_is, result, live)) else result
-
-
-def _is(one: Any, other: Any) -> bool:
-    return one is other
+    return live if len(result) == len(live) and all(map(is_, result, live)) else result
 
 
 def _remove_from_list(node: Node, items: list[Any], fields: FieldSet) -> list[Any] | None:

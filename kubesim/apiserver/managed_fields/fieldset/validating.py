@@ -7,8 +7,22 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubesim.api.go_text import go_text, go_type
-from kubesim.api.schema.node import BOOL, BYTES, FLOAT, INT32, INT64, LIST, MAP, MICRO_TIME, OBJECT, STRING, TIME, Node
+from kubesim.api.go_text import go_quote, go_text, go_type
+from kubesim.api.schema.node import (
+    BOOL,
+    BYTES,
+    FLOAT,
+    INT32,
+    INT64,
+    LIST,
+    MAP,
+    MICRO_TIME,
+    OBJECT,
+    QUANTITY,
+    STRING,
+    TIME,
+    Node,
+)
 from kubesim.apiserver.managed_fields.fieldset.comparing import item_element
 from kubesim.apiserver.managed_fields.fieldset.elements import (
     TypedError,
@@ -22,7 +36,7 @@ from kubesim.apiserver.managed_fields.fieldset.elements import (
 )
 
 NUMBERS = (INT32, INT64, FLOAT)
-TIMES = (TIME, MICRO_TIME)
+ANY_SCALAR = (TIME, MICRO_TIME, QUANTITY)
 
 
 def validate(node: TypeNode, value: Any) -> None:
@@ -94,7 +108,7 @@ def _scalar_problems(kind: str, value: Any) -> list[Problem]:
         return [] if type(value) is str else [("", f"expected string, got {_value_struct(value)}")]
     if kind == BOOL:
         return [] if type(value) is bool else [("", f"expected boolean, got {_pointer(value)}")]
-    if kind in TIMES and type(value) in (dict, list):
+    if kind in ANY_SCALAR and type(value) in (dict, list):
         return [("", f"expected any scalar, got {_pointer(value)}")]
     return []
 
@@ -112,10 +126,10 @@ def _value_struct(value: Any) -> str:
 def _syntax(value: Any) -> str:
     """`%#v` of a plain value."""
     if isinstance(value, dict):
-        pairs = (f'"{name}":{_syntax(value[name])}' for name in sorted(value))
+        pairs = (f"{go_quote(name)}:{_syntax(value[name])}" for name in sorted(value))
         return f"map[string]interface {{}}{{{', '.join(pairs)}}}"
     if isinstance(value, list):
         return f"[]interface {{}}{{{', '.join(map(_syntax, value))}}}"
     if isinstance(value, str):
-        return f'"{value}"'
+        return go_quote(value)
     return "interface {}(nil)" if value is None else go_text(value)
