@@ -22,23 +22,31 @@ DROPPED_ANNOTATIONS = re.compile(
 )
 TOKEN_VOLUME = "kube-api-access-"
 # Fields that admission computes from priorityClassName, or that are assigned again.
-POD_FIELDS = ("priority", "preemptionPolicy", "ephemeralContainers", "serviceAccount", "resourceClaims")
+POD_FIELDS = ("priority", "preemptionPolicy", "ephemeralContainers", "serviceAccount")
 SERVICE_FIELDS = ("clusterIPs", "healthCheckNodePort")
 JOB_LABELS = re.compile(r"(batch\.kubernetes\.io/)?(controller-uid|job-name)")
 
 SHORT_METADATA = ("name", "labels", "annotations")
+# Custom resources can have the same kinds and fields as these API versions, with another meaning.
+BUILT_IN_VERSIONS = ("v1", "apps/v1", "batch/v1")
 LEFT_OUT: dict[str, tuple[str, ...]] = {
-    "Service": ("ipFamilies", "ipFamilyPolicy", "internalTrafficPolicy", "sessionAffinity"),
+    "Pod": ("nodeName",),
+    "Service": ("ipFamilies", "ipFamilyPolicy"),
     "PersistentVolumeClaim": ("volumeName",),
-    "Job": ("manualSelector",),
+}
+SPEC_DEFAULTS: dict[str, Object] = {
+    "Service": {"internalTrafficPolicy": "Cluster", "sessionAffinity": "None"},
+    "Job": {"manualSelector": False},
 }
 POD_DEFAULTS: Object = {
     "restartPolicy": "Always", "terminationGracePeriodSeconds": 30, "dnsPolicy": "ClusterFirst",
     "schedulerName": "default-scheduler", "enableServiceLinks": True, "serviceAccountName": "default",
 }  # fmt: skip
 CONTAINER_DEFAULTS: Object = {"terminationMessagePath": "/dev/termination-log", "terminationMessagePolicy": "File"}
-# Every Pod tolerates these for five minutes.
-TOLERATED = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
+DEFAULT_TOLERATIONS = [
+    {"key": f"node.kubernetes.io/{name}", "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 300}
+    for name in ("not-ready", "unreachable")
+]
 
 
 def manifest_of(obj: Object) -> Object:
@@ -50,7 +58,7 @@ def manifest_of(obj: Object) -> Object:
         metadata.pop("annotations", None)
     rest = {key: value for key, value in obj.items() if key not in ("status", "metadata", "apiVersion", "kind")}
     made: Object = {"apiVersion": obj["apiVersion"], "kind": obj["kind"], "metadata": metadata, **rest}
-    cleaner = CLEANERS.get(obj["kind"])
+    cleaner = CLEANERS.get(obj["kind"]) if obj["apiVersion"] in BUILT_IN_VERSIONS else None
     return made if cleaner is None else cleaner(made)
 
 
@@ -161,13 +169,13 @@ def short_manifest_of(obj: Object) -> Object:
     own = {key: made["metadata"].get(key) for key in SHORT_METADATA}
     own["annotations"] = without(own["annotations"] or {}, (DEPLOYMENT_REVISION,))
     made["metadata"] = {key: value for key, value in own.items() if value}
-    if "spec" in made:
+    if "spec" in made and obj["apiVersion"] in BUILT_IN_VERSIONS:
         made["spec"] = _short_spec(obj["kind"], made["spec"])
     return made
 
 
 def _short_spec(kind: str, spec: Object) -> Object:
-    spec = without(spec, LEFT_OUT.get(kind, ()))
+    spec = _without_defaults(without(spec, LEFT_OUT.get(kind, ())), SPEC_DEFAULTS.get(kind, {}))
     if kind == "Pod":
         return _short_pod_spec(spec)
     if "template" in spec:
@@ -180,11 +188,11 @@ def _short_spec(kind: str, spec: Object) -> Object:
 
 
 def _short_pod_spec(spec: Object) -> Object:
-    spec = _without_defaults(without(spec, ("nodeName",)), POD_DEFAULTS)
+    spec = _without_defaults(spec, POD_DEFAULTS)
     for field in ("containers", "initContainers"):
         if field in spec:
             spec[field] = [_without_defaults(container, CONTAINER_DEFAULTS) for container in spec[field]]
-    tolerations = [each for each in spec.pop("tolerations", ()) if each.get("key") not in TOLERATED]
+    tolerations = [each for each in spec.pop("tolerations", ()) if each not in DEFAULT_TOLERATIONS]
     return {**spec, "tolerations": tolerations} if tolerations else spec
 
 

@@ -14,7 +14,7 @@ from kubesim.kubectl.manifests import ManifestError, parse_manifests
 
 SET_BY_THE_SERVER = ("metadata.uid", "metadata.resourceVersion", "metadata.creationTimestamp", "spec.clusterIPs")
 # `manifest_of` removes these, but a student may have written them.
-USER_FIELDS = (("metadata", "finalizers"), ("spec", "resourceClaims"))
+USER_FIELDS = (("metadata", "finalizers"),)
 PARSED_BYTES_MAX = 1_000_000
 
 

@@ -11,6 +11,7 @@ from kubesim.api.manifest import short_manifest_of
 from kubesim.history.scenario_writer import image_changes, only_replicas
 from kubesim.interop.realcluster.scenario_draft import draft, is_root
 from kubesim.lessons.scenario import load_scenario
+from tests.rows import assert_for_each
 
 OWNER = {"kind": "ReplicaSet", "name": "web-1", "uid": "u", "apiVersion": "apps/v1", "controller": True}
 
@@ -43,8 +44,20 @@ def deployment(replicas: int = 2, image: str = "nginx:1", **metadata: Any) -> di
 def pod(name: str = "pod", **metadata: Any) -> dict[str, Any]:
     token = {"name": "kube-api-access-abc", "projected": {}}
     container = {"name": "c", "image": "busybox", "volumeMounts": [{"name": "kube-api-access-abc", "mountPath": "/x"}]}
-    spec = {"containers": [container], "volumes": [token], "nodeName": "node-1", "serviceAccountName": "default",
-            "tolerations": [{"key": "node.kubernetes.io/not-ready"}]}  # fmt: skip
+    spec = {
+        "containers": [container],
+        "volumes": [token],
+        "nodeName": "node-1",
+        "serviceAccountName": "default",
+        "tolerations": [
+            {
+                "key": "node.kubernetes.io/not-ready",
+                "operator": "Exists",
+                "effect": "NoExecute",
+                "tolerationSeconds": 300,
+            }
+        ],
+    }
     return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, **metadata}, "spec": spec}
 
 
@@ -151,3 +164,27 @@ def test_scaling_by_an_hpa_does_not_become_a_step() -> None:
     lines = [story()[0], line(0, deployment(), "ADDED", initial=True), line(0, scaler, "ADDED", initial=True)]
     steps = draft("shop", [*lines, line(10, deployment(replicas=7)), {"t": 20, "end": True}]).scenario["spec"]["steps"]
     assert [step["at"] for step in steps] == ["0s"]
+
+
+def short_spec(api_version: str, kind: str, spec: Any) -> Any:
+    return short_manifest_of({"apiVersion": api_version, "kind": kind, "metadata": {"name": "a"}, "spec": spec})["spec"]
+
+
+def test_a_manifest_keeps_values_that_are_not_defaults() -> None:
+    toleration = {"key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect": "NoExecute"}
+    template = {"metadata": {"labels": {"a": "b"}}, "spec": {"restartPolicy": "Never"}}
+    rows = [
+        ("v1", "Pod", {"tolerations": [toleration | {"tolerationSeconds": 10}]}),
+        ("v1", "Pod", {"resourceClaims": [{"name": "gpu", "resourceClaimName": "gpu"}]}),
+        ("v1", "Service", {"sessionAffinity": "ClientIP", "internalTrafficPolicy": "Local"}),
+        ("apps/v1", "Deployment", {"template": {"spec": {"nodeName": "node-1"}}}),
+        ("batch/v1", "Job", {"manualSelector": True, "selector": {"matchLabels": {"a": "b"}}, "template": template}),
+        ("example.com/v1", "Website", {"template": "blog"}),
+        ("example.com/v1", "Job", {"selector": "a"}),
+    ]
+
+    def check(row: tuple[str, str, Any]) -> None:
+        assert short_spec(*row) == row[2]
+
+    assert_for_each(rows, check)
+    assert short_spec("v1", "Pod", {"tolerations": [toleration | {"tolerationSeconds": 300}]}) == {}
