@@ -11,27 +11,48 @@ from functools import lru_cache
 
 DEFAULT_REGISTRY = "docker.io"
 DEFAULT_TAG = "latest"
+LEGACY_REGISTRY = "index.docker.io"
+REPOSITORY_LENGTH_MAX = 255
+DIGEST_LENGTHS = {"sha256": 64, "sha384": 96, "sha512": 128}
+_HOST_LABEL = "[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?"
+_COMPONENT = "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*"
+_ALGORITHM_PART = "[A-Za-z][A-Za-z0-9]*"
 REFERENCE = re.compile(
-    r"(?:[a-zA-Z0-9](?:[a-zA-Z0-9.-]*[a-zA-Z0-9])?(?::[0-9]+)?/)?"  # Registry host and port.
-    r"[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*)*"  # Repository.
-    r"(?::\w[\w.-]{0,127})?(?:@sha256:[0-9a-f]{64})?"  # Tag and digest.
+    rf"(?:(?:{_HOST_LABEL}(?:\.{_HOST_LABEL})*|\[[a-fA-F0-9:]+\])(?::[0-9]+)?/)?"  # Registry host and port.
+    rf"{_COMPONENT}(?:/{_COMPONENT})*"  # Repository.
+    r"(?::\w[\w.-]{0,127})?"  # Tag.
+    rf"(?:@(?P<algorithm>{_ALGORITHM_PART}(?:[-_+.]{_ALGORITHM_PART})*):(?P<hash>[0-9a-fA-F]{{32,}}))?",
+    re.ASCII,
 )
 
 
 @lru_cache(maxsize=4096)
 def is_valid_image(image: str) -> bool:
     """Whether `image` is a valid reference; if not, the kubelet reports InvalidImageName."""
-    return REFERENCE.fullmatch(image) is not None
+    return not why_invalid(image)
 
 
 def why_invalid(image: str) -> str:
-    """Upstream's error message for an invalid reference."""
-    name, (_, repository, tag) = image.partition("@")[0], split_image(image)
-    if (first := repository.partition(":")[0]) != first.lower():
-        return f"invalid reference format: repository name ({first}) must be lowercase"
-    if is_valid_image(name) and re.fullmatch(r"@sha256:[0-9a-f]{32,}", tag):
+    """Upstream's error message for a reference; "" if it is valid."""
+    if re.fullmatch(r"[0-9a-f]{64}", image):
+        return f"invalid repository name ({image}), cannot specify 64-byte hexadecimal strings"
+    repository = split_image(image)[1].partition(":")[0]
+    if repository != repository.lower():
+        return f"invalid reference format: repository name ({repository}) must be lowercase"
+    match = REFERENCE.fullmatch(image)
+    if match is None:
+        return "invalid reference format"
+    if len(repository) > REPOSITORY_LENGTH_MAX:
+        return f"repository name must not be more than {REPOSITORY_LENGTH_MAX} characters"
+    return _validate_digest(match["algorithm"], match["hash"]) if match["hash"] else ""
+
+
+def _validate_digest(algorithm: str, digits: str) -> str:
+    if algorithm not in DIGEST_LENGTHS:
+        return "unsupported digest algorithm"
+    if len(digits) != DIGEST_LENGTHS[algorithm]:
         return "invalid checksum digest length"
-    return "invalid reference format"
+    return "" if digits == digits.lower() else "invalid checksum digest format"
 
 
 @lru_cache(maxsize=4096)
@@ -43,7 +64,7 @@ def split_image(image: str) -> tuple[str, str, str]:
     path = f"{head}{slash}{last}"
     first, _, remainder = path.partition("/")
     if remainder and ("." in first or ":" in first or first == "localhost" or first != first.lower()):
-        registry = first
+        registry = DEFAULT_REGISTRY if first == LEGACY_REGISTRY else first
         repository = remainder
         if registry == DEFAULT_REGISTRY and "/" not in repository:
             repository = f"library/{repository}"
@@ -72,12 +93,15 @@ def short_name(image: str) -> str:
 
 def familiar(image: str) -> str:
     """The name as docker shows it: without docker.io and library/."""
-    return normalised(image).removeprefix("docker.io/").removeprefix("library/")
+    name = normalised(image).removeprefix("docker.io/")
+    return name.removeprefix("library/") if name.count("/") == 1 else name
 
 
+@lru_cache(maxsize=1024)
 def default_pull_policy(image: str) -> str:
     """The default imagePullPolicy that the API server sets: Always for `:latest`, otherwise IfNotPresent."""
-    return "Always" if split_image(image)[2] == f":{DEFAULT_TAG}" else "IfNotPresent"
+    is_latest = split_image(image)[2] == f":{DEFAULT_TAG}" or f":{DEFAULT_TAG}@" in image
+    return "Always" if is_latest and is_valid_image(image) else "IfNotPresent"
 
 
 def covers(name: str, repository: str) -> bool:

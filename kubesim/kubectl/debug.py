@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from hashlib import sha256
 
-from kubesim.api.image_names import is_valid_image
+from kubesim.api.image_names import REFERENCE
 from kubesim.api.meta import field, merged, with_fields
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
@@ -81,7 +81,7 @@ def _check(command: Command, *, has_target: bool) -> None:
         and is_vague,
         **{f"--{name} may only be used with --copy-to.": not copy for name in only_copies},
         "you must specify --image when not using --copy-to.": not copy and not image,
-        f"invalid image name {quoted(image)}: invalid reference format": image and not is_valid_image(image),
+        f"invalid image name {quoted(image)}: invalid reference format": image and not REFERENCE.fullmatch(image),
         "NAME or filename is required for debug": not has_target,
         f"invalid image pull policy: {policy}": policy not in ("", "Always", "IfNotPresent", "Never"),
         "--target is incompatible with --copy-to. Use --share-processes instead.": copy and command.flag("target"),

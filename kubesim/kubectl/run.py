@@ -10,7 +10,7 @@ from contextlib import suppress
 
 from kubesim.api import quantity
 from kubesim.api.errors import NotFoundError
-from kubesim.api.image_names import is_valid_image
+from kubesim.api.image_names import REFERENCE
 from kubesim.api.meta import field
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, PODS, SERVICES, resource_of
 from kubesim.api.services import TERMINAL_PHASES
@@ -71,7 +71,7 @@ def _check_run(session: Session, *, attaches: bool) -> None:
         raise command.misused("NAME is required for run")
     if not image:
         raise KubectlError("--image is required")
-    if not is_valid_image(image):
+    if not REFERENCE.fullmatch(image):
         session.reject(KubectlError(f"Invalid image name {quoted(image)}: invalid reference format"))
     for is_wrong, words in (
         (

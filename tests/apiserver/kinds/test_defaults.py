@@ -5,9 +5,9 @@ from typing import Any
 import pytest
 
 from kubesim.api import json_codec
+from kubesim.api.image_names import default_pull_policy
 from kubesim.api.resources import BY_KIND, CONFIG_MAPS, RESOURCES
 from kubesim.apiserver.kinds.builtin import kind_of
-from kubesim.apiserver.kinds.core.pod_defaults import image_pull_policy
 
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
@@ -112,7 +112,7 @@ def test_explicit_values_are_not_overwritten():
 )  # fmt: skip
 def test_only_the_latest_image_is_always_pulled(image, policy):
     """An image without a tag means `latest`, unless it has a digest. A registry port is not a tag."""
-    assert image_pull_policy(image) == policy
+    assert default_pull_policy(image) == policy
     assert container(image=image)["imagePullPolicy"] == policy
 
 

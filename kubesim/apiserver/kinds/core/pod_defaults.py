@@ -9,10 +9,8 @@ Upstream: pkg/apis/core/v1/defaults.go.
 
 from __future__ import annotations
 
-import re
-from functools import lru_cache
-
 from kubesim.api.container_defaults import default_host_network_ports, default_requests_from_limits
+from kubesim.api.image_names import default_pull_policy
 from kubesim.api.quota.amounts import container_total, texts
 from kubesim.api.stored import Object
 from kubesim.apiserver.defaulting import (
@@ -41,17 +39,6 @@ _CONTAINER_LISTS = ("containers", "initContainers", "ephemeralContainers")
 _STATUS_LISTS = ("containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses")
 COMPUTE = ("cpu", "memory")
 HUGE_PAGES = "hugepages-"
-REPOSITORY_LENGTH_MAX = 255
-
-_COMPONENT = "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*"
-_HOST_LABEL = "[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?"
-_REGISTRY = rf"(?:{_HOST_LABEL}(?:\.{_HOST_LABEL})*|\[[a-fA-F0-9:]+\])(?::[0-9]+)?"
-_DIGEST = "(?P<digest>@sha256:[a-f0-9]{64}|@sha384:[a-f0-9]{96}|@sha512:[a-f0-9]{128})"
-_reference_match = re.compile(
-    rf"(?P<name>(?:{_REGISTRY}/)?{_COMPONENT}(?:/{_COMPONENT})*)(?::(?P<tag>\w[\w.-]{{0,127}}))?{_DIGEST}?",
-    re.ASCII,
-).fullmatch
-_image_id_match = re.compile("[a-f0-9]{64}").fullmatch
 
 
 def default_pod(obj: Object) -> Object:
@@ -114,28 +101,12 @@ def _default_container_status(container: Object) -> Object:
 def _default_container(container: Object) -> Object:
     container = fill_defaults(container, _CONTAINER)
     if not container.get("imagePullPolicy"):
-        container = {**container, "imagePullPolicy": image_pull_policy(container.get("image", ""))}
+        container = {**container, "imagePullPolicy": default_pull_policy(container.get("image", ""))}
     container = map_field_items(container, "ports", lambda port: fill_defaults(port, _PORT))
     container = map_field_items(container, "env", _default_env_var)
     for name in ("livenessProbe", "readinessProbe", "startupProbe"):
         container = map_field(container, name, _default_probe)
     return map_field(container, "lifecycle", _default_lifecycle)
-
-
-@lru_cache(maxsize=1024)
-def image_pull_policy(image: str) -> str:
-    """Returns Always for the tag `latest`, which is implied without a tag or digest, and IfNotPresent otherwise.
-
-    An invalid reference has no tag.
-    """
-    match = _reference_match(image)
-    if match is None or _image_id_match(image):
-        return "IfNotPresent"
-    is_official = "/" not in match["name"]
-    if len(match["name"]) > REPOSITORY_LENGTH_MAX - (len("library/") if is_official else 0):
-        return "IfNotPresent"
-    latest = match["tag"] == "latest" if match["tag"] else not match["digest"]
-    return "Always" if latest else "IfNotPresent"
 
 
 def _default_probe(probe: Object) -> Object:
@@ -186,7 +157,7 @@ def _default_mode(source: Object) -> Object:
 
 
 def _default_image(source: Object) -> Object:
-    return fill_defaults(source, {"pullPolicy": image_pull_policy(source.get("reference", ""))})
+    return fill_defaults(source, {"pullPolicy": default_pull_policy(source.get("reference", ""))})
 
 
 def _default_ephemeral(source: Object) -> Object:
