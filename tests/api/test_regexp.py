@@ -6,6 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.api.regexp import PatternError, compile  # noqa: A004
+from kubesim.api.regexp.limited import LimitedMatcher
 from kubesim.apiserver.cel import EvaluationError
 from kubesim.apiserver.cel import compile as compile_expression
 
@@ -55,6 +56,8 @@ def test_a_pattern_matches_as_in_re2(pattern, text):
     [
         ("a(?=b)", "invalid or unsupported Perl syntax: `(?=`"),
         ("(?<=a)b", "invalid named capture: `(?<=a)b`"),
+        ("(?<", "invalid or unsupported Perl syntax: `(?<`"),
+        (r"\p", r"invalid character class range: `\p`"),
         ("(?i", "invalid or unsupported Perl syntax: `(?i`"),
         (r"\x{zz}", r"invalid escape sequence: `\x{z`"),
         (r"(a)\1", r"invalid escape sequence: `\1`"),
@@ -107,3 +110,21 @@ def test_cel_expressions_use_the_same_regexp_engine(expression, expected):
 def test_an_invalid_dynamic_pattern_fails_at_run_time():
     with pytest.raises(EvaluationError, match=r"error parsing regexp: missing closing \]: `\[a`"):
         compile_expression("'a'.matches('[' + 'a')", {}).evaluate({})
+
+
+def test_a_repetition_ends_after_an_empty_match():
+    assert compile("(a*?)*").find("aa") == compile("(|a)+").find("aa") == (0, 0)
+
+
+def test_nested_repetitions_do_not_double_the_program():
+    assert compile("(" * 16 + "a" + ")+" * 16).matches("a")
+
+
+def test_a_named_group_also_has_a_number():
+    found = LimitedMatcher().search("/(?<version>v1)(?P<slash>/)(?<=/)(.*)", "/v1/cart")
+    assert [found.group(number) for number in (1, 2, 3)] == ["v1", "/", "cart"]
+
+
+def test_too_many_stacked_repetitions_are_an_invalid_pattern():
+    with pytest.raises(PatternError, match="expression nests too deeply"):
+        LimitedMatcher().compile("a" + "*" * 5000)

@@ -23,7 +23,8 @@ class ExtendedParser(Parser):
 
     def _bracket(self, sign: str) -> None:
         opening = next((each for each in LOOK_AROUND if self._text.startswith(each, self._at)), "")
-        captures = sign == "(" and not self._text.startswith("(?", self._at)
+        is_named = self._text.startswith(("(?<", "(?P<"), self._at)
+        captures = is_named or (sign == "(" and not self._text.startswith("(?", self._at))
         if opening:
             self._at += len(opening)
             self._open()

@@ -48,7 +48,10 @@ class Pattern:
     remembered_max = 1_000_000  # The total of positions in all cached states: about 40 MB for a worst-case pattern.
 
     def __init__(self, text: str, parser: Parser | None = None) -> None:
-        compiler = Compiler(text, (parser or Parser(text)).parse())
+        try:
+            compiler = Compiler(text, (parser or Parser(text)).parse())
+        except RecursionError:
+            raise PatternError("expression nests too deeply", text[:20]) from None
         self._program = compiler.instructions
         self._start = compiler.start
         self._states: dict[tuple[tuple[int, ...], str], _State] = {}
@@ -301,13 +304,20 @@ class Compiler:
             return Split(part, on) if node.greedy else Split(on, part)
 
         start = then
+        copies = node.least
         if node.most is None:
             loop = self._append(Match())
-            self.instructions[loop] = either(self._make(node.part, loop), then)
-            start = loop
+            start = self._make(node.part, loop)
+            self.instructions[loop] = either(start, then)
+            if copies:
+                copies -= 1  # The loop contains the last copy.
+            elif isinstance(node.part, Character):
+                start = loop
+            else:  # `(x+)?` keeps the priority of an empty match of x.
+                start = self._append(either(start, then))
         else:
             for _ in range(node.most - node.least):
                 start = self._append(either(self._make(node.part, start), then))
-        for _ in range(node.least):
+        for _ in range(copies):
             start = self._make(node.part, start)
         return start

@@ -19,7 +19,7 @@ REPEAT_MAX = 1000
 DEPTH_MAX = 200
 _REPEAT = re.compile(r"\{(0|[1-9][0-9]*)(,(0|[1-9][0-9]*)?)?\}")
 _FLAGS = re.compile(r"\(\?([imsU]*)(-[imsU]+)?([:)])")
-_NAMED = re.compile(r"\(\?(?:P<.|<)")
+_NAMED = re.compile(r"\(\?P?<.", re.DOTALL)
 _POSIX = re.compile(r"\[:(\^?)([^:]*(?::(?!\])[^:]*)*):\]")
 # The part of an invalid escape that Go reports: up to the digit that makes the number too large, or the first character
 # that is not a digit.
@@ -272,9 +272,9 @@ class Parser:
             self._at += 2
             test = self._fold(PERL[letter.lower()].__contains__)
             return negated(test) if letter.isupper() else test
-        if letter not in ("p", "P") or start + 2 >= len(text):
+        if letter not in ("p", "P"):
             return None
-        end = text.find("}", start) if text[start + 2] == "{" else start + 2
+        end = text.find("}", start) if text.startswith("{", start + 2) else start + 2
         if end < 0:
             raise PatternError("invalid character class range", text[start:])
         name = text[start + 2 : end + 1].strip("{}")

@@ -38,10 +38,7 @@ class Patterns:
         if key not in self._compiled:
             if len(self._compiled) >= COMPILED_MAX:
                 del self._compiled[next(iter(self._compiled))]
-            try:
-                regex = Searcher(text, self._work.spend, flags=flags if "m" in flags else f"{flags}s", longest=longest)
-            except RecursionError:
-                raise PatternError("expression nests too deeply", text[:20]) from None
+            regex = Searcher(text, self._work.spend, flags=flags if "m" in flags else f"{flags}s", longest=longest)
             self._work.add(regex.size * COMPILE_STEPS)
             self._compiled[key] = regex
         return self._compiled[key]
