@@ -4,11 +4,12 @@ A template is text with actions in braces. An action is a sequence of steps, eac
 another list.
 
 Upstream: k8s.io/client-go/util/jsonpath. Map values are sorted by key here; upstream's order is random.
+Left out: `*` and `..` do not split a string into bytes, the body of an empty `range` is not checked, and `end` must be
+the first step of its action.
 """
 
 from __future__ import annotations
 
-import json
 import operator
 import re
 from collections.abc import Iterator, Sequence
@@ -20,14 +21,16 @@ from kubesim.api.work_limit import WorkLimit, WorkLimitError, size_of
 
 TOKEN = r"""(?xs)
     (?P<skip>[ @$]) | (?P<descend>\.\.)(?P<below>\w(?:\\.|[^\s.,\[\]$@{}])*)? |
-    \[\?\((?P<filter>(?:"(?:\\.|[^"\\])*"|'[^']*'|[^)"'])*)\)\] | \[(?!\?\()(?P<array>[^\]\n]*)\] |
+    \[\?\((?P<filter>(?:"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[^)"'])*)\)(?:\]|(?P<unclosed>)) |
+    \[(?!\?\()(?P<array>[^\]\n]*)\] |
     (?P<text>"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*') | \.(?P<field>(?:\\.|[^\s.,\[\]$@{}])*) |
     (?P<number>[-+\d][\d.]*) | (?P<word>\w[^\s.,\[\]$@{}]*)
 """
 UNFINISHED = {"[?(": "unterminated filter", "[": "unterminated array", '"': "unterminated quoted string",
-              "'": "unterminated quoted string", "\n": "unclosed action"}  # fmt: skip
+              "'": "unterminated quoted string", "\n": "unclosed action", "\r": "unclosed action"}  # fmt: skip
 COMPARE = {"==": operator.eq, "!=": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt,
            ">=": operator.ge}  # fmt: skip
+ESCAPE = re.compile(rb"""\\([abfnrtv\\'"]|x[0-9a-fA-F]{2}|[0-3][0-7]{2}|u[0-9a-fA-F]{4}|U[0-9a-fA-F]{8})?""")
 TEXT_LENGTH_MAX = 16 << 10
 VALUES_PER_STEP = 4  # Values are passed on or serialized in bulk, which is cheaper than a step of a Go template.
 
@@ -109,6 +112,10 @@ def _action(text: str) -> tuple[Action, str]:
         if found is None:
             why = next((why for begin, why in UNFINISHED.items() if (text or "\n").startswith(begin)), "")
             raise JsonPathError(why or f"unrecognized character in action: U+{ord(text[0]):04X} '{text[0]}'")
+        if found["unclosed"] is not None:
+            raise JsonPathError("unclosed array expect ]")
+        if found["descend"] and steps and steps[-1].kind == "descend":
+            raise JsonPathError("invalid multiple recursive descent")
         steps += [step for kind, word in found.groupdict().items() if word is not None for step in _steps(kind, word)]
         text = text[found.end() :]
     return tuple(steps), text[1:]
@@ -126,8 +133,10 @@ def _steps(kind: str, word: str) -> Action:
     try:
         if kind == "text":
             return (Step(kind, unquoted(word)),)
-        if kind == "number" or word in ("true", "false"):
-            return (Step("constant", json.loads(word.removeprefix("+"))),)
+        if kind == "number":
+            return (Step("constant", float(word) if "." in word else int(word)),)
+        if word in ("true", "false"):
+            return (Step("constant", word == "true"),)
     except ValueError:
         words = f"unquote string {word} error invalid syntax" if kind == "text" else f"cannot parse number {word}"
         raise JsonPathError(words) from None
@@ -157,6 +166,10 @@ def _walk(action: Action, values: list[Any], is_strict: bool, work: WorkLimit) -
             values = [argument]
         elif kind == "union":
             values = [found for part in argument for found in _walk(part, values, is_strict, work)]
+        elif kind == "slice":
+            values = _slice_each(values, argument, work)
+        elif kind == "filter":
+            values = [item for value in values for item in _items(value) if _holds(item, is_strict, work, *argument)]
         elif kind == "word":
             raise JsonPathError(
                 "not in range, nothing to end" if argument == "end" else f"unrecognized identifier {argument}"
@@ -171,18 +184,31 @@ def _below(kind: str, argument: Any, value: Any, work: WorkLimit) -> list[Any]:
         work.spend(1 + len(value) // VALUES_PER_STEP)
     if kind == "constant":
         return [argument]
-    if kind == "slice":
-        return [] if value is None else _slice(value, argument)
-    if kind == "filter":
-        if not isinstance(value, list):
-            raise JsonPathError(f"{go_text(value)} is not array or slice and cannot be filtered")
-        return [item for item in value if _holds(item, work, *argument)]
     children = [value[key] for key in sorted(value)] if isinstance(value, dict) else value
     if not isinstance(children, list) or not children:
         return []
     if kind == "all":
         return children
     return [value, *(each for child in children for each in _below(kind, None, child, work))]
+
+
+def _items(value: Any) -> list[Any]:
+    if not isinstance(value, list):
+        raise JsonPathError(f"{go_text(value)} is not array or slice and cannot be filtered")
+    return value
+
+
+def _slice_each(values: list[Any], bounds: list[int | None], work: WorkLimit) -> list[Any]:
+    found: list[Any] = []
+    for value in values:
+        if value is None:
+            continue
+        items = _slice(value, bounds)
+        work.spend(1 + len(value) // VALUES_PER_STEP)
+        if not items:  # As upstream, the first empty slice also skips all later lists.
+            break
+        found += items
+    return found
 
 
 def _slice(value: Any, bounds: list[int | None]) -> list[Any]:
@@ -203,10 +229,17 @@ def _slice(value: Any, bounds: list[int | None]) -> list[Any]:
     return value[start:end:stride]
 
 
-def _holds(item: Any, work: WorkLimit, left: Action, sign: str, right: Action) -> bool:
-    lefts, rights = (_walk(side, [item], False, work) for side in (left, right))
-    if not (sign and lefts and rights):
-        return bool(lefts) and not sign
+def _holds(item: Any, is_strict: bool, work: WorkLimit, left: Action, sign: str, right: Action) -> bool:
+    work.spend(1)
+    if not sign:
+        try:
+            return bool(_walk(left, [item], False, work))
+        except JsonPathError:  # Upstream ignores the error, and keeps the item.
+            return True
+    lefts = _walk(left, [item], is_strict, work)
+    rights = _walk(right, [item], is_strict, work) if lefts else []
+    if not rights:
+        return False
     if len(lefts) > 1 or len(rights) > 1:
         raise JsonPathError("can only compare one element at a time")
     if sign not in COMPARE:
@@ -215,11 +248,18 @@ def _holds(item: Any, work: WorkLimit, left: Action, sign: str, right: Action) -
         raise JsonPathError("invalid type for comparison")
     if type(lefts[0]) is not type(rights[0]):
         raise JsonPathError("incompatible types for comparison")
+    if isinstance(lefts[0], bool) and sign not in ("==", "!="):
+        raise JsonPathError("invalid type for comparison")
     return bool(COMPARE[sign](lefts[0], rights[0]))
 
 
 def unquoted(literal: str) -> str:
     """Unquotes a Go string literal. Raises ValueError for an escape sequence that is invalid in Go."""
-    if re.search(r"""\\[^abfnrtvxuU0-7'"]""", literal.replace("\\\\", "")):
+    return ESCAPE.sub(_unescape, literal[1:-1].encode()).decode(errors="replace")
+
+
+def _unescape(escape: re.Match[bytes]) -> bytes:
+    r"""`\u` and `\U` give a character in UTF-8, and all other escapes give one byte."""
+    if not escape[1]:
         raise ValueError("invalid syntax")
-    return literal[1:-1].encode("latin-1", "backslashreplace").decode("unicode_escape")
+    return escape[0].decode("unicode_escape").encode("utf-8" if escape[1].startswith((b"u", b"U")) else "latin-1")

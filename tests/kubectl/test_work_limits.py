@@ -28,7 +28,7 @@ GO_TEMPLATES = {
     "long template": "{{.}}" * 100_000,
 }
 JSON_PATHS = {
-    "repeated descent": "{" + ".. " * 60 + "}",
+    "repeated descent": "{" + "..['a','a','a','a']" * 60 + "}",
     "repeated unions": "{" + "['a','a','a','a','a','a']" * 9 + "}",
     "nested ranges": "{range ..}" * 60 + "{end}" * 60,
     "unterminated filter": "{[?(" + '"' * 999,
