@@ -1,7 +1,8 @@
-"""Formats values like Go's %v and %q, as error messages and kubectl's templates do."""
+"""Formats values like Go's %v and %q, as error messages and kubectl's templates do, and parses integers."""
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 GO_TYPES = {dict: "map[string]interface {}", list: "[]interface {}", str: "string", bool: "bool", int: "int64",
@@ -10,6 +11,8 @@ ESCAPES = {"\a": r"\a", "\b": r"\b", "\f": r"\f", "\n": r"\n", "\r": r"\r", "\t"
            '"': r"\"", "\\": r"\\"}  # fmt: skip
 # Go's JSON encoder escapes these characters, for use with `str.translate`.
 HTML_ESCAPES = str.maketrans({"<": "\\u003c", ">": "\\u003e", "&": "\\u0026", "\u2028": "\\u2028", "\u2029": "\\u2029"})
+INTEGER = re.compile(r"[+-]?[0-9]+")
+INT64_DIGITS_MAX = 19
 
 
 def go_quote(text: str) -> str:
@@ -40,7 +43,16 @@ def go_text(value: Any) -> str:
         return "<nil>"
     if isinstance(value, bool):
         return "true" if value else "false"
-    return str(value).removesuffix(".0") if isinstance(value, float) else str(value)
+    return _float_text(value) if isinstance(value, float) else str(value)
+
+
+def _float_text(number: float) -> str:
+    """Go uses an exponent from one million on. A whole number is exempt, because JSON turns it into an integer."""
+    text = str(number).removesuffix(".0")
+    if 1e6 <= abs(number) < 1e16 and not number.is_integer():
+        digits = sum(map(str.isdigit, text))
+        return f"{number:.{digits - 1}e}"
+    return text
 
 
 def json_type(value: Any) -> str:
@@ -52,3 +64,12 @@ def json_type(value: Any) -> str:
 def go_type(value: Any) -> str:
     """The Go type of a value that was decoded from JSON."""
     return GO_TYPES.get(type(value), "<nil>")
+
+
+def parse_int64(text: str) -> int:
+    """Parses a decimal integer. Raises ValueError with the reason that Go's strconv.ParseInt gives."""
+    if not INTEGER.fullmatch(text):
+        raise ValueError("invalid syntax")
+    if len(text.lstrip("+-0")) > INT64_DIGITS_MAX or not -(2**63) <= int(text) < 2**63:
+        raise ValueError("value out of range")
+    return int(text)

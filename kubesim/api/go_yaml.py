@@ -13,6 +13,7 @@ import base64
 import math
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from itertools import islice
 from typing import Any, ClassVar
 
@@ -23,6 +24,7 @@ from kubesim.api.yaml_nodes import TOO_DEEP, check_go_syntax, compose_all, decod
 
 TAG = "tag:yaml.org,2002:"
 NULL_TAG = f"{TAG}null"
+MERGE_TAG = f"{TAG}merge"
 BOOLEANS = "yes|Yes|YES|no|No|NO|on|On|ON|off|Off|OFF|true|True|TRUE|false|False|FALSE"
 TRUE = ("y", "yes", "on", "true")
 SCALARS = {
@@ -33,11 +35,18 @@ SCALARS = {
     "float": r"[-+]?(?:\.[0-9]+|[0-9][0-9_]*(?:\.[0-9_]*)?)(?:[eE][-+]?[0-9]+)?"
     r"|[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)",
 }
+# Go removes the underscores from a scalar that starts with a digit or a sign, and accepts a sign after `0b`.
+GO_NUMBER = (
+    r"(?=[-+0-9])(?:[-+]_*)?(?:0_*[xX]_*[0-9a-fA-F][0-9a-fA-F_]*|0_*[oO]_*[0-7][0-7_]*|0_*[bB]_*[01][01_]*"
+    r"|(?:\._*[0-9][0-9_]*|[0-9][0-9_]*(?:\.[0-9_]*)?)(?:[eE]_*(?:[-+]_*)?[0-9][0-9_]*)?)"
+    r"|0_*b_*[-+]_*[01][01_]*|\.[0-9]+(?:_[0-9]+)*(?:[eE][-+]?[0-9]+(?:_[0-9]+)*)?"
+)
 OPTION_NUMBERS = {
     "int": r"[-+]?(?:0x_*[0-9a-fA-F][0-9a-fA-F_]*|0b_*[01][01_]*|0[0-7_]*|[1-9][0-9_]*(?::[0-5]?[0-9])*)",
     "float": r"(?:[-+]?[0-9][0-9_]*\.[0-9_]*|\.[0-9][0-9_]*)(?:[eE][-+][0-9]+)?|[0-9]+(?::[0-5]?[0-9])+\.[0-9]*",
 }
 OCTAL = re.compile(r"^([-+]?)0(?=[0-7])")
+SIGNED_BINARY = re.compile(r"^0b([-+])")
 FLOAT_WITHOUT_EXPONENT_MAX = 1e21  # From this value on, Go's JSON encoder writes an exponent.
 # Counted in values. The limits are the same as in Go.
 ALIASED_PER_WRITTEN_MAX = 99
@@ -51,10 +60,13 @@ def resolvers(scalars: dict[str, str]) -> dict[str | None, list[tuple[str, re.Pa
     return {None: [(TAG + name, re.compile(f"(?:{pattern})$")) for name, pattern in scalars.items()]}
 
 
+GO_RESOLVERS = resolvers(SCALARS | {"float": f"{SCALARS['float']}|{GO_NUMBER}"})
+
+
 class Loader(SafeConstructor):
     """Loads only JSON types, as kubectl does. If a key is duplicated, the last value wins."""
 
-    yaml_implicit_resolvers = resolvers(SCALARS)
+    yaml_implicit_resolvers = GO_RESOLVERS
     yaml_constructors: ClassVar[dict[str | None, Any]] = {}
     follows_go_syntax = True  # Go rejects some valid YAML; see `check_go_syntax`.
     source = ""  # The name of the file, for warnings.
@@ -84,27 +96,61 @@ class Loader(SafeConstructor):
 
     def construct_mapping(self, node: yaml.MappingNode, deep: bool = False) -> dict[Any, Any]:  # noqa: ARG002
         """Constructs a JSON object."""
+        self.flatten_mapping(node)
         for key, _ in node.value:
             if not isinstance(key, yaml.ScalarNode) or key.tag == NULL_TAG:
                 hint = "; render the template first, for example with `helm template`"
                 raise problem(f"a map key must be a string{hint if key.tag != NULL_TAG else ''}", key)
-        self.flatten_mapping(node)
         pairs = [(self.construct_object(key), self.construct_object(value, deep=True)) for key, value in node.value]
         return {str(key).lower() if isinstance(key, bool) else str(key): value for key, value in pairs}
 
-    def construct_whole_number(self, node: yaml.ScalarNode) -> float:
-        """Constructs an integer, unless the value is too large for one."""
-        number = int(OCTAL.sub(r"\g<1>0o", node.value.replace("_", "")), 0)
-        return number if -(2**63) <= number < 2**64 else float(number)
+    def flatten_mapping(self, node: yaml.MappingNode) -> None:
+        """Replaces each `<<` with the merged keys. Unlike in standard YAML, in Go they override the keys above them."""
+        if not self.follows_go_syntax:
+            super().flatten_mapping(node)
+            return
+        pairs = []
+        for key, value in node.value:
+            if key.tag != MERGE_TAG:
+                pairs.append((key, value))
+                continue
+            for merged in reversed(value.value if isinstance(value, yaml.SequenceNode) else [value]):
+                if not isinstance(merged, yaml.MappingNode):
+                    raise _decoding_error("map merge requires map or sequence of maps as the value", merged)
+                self.flatten_mapping(merged)
+                pairs += merged.value
+        node.value = pairs
+
+    def construct_typed(self, node: yaml.Node) -> Any:
+        """Constructs a null, a boolean, a number or binary data. Go ignores these tags on a collection."""
+        if not isinstance(node, yaml.ScalarNode):
+            return self.construct_untagged(node)
+        name = node.tag.removeprefix(TAG)
+        if name == "binary":
+            return _decode_binary(node)
+        rules = self.yaml_implicit_resolvers[None] + GO_RESOLVERS[None]
+        found = next((tag.removeprefix(TAG) for tag, pattern in rules if pattern.match(node.value)), "str")
+        if found != name and (found, name) != ("int", "float"):
+            raise _decoding_error(f"cannot decode !!{found} `{node.value}` as a !!{name}", node)
+        if name == "null":
+            return None
+        return node.value.lower() in TRUE if name == "bool" else self.construct_number(node)
 
     def construct_number(self, node: yaml.ScalarNode) -> float | str:
-        """Constructs a number, or a string if the value is too large."""
-        if node.value.lstrip("+-.").lower() in ("inf", "nan"):
+        """Constructs a 64-bit integer if possible, or else a float, or else a string."""
+        text = node.value.replace("_", "")
+        if text.lstrip("+-.").lower() in ("inf", "nan"):
             raise problem(f"JSON cannot represent the number {node.value}", node)
-        number = float(node.value.replace("_", ""))
-        if math.isinf(number):
-            return str(node.value)
-        return int(number) if number.is_integer() and abs(number) < FLOAT_WITHOUT_EXPONENT_MAX else number
+        with suppress(ValueError):
+            whole = int(SIGNED_BINARY.sub(r"\g<1>0b", OCTAL.sub(r"\g<1>0o", text)), 0)
+            if -(2**63) <= whole < 2**64:
+                return whole
+        with suppress(ValueError):
+            number = float(text)
+            if math.isfinite(number):
+                is_whole = number.is_integer() and abs(number) < FLOAT_WITHOUT_EXPONENT_MAX
+                return int(number) if is_whole and node.tag == f"{TAG}float" else number
+        return str(node.value)
 
     def construct_untagged(self, node: yaml.Node) -> Any:
         """Constructs the value of a node with an unknown tag."""
@@ -146,13 +192,11 @@ class OptionLoader(Loader):
     yaml_implicit_resolvers = resolvers(SCALARS | {"bool": BOOLEANS} | OPTION_NUMBERS)
     follows_go_syntax = False
 
-    def construct_whole_number(self, node: yaml.ScalarNode) -> float:
-        """Constructs an integer. `1:30` is 90, so that a time can be written as the narration prints it."""
-        return self.construct_yaml_int(node) if ":" in node.value else super().construct_whole_number(node)
-
-    def construct_number(self, node: yaml.ScalarNode) -> float:
-        """Constructs a number with a fraction."""
-        return self.construct_yaml_float(node)
+    def construct_number(self, node: yaml.ScalarNode) -> float | str:
+        """Constructs a number. `1:30` is 90, so that a time can be written as the narration prints it."""
+        if node.tag == f"{TAG}float":
+            return self.construct_yaml_float(node)
+        return self.construct_yaml_int(node) if ":" in node.value else super().construct_number(node)
 
     def construct_untagged(self, node: yaml.Node) -> Any:
         """Constructs a string, a list or a mapping."""
@@ -216,12 +260,18 @@ def problem(words: str, node: yaml.Node) -> yaml.YAMLError:
     return yaml.constructor.ConstructorError(None, None, words, node.start_mark)
 
 
-for _name, _construct in {
-    "null": lambda _, node: None,  # noqa: ARG005
-    "bool": lambda _, node: node.value.lower() in TRUE,
-    "int": lambda loader, node: loader.construct_whole_number(node),
-    "float": lambda loader, node: loader.construct_number(node),
-    "binary": lambda _, node: base64.b64decode(node.value).decode(errors="replace"),
-}.items():
-    Loader.yaml_constructors[TAG + _name] = _construct
+def _decoding_error(words: str, node: yaml.Node) -> yaml.YAMLError:
+    """An error that kubectl prints without its line number."""
+    return yaml.composer.ComposerError(None, None, words, node.start_mark)
+
+
+def _decode_binary(node: yaml.ScalarNode) -> str:
+    try:
+        return base64.b64decode("".join(node.value.split()), validate=True).decode(errors="replace")
+    except ValueError:
+        raise _decoding_error("!!binary value contains invalid base64 data", node) from None
+
+
+for _name in ("null", "bool", "int", "float", "binary"):
+    Loader.yaml_constructors[TAG + _name] = Loader.construct_typed
 Loader.yaml_constructors[None] = lambda loader, node: loader.construct_untagged(node)

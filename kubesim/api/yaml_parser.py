@@ -13,7 +13,7 @@ from typing import Any
 import yaml
 from yaml.composer import Composer, ComposerError
 from yaml.parser import Parser, ParserError
-from yaml.reader import Reader
+from yaml.reader import Reader, ReaderError
 from yaml.resolver import BaseResolver
 from yaml.scanner import Scanner, ScannerError
 
@@ -53,8 +53,14 @@ MESSAGES = {
 class PortableParser(Reader, Scanner, Parser, Composer, BaseResolver):
     """Composes the nodes of a text. `resolvers` give plain scalars their tags."""
 
+    ESCAPE_REPLACEMENTS = Scanner.ESCAPE_REPLACEMENTS | {"'": "'"}  # Go also accepts `\'`.
+
     def __init__(self, text: str, resolvers: dict[Any, Any]) -> None:
-        Reader.__init__(self, text)
+        try:
+            Reader.__init__(self, text)
+        except ReaderError as error:
+            error.reason = "control characters are not allowed"
+            raise
         Scanner.__init__(self)
         Parser.__init__(self)
         Composer.__init__(self)

@@ -2,6 +2,8 @@
 
 `dump` is for kubesim's own files and output, which both Go and PyYAML must read correctly. `to_yaml` and `to_kyaml`
 write exactly what kubectl prints. Go's emitter is a port of libyaml, so they implement only key order and quoting.
+Unlike Go, they also quote a string that has the form of a date or number but is out of range, such as `1e999`, and
+KYAML writes a float below 0.0001 as Python does.
 
 Upstream: go.yaml.in/yaml/v2 (encode.go, resolve.go, sorter.go), sigs.k8s.io/yaml/kyaml.
 """
@@ -16,23 +18,19 @@ from typing import Any
 
 import yaml
 
-from kubesim.api.go_text import go_text
-from kubesim.api.go_yaml import SCALARS, resolvers
+from kubesim.api.go_text import go_quote, go_text
+from kubesim.api.go_yaml import GO_NUMBER, GO_RESOLVERS, SCALARS
 from kubesim.api.stored import Object
 
 UNLIMITED_WIDTH = 1 << 30
-# Go removes the underscores from a scalar that starts with a digit or a sign, and accepts a sign after `0b`.
-GO_NUMBER = (
-    r"(?=[-+0-9])(?:[-+]_*)?(?:0_*[xX]_*[0-9a-fA-F][0-9a-fA-F_]*|0_*[oO]_*[0-7][0-7_]*|0_*[bB]_*[01][01_]*"
-    r"|(?:\._*[0-9][0-9_]*|[0-9][0-9_]*(?:\.[0-9_]*)?)(?:[eE]_*(?:[-+]_*)?[0-9][0-9_]*)?)"
-    r"|0_*b_*[-+]_*[01][01_]*|\.[0-9]+(?:_[0-9]+)*(?:[eE][-+]?[0-9]+(?:_[0-9]+)*)?"
-)
 GO_BOOLEAN_OR_NUMBER = "|".join([SCALARS["bool"], SCALARS["int"], SCALARS["float"], GO_NUMBER])
-GO_RESOLVERS = resolvers(SCALARS | {"float": f"{SCALARS['float']}|{GO_NUMBER}"})
 DATE = r"\d{4}-\d\d?-\d\d?(?:[Tt]\d\d?:\d\d?:\d\d?(?:\.\d+)?(?:Z|[-+]\d\d:\d\d)| \d\d?:\d\d?:\d\d?(?:\.\d+)?)?"
 BASE_60 = r"[-+]?\d[\d_]*(?::[0-5]?\d)+(?:\.[\d_]*)?"
 QUOTED_BY_GO = "|".join([SCALARS["null"], GO_BOOLEAN_OR_NUMBER, DATE, BASE_60])
 BARE_KEY = r"\w(?:[\w./-]*\w)?"
+AMBIGUOUS_KEY = r"(?i:t|f|true|false|yes|no|on|off|null|inf|infinity|nan)"  # KYAML quotes these too.
+KYAML_ESCAPES = {"\t": "\t", "\0": r"\0", "\x1b": r"\e", "\x85": r"\N", "\xa0": r"\_", "\u2028": r"\L", "\u2029": r"\P"}
+ESCAPED_BY_GO = r'[\0-\x1f"\\\x7f-\x9f\u2028\u2029\ufeff\ufffe-\U0010ffff]'
 
 
 class Dumper(yaml.SafeDumper):
@@ -51,6 +49,34 @@ class NodeDumper(Dumper):
     """Writes nodes, which already say whether they are quoted. PyYAML's own types would add tags that Go rejects."""
 
     yaml_implicit_resolvers = GO_RESOLVERS
+
+
+class PortableDumper(yaml.SafeDumper):
+    """Writes double-quoted strings as libyaml and Go do, for the browser version, which has no libyaml."""
+
+    def choose_scalar_style(self) -> str:
+        """A character above U+FFFF, such as an emoji, needs an escape."""
+        if isinstance(self.event, yaml.ScalarEvent) and max(self.event.value, default="") > "\uffff":
+            return '"'
+        return super().choose_scalar_style()
+
+    def write_double_quoted(self, text: str, split: bool = True) -> None:
+        """Folds only at a space. PyYAML also folds after an escape, and ends each line with a backslash."""
+        first, *words = re.split(r"(?<=[^ ]) (?=.)", re.sub(ESCAPED_BY_GO, self._escape, text))
+        self.write_indicator(f'"{first}', True)
+        for word in words:
+            separator = " "
+            if split and self.column > self.best_width:
+                self.write_indent()
+                separator = "\\" if word.startswith(" ") else ""
+            self.write_indicator(separator + word, False)
+        self.write_indicator('"', False)
+
+    def _escape(self, found: re.Match[str]) -> str:
+        if found[0] in self.ESCAPE_REPLACEMENTS:
+            return f"\\{self.ESCAPE_REPLACEMENTS[found[0]]}"
+        escape = found[0].encode("unicode_escape").decode()
+        return escape[:2] + escape[2:].upper()
 
 
 def dump(value: object, *, sort_keys: bool = False, width: int = 80) -> str:
@@ -75,7 +101,7 @@ def serialize(root: yaml.Node) -> str:
 def to_yaml(value: Any, width: int = 80) -> str:
     """One document, byte for byte as kubectl prints it. A long string is folded at `width`."""
     events = [yaml.StreamStartEvent(), yaml.DocumentStartEvent(), *_events(value), yaml.DocumentEndEvent()]
-    dumper = getattr(yaml, "CSafeDumper", yaml.SafeDumper)  # The browser version has no libyaml.
+    dumper = getattr(yaml, "CSafeDumper", PortableDumper)
     text: str = yaml.emit(events, Dumper=dumper, allow_unicode=True, width=width)
     return text
 
@@ -140,18 +166,19 @@ def _kyaml(value: Any, indent: str) -> str:
         return "[\n" + "".join(f"{inner}{_kyaml(item, inner)},\n" for item in value) + f"{indent}]"
     if isinstance(value, str) and "\n" in value:
         lines = [_kyaml_text(line)[1:-1] for line in re.findall(r".*\n|.+", value)]
-        folded = [inner + ("\\" if line.startswith(" ") else " ") + line for line in lines]
+        folded = [inner + ("\\" if line.startswith((" ", "\t")) else " ") + line for line in lines]
         return "\\\n".join(['"', *folded, f'{inner}"'])
     return _kyaml_text(value)
 
 
 def _kyaml_text(value: Any) -> str:
-    """Quotes a string as in JSON, except that a tab is kept and the escape character has a short escape sequence."""
-    own = {"\\t": "\t", "\\u001b": "\\e"}
-    return re.sub(r"\\(u001b|.)", lambda found: own.get(found[0], found[0]), json.dumps(value, ensure_ascii=False))
+    """A scalar or an empty collection. A string is quoted as in Go, but with YAML's short escapes."""
+    if not isinstance(value, str):
+        return json.dumps(value)
+    return '"' + "".join(KYAML_ESCAPES.get(sign) or go_quote(sign)[1:-1] for sign in value) + '"'
 
 
 def _kyaml_key(key: str) -> str:
-    if re.fullmatch(BARE_KEY, key) and not re.fullmatch(QUOTED_BY_GO, key):
+    if re.fullmatch(BARE_KEY, key) and not re.fullmatch(f"{QUOTED_BY_GO}|{AMBIGUOUS_KEY}", key):
         return key
     return _kyaml_text(key).replace("\t", "\\t")

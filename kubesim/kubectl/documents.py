@@ -21,7 +21,7 @@ from kubesim.api.regexp.limited import matching_names
 from kubesim.api.stored import Object
 from kubesim.kubectl.command import Command
 from kubesim.kubectl.errors import KubectlError, PlainError, aggregate, format_errors
-from kubesim.kubectl.manifests import Manifest, encoding_of, json_pieces, read_manifests
+from kubesim.kubectl.manifests import Manifest, encoding_of, json_pieces, read_manifests, with_final_newline
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import StepTerminal, Terminal
 from kubesim.system.files import with_slashes
@@ -29,6 +29,7 @@ from kubesim.system.files import with_slashes
 URLS = ("http://", "https://")
 SUFFIXES = (".json", ".yaml", ".yml")
 SEPARATOR = re.compile(r"(?<=\n)---[ \t\r]*(?:#.*)?(?:\n|\Z)")
+INVALID_SEPARATOR = re.compile(r"^---[ \t]*([^\s#].*)", re.MULTILINE)
 VALIDATION_OFF = "if you choose to ignore these errors, turn validation off with --validate=false"
 GO_TYPES = {bool: "bool", int: "number", float: "number", str: "string", list: "array", dict: "object"}
 
@@ -52,7 +53,7 @@ async def documents(session: Session) -> list[Document]:
         source = "STDIN" if path == "-" else path
         data = await session.read_stdin() if path == "-" else _read(session, path)
         try:
-            for content in contents(data.decode(encoding_of(data), errors="replace"), source):
+            for content in file_contents(data, source):
                 if session.options.field_validation in ("Strict", "Warn"):
                     validate(content, source)
                 try:
@@ -123,10 +124,17 @@ def _files(command: Command, terminal: Terminal, name: str) -> Iterator[str]:
         yield from _files(command, terminal, match)
 
 
+def file_contents(data: bytes, source: str) -> Iterator[Any]:
+    """The documents of a file of -f."""
+    return contents(with_final_newline(data.decode(encoding_of(data), errors="replace")), source)
+
+
 def contents(text: str, source: str) -> Iterator[Any]:
     """Yields the non-empty documents of a text, up to the first that is not valid YAML."""
     for piece in json_pieces(text):
         for part in SEPARATOR.split(piece):
+            if invalid := INVALID_SEPARATOR.search(part):
+                raise KubectlError(f"error parsing {source}: invalid Yaml document separator: {invalid[1].strip()}")
             try:
                 content = from_yaml(part)
             except ValueError as error:

@@ -117,8 +117,13 @@ def encoding_of(data: bytes) -> str:
 
 def parse_manifests(text: str, source: str = "manifest") -> list[Manifest]:
     """All objects in a text, with lists flattened. A ManifestError names `source` and the line."""
-    nodes, contents = compose(text, source, Loader)
+    nodes, contents = compose(with_final_newline(text), source, Loader)
     return [found for node, content in zip(nodes, contents, strict=True) for found in _objects(node, content, source)]
+
+
+def with_final_newline(text: str) -> str:
+    """kubectl ends every line that it reads, so a block scalar at the end of a file gets its newline too."""
+    return text if text.endswith("\n") else f"{text}\n"
 
 
 def compose(text: str, source: str, loader: type[Loader] = StrictLoader) -> tuple[list[yaml.Node], list[Any]]:

@@ -14,7 +14,8 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from kubesim.api import go_yaml, yaml_nodes, yaml_writer
-from kubesim.kubectl.documents import from_yaml
+from kubesim.kubectl.documents import contents, file_contents, from_yaml
+from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.manifests import ManifestError, parse_manifests
 
 MANIFEST = "apiVersion: example.com/v1\nkind: Sample\nmetadata: {name: a}\nspec:\n  value: %s\n"
@@ -125,3 +126,40 @@ def test_every_scalar_of_a_text_file_is_a_string():
 @pytest.mark.parametrize(("text", "seconds"), [("1:30", 90), ("1:00:05", 3605), ("1:45.5", 105.5)])
 def test_an_option_accepts_a_time_as_the_narration_prints_it(text, seconds):
     assert go_yaml.load(text, go_yaml.OptionLoader) == seconds
+
+
+def test_a_block_scalar_ends_with_a_newline_even_if_the_manifest_does_not():
+    text = (MANIFEST % "|\n    a").rstrip()
+    assert next(file_contents(text.encode(), "a.yaml"))["spec"]["value"] == "a\n"
+    assert parse_manifests(text)[0].object["spec"]["value"] == "a\n"
+
+
+@pytest.mark.parametrize(("line", "rest"), [("----", "-"), ("--- a", "a")])
+def test_only_a_comment_may_follow_a_document_separator(line, rest):
+    assert list(contents("a: 1\n--- # b\nb: 2\n", "a.yaml")) == [{"a": 1}, {"b": 2}]
+    with pytest.raises(KubectlError, match=f"error parsing a.yaml: invalid Yaml document separator: {rest}$"):
+        list(contents(f"a: 1\n{line}\nb: 2\n", "a.yaml"))
+
+
+def test_a_merge_does_not_override_an_earlier_key_in_a_scenario():
+    assert go_yaml.load("{a: 1, <<: {a: 2}}", go_yaml.StrictLoader) == {"a": 1}
+
+
+def test_quoted_strings_are_printed_alike_with_and_without_libyaml(monkeypatch):
+    value = {"data": ["a \nb " * 30, "\tkey=é\n" * 30, '\t"a"   \\' * 30, "\U0001f600", "\0\x7f\x85\xa0\u2028\ufeff"]}
+    expected = yaml_writer.to_yaml(value)
+    monkeypatch.delattr(yaml, "CSafeDumper")
+    assert yaml_writer.to_yaml(value) == expected
+
+
+def test_a_large_number_with_a_fraction_is_printed_with_an_exponent():
+    assert yaml_writer.to_yaml([123456.5, 1234567.5, 2e6]) == "- 123456.5\n- 1.2345675e+06\n- 2000000\n"
+
+
+def test_kyaml_keeps_a_tab_at_the_start_of_a_line():
+    value = {"Makefile": "all:\n\techo\n"}
+    assert go_yaml.load(yaml_writer.to_kyaml(value)) == value
+
+
+def test_kyaml_quotes_ambiguous_keys_and_escapes_invisible_characters():
+    assert yaml_writer.to_kyaml({"t": "\0\a\xa0\u200b"}) == '---\n{\n  "t": "\\0\\a\\_\\u200b",\n}\n'

@@ -22,7 +22,7 @@ Edit = tuple[int, int, str]  # The start and end offsets, and the replacement te
 def compose(text: str, *, with_offsets: bool = False) -> yaml.Node | None:
     """The tree of a text that has at most one document. Only `with_offsets` are its marks exact offsets in `text`."""
     compose_all = yaml_nodes.compose_portably if with_offsets else yaml_nodes.compose_all
-    return go_yaml.single_root(compose_all(text, yaml_writer.GO_RESOLVERS))
+    return go_yaml.single_root(compose_all(text, go_yaml.GO_RESOLVERS))
 
 
 def apply_edits(text: str, wanted: yaml.MappingNode) -> str:
