@@ -21,6 +21,7 @@ from typing import NamedTuple, Protocol
 from zoneinfo import ZoneInfo
 
 from kubesim.api.durations import parse_go_duration
+from kubesim.api.go_text import go_quote, parse_int64
 
 DESCRIPTORS = {
     "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *", "@weekly": "0 0 * * 0",
@@ -136,7 +137,9 @@ def parse_schedule(text: str, zone: str = "") -> Schedule:
         raise CronError("empty spec string")
     location: tzinfo = time_zone(zone) if zone else UTC
     if text.startswith(ZONE_PREFIXES):
-        prefix, _, text = text.partition(" ")
+        prefix, space, text = text.partition(" ")
+        if not space:  # Upstream's parser panics, and the API server reports that.
+            raise CronError("invalid schedule format: runtime error: slice bounds out of range [:-1]")
         name = prefix.partition("=")[2]
         text = text.strip()
         try:
@@ -211,12 +214,10 @@ def _number(text: str, bounds: Bounds) -> int:
 
 
 def _integer(text: str) -> int:
-    digits = text[1:] if text[:1] in ("+", "-") else text
-    if not (digits.isascii() and digits.isdecimal()):
-        raise CronError(f'failed to parse int from {text}: strconv.Atoi: parsing "{text}": invalid syntax')
-    number = int(text)
-    if abs(number) >= 2**63:
-        raise CronError(f'failed to parse int from {text}: strconv.Atoi: parsing "{text}": value out of range')
+    try:
+        number = parse_int64(text)
+    except ValueError as error:
+        raise CronError(f"failed to parse int from {text}: strconv.Atoi: parsing {go_quote(text)}: {error}") from None
     if number < 0:
         raise CronError(f"negative number ({number}) not allowed: {text}")
     return number

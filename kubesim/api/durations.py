@@ -15,7 +15,7 @@ HOUR = 3600
 DAY = 24 * 3600
 YEAR = 365 * DAY
 DURATION = re.compile("".join(rf"(?:(\d+(?:\.\d+)?){unit})?" for unit in ("d", "h", "m(?!s)", "s", "ms")))
-GO_PART = re.compile(r"(?!\Z)([0-9.]*)([^0-9.]*)")  # A number and its unit, either of which may be invalid.
+GO_PART = re.compile(r"(?!\Z)([0-9]*\.?[0-9]*)([^0-9.]*)")  # A number and its unit, either of which may be invalid.
 GO_UNITS_NS = {
     "ns": 1, "us": 1000, "µs": 1000, "μs": 1000, "ms": 1_000_000,
     "s": SECOND, "m": MINUTE * SECOND, "h": HOUR * SECOND,
@@ -31,7 +31,7 @@ def since(timestamp: str | None, now_ns: int) -> str:
 
 def duration(nanoseconds: int) -> str:
     """An approximate duration, with a second unit if the count of the first is small."""
-    if nanoseconds < -SECOND:
+    if nanoseconds <= -2 * SECOND:
         return "<invalid>"
     seconds = int(nanoseconds / SECOND)
     if seconds < 2 * MINUTE:
@@ -60,39 +60,55 @@ def _two(seconds: int, large: int, large_unit: str, small: int, small_unit: str)
 
 def go_duration(seconds: float) -> str:
     """A duration as Go prints it: 10s, 1m20s, 5m0s, 1.234s, 312ms, 0s."""
-    if 0 < seconds < 1:
-        milliseconds = seconds * 1000
-        return f"{milliseconds:.3f}".rstrip("0").rstrip(".") + "ms"
-    minutes, rest = divmod(seconds, 60)
-    text = f"{rest:.3f}".rstrip("0").rstrip(".") + "s"
-    hours, minutes = divmod(int(minutes), 60)
+    if seconds < 0:
+        return f"-{go_duration(-seconds)}"
+    nanoseconds = round(seconds * SECOND)
+    if 0 < nanoseconds < SECOND:
+        return _in_unit(nanoseconds, next(unit for unit in ("ms", "µs", "ns") if nanoseconds >= GO_UNITS_NS[unit]))
+    minutes, rest = divmod(nanoseconds, MINUTE * SECOND)
+    text = _in_unit(rest, "s")
+    hours, minutes = divmod(minutes, 60)
     if hours:
         return f"{hours}h{minutes}m{text}"
     return f"{minutes}m{text}" if minutes else text
 
 
+def _in_unit(nanoseconds: int, unit: str) -> str:
+    return f"{nanoseconds / GO_UNITS_NS[unit]:.9f}".rstrip("0").rstrip(".") + unit
+
+
 def parse_go_duration(text: str) -> float:
     """Parses a Go duration such as `1h30m` into seconds. Raises ValueError with the message of time.ParseDuration."""
-    invalid = f'time: invalid duration "{text}"'
     rest = text[1:] if text[:1] in ("-", "+") else text
     if rest == "0":
         return 0.0
     if not rest:
-        raise ValueError(invalid)
+        raise _duration_error("invalid", text)
     nanoseconds = 0
     for number, unit in GO_PART.findall(rest):
-        if not number.strip(".") or number.count(".") > 1:
-            raise ValueError(invalid)
+        if not number.strip("."):
+            raise _duration_error("invalid", text)
         if not unit:
-            raise ValueError(f'time: missing unit in duration "{text}"')
+            raise _duration_error("missing unit in", text)
         if unit not in GO_UNITS_NS:
-            raise ValueError(f'time: unknown unit "{unit}" in duration "{text}"')
+            raise _duration_error(f"unknown unit {_quote(unit)} in", text)
         whole, _, decimals = number.partition(".")
         nanoseconds += int(whole + decimals) * GO_UNITS_NS[unit] // 10 ** len(decimals)
-    try:
-        return (-nanoseconds if text.startswith("-") else nanoseconds) / SECOND
-    except OverflowError:
-        raise ValueError(invalid) from None
+    if text.startswith("-"):
+        nanoseconds = -nanoseconds
+    if not -(2**63) <= nanoseconds < 2**63:  # About 292 years.
+        raise _duration_error("invalid", text)
+    return nanoseconds / SECOND
+
+
+def _duration_error(problem: str, text: str) -> ValueError:
+    return ValueError(f"time: {problem} duration {_quote(text)}")
+
+
+def _quote(text: str) -> str:
+    """Quotes a string as Go's time package does, which escapes each byte outside ASCII."""
+    encoded = text.replace("\\", "\\\\").replace('"', '\\"').encode(errors="replace")
+    return '"' + "".join(chr(byte) if 0x20 <= byte < 0x80 else f"\\x{byte:02x}" for byte in encoded) + '"'
 
 
 def parse_duration(value: object) -> float:

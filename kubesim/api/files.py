@@ -1,6 +1,7 @@
 """Safely reads files that users specify, which may be anything: /dev/zero, a disk image, a directory.
 
-Every failure is an OSError, so callers report it in the same way as a missing file.
+A failure is an OSError, so callers report it in the same way as a missing file. A damaged .gz file can also raise
+EOFError or zlib.error.
 """
 
 from __future__ import annotations

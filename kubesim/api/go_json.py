@@ -5,18 +5,19 @@ Upstream: encoding/json/scanner.go, and the limit of 10,000 levels in sigs.k8s.i
 
 from __future__ import annotations
 
-import json
 import re
 from typing import Any
+
+from kubesim.api.go_text import go_quote
 
 TOO_DEEP = "invalid character '[' exceeded max depth"  # Go allows 10,000 levels, we allow fewer.
 END = "unexpected end of JSON input"
 LITERALS = {"t": "true", "f": "false", "n": "null"}
 SPACES = " \t\r\n"
-NUMBER_PARTS = (
-    (re.compile(r"-?(?:0|[1-9][0-9]*)"), "in numeric literal"),
-    (re.compile(r"(?:\.[0-9]+)?(?![.])"), "after decimal point in numeric literal"),
-    (re.compile(r"(?:[eE][+-]?[0-9]+)?(?![eE])"), "in exponent of numeric literal"),
+NUMBER_PARTS = (  # Each pattern matches the start of a part. Its group has the digits that must follow.
+    (re.compile(r"-?(0|[0-9]*)"), "in numeric literal"),
+    (re.compile(r"\.([0-9]*)"), "after decimal point in numeric literal"),
+    (re.compile(r"[eE][+-]?([0-9]*)"), "in exponent of numeric literal"),
 )
 ESCAPES = '"\\/bfnrt'
 # Far deeper than any built-in Kubernetes object, and slightly below what all kubesim encoders can handle.
@@ -29,6 +30,7 @@ class _SyntaxError(Exception):
 
 def syntax_error(text: str) -> str:
     """Go's error message for a text; "" if it is valid JSON."""
+    text += " "  # Go passes a space to its scanner at the end, so an unfinished token is reported at that space.
     try:
         end = _skip(text, _value(text, _skip(text, 0)))
     except _SyntaxError as error:
@@ -118,11 +120,10 @@ def _literal(text: str, at: int, literal: str) -> int:
 
 def _number(text: str, at: int) -> int:
     for pattern, where in NUMBER_PARTS:
-        match = pattern.match(text, at)
-        if match is None:
-            stop = re.compile(r"[-.eE+]*[+-]?").match(text, at)
-            raise _SyntaxError(_unexpected(text, stop.end() if stop else at, where))
-        at = match.end()
+        if match := pattern.match(text, at):
+            at = match.end()
+            if not match[1]:
+                raise _SyntaxError(_unexpected(text, at, where))
     return at
 
 
@@ -135,8 +136,8 @@ def _skip(text: str, at: int) -> int:
 def _unexpected(text: str, at: int, where: str) -> str:
     if at >= len(text):
         return END
-    char = text[at]
-    quoted = {"'": "'\\''", '"': "'\"'"}.get(char) or f"'{json.dumps(char, ensure_ascii=False)[1:-1]}'"
+    char = chr(text[at].encode(errors="replace")[0])  # Go reports only the first byte of a character.
+    quoted = {"'": "'\\''", '"': "'\"'"}.get(char) or f"'{go_quote(char)[1:-1]}'"
     return f"invalid character {quoted} {where}"
 
 

@@ -1,4 +1,7 @@
-"""Lines as Kubernetes' components log them. Upstream: k8s.io/klog and client-go's tools/events."""
+"""Lines as Kubernetes' components log them. A message with line breaks stays on one line, where klog prints a block.
+
+Upstream: k8s.io/klog and client-go's tools/record.
+"""
 
 from __future__ import annotations
 

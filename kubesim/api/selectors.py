@@ -14,6 +14,8 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
+from kubesim.api.go_text import go_quote, parse_int64
+from kubesim.api.validation.metadata import label_value, qualified_name
 from kubesim.api.views.core_affinity import NodeSelectorRequirement
 from kubesim.api.views.meta import LabelSelector, LabelSelectorRequirement
 
@@ -23,7 +25,7 @@ from kubesim.api.views.meta import LabelSelector, LabelSelectorRequirement
 #
 # Upstream: Requirement and Parser in k8s.io/apimachinery/pkg/labels/selector.go.
 
-_TOKEN = re.compile(r"\s*(?:(==|!=|[=!<>(),])|([^\s=!<>(),]+))")
+_TOKEN = re.compile(r"\s*(?:(==|!=|[=!<>(),])|([^\s=!<>(),]+))", re.ASCII)
 _GO_SELECTOR = re.compile(r"(?<=\w)\((?:nil|&LabelSelector\{[^()]*\})\)")
 _SPECIAL = "=!<>(),"
 EQUALS = "="
@@ -39,15 +41,16 @@ _WORD_OPERATORS = {
 }  # fmt: skip
 
 
-def parse_requirements(text: str) -> list[Requirement]:
+def parse_requirements(text: str, *, validates_labels: bool = False) -> list[Requirement]:
     """Parses a selector into its requirements. Raises ValueError if it is invalid."""
-    return _Parser(text).requirements() if text.strip() else []
+    return _Parser(text, validates_labels).requirements() if text.strip() else []
 
 
 class _Parser:
     """Parses one selector, token by token."""
 
-    def __init__(self, text: str) -> None:
+    def __init__(self, text: str, validates_labels: bool) -> None:
+        self.validates_labels = validates_labels
         self.tokens: list[str] = []
         at = 0
         while match := _TOKEN.match(text, at):
@@ -77,6 +80,8 @@ class _Parser:
         if absent:
             self.take()
         key = self.word("identifier")
+        if self.validates_labels and (problems := qualified_name(key)):
+            raise ValueError(_invalid_value("<nil>", key, problems))
         if absent or self.peek() in ("", ","):
             return Requirement(key, DOES_NOT_EXIST if absent else EXISTS)
         token = self.peek()
@@ -85,12 +90,22 @@ class _Parser:
         self.take()
         operator = _WORD_OPERATORS[token]
         if operator in (IN, NOT_IN):
-            return Requirement(key, operator, self.set_of_values())
-        value = "" if self.peek() in ("", ",") else self.word("identifier")
-        if operator in (GREATER, LESS) and whole_number(value) is None:
+            values = self.set_of_values()
+        else:
+            values = ("" if self.peek() in ("", ",") else self.word("identifier"),)
+        self.validate_values(key, operator, values)
+        return Requirement(key, operator, values)
+
+    def validate_values(self, key: str, operator: str, values: tuple[str, ...]) -> None:
+        errors = []
+        if operator in (GREATER, LESS) and whole_number(values[0]) is None:
             words = "for 'Gt', 'Lt' operators, the value must be an integer"
-            raise ValueError(f'values[0]: Invalid value: "{value}": {words}')
-        return Requirement(key, operator, (value,))
+            errors.append(_invalid_value("values[0]", values[0], [words]))
+        for index, value in enumerate(values):
+            if self.validates_labels and (problems := label_value(value)):
+                errors.append(_invalid_value(f"values[{index}][{key}]", value, problems))
+        if errors:
+            raise ValueError(errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]")
 
     def set_of_values(self) -> tuple[str, ...]:
         """Parses the values in parentheses. A missing value before, between or after commas is the empty string."""
@@ -130,6 +145,10 @@ class _Parser:
         token = self.peek()
         self.at += 1
         return token
+
+
+def _invalid_value(path: str, text: str, problems: Iterable[str]) -> str:
+    return f"{path}: Invalid value: {go_quote(text)}: {'; '.join(problems)}"
 
 
 class Requirement(NamedTuple):
@@ -173,9 +192,10 @@ class Requirement(NamedTuple):
 
 def whole_number(text: str | None) -> int | None:
     """The text as an integer, if it is one. Labels are only compared as integers."""
-    if text is None or not re.fullmatch(r"[+-]?[0-9]+", text):
+    try:
+        return parse_int64(text or "")
+    except ValueError:
         return None
-    return int(text)
 
 
 __all__ = [
@@ -302,9 +322,12 @@ def _requirement(expression: Expression) -> Requirement:
     return Requirement(key, operator, values)
 
 
-def parse_label_selector(text: str) -> Selector:
-    """Parses the selector of a query or of `kubectl -l`. Raises ValueError if it is invalid."""
-    return Selector(parse_requirements(text)) if text else EVERYTHING
+def parse_label_selector(text: str, *, validates_labels: bool = False) -> Selector:
+    """Parses the selector of a query or of `kubectl -l`. Raises ValueError if it is invalid.
+
+    Without `validates_labels`, a key or value that no label can have is accepted, as in scenario files.
+    """
+    return Selector(parse_requirements(text, validates_labels=validates_labels)) if text else EVERYTHING
 
 
 def without_go_selectors(text: str) -> str:

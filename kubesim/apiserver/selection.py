@@ -12,16 +12,14 @@ ToSelectableFields of each registry strategy.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import lru_cache
 from typing import Any
 
 from kubesim.api.errors import BadRequestError
-from kubesim.api.go_text import go_quote
 from kubesim.api.resources import METADATA_FIELDS, Resource
 from kubesim.api.selectors import Selector, parse_label_selector
 from kubesim.api.stored import Object
-from kubesim.api.validation.metadata import label_value, qualified_name
 from kubesim.api.wire import Options
 from kubesim.apiserver.watcher import Matches
 
@@ -43,8 +41,7 @@ class SelectionPredicate:
         self.namespace = namespace if resource.namespaced else ""
         self._namespaced = resource.namespaced
         try:
-            labels = parse_label_selector(options.label_selector)
-            _check_labels(labels)
+            labels = parse_label_selector(options.label_selector, validates_labels=True)
             self.fields = parse_field_selector(options.field_selector, is_custom=resource.custom)
         except ValueError as error:
             raise BadRequestError(str(error)) from None
@@ -80,19 +77,6 @@ class SelectionPredicate:
             return obj["metadata"].get("namespace") == namespace and (matches is None or matches(obj))
 
         return match
-
-
-def _check_labels(labels: Selector) -> None:
-    """Raises ValueError if a key or value is not valid for a label."""
-    for requirement in labels.requirements:
-        _check_label_part("<nil>", requirement.key, qualified_name(requirement.key))
-        for index, value in enumerate(requirement.values):
-            _check_label_part(f"values[{index}][{requirement.key}]", value, label_value(value))
-
-
-def _check_label_part(path: str, text: str, problems: Sequence[str]) -> None:
-    if problems:
-        raise ValueError(f"unable to parse requirement: {path}: Invalid value: {go_quote(text)}: {'; '.join(problems)}")
 
 
 def _compile(labels: Selector, fields: FieldSelector) -> Matches | None:

@@ -135,7 +135,7 @@ class MetricsServer:
     def _list(self, request: Request) -> Response:
         options = request.options
         try:
-            selector = parse_label_selector(options.label_selector)
+            selector = parse_label_selector(options.label_selector, validates_labels=True)
         except ValueError as error:
             raise ApiError(str(error)) from None
         field, _, value = options.field_selector.replace("==", "=").partition("=")

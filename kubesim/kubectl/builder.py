@@ -256,7 +256,7 @@ def _kustomized(session: Session) -> list[Document]:
 def parsed_selector(text: str) -> Selector:
     """A label selector that kubectl applies itself."""
     try:
-        return parse_label_selector(text)
+        return parse_label_selector(text, validates_labels=True)
     except ValueError as error:
         raise KubectlError(f"the provided selector {quoted(text)} is not valid: {error}") from None
 

@@ -200,7 +200,7 @@ async def post(session: Session, info: Info, obj: Object) -> Object:
 def selector_in(text: str) -> Object:
     """`app=web,tier in (a,b)` as a LabelSelector."""
     try:
-        requirements = sorted(parse_requirements(text))
+        requirements = sorted(parse_requirements(text, validates_labels=True))
     except ValueError as error:
         raise KubectlError(f'couldn\'t parse the selector string "{text}": {error}') from None
     labels = {}

@@ -69,3 +69,18 @@ def test_an_invalid_schedule_is_rejected_with_the_upstream_message(schedule: str
     with pytest.raises(CronError) as caught:
         parse_schedule(schedule)
     assert str(caught.value) == words
+
+
+@pytest.mark.parametrize(
+    ("text", "ending"),
+    [
+        ('"*/5 * * * *"', r'strconv.Atoi: parsing "\"*": invalid syntax'),
+        ("TZ=UTC", "invalid schedule format: runtime error: slice bounds out of range [:-1]"),
+        ("@every 99999999h", 'time: invalid duration "99999999h"'),
+        pytest.param("9" * 5000 + " * * * *", "value out of range", id="many digits"),
+    ],
+)
+def test_an_unusual_schedule_is_rejected_with_the_error_of_go(text: str, ending: str) -> None:
+    with pytest.raises(CronError) as rejection:
+        parse_schedule(text)
+    assert str(rejection.value).endswith(ending)

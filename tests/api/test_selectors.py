@@ -4,6 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kubesim.api.errors import BadRequestError
+from kubesim.api.resources import PODS
 from kubesim.api.selectors import (
     EVERYTHING,
     NOTHING,
@@ -16,6 +18,8 @@ from kubesim.api.selectors import (
     without_go_selectors,
 )
 from kubesim.api.views import LabelSelector, LabelSelectorRequirement, NodeSelectorRequirement
+from kubesim.api.wire import Options
+from kubesim.apiserver.selection import SelectionPredicate
 
 WEB = {"app": "web", "tier": "front", "size": "5"}
 
@@ -174,3 +178,25 @@ def test_a_selector_in_a_message_is_formatted_as_in_go():
 def test_the_go_selector_after_a_metric_name_is_removed() -> None:
     for selector in (None, LabelSelector(match_labels={"queue": "jobs"})):
         assert without_go_selectors(f"metric load({text_in_go(selector)}) above target") == "metric load above target"
+
+
+@pytest.mark.parametrize(
+    ("text", "beginning"),
+    [
+        ("app: web", '<nil>: Invalid value: "app:": name part'),
+        ('app="web"', r'values[0][app]: Invalid value: "\"web\"": a valid label'),
+        ("a in (-x,-y)", '[values[0][a]: Invalid value: "-x"'),
+        ("z=-,a:", 'values[0][z]: Invalid value: "-"'),
+        ("a\xa0=b", r'<nil>: Invalid value: "a\u00a0"'),
+        (f"a>{2**63}", f"values[0]: Invalid value: \"{2**63}\": for 'Gt', 'Lt' operators"),
+    ],
+)
+def test_a_request_is_rejected_at_the_first_invalid_key_or_value(text: str, beginning: str) -> None:
+    with pytest.raises(BadRequestError) as rejection:
+        SelectionPredicate(PODS, "", Options(label_selector=text))
+    assert str(rejection.value).startswith(f"unable to parse requirement: {beginning}")
+
+
+def test_only_64_bit_integers_are_compared() -> None:
+    selector = parse_label_selector("a>1")
+    assert [selector.matches({"a": value}) for value in ("1000", "1_000", str(2**63))] == [True, False, False]
