@@ -144,7 +144,9 @@ class _CronJobSync:
         status = cron_job.view(CronJob).status
         self._last_schedule_time = status.last_schedule_time
         self._last_successful_time = status.last_successful_time
-        self._active: list[Object] = list((cron_job.object.get("status") or {}).get("active") or ())
+        references = (cron_job.object.get("status") or {}).get("active") or ()
+        defaults = {"namespace": cron_job.namespace, "name": "", "uid": ""}  # Another client can omit any field.
+        self._active: list[Object] = [defaults | each for each in references]
 
     def status(self) -> Object:
         """Returns the status to write."""

@@ -39,9 +39,15 @@ class CustomKinds:
         return None
 
     def find_in_group(self, group: str, kind: str) -> Resource | None:
-        """Returns the resource of a kind in the preferred version of its API group, or None if it is not served."""
-        builtin = next((each for each in RESOURCES if (each.group, each.kind) == (group, kind)), None)
-        return builtin or next((each for each in self.resources() if (each.group, each.kind) == (group, kind)), None)
+        """Returns the resource of a kind in the preferred version of its API group, or None if it is not served.
+
+        Like client-go's RESTMapper, it also accepts the kind in lower case.
+        """
+
+        def matches(resource: Resource) -> bool:
+            return resource.group == group and kind in (resource.kind, resource.kind.lower())
+
+        return next(filter(matches, RESOURCES), None) or next(filter(matches, self.resources()), None)
 
     def watch(self, on_added: ResourceHandler, on_removed: ResourceHandler) -> None:
         """Calls `on_added` when a custom resource starts being served, and `on_removed` when it stops."""

@@ -9,7 +9,7 @@ Upstream: pkg/controller/resourcequota.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 
 from kubesim.api.meta import with_fields
@@ -27,6 +27,8 @@ from kubesim.sim import Decision, Effect, Rule, Tasks, because
 RESYNC_SECONDS = 300.0
 SETTLED_SECONDS = 1.0  # By then admission has charged new objects, and the caches show them.
 
+Listed = Mapping[Resource, Sequence[Stored]]
+
 
 class ResourceQuotaController(Controller):
     """Reconciles ResourceQuotas."""
@@ -41,6 +43,7 @@ class ResourceQuotaController(Controller):
         self._quotas = self.informers.of(RESOURCE_QUOTAS)
         self._quotas.add_handler(on_add=self.enqueue, on_update=self._quota_updated)
         self._evaluators: list[Evaluator] = []
+        self._removed: dict[str, Evaluator] = {}  # Those of deleted CRDs, whose usage is 0.
         for resource in RESOURCES:
             evaluator = evaluator_for(resource)
             if evaluator is not None and "delete" in resource.verbs:
@@ -60,15 +63,16 @@ class ResourceQuotaController(Controller):
         self._consistency.ensure_ready(key)
         view = quota.view(ResourceQuota)
         hard = view.spec.hard
-        if any(not self.informers.of(each.resource).synced for each in self._evaluators if each.matching(hard)):
+        counted = [each.resource for each in self._evaluators if each.matching(hard)]
+        if any(not self.informers.of(resource).synced for resource in counted):
             raise RetryLaterError("a kind that it counts is not listed yet")
-        find = partial(self._list_cached, quota.namespace)
+        evaluators = [*self._evaluators, *self._removed.values()]
+        cached = {resource: self.informers.of(resource).list(quota.namespace) for resource in counted}
         now = self.sim.clock.unix_seconds()
-        status = new_status(quota, self._evaluators, find, now)
+        status = new_status(quota, evaluators, cached, now)
         if status is not None and has_lower_usage(status, view.status):
-            counted = [each.resource for each in self._evaluators if each.matching(hard)]
             live = {resource: (await self.client.list(resource, quota.namespace)).items for resource in counted}
-            status = new_status(quota, self._evaluators, partial(objects_of, live), now)
+            status = new_status(quota, evaluators, live, now)
         scope = self.decide(quota, decide_usage(status or quota.object["status"]))
         if status is not None:
             with scope:
@@ -82,6 +86,7 @@ class ResourceQuotaController(Controller):
         evaluator = evaluator_for(resource)
         if evaluator is None:
             return
+        self._removed.pop(resource.qualified, None)
         self._watch(evaluator)
         for quota in self._quotas.list():
             if evaluator.matching(quota.view(ResourceQuota).spec.hard):
@@ -89,6 +94,8 @@ class ResourceQuotaController(Controller):
 
     def _custom_resource_removed(self, resource: Resource) -> None:
         self._evaluators = [each for each in self._evaluators if each.resource != resource]
+        if (evaluator := evaluator_for(resource)) is not None:
+            self._removed[resource.qualified] = evaluator
 
     def _watch(self, evaluator: Evaluator) -> None:
         self._evaluators.append(evaluator)
@@ -135,9 +142,6 @@ class ResourceQuotaController(Controller):
         elif before.status != after.status:
             self.queue.add_after(new.key, SETTLED_SECONDS)  # The last sync may have compared with the old status.
 
-    def _list_cached(self, namespace: str, resource: Resource) -> list[Object]:
-        return [stored.object for stored in self.informers.of(resource).list(namespace)]
-
     async def _resync(self) -> None:
         while True:
             await self.sim.loop.sleep_period(RESYNC_SECONDS, self._is_usage_stable)
@@ -176,17 +180,18 @@ def has_lower_usage(status: Object, before: ResourceQuotaStatus) -> bool:
     return any(name not in reported or amount < reported[name] for name, amount in used.items())
 
 
-def objects_of(live: dict[Resource, Sequence[Stored]], resource: Resource) -> list[Object]:
+def objects_of(listed: Listed, resource: Resource) -> list[Object]:
     """Returns the listed objects of one resource."""
-    return [stored.object for stored in live[resource]]
+    return [stored.object for stored in listed.get(resource, ())]
 
 
-def new_status(quota: Stored, evaluators: list[Evaluator], find: partial[list[Object]], now: float) -> Object | None:
+def new_status(quota: Stored, evaluators: list[Evaluator], listed: Listed, now: float) -> Object | None:
     """Returns the new status, or None if it has not changed."""
     spec = quota.view(ResourceQuota).spec
     status = quota.view(ResourceQuota).status
     hard = amounts(spec.hard)
     before = amounts(status.used)
+    find = partial(objects_of, listed)
     used = mask({**before, **calculate_usage(quota.object.get("spec") or {}, evaluators, find, now)}, hard)
     is_first = status.hard is None or status.used is None
     if not is_first and equal(hard, amounts(status.hard)) and equal(used, before):

@@ -94,9 +94,9 @@ class ServiceCidrController(Controller):
 
 
 def dependent_services(cidr: Stored, cidrs: Iterable[Stored], services: Iterable[Stored]) -> list[Stored]:
-    """Returns the Services whose cluster IP is in `cidr` and in no other ServiceCIDR that stays."""
+    """Returns the Services whose cluster IP is in `cidr` and in no other ServiceCIDR, even a terminating one."""
     own = networks_of(cidr.object)
-    others = [network for each in cidrs if not each.metadata.deletion_timestamp for network in networks_of(each.object)]
+    others = [network for each in cidrs if each.name != cidr.name for network in networks_of(each.object)]
     found = []
     for service in services:
         text = service.view(Service).spec.cluster_ip

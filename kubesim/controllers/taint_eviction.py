@@ -96,6 +96,9 @@ class TaintEvictionController(Controller):
         if pod is None:
             self._cancel_eviction(key)
             return
+        scheduled = self._evictions.get(key)
+        if scheduled is not None and scheduled.pod.uid != pod.uid:
+            self._cancel_eviction(key)  # The Pod was deleted, and a new one has its name.
         taints = self._tainted_nodes.get(node_name(pod))
         if taints:
             self._process_pod_on_node(pod, taints)

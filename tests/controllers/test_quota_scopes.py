@@ -5,8 +5,16 @@ import asyncio
 import pytest
 
 from kubesim.api.errors import ForbiddenError
-from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, RESOURCE_QUOTAS
+from kubesim.api.resources import (
+    CUSTOM_RESOURCE_DEFINITIONS,
+    PERSISTENT_VOLUME_CLAIMS,
+    PERSISTENT_VOLUMES,
+    PODS,
+    RESOURCE_QUOTAS,
+)
 from kubesim.api.wire import MERGE_PATCH
+from kubesim.controllers.resource_quota import ResourceQuotaController
+from tests.controllers.requests import create, define_scalable_kind, delete
 
 
 async def create_quota(client, name, resource, scope):
@@ -54,3 +62,18 @@ async def test_a_pvc_counts_for_both_attributes_classes_until_its_volume_is_modi
     modified = {"status": {"currentVolumeAttributesClassName": "slow"}}
     await client.patch(PERSISTENT_VOLUME_CLAIMS, "a", modified, subresource="status", **options)
     assert await usage(client) == {"fast": 0, "slow": 1}
+
+
+async def test_deleting_a_crd_releases_the_quota_of_its_objects(sim, plane):
+    count = "count/herds.example.com"
+    async with plane(sim, [ResourceQuotaController]) as cluster:
+        await create(cluster, RESOURCE_QUOTAS, "herds", spec={"hard": {count: "1"}})
+        for start in (0, 20):
+            herds = await define_scalable_kind(cluster)
+            await cluster.at(start + 5)
+            await create(cluster, herds, "a")
+            await cluster.at(start + 15)
+            assert (await cluster.get(RESOURCE_QUOTAS, "herds"))["status"]["used"] == {count: "1"}
+            await delete(cluster, CUSTOM_RESOURCE_DEFINITIONS, "herds.example.com")
+            await cluster.at(start + 20)
+            assert (await cluster.get(RESOURCE_QUOTAS, "herds"))["status"]["used"] == {count: "0"}

@@ -74,3 +74,16 @@ def test_addresses_come_from_an_additional_range_when_the_default_one_is_full():
     assert [pool.allocate_next() for _ in range(4)] == ["10.0.0.2", "10.0.0.1", "10.1.0.2", "10.1.0.1"]
     with pytest.raises(PoolError, match="range is full"):
         pool.allocate_next()
+
+
+async def test_a_terminating_range_still_covers_another_one(sim, plane):
+    async with plane(sim, [ServiceCidrController]) as cluster:
+        client = cluster.client
+        await create_cidr(client, "first", "10.20.0.0/24")
+        await create_cidr(client, "second", "10.20.0.0/24")
+        await create_service(client, "web", "10.20.0.5")
+        await client.delete(SERVICE_CIDRS, "first")
+        await asyncio.sleep(5)
+        await client.delete(SERVICE_CIDRS, "second")
+        await asyncio.sleep(20)
+        assert await cluster.names(SERVICE_CIDRS) == ["second"]

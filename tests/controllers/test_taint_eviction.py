@@ -168,3 +168,16 @@ async def test_an_eviction_is_tried_five_times_and_again_after_the_next_change(s
         await taint(cluster, "node-1")
         await cluster.at(62)
         assert (await cluster.events())[-1][2] == "Cancelling deletion of Pod default/web"
+
+
+async def test_a_recreated_pod_does_not_inherit_a_scheduled_eviction(sim: Simulation, plane: Any) -> None:
+    async with plane(sim, CONTROLLERS) as cluster:
+        await cluster.node("node-1")
+        await cluster.node("node-2")
+        await cluster.pod("web-1", "node-1")
+        await taint(cluster, "node-1", UNREACHABLE)
+        await cluster.at(100)
+        await cluster.client.delete(PODS, "web-1", "default", grace_period_seconds=0)
+        await cluster.pod("web-1", "node-2")
+        await cluster.at(301)
+        assert not is_leaving(await cluster.get(PODS, "web-1"))

@@ -3,8 +3,6 @@
 Every change to a slice is sent to kube-proxy on every node, so the plan changes as few slices as possible. Existing
 endpoints stay in their slice. New endpoints go first into slices that change anyway, then into one slice with room for
 all of them, and then into new slices.
-
-Left out: upstream orders the ports of a slice by a hash, not by name.
 Upstream: reconciler.go in k8s.io/endpointslice.
 """
 
@@ -142,7 +140,7 @@ def retain_endpoints(
     if touched is not None and not any(key in existing.endpoints for key in touched):
         return None
     kept = []
-    is_same = True
+    is_same = len(existing.endpoints) == len(existing.stored.view(EndpointSlice).endpoints)  # No duplicates.
     for key, entry in existing.endpoints.items():
         if key in unassigned:
             kept.append(unassigned.pop(key))

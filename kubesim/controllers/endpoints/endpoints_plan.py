@@ -19,15 +19,19 @@ from kubesim.api.meta import with_fields
 from kubesim.api.services import HEADLESS_SERVICE, LAST_CHANGE_TRIGGER_TIME
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod, Service
-from kubesim.controllers.endpoints.pod_endpoint import HEADLESS, address_types, find_port
-from kubesim.controllers.pods import is_pod_ready, is_pod_terminal
+from kubesim.controllers.endpoints.pod_endpoint import (
+    HEADLESS,
+    address_types,
+    find_port,
+    fnv128a,
+    should_pod_be_in_endpoints,
+)
+from kubesim.controllers.pods import is_pod_ready
 
 MANAGED_BY = "endpoints.kubernetes.io/managed-by"
 MANAGER = "endpoint-controller"
 OVER_CAPACITY = "endpoints.kubernetes.io/over-capacity"
 ADDRESSES_MAX = 1000
-FNV_OFFSET = 0x6C62272E07BB014262B821756295C58D
-FNV_PRIME = 2**88 + 0x13B
 
 Port = tuple[str, int, str, str]  # Name, number, protocol, application protocol.
 
@@ -47,7 +51,9 @@ def desired_subsets(service: Service, pods: Iterable[Stored]) -> list[Object]:
     by_port: dict[Port | None, list[Address]] = {}
     for stored in pods:
         pod = stored.view(Pod)
-        if not should_pod_be_in_endpoints(pod, include_terminating=service.spec.publish_not_ready_addresses):
+        if not should_pod_be_in_endpoints(pod):
+            continue
+        if pod.metadata.deletion_timestamp and not service.spec.publish_not_ready_addresses:
             continue
         address = address_of(pod, service, family)
         if address is None:
@@ -60,13 +66,6 @@ def desired_subsets(service: Service, pods: Iterable[Stored]) -> list[Object]:
                 key = (port.name, number, port.protocol, port.app_protocol)
                 by_port.setdefault(key, []).append(address)
     return repack_subsets(by_port)
-
-
-def should_pod_be_in_endpoints(pod: Pod, *, include_terminating: bool) -> bool:
-    """Whether a Pod has an address and is not terminal. Terminating Pods are included only on request."""
-    if is_pod_terminal(pod) or not (pod.status.pod_ip or pod.status.pod_ips):
-        return False
-    return include_terminating or not pod.metadata.deletion_timestamp
 
 
 def address_of(pod: Pod, service: Service, family: str) -> Address | None:
@@ -129,10 +128,7 @@ def port_hash(port: Port) -> int:
         f"(v1.EndpointPort){{Name:(string){name} Port:(int32){number} Protocol:(v1.Protocol){protocol} "
         f"AppProtocol:{app_protocol}}}"
     )
-    value = FNV_OFFSET
-    for byte in text.encode():
-        value = (value ^ byte) * FNV_PRIME % 2**128
-    return value
+    return fnv128a(text)
 
 
 def plan_endpoints(service: Stored, subsets: list[Object], existing: Stored | None, trigger_time: str) -> Object | None:

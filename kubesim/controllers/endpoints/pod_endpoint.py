@@ -7,6 +7,7 @@ Upstream: utils.go and util/controller_utils.go in k8s.io/endpointslice.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from functools import lru_cache
 
 import msgspec
 
@@ -20,6 +21,8 @@ HEADLESS = "None"
 ADDRESS_TYPES = ("IPv4", "IPv6")
 SAME_NODE = "PreferSameNode"
 ZONE_DISTRIBUTIONS = (SAME_NODE, "PreferSameZone", "PreferClose")
+FNV_OFFSET = 0x6C62272E07BB014262B821756295C58D
+FNV_PRIME = 2**88 + 0x13B
 
 PortKey = tuple[tuple[str, str, int, str], ...]  # (name, protocol, port, application protocol), sorted.
 
@@ -140,14 +143,32 @@ def find_port(pod: Pod, port: ServicePort) -> int | None:
 
 
 def port_objects(ports: PortKey) -> list[Object]:
-    """Converts ports to the form in an EndpointSlice."""
+    """Converts ports to their form and order in an EndpointSlice."""
     objects = []
-    for name, protocol, port, app_protocol in ports:
+    for name, protocol, port, app_protocol in sorted(ports, key=_port_hash):
         entry: Object = {"name": name, "protocol": protocol, "port": port}
         if app_protocol:
             entry["appProtocol"] = app_protocol
         objects.append(entry)
     return objects
+
+
+@lru_cache(1024)
+def _port_hash(port: tuple[str, str, int, str]) -> int:
+    """Returns the sort key of a port: the hash of the EndpointPort as Go's spew package prints it."""
+    name, protocol, number, app_protocol = port
+    return fnv128a(
+        f"(v1.EndpointPort){{Name:(*string){name} Protocol:(*v1.Protocol){protocol} Port:(*int32){number} "
+        f"AppProtocol:(*string){app_protocol or '<nil>'}}}"
+    )
+
+
+def fnv128a(text: str) -> int:
+    """Returns the 128-bit FNV-1a hash."""
+    value = FNV_OFFSET
+    for byte in text.encode():
+        value = (value ^ byte) * FNV_PRIME % 2**128
+    return value
 
 
 def port_key(ports: Iterable[EndpointPort]) -> PortKey:

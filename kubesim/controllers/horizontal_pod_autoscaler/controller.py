@@ -164,6 +164,8 @@ class HorizontalPodAutoscalerController(Controller):
             for group in groups:
                 self._hpas_by_group.setdefault((namespace, group), {})[key] = None
         hpa_keys = {hpa_key for group in groups for hpa_key in self._hpas_by_group.get((namespace, group), ())}
+        if self._autoscalers.get(key) is None:  # The HPA was deleted during its sync.
+            self._forget_selector(key)
         return self._groups.pods(namespace, groups), sorted(hpa_keys)
 
     def _forget_selector(self, key: str) -> None:
@@ -371,7 +373,7 @@ class _AutoscalerSync:
         raise RetryLaterError(f"failed to compute desired number of replicas based on listed metrics: {error}")
 
     def _set_status(self, current: int, desired: int, metrics: list[Object]) -> None:
-        self._status["currentReplicas"] = current
+        self._status = with_fields(self._status, {"currentReplicas": current or None})  # The API server omits 0.
         self._status["desiredReplicas"] = desired
         self._status["currentMetrics"] = metrics or None
 

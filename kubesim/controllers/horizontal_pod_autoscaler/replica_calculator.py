@@ -200,7 +200,7 @@ def is_starting(pod: Pod, metric: PodMetric, now: float, config: HpaConfiguratio
     if condition is None or not pod.status.start_time:
         return True
     started = parse_timestamp(pod.status.start_time)
-    changed = parse_timestamp(condition.last_transition_time)
+    changed = parse_timestamp(condition.last_transition_time) if condition.last_transition_time else 0.0
     if started + config.cpu_initialization_period > now:
         return condition.status == "False" or metric.time < changed + metric.window_seconds
     return condition.status == "False" and started + config.initial_readiness_delay > changed

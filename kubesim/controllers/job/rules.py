@@ -30,7 +30,7 @@ RUNNING = Rule(
     brief="{succeeded:#Pod} succeeded, and {active} {active:?is|are} active",
     text="Job {name} has {succeeded} of {required:#required completion} and {active:#active Pod} (parallelism "
     "{parallelism}). A Pod completes only when all its regular containers have exited. A Pod that is Pending or still "
-    "running is not a failure, so it does not count towards backoffLimit.",
+    "running does not count towards backoffLimit, but with restartPolicy OnFailure its container restarts do.",
     remedy="Wait for the Pods to finish, or fix what keeps them from starting or exiting. spec.activeDeadlineSeconds "
     "limits the total time.",
     controlled_by="spec.parallelism, spec.completions",

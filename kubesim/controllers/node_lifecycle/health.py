@@ -112,9 +112,6 @@ class NodeHealth:
         self.is_counted = EXCLUDED_LABEL not in view.metadata.labels
         ready = next((condition for condition in view.status.conditions if condition.type == READY), None)
         if ready is None:
-            if self.heartbeat is not None:  # Removing the condition is a status update too.
-                self.probe_ns = now_ns
-                self.renew_time = None
             self.ready = "Unknown"
             self.heartbeat = None
             self.grace_seconds = self.config.startup_grace_period

@@ -258,3 +258,9 @@ async def test_a_sync_that_rereads_the_cron_job_uses_its_live_spec(sim):
     test = Harness(sim, CronJobController, cron_job(), job("a"))
     test.store(cron_job("a", suspend=True))
     assert await test.sync() == []
+
+
+async def test_an_incomplete_reference_is_removed_from_the_active_jobs(sim):
+    test = Harness(sim, CronJobController, cron_job(age=1, status={"active": [{"name": "a"}]}))
+    await test.sync()
+    assert (test.reasons, active_names(test)) == (["Normal MissingJob"], [])

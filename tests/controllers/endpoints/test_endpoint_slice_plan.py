@@ -190,3 +190,10 @@ def test_the_slices_always_hold_exactly_the_desired_endpoints(steps: list[set[in
         assert all(len(known.endpoints) <= ENDPOINTS_PER_SLICE_MAX for known in slices)
         assert not any(plan_slices(SERVICE, ["IPv4"], slices, now))
         before = step
+
+
+def test_a_duplicate_endpoint_is_removed() -> None:
+    obj = existing("web-a", wanted(1)).stored.object
+    edited = ExistingSlice(Stored(2, obj | {"endpoints": obj["endpoints"] * 2}))
+    plan = plan_slices(SERVICE, ["IPv4"], [edited], {HTTP: wanted(1)})
+    assert [names(each) for each in plan.update] == [["web-1"]]

@@ -122,3 +122,14 @@ def test_only_pod_changes_that_affect_the_endpoint_count() -> None:
     assert pod_endpoints_changed(pod(), pod(phase="Failed"))
     assert pod_endpoints_changed(pod(), pod(deletionTimestamp="2024-01-13T09:00:00Z"))
     assert pod_endpoints_changed(pod(), pod(nodeName="node-2"))
+
+
+def test_ports_have_the_order_that_a_real_control_plane_gave_them() -> None:
+    ports = (
+        ("dns", "UDP", 53, ""),
+        ("dns-tcp", "TCP", 53, ""),
+        ("http", "TCP", 80, "http"),
+        ("https", "TCP", 443, ""),
+        ("metrics", "TCP", 9153, ""),
+    )
+    assert [port["name"] for port in port_objects(ports)] == ["dns", "https", "http", "dns-tcp", "metrics"]

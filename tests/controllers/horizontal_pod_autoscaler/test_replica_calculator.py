@@ -154,3 +154,8 @@ def test_a_pod_without_the_container_of_a_metric_has_no_usage_and_no_request() -
             NOW,
             HpaConfiguration(),
         )
+
+
+def test_a_ready_condition_needs_no_transition_time() -> None:
+    status = {"phase": "Running", "startTime": LONG_AGO, "conditions": [{"type": "Ready", "status": "True"}]}
+    assert wanted([Stored(1, pod("a").object | {"status": status})], {"a": 100}) == 2

@@ -156,3 +156,31 @@ async def test_a_conflict_is_retried_even_if_the_scale_cannot_be_read_again(sim,
         await cluster.at(17)
         assert cluster.sent("update", herds) == [16, 16.01, 16.02]
         assert (await cluster.get(herds, "herd"))["spec"]["size"] == 5
+
+
+@pytest.mark.parametrize(("kind", "size"), [("herd", 5), ("HERD", 3)])
+async def test_the_kind_of_the_target_can_be_in_lower_case(sim, plane, kind, size):
+    async with plane(sim, CONTROLLERS) as cluster:
+        herds = await autoscale(cluster, 3, 5, scaleTargetRef=TARGET | {"kind": kind})
+        await cluster.at(17)
+        assert (await cluster.get(herds, "herd"))["spec"]["size"] == size
+
+
+@pytest.mark.parametrize("size", [0, 5])
+async def test_an_unchanged_status_is_not_sent_again(sim, plane, size):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await autoscale(cluster, size, 5)
+        await cluster.at(50)
+        assert cluster.sent("update", HPAS) == [16]
+
+
+async def test_an_hpa_that_is_deleted_during_its_sync_does_not_block_another(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await cluster.pod("a")
+        herds = await autoscale(cluster, 3, 3)
+        cluster.before("get", herds, lambda: delete(cluster, HPAS, "web"))
+        await cluster.at(20)
+        cluster.queue = 5
+        await create(cluster, HPAS, "second", spec=SPEC)
+        await cluster.at(36)
+        assert (await cluster.get(herds, "herd"))["spec"]["size"] == 5

@@ -97,8 +97,8 @@ def test_conditions_that_are_already_unknown_are_not_written_again() -> None:
     assert plan_node_health(health, 500 * SECOND, NOW) is None
 
 
-def test_removing_the_ready_condition_starts_the_startup_grace_period_once() -> None:
+def test_removing_the_ready_condition_is_not_a_heartbeat() -> None:
     health = watched(node())
     for second in (30, 35):
         health.observe_node(node(ready=None), second * SECOND)
-    assert health.deadline_ns == 90 * SECOND
+    assert health.deadline_ns == 60 * SECOND
