@@ -41,7 +41,7 @@ from kubesim.sim import Effect, Rule
 from kubesim.sim.chance import NAME_ALPHABET
 
 HASH_LABEL = "controller.kubernetes.io/hash"
-ESCAPED = ((b"&", b"\\u0026"), (b"<", b"\\u003c"), (b">", b"\\u003e"))  # Go's json.Marshal escapes these for HTML.
+ESCAPED = "&<>\N{LINE SEPARATOR}\N{PARAGRAPH SEPARATOR}"  # Go's json.Marshal escapes these for HTML.
 
 
 def get_patch(owner: Object) -> Object:
@@ -52,8 +52,8 @@ def get_patch(owner: Object) -> Object:
 def patch_bytes(patch: Object) -> bytes:
     """Encodes a patch as Go does: with sorted keys, and with <, > and & escaped."""
     data = json_codec.dumps(patch, sort_keys=True)
-    for character, escape in ESCAPED:
-        data = data.replace(character, escape)
+    for character in ESCAPED:
+        data = data.replace(character.encode(), f"\\u{ord(character):04x}".encode())
     return data
 
 

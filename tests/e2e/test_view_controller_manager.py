@@ -46,10 +46,10 @@ def test_a_reconcile_shows_its_trigger_cache_values_and_rule(browser: Browser, r
     brief = "only 6 of 7 available Pods must stay, so the old ReplicaSet shrinks to 5"
     assert brief in step_to(browser, "deployment.scale-down-old")
     card = step_to(browser, "replicaset.scale-up")
-    assert "trigger ReplicaSet web-85d45b4cc8: spec.replicas 4 → 5" in card
+    assert "trigger ReplicaSet web-77d8bd94cd: spec.replicas 4 → 5" in card
     assert "cache " in card
     assert "desired 5 actual 4 count 1" in card
-    assert "replicaset: web-85d45b4cc8 processing" in text_of(browser, ".cm-queues")
+    assert "replicaset: web-77d8bd94cd processing" in text_of(browser, ".cm-queues")
     assert "rev 2 5 desired, 5 actual, 1 ready nginx:1.27" in text_of(browser, "[data-owner].is-current")
     pods = "[...document.querySelectorAll('.cm-dots [data-state]')]"
     assert len(set(browser.run(f"{pods}.map((pod) => pod.dataset.colour)"))) == 2

@@ -18,7 +18,7 @@ from kubesim.api.stored import Object
 from kubesim.api.types import Field, is_struct, struct, underlying
 
 TIME_ZERO = "{Time:(time.Time){wall:(uint64)0 ext:(int64)0 loc:(*time.Location)<nil>}}"
-QUANTITY = re.compile(r"(-?\d+)([numkMGTPE]?|[KMGTPE]i)")
+QUANTITY = re.compile(r"(-?\d+)([numkMGTPE]?|[KMGTPE]i|e-?\d+)")
 DECIMAL = {"n": -9, "u": -6, "m": -3, "": 0, "k": 3, "M": 6, "G": 9, "T": 12, "P": 15, "E": 18}
 BINARY = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
 DIGITS_MAX = 18
@@ -89,8 +89,6 @@ def _format_quantity(value: Any) -> str:
     if value is None:
         return _format_quantity_struct(0, 0, "", "")
     text = canonical(value)
-    if text == "0":
-        return _format_quantity_struct(0, 0, text, "")
     match = QUANTITY.fullmatch(text)
     if match is None:
         raise UnknownFieldError(text)
@@ -100,9 +98,12 @@ def _format_quantity(value: Any) -> str:
     digits_max = DIGITS_MAX if binary is None else 14 - binary * 3 // 10
     if len(digits) > digits_max:  # Go then uses a big integer, whose layout depends on the platform.
         raise UnknownFieldError(text)
+    if suffix.startswith("e"):
+        return _format_quantity_struct(int(digits), int(suffix[1:]), text, "DecimalExponent")
     if binary is None:
         return _format_quantity_struct(int(digits), DECIMAL[suffix], text, "DecimalSI")
-    return _format_quantity_struct(int(digits) << binary, 0, text, "BinarySI")
+    cached_text = text if int(digits) % 8 else ""  # Go does not keep the text of a multiple of 8, such as 128Mi.
+    return _format_quantity_struct(int(digits) << binary, 0, cached_text, "BinarySI")
 
 
 def _format_quantity_struct(value: int, scale: int, text: str, format_: str) -> str:

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kubesim.controllers.controller_history import get_patch, revision_hash
 from kubesim.controllers.deployment.go_structs import UnknownFieldError, dump
 from kubesim.controllers.deployment.revision import compute_hash
 
@@ -67,6 +68,10 @@ SPREAD = {
         (template(affinity=APART), "644dd87789"),
         (template(readinessGates=[{"conditionType": "example.com/gate"}]), "6c57df4bb4"),
         (template(topologySpreadConstraints=[SPREAD]), "64cdfd495"),
+        (template(resources={"requests": {"memory": "128Mi"}}), "6c69685d9f"),
+        (template(resources={"requests": {"memory": "8Gi"}}), "76fb5d7c8"),
+        (template(resources={"requests": {"memory": "0"}}), "7bc769759b"),
+        (template(resources={"requests": {"memory": "129e6"}}), "5f6ff84cf4"),
     ],
 )
 def test_a_template_has_the_hash_that_a_real_control_plane_gave_it(given: dict[str, Any], hash_: str) -> None:
@@ -81,7 +86,7 @@ def test_a_template_has_the_hash_that_a_real_control_plane_gave_it(given: dict[s
         ("1024Mi", "{i:(resource.int64Amount){value:(int64)1073741824 scale:(resource.Scale)0} d:"
          "(resource.infDecAmount){Dec:(*inf.Dec)<nil>} s:(string)1Gi Format:(resource.Format)BinarySI}"),
         ("0", "{i:(resource.int64Amount){value:(int64)0 scale:(resource.Scale)0} d:(resource.infDecAmount)"
-         "{Dec:(*inf.Dec)<nil>} s:(string)0 Format:(resource.Format)}"),
+         "{Dec:(*inf.Dec)<nil>} s:(string)0 Format:(resource.Format)DecimalSI}"),
     ],
 )  # fmt: skip
 def test_a_quantity_is_printed_as_its_go_struct(value: str, printed: str) -> None:
@@ -109,3 +114,9 @@ def test_a_template_that_cannot_be_printed_as_in_go_still_has_a_hash() -> None:
     with pytest.raises(UnknownFieldError):
         dump(odd, "core.v1.PodTemplateSpec")
     assert compute_hash(odd, None) != compute_hash(template(), None)
+
+
+def test_a_statefulset_revision_with_a_line_separator_has_the_real_hash() -> None:
+    given = template()
+    given["spec"]["containers"][0]["args"] = ["\N{LINE SEPARATOR}"]
+    assert revision_hash(get_patch({"spec": {"template": given}}), 0) == "59c9c4c58d"
