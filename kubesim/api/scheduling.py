@@ -10,17 +10,17 @@ Upstream: k8s.io/component-helpers/{resource,scheduling/corev1}. Only the spec c
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Mapping
 
 from kubesim.api.quantity import milli, value
+from kubesim.api.selectors import whole_number
 from kubesim.api.views import Container, Node, NodeSelectorRequirement, NodeSelectorTerm, PodSpec, Taint, Toleration
 
 CPU = "cpu"
 MEMORY = "memory"
 POD_LEVEL = (CPU, MEMORY)  # And huge pages.
 HUGE_PAGES = "hugepages-"
-INTEGER = re.compile(r"[+-]?[0-9]{1,63}")  # A label value has at most 63 characters.
+
 
 Amounts = dict[str, int]
 Quantities = Mapping[str, str | int | float]
@@ -136,19 +136,11 @@ def holds(requirement: NodeSelectorRequirement, value: str | None) -> bool:
 
 
 def _compares(operator: str, value: str | None, values: tuple[str, ...]) -> bool:
-    number = parse_int64(value or "")
-    bound = parse_int64(values[0]) if values else None
+    number = whole_number(value)
+    bound = whole_number(values[0]) if values else None
     if number is None or bound is None:
         return False
     return number > bound if operator == "Gt" else number < bound
-
-
-def parse_int64(text: str) -> int | None:
-    """Parses an operand of Gt or Lt; None if it is invalid. Python's `int` would also accept "22_04"."""
-    if not INTEGER.fullmatch(text):
-        return None
-    number = int(text)
-    return number if -(2**63) <= number < 2**63 else None
 
 
 def tolerates(toleration: Toleration, taint: Taint) -> bool:

@@ -12,7 +12,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubesim.api.scheduling import NodePredicate, compile_term, compile_terms, parse_int64
+from kubesim.api.scheduling import NodePredicate, compile_term, compile_terms
+from kubesim.api.selectors import whole_number
 from kubesim.api.validation.metadata import label_value
 from kubesim.api.views import Node, NodeSelector, NodeSelectorTerm
 from kubesim.api.views import NodeAffinity as NodeAffinityView
@@ -140,7 +141,7 @@ def _check_preferred_terms(terms: Sequence[PreferredSchedulingTerm]) -> Status:
             for value_index, value in enumerate(expression.values):
                 path = f"[{term_index}].matchExpressions[{index}].values[{value_index}]"
                 invalid = f'Invalid value: "{value}"'
-                if expression.operator in ("Gt", "Lt") and parse_int64(value) is None:
+                if expression.operator in ("Gt", "Lt") and whole_number(value) is None:
                     return failed(f"{path}: {invalid}: for 'Gt', 'Lt' operators, the value must be an integer")
                 if problems := label_value(value):
                     return failed(f"{path}[{expression.key}]: {invalid}: {'; '.join(problems)}")
