@@ -6,7 +6,7 @@ history. The API server attaches Events to one-hour leases. Kubernetes Lease obj
 keys.
 
 A real member checks for expired leases every 500 ms. Here a lease expires exactly on time. Left out: lease checkpoints.
-A lease that is replayed from the WAL gets its full TTL again, as it does upstream after a leader change.
+A lease that is replayed from the WAL gets its full TTL again, as it does after a leader change.
 
 Upstream: server/lease/lessor.go.
 """
@@ -109,8 +109,22 @@ class Lessor:
     def keep_alive(self, lease_id: int) -> int:
         """Renews a lease and returns its TTL in seconds."""
         lease = self._find(lease_id)
+        was_expired = self.is_expired(lease_id)
         lease.expires_ns = self._timers.now_ns + lease.ttl_seconds * NANOSECONDS_PER_SECOND
+        if was_expired:  # It is not revoked yet, for example because there was no leader.
+            lease.timer.cancel()
+            lease.timer = self._timers.call_at_ns(lease.expires_ns, self._on_timer, lease_id)
         return lease.ttl_seconds
+
+    def renew_all(self) -> None:
+        """Gives every lease its full TTL, because clients could not renew them without a leader. Upstream: Promote."""
+        for lease_id in self._leases:
+            self.keep_alive(lease_id)
+
+    def is_expired(self, lease_id: int) -> bool:
+        """Whether a lease has expired and is not revoked yet."""
+        lease = self._leases.get(lease_id)
+        return lease is not None and lease.expires_ns <= self._timers.now_ns
 
     def time_to_live(self, lease_id: int, *, keys: bool = False) -> LeaseTimeToLiveResponse:
         """Returns the remaining TTL of a lease and, if `keys` is set, its attached keys."""

@@ -120,6 +120,7 @@ class Replica(Member):
         self._reads: list[tuple[int, int]] = []  # Reads that wait for an index to be applied: (index, request ID).
         self._leader_changed: asyncio.Future[None] = sim.loop.create_future()
         self._leader = 0
+        self.leader_changes = 0
         self._elected_at = -self._election_seconds
         self._pending_ready: Ready | None = None  # A Ready that is waiting for a slow or full disk.
         self.is_processing = False
@@ -224,11 +225,17 @@ class Replica(Member):
             self._release_reads()
         if ready.soft_state is not None:
             if ready.soft_state.leader not in (0, self._leader):
-                self._elected_at = self._loop.time()
+                self._on_new_leader()
             self._leader = ready.soft_state.leader
             self._leader_changed.set_result(None)
             self._leader_changed = self._loop.create_future()
             self._peers.wake()
+
+    def _on_new_leader(self) -> None:
+        self._elected_at = self._loop.time()
+        if self.leader_changes:  # At startup, leases keep their remaining TTL, so that Events expire across restarts.
+            self.machine.lessor.renew_all()
+        self.leader_changes += 1
 
     def _retry_apply(self) -> None:
         self._apply_committed()
@@ -291,9 +298,9 @@ class Replica(Member):
         self._tasks.spawn(self._revoke(lease_id), f"expire {lease_id:x}")
 
     async def _revoke(self, lease_id: int) -> None:
-        """Waits until an expired lease is revoked. It expires on every member, but only the leader revokes it."""
-        while lease_id in self.store.leases:
-            if self.is_leader:
+        """Waits until an expired lease is revoked or renewed. Every member waits, but only the leader revokes it."""
+        while self.machine.lessor.is_expired(lease_id):
+            if self.is_leader and self._leader == self.raft.id:  # A new leader first renews the leases.
                 with suppress(LeaseNotFoundError, RequestTimedOutError):
                     await self.serve_write(LeaseRevokeRequest(lease_id))
             await asyncio.sleep(RETRY_SECONDS)

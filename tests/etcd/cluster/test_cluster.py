@@ -105,6 +105,41 @@ async def test_a_lease_expires_exactly_once_after_a_leader_change(sim: Simulatio
     assert etcd.store.revision == 3
 
 
+async def test_a_lease_gets_its_full_ttl_again_when_the_quorum_returns(sim: Simulation) -> None:
+    etcd = started(sim)
+    await next_turn()
+    await etcd.put(PutRequest(b"a", b"1", lease=await etcd.lease_grant(10)))
+    for other in ("etcd-0", "etcd-1"):
+        sim.faults.partition("etcd-2", other)
+    sim.faults.partition("etcd-0", "etcd-1")
+    await asyncio.sleep(15)
+    sim.faults.repair("etcd-0", "etcd-1")
+    await asyncio.sleep(9)
+    assert etcd.store.range(A).count == 1
+    await asyncio.sleep(6)
+    assert etcd.store.range(A).count == 0
+
+
+async def test_a_new_leader_keeps_a_lease_that_was_renewed_while_it_was_partitioned(sim: Simulation) -> None:
+    etcd = started(sim)
+    await next_turn()
+    leader = etcd.cluster.replicas["etcd-2"]
+    lease = await etcd.lease_grant(10)
+    await etcd.put(PutRequest(b"a", b"1", lease=lease))
+    sim.faults.partition("etcd-0", "etcd-2")
+    for _ in range(2):
+        await asyncio.sleep(6)
+        await leader.lease_keep_alive(lease)
+    sim.faults.repair("etcd-0", "etcd-2")
+    await asyncio.sleep(1)
+    leader.raft.transfer_leader(1)
+    leader.process_ready()
+    await asyncio.sleep(3)
+    assert (etcd.cluster.leader, etcd.store.range(A).count) == ("etcd-0", 1)
+    await asyncio.sleep(8)
+    assert etcd.store.range(A).count == 0
+
+
 async def test_a_member_that_missed_much_gets_a_snapshot(sim: Simulation, monkeypatch: pytest.MonkeyPatch) -> None:
     etcd = started(sim)
     await next_turn()
