@@ -1,8 +1,8 @@
 """Snapshots of the store: every current key with its revisions and version, and the leases.
 
-A snapshot has no history. The restored store behaves as if it had been compacted at that revision, so an older watch is
-canceled and its client lists again. `kubesim.etcd.storage` keeps snapshots on disk. This module also reads the older
-format 1, which is a single file without a WAL.
+A snapshot has no history. The restored store behaves as if it had been compacted at that revision. A watch that does
+not start after it is canceled, so its client lists again. `kubesim.etcd.storage` keeps snapshots on disk. This module
+also reads the older format 1, which is a single file without a WAL.
 
 Upstream: etcdutl snapshot save and restore, which copy the whole database.
 """

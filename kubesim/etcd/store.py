@@ -142,6 +142,10 @@ class MvccStore:
             self._delete(key, changes)
         self._commit(changes)
 
+    def has_history(self, revision: int) -> bool:
+        """Whether all changes from `revision` on are known. A snapshot lacks even those of its own revision."""
+        return revision >= self.compacted_revision and max(revision, EMPTY_STORE_REVISION + 1) >= self._log.first
+
     def history(self, key: bytes, range_end: bytes, revision: int) -> Iterator[KeyValue]:
         """Every change of [key, range_end) from `revision` on, in order; a deletion has version 0."""
         if not range_end:

@@ -162,8 +162,8 @@ class WatchableStore:
         """Fills the buffer from the history. The watcher becomes synced if it reaches the current revision."""
         store = self._store
         reached = watcher.next_revision - 1
-        if watcher.next_revision < store.compacted_revision:
-            watcher.compacted_revision = store.compacted_revision
+        if not store.has_history(watcher.next_revision):
+            watcher.compacted_revision = max(store.compacted_revision, watcher.next_revision + 1)
             self._end(watcher)
             return
         for kv in store.history(watcher.key, watcher.range_end, watcher.next_revision):

@@ -93,3 +93,14 @@ async def test_the_file_format_of_the_first_release_can_be_loaded(sim: Simulatio
 def test_an_invalid_snapshot_is_rejected(content: bytes) -> None:
     with pytest.raises(SnapshotError):
         load(content)
+
+
+@pytest.mark.parametrize("range_end", [b"", b"z"])
+async def test_a_watch_from_the_revision_of_a_snapshot_is_canceled(sim, tmp_path: Path, range_end: bytes) -> None:
+    """The snapshot does not contain the deletion that the watch would have to report."""
+    old = started(sim, tmp_path)
+    await old.put(PutRequest(b"a", b"1"))
+    await old.delete_range(DeleteRangeRequest(b"a"))
+    new = await restarted(sim, tmp_path, old)
+    response = await new.watch(WatchRequest(b"a", range_end, start_revision=3)).next()
+    assert (response.canceled, response.compact_revision) == (True, 4)
