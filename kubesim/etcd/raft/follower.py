@@ -94,7 +94,8 @@ def _restore(state: State, snapshot: Snapshot) -> None:
 
 def handle_timeout_now(state: State, _message: Message) -> None:
     """Starts an election at the leader's request, to complete a leadership transfer (thesis, 3.10)."""
-    campaign(state, transfer=True)
+    if state.role is Role.FOLLOWER:
+        campaign(state, transfer=True)
 
 
 def forward(state: State, message: Message) -> None:

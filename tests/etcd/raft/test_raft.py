@@ -243,3 +243,11 @@ def test_an_election_is_decided_when_the_missing_votes_cannot_change_it():
         cast = {voter: vote for voter, vote in enumerate(votes) if vote is not None}
         expected = VoteResult.WON if votes.count(True) > 1 else VoteResult.LOST if votes.count(False) > 1 else None
         assert vote_result((0, 1, 2), cast) is (expected or VoteResult.PENDING)
+
+
+def test_a_pre_candidate_ignores_a_delayed_leadership_transfer(cluster: Cluster):
+    raft = cluster[2]
+    term = raft.term
+    raft.campaign()
+    raft.step(Message(MessageType.TIMEOUT_NOW, 2, 1, term))
+    assert (raft.role, raft.term) == (Role.PRE_CANDIDATE, term)
