@@ -1,4 +1,4 @@
-"""Alarms: NOSPACE blocks writes and CORRUPT blocks all KV requests, until an administrator disarms them.
+"""Alarms: NOSPACE blocks new data and CORRUPT blocks all writes, until an administrator disarms them.
 
 In a simulated multi-member cluster, NOSPACE is the `fill` fault, and disarming the alarm ends that fault.
 
@@ -40,10 +40,10 @@ class Alarms:
         else:
             self._raised.discard(alarm)
 
-    def check(self, *, writes: bool) -> None:
-        """Raises an error if an alarm blocks the request. `writes` is true if the request stores new data."""
+    def check_write(self, *, needs_space: bool) -> None:
+        """Raises an error if an alarm blocks a write. `needs_space` is true if the write stores new data."""
         kinds = {kind for _, kind in self.active()}
         if DAMAGED in kinds:
             raise CORRUPT
-        if writes and NO_SPACE in kinds:
+        if needs_space and NO_SPACE in kinds:
             raise NoSpaceError

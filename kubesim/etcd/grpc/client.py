@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import ssl
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from typing import Any
 
 from grpclib.client import Channel, StreamStreamMethod, UnaryStreamMethod, UnaryUnaryMethod
@@ -53,12 +53,8 @@ class GrpcClient(EtcdClient):
     async def call(self, name: str, request: Any) -> Any:
         """Calls a unary method."""
         method = ROUTES[name]
-        try:
+        with as_etcd_errors():
             return await UnaryUnaryMethod(self._channel, method.route, method.request, method.response)(request)
-        except GRPCError as error:
-            raise error_of(error) from None
-        except (OSError, StreamTerminatedError) as error:
-            raise RequestTimedOutError from error
 
     async def range(self, request: RangeRequest) -> RangeResponse:
         """Reads a key or a range of keys."""
@@ -105,7 +101,8 @@ class GrpcClient(EtcdClient):
         """Renews a lease and returns its TTL in seconds."""
         method = ROUTES["LeaseKeepAlive"]
         keep_alive = StreamStreamMethod(self._channel, method.route, method.request, method.response)
-        (response,) = await keep_alive([pb.LeaseKeepAliveRequest(ID=lease_id)])
+        with as_etcd_errors():
+            (response,) = await keep_alive([pb.LeaseKeepAliveRequest(ID=lease_id)])
         if not response.TTL:
             raise LeaseNotFoundError
         ttl_seconds: int = response.TTL
@@ -120,12 +117,8 @@ class GrpcClient(EtcdClient):
         """Downloads the whole database, followed by its SHA-256."""
         method = ROUTES["Snapshot"]
         stream = UnaryStreamMethod(self._channel, method.route, method.request, method.response)
-        try:
+        with as_etcd_errors():
             return b"".join([piece.blob for piece in await stream(pb.SnapshotRequest())])
-        except GRPCError as error:
-            raise error_of(error) from None
-        except (OSError, StreamTerminatedError) as error:
-            raise RequestTimedOutError from error
 
 
 class GrpcWatch(Watch):
@@ -179,6 +172,17 @@ class GrpcWatch(Watch):
     async def _send_requests(self, stream: Any) -> None:
         while True:
             await stream.send_message(await self._requests.get())
+
+
+@contextmanager
+def as_etcd_errors() -> Iterator[None]:
+    """Converts the errors of a call. A lost connection counts as a timeout, because the outcome is unknown."""
+    try:
+        yield
+    except GRPCError as error:
+        raise error_of(error) from None
+    except (OSError, StreamTerminatedError) as error:
+        raise RequestTimedOutError from error
 
 
 def error_of(error: GRPCError) -> EtcdError:

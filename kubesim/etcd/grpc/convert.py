@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from kubesim.etcd.errors import KeyNotFoundError
+from kubesim.etcd.grpc.errors import INVALID_COMPARE, INVALID_SORT_OPTION
 from kubesim.etcd.grpc.messages import pb
 from kubesim.etcd.messages import (
     Compare,
@@ -50,6 +51,8 @@ NO_OPTIONS = RangeOptions()
 
 def range_request(message: Any) -> RangeRequest:
     """Converts a range request from protobuf."""
+    if not (0 <= message.sort_order < len(SORT_ORDERS) and 0 <= message.sort_target < len(SORT_TARGETS)):
+        raise INVALID_SORT_OPTION
     options = RangeOptions(
         SORT_ORDERS[message.sort_order],
         SORT_TARGETS[message.sort_target],
@@ -101,6 +104,8 @@ def operation(message: Any) -> Operation:
 
 def compare(message: Any) -> Compare:
     """Converts one condition of a transaction from protobuf."""
+    if not (0 <= message.target < len(COMPARE_TARGETS) and 0 <= message.result < len(COMPARE_RESULTS)):
+        raise INVALID_COMPARE
     target = COMPARE_TARGETS[message.target]
     operand = getattr(message, OPERANDS[target])
     return Compare(message.key, target, COMPARE_RESULTS[message.result], operand, message.range_end)
@@ -114,7 +119,7 @@ def watch_request(message: Any) -> WatchRequest:
         message.start_revision,
         message.prev_kv,
         message.progress_notify,
-        tuple([EVENT_TYPES[kind] for kind in message.filters]),
+        tuple([kind for number, kind in enumerate(EVENT_TYPES) if number in message.filters]),
     )
 
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from hashlib import sha256
 from pathlib import Path
+from struct import Struct
 from typing import NamedTuple
 
 from kubesim.etcd.grpc.backend import KEYS, REVISION, SEPARATOR, TOMBSTONE, crc32c, records
@@ -25,6 +26,7 @@ from kubesim.etcd.storage import Storage
 from kubesim.sim import Simulation
 
 LEASES = b"lease"
+LEASE_ID = Struct(">q")
 META_BUCKET = b"meta"
 EMPTY = (b"alarm", b"auth", b"authRoles", b"authUsers", b"cluster", b"members", b"members_removed")
 COMPACTED = (b"finishedCompactRev", b"scheduledCompactRev")
@@ -52,7 +54,7 @@ def database_of(machine: StateMachine) -> bytes:
     """Encodes a store and its leases as a bbolt database."""
     store = machine.store
     leases = [
-        (lease_id.to_bytes(8, "big"), pb.StoredLease(ID=lease_id, TTL=ttl, RemainingTTL=left).SerializeToString())
+        (LEASE_ID.pack(lease_id), pb.StoredLease(ID=lease_id, TTL=ttl, RemainingTTL=left).SerializeToString())
         for lease_id, left, ttl in machine.lessor.remaining()
     ]
     compacted = REVISION.pack(store.compacted_revision, SEPARATOR, 0)
@@ -94,6 +96,9 @@ def content_of(content: bytes) -> Content:
             existing.pop(kv.key, None)
         else:
             existing[kv.key] = kv
+    for name, value in buckets.get(META_BUCKET, ()):
+        if name in COMPACTED:  # A compaction may have removed the last change, if that was a deletion.
+            revision = max(revision, REVISION.unpack_from(value)[0])
     leases = [pb.StoredLease.FromString(value) for _, value in buckets.get(LEASES, ())]
     return Content(
         revision,

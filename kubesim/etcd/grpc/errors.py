@@ -31,6 +31,9 @@ LAST_MEMBER = error_class(FAILED_PRECONDITION, "re-configuration failed due to n
 FIXED_MEMBERS = error_class(UNIMPLEMENTED, "the membership of kubesim's etcd is fixed at startup")
 NOT_LEADING = error_class(FAILED_PRECONDITION, "not leader")
 BAD_TRANSFEREE = error_class(FAILED_PRECONDITION, "bad leader transferee")
+TRANSFER_TIMED_OUT = error_class(UNKNOWN, "request timed out, leader transfer took too long")
+INVALID_SORT_OPTION = error_class(INVALID_ARGUMENT, "invalid sort option")
+INVALID_COMPARE = error_class(INVALID_ARGUMENT, "a comparison has an unknown target or result", prefix="kubesim: ")
 CORRUPT = error_class(DATA_LOSS, "corrupt cluster")
 
 ROOT_USER_NOT_EXIST = error_class(FAILED_PRECONDITION, "root user does not exist")

@@ -22,13 +22,14 @@ class Lease:
 
     async def lease_grant(self, request: Any) -> Any:
         """Creates a lease."""
-        self._served.alarms.check(writes=True)
+        self._served.alarms.check_write(needs_space=True)
         lease_id = await self._served.member.lease_grant(request.TTL, request.ID)
         granted = await self._served.member.lease_time_to_live(lease_id)
         return pb.LeaseGrantResponse(header=self._served.header(), ID=lease_id, TTL=granted.granted_ttl_seconds)
 
     async def lease_revoke(self, request: Any) -> Any:
         """Revokes a lease and deletes its keys."""
+        self._served.alarms.check_write(needs_space=False)
         self._served.access.check_lease(request.ID)
         await self._served.member.lease_revoke(request.ID)
         return pb.LeaseRevokeResponse(header=self._served.header())

@@ -7,6 +7,7 @@ Upstream: server/etcdserver/api/v3rpc/maintenance.go.
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator
 from hashlib import sha256
 from typing import Any
@@ -14,7 +15,7 @@ from typing import Any
 from kubesim.etcd.grpc.alarms import NAMES, Alarm
 from kubesim.etcd.grpc.backend import hash_of, records
 from kubesim.etcd.grpc.database import database_of
-from kubesim.etcd.grpc.errors import BAD_TRANSFEREE, NOT_LEADING
+from kubesim.etcd.grpc.errors import BAD_TRANSFEREE, NOT_LEADING, TRANSFER_TIMED_OUT
 from kubesim.etcd.grpc.grpc_protocol import Send
 from kubesim.etcd.grpc.messages import pb
 from kubesim.etcd.grpc.served_member import VERSION, WITHOUT_LEADER, ServedMember
@@ -23,6 +24,8 @@ from kubesim.etcd.store import MvccStore
 
 GET, ACTIVATE, DEACTIVATE = range(3)
 CHUNK_BYTES = 32 * 1024
+TRANSFER_POLL_SECONDS = 0.1
+TRANSFER_POLLS_MAX = 50  # A real member waits until the client's deadline, which is 5 s in etcdctl.
 ALARM_TEXT = "memberID:{} alarm:{} "
 
 
@@ -59,7 +62,7 @@ class Maintenance:
         if request.action == ACTIVATE:
             chosen = [(ids.index(request.memberID), request.alarm)] if request.alarm and request.memberID in ids else []
         elif request.action == DEACTIVATE:
-            chosen = [alarm for alarm in chosen if ids[alarm[0]] == request.memberID]
+            chosen = [alarm for alarm in chosen if request.alarm and ids[alarm[0]] == request.memberID]
         if request.action != GET:
             for alarm in chosen:
                 alarms.set(alarm, is_on=request.action == ACTIVATE)
@@ -68,8 +71,9 @@ class Maintenance:
     async def defragment(self, _: Any) -> Any:
         """Frees disk space by replacing the WAL with a snapshot."""
         self._served.access.check_root()
+        member = self._served.member  # Fails if the member is not running.
         if self._served.storage is not None:
-            await self._served.member.save()
+            await member.save()
         return pb.DefragmentResponse()
 
     async def hash_kv(self, request: Any) -> Any:
@@ -89,18 +93,26 @@ class Maintenance:
         await send(pb.SnapshotResponse(blob=sha256(content).digest()))
 
     async def move_leader(self, request: Any) -> Any:
-        """Transfers leadership to another member."""
+        """Transfers leadership to another member, and waits until that member is the leader."""
         served = self._served
         member = self._served.member
-        ids = [peer.id for peer in served.peers]
         if served.leader_id != served.member_id:
             raise NOT_LEADING
-        if request.targetID not in ids:
+        if request.targetID == served.member_id:
+            return pb.MoveLeaderResponse()
+        if not isinstance(member, Replica):
             raise BAD_TRANSFEREE
-        if isinstance(member, Replica) and request.targetID != served.member_id:
-            member.raft.transfer_leader(1 + ids.index(request.targetID))
-            member.process_ready()
-        return pb.MoveLeaderResponse()
+        raft_ids = {served.member_id_of(voter): voter for voter in member.raft.conf_state.voters}
+        if request.targetID not in raft_ids:
+            raise BAD_TRANSFEREE
+        transferee = raft_ids[request.targetID]
+        member.raft.transfer_leader(transferee)
+        member.process_ready()
+        for _ in range(TRANSFER_POLLS_MAX):
+            if member.raft.leader == transferee:
+                return pb.MoveLeaderResponse()
+            await asyncio.sleep(TRANSFER_POLL_SECONDS)
+        raise TRANSFER_TIMED_OUT
 
     def _alarm_messages(self, alarms: list[Alarm]) -> list[Any]:
         return [pb.AlarmMember(memberID=self._served.peers[number].id, alarm=kind) for number, kind in alarms]

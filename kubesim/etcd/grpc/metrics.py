@@ -1,6 +1,6 @@
 """Prometheus metrics, under the names that etcd dashboards use.
 
-Left out: disk latency histograms, network byte counters and Go runtime metrics.
+Left out: histograms, pending and failed proposals, and the metrics of watches, leases, the network and the Go runtime.
 
 Upstream: etcd.io/docs, "Metrics".
 """
@@ -13,12 +13,13 @@ from typing import Any
 
 from grpclib.const import Status
 from prometheus_client import CollectorRegistry, Counter, ProcessCollector, generate_latest
-from prometheus_client.core import GaugeMetricFamily, Metric
+from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 
 from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.grpc.messages import Method
 from kubesim.etcd.grpc.served_member import VERSION, ServedMember
 from kubesim.etcd.messages import RangeRequest
+from kubesim.etcd.replica import Replica
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 CALL = ("grpc_type", "grpc_service", "grpc_method")
@@ -73,12 +74,15 @@ class Metrics:
         return generate_latest(self._registry)
 
     def collect(self) -> Iterator[Metric]:
-        """Yields the gauges. prometheus_client calls this at each scrape."""
+        """Yields the member's state. prometheus_client calls this at each scrape."""
         served = self._served
-        store = self._served.member.store
+        member = served.member
+        store = member.store
         version = GaugeMetricFamily("etcd_server_version", "Which version is running.", labels=["server_version"])
         version.add_metric([VERSION], 1)
         yield version
+        changes = member.leader_changes if isinstance(member, Replica) else 1
+        yield CounterMetricFamily("etcd_server_leader_changes_seen", "The number of leader changes seen.", changes)
         for name, what, value in (
             ("etcd_server_has_leader", "Whether or not a leader exists.", served.leader_id != 0),
             ("etcd_server_is_leader", "Whether or not this member is a leader.", served.leader_id == served.member_id),

@@ -58,7 +58,8 @@ class RemoteMember(Member):
 
     async def connect(self) -> None:
         """Loads the current keys into the mirror and starts watching for changes."""
-        await self._load_mirror()
+        found = await self.range(RangeRequest(*ALL))
+        install(self.machine, found.revision, (), found.kvs)
         self._mirror_task = asyncio.get_running_loop().create_task(
             self._update_mirror(), name="etcd-copy", context=Context()
         )
@@ -161,10 +162,6 @@ class RemoteMember(Member):
             if self._watch is not None:
                 self._watch.cancel()
 
-    async def _load_mirror(self) -> None:
-        found = await self.range(RangeRequest(*ALL))
-        install(self.machine, found.revision, (), found.kvs)
-
     async def _update_mirror(self) -> None:
         """Keeps the mirror up to date until canceled, reconnecting as necessary."""
         while True:
@@ -183,14 +180,15 @@ class RemoteMember(Member):
                 await self._reload_mirror()
 
     async def _reload_mirror(self) -> None:
-        self.cancel_watches()
-        self._reset_state()
         with suppress(EtcdError):  # If this fails, the next watch fails too, and it is retried then.
-            await self._load_mirror()
+            found = await self.range(RangeRequest(*ALL))
+            self.cancel_watches()  # After the read, because a watch that started during it has the same gap.
+            self._reset_state()
+            install(self.machine, found.revision, (), found.kvs)
 
     async def _apply_events(self, events: Sequence[Event]) -> None:
         for completed in list(self._in_flight):
-            await completed
+            await asyncio.shield(completed)
         for _, changes in groupby(events, lambda event: event.kv.mod_revision):
             self.store.apply_events(tuple(changes))
         if self.store.revision >= self._highest_revision:

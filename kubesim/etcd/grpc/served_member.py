@@ -116,7 +116,13 @@ class ServedMember:
         """The leader's member ID, or 0 if this member has no leader."""
         if self.raft is None:
             return self.member_id
-        return self.peers[self.raft.leader - 1].id if self.raft.leader else 0
+        return self.member_id_of(self.raft.leader) if self.raft.leader else 0
+
+    def member_id_of(self, raft_id: int) -> int:
+        """The ID under which clients know a member. Unlike the Raft ID, it stays the same when a disk is wiped."""
+        assert self.raft is not None, "only a running replica knows Raft IDs"
+        name = self.raft.config.name_of(raft_id)
+        return next(peer.id for peer in self.peers if peer.name == name)
 
     @property
     def size_bytes(self) -> int:
@@ -139,10 +145,10 @@ class ServedMember:
         return lease_id or await self.member.lease_grant(SESSION_SECONDS)
 
     def members(self) -> list[Any]:
-        """All members, as protobuf messages."""
+        """All members in the order of their IDs, as protobuf messages."""
         return [
             pb.Member(ID=peer.id, name=peer.name, peerURLs=[peer.peer_url], clientURLs=[peer.client_url])
-            for peer in self.peers
+            for peer in sorted(self.peers, key=lambda peer: peer.id)
         ]
 
 

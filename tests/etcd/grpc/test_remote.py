@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import ssl
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -13,7 +14,7 @@ import pytest
 from kubesim.api import resources
 from kubesim.api.conditions import condition
 from kubesim.cluster import SimCluster
-from kubesim.etcd import PutRequest, RangeRequest, WatchRequest, prefix_end
+from kubesim.etcd import Member, PutRequest, RangeRequest, WatchRequest, prefix_end
 from kubesim.etcd.errors import RequestTimedOutError
 from kubesim.etcd.grpc.client import GrpcClient
 from kubesim.etcd.grpc.process import Tls
@@ -74,6 +75,46 @@ async def test_the_client_fails_over_when_a_member_is_unreachable(serve, sim, un
         member._fail_over(member._clients[0])
         assert (await member.range(RangeRequest(b"a"))).kvs[0].value == b"2"
         await member.end()
+
+
+async def test_a_keep_alive_fails_over_when_a_member_is_unreachable(serve, sim, unused_ports: int) -> None:
+    async with serve(sim) as client:
+        member = RemoteMember(sim, [GrpcClient(LOOPBACK, unused_ports), GrpcClient(LOOPBACK, client.port)])
+        assert await member.lease_keep_alive(await client.lease_grant(1000)) == 1000
+        await member.end()
+
+
+async def behind_a_slow_link(sim: Simulation) -> tuple[Member, RemoteMember]:
+    """A simulated member in place of the gRPC client. Its reads take ten seconds."""
+    external = Member(sim)
+    await external.put(PutRequest(b"a", b"1"))
+    external.range = lambda request: asyncio.sleep(10, external.store.range(request))
+    member = RemoteMember(sim, [external])
+    sim.loop.is_awaiting = lambda: False
+    await member.connect()
+    await asyncio.sleep(1)
+    return external, member
+
+
+async def test_a_watch_that_starts_while_the_mirror_reloads_misses_no_event_silently(sim) -> None:
+    external, member = await behind_a_slow_link(sim)
+    external.cancel_watches()
+    for value in (b"2", b"3"):
+        await external.put(PutRequest(b"a", value))
+    await external.compact(4)
+    await asyncio.sleep(5)
+    assert (await member.watch(WatchRequest(b"a", start_revision=3)).next()).canceled
+    assert member.store.revision == 4
+    await member.end()
+
+
+async def test_a_request_completes_if_the_mirror_stops_while_it_waits_for_that_request(sim) -> None:
+    external, member = await behind_a_slow_link(sim)
+    read = asyncio.create_task(member.range(RangeRequest(b"a")))
+    await external.put(PutRequest(b"b", b"1"))
+    await asyncio.sleep(1)
+    await member.end()
+    assert (await read).count == 1
 
 
 async def test_startup_detects_existing_data_and_refuses_that_of_a_real_apiserver(serve, sim, tmp_path: Path) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 
 from kubesim.etcd import (
@@ -18,15 +20,24 @@ from kubesim.etcd import (
     PutRequest,
     RangeOptions,
     RangeRequest,
+    RequestTooLargeError,
     SortOrder,
     SortTarget,
     TxnRequest,
     WatchRequest,
     prefix_end,
 )
+from kubesim.etcd.cluster import Cluster
 from kubesim.etcd.errors import EtcdError
+from kubesim.etcd.grpc import convert
+from kubesim.etcd.grpc.database import content_of
+from kubesim.etcd.grpc.maintenance import Maintenance
 from kubesim.etcd.grpc.messages import pb
+from kubesim.etcd.grpc.metrics import Metrics
+from kubesim.etcd.grpc.served_member import MemberGroup, Peer, ServedMember
 from kubesim.etcd.grpc.watch import fragments
+from kubesim.sim import Simulation
+from tests.etcd.cluster.trouble import started
 
 ALL = (b"\0", b"\0")
 
@@ -123,3 +134,106 @@ def test_a_large_watch_response_is_fragmented_between_events() -> None:
     assert [len(part.events) for part in parts] == [2, 2, 1]
     assert [part.fragment for part in parts] == [True, True, False]
     assert [event for part in parts for event in part.events] == events
+
+
+async def test_the_corrupt_alarm_blocks_every_change_but_no_read(serve, sim) -> None:
+    async with serve(sim) as client:
+        lease = await client.lease_grant(1000)
+        member = (await client.call("Status", pb.StatusRequest())).header.member_id
+        await client.call("Alarm", pb.AlarmRequest(action="ACTIVATE", memberID=member, alarm="CORRUPT"))
+        await client.range(RangeRequest(b"a"))
+        await client.txn(TxnRequest(success=(RangeRequest(b"a"),)))
+        without_type = await client.call("Alarm", pb.AlarmRequest(action="DEACTIVATE", memberID=member))
+        assert not without_type.alarms
+        for change in (client.compact(1), client.lease_revoke(lease), client.delete_range(DeleteRangeRequest(b"a"))):
+            with pytest.raises(EtcdError, match="corrupt cluster"):
+                await change
+
+
+async def test_the_size_limit_applies_to_deletes_and_nested_transactions(serve, sim, monkeypatch) -> None:
+    monkeypatch.setattr("kubesim.etcd.grpc.kv.REQUEST_BYTES_MAX", 100)
+    key = b"x" * 101
+    async with serve(sim) as client:
+        await client.range(RangeRequest(key))
+        with pytest.raises(RequestTooLargeError):
+            await client.delete_range(DeleteRangeRequest(key))
+        with pytest.raises(RequestTooLargeError):
+            await client.txn(TxnRequest(success=(TxnRequest(success=(PutRequest(key, b""),)),)))
+
+
+@pytest.mark.parametrize("unknown", [-1, 7])
+def test_an_unknown_enum_value_is_rejected_except_in_a_watch_filter(unknown: int) -> None:
+    for field in ("sort_order", "sort_target"):
+        with pytest.raises(EtcdError, match="etcdserver: invalid sort option"):
+            convert.range_request(pb.RangeRequest(key=b"a", **{field: unknown}))
+    for field in ("target", "result"):
+        with pytest.raises(EtcdError, match="unknown target or result"):
+            convert.compare(pb.Compare(key=b"a", **{field: unknown}))
+    assert convert.watch_request(pb.WatchCreateRequest(filters=[unknown, 0])).filters == (EventType.PUT,)
+
+
+async def test_a_snapshot_contains_a_lease_with_a_negative_id(serve, sim) -> None:
+    async with serve(sim) as client:
+        await client.lease_grant(1000, -5)
+        assert [lease[0] for lease in content_of(await client.snapshot()).leases] == [-5]
+
+
+async def test_a_snapshot_keeps_the_revision_of_a_compacted_deletion(serve, sim) -> None:
+    async with serve(sim) as client:
+        await client.put(PutRequest(b"a", b"1"))
+        await client.delete_range(DeleteRangeRequest(b"a"))
+        assert content_of(await client.snapshot()).revision == 3
+        await client.compact(3)
+        assert content_of(await client.snapshot()).revision == 3
+
+
+async def three_members(sim: Simulation) -> tuple[Cluster, list[ServedMember]]:
+    """The last member is the leader."""
+    cluster = started(sim).cluster
+    await asyncio.sleep(1)
+    peers = [Peer(name, f"http://{name}:2380") for name in cluster.names]
+    group = MemberGroup(lambda number: cluster.replicas.get(cluster.names[number]), peers, cluster)
+    return cluster, [ServedMember(group, number) for number in range(3)]
+
+
+async def test_members_are_listed_in_the_order_of_their_ids(sim) -> None:
+    _, members = await three_members(sim)
+    assert [each.ID for each in members[0].members()] == sorted(each.member_id for each in members)
+
+
+async def test_a_wiped_member_is_reported_as_the_leader_and_can_receive_the_leadership(sim) -> None:
+    cluster, (wiped, _, other) = await three_members(sim)
+    await sim.faults.stop("etcd-0")
+    sim.faults.wipe("etcd-0")
+    sim.faults.restart("etcd-0")
+    await asyncio.sleep(5)
+    other.raft.transfer_leader(wiped.raft.id)
+    other.member.process_ready()
+    assert (await Maintenance(other).status(None)).leader == wiped.member_id
+    await Maintenance(wiped).move_leader(pb.MoveLeaderRequest(targetID=other.member_id))
+    assert cluster.leader == "etcd-2"
+    await Maintenance(other).move_leader(pb.MoveLeaderRequest(targetID=wiped.member_id))
+    assert cluster.leader == "etcd-0"
+
+
+async def test_moving_the_leadership_to_a_stopped_member_times_out(sim) -> None:
+    cluster, (stopped, _, leader) = await three_members(sim)
+    await sim.faults.stop("etcd-0")
+    with pytest.raises(EtcdError, match="leader transfer took too long"):
+        await Maintenance(leader).move_leader(pb.MoveLeaderRequest(targetID=stopped.member_id))
+    assert cluster.leader == "etcd-2"
+
+
+async def test_a_stopped_member_cannot_be_defragmented(sim) -> None:
+    _, (stopped, running, _) = await three_members(sim)
+    await sim.faults.stop("etcd-0")
+    await Maintenance(running).defragment(None)
+    with pytest.raises(EtcdError, match="server stopped"):
+        await Maintenance(stopped).defragment(None)
+
+
+async def test_the_metrics_count_leader_changes(sim) -> None:
+    _, members = await three_members(sim)
+    await sim.faults.stop("etcd-2")
+    await asyncio.sleep(10)
+    assert b"\netcd_server_leader_changes_seen_total 2.0\n" in Metrics(members[0]).page()
