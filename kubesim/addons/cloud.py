@@ -16,7 +16,6 @@ from kubesim.api.stored import Stored
 from kubesim.api.wire import ClientCertificate
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import NodeConfig
-from kubesim.sim import Tasks
 
 NAME = "cloud-controller-manager"
 
@@ -27,14 +26,13 @@ class SimCloud:
     def __init__(self, cluster: SimCluster) -> None:
         self._cluster = cluster
         known = [node for node in cluster.nodes if GROUP_LABEL in node.labels]  # Added before a cluster restart.
-        self._machines = dict.fromkeys(node.name for node in known)
+        self._booting: dict[str, NodeConfig] = {}  # Lost if the autoscaler restarts; it then requests them again.
         self._number = max((node.number for node in known), default=0)
-        self._tasks = Tasks("cloud")
         self._client = cluster.client_for(NAME, ClientCertificate(NAME, ("system:masters",)), is_built_in=True)
 
     def machines(self) -> Sequence[str]:
         """The names of the machines that were requested and not yet deleted."""
-        return list(self._machines)
+        return [*(node.name for node in self._cluster.nodes if GROUP_LABEL in node.labels), *self._booting]
 
     def template(self, group: NodeGroup) -> Stored:
         """The Node object that a new machine would register."""
@@ -45,25 +43,28 @@ class SimCloud:
             "spec": {}, "status": {"allocatable": config.allocatable_resources()},
         })  # fmt: skip
 
-    def add(self, group: NodeGroup) -> None:
-        """Requests a new machine, which joins the cluster after it has booted."""
+    def add(self, group: NodeGroup) -> str:
+        """Requests a new machine, and returns its name."""
         self._number += 1
+        while f"{group.name}-{self._number}" in self._cluster.faults.hosts:
+            self._number += 1
         name = f"{group.name}-{self._number}"
-        self._machines[name] = None
-        self._tasks.spawn(self._boot(self._config(group, name), group.boot_seconds), name)
+        self._booting[name] = self._config(group, name)
+        return name
+
+    async def boot(self, name: str, seconds: float) -> None:
+        """Waits for a requested machine to boot. It then joins the cluster."""
+        await asyncio.sleep(seconds)
+        config = self._booting.pop(name)
+        if name not in self._cluster.faults.hosts:  # A user may have added a node with this name.
+            self._cluster.add_node(config)
 
     async def remove(self, name: str) -> None:
         """Deletes a machine and its Node object."""
-        self._machines.pop(name, None)
         if name in self._cluster.faults.hosts:
             await self._cluster.remove_node(name)
         with suppress(NotFoundError):
             await self._client.delete(NODES, name)
-
-    async def _boot(self, config: NodeConfig, seconds: float) -> None:
-        await asyncio.sleep(seconds)
-        if config.name in self._machines:
-            self._cluster.add_node(config)
 
     def _config(self, group: NodeGroup, name: str) -> NodeConfig:
         capacity = {"cpu": group.cpu, "ephemeral-storage": "61255492Ki", "memory": group.memory, "pods": group.pods}

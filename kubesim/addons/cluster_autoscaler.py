@@ -3,178 +3,50 @@
 Every 10 s it checks the unschedulable Pods and the nodes of its group. Machines come from a `Cloud` and take time to
 boot. An unneeded node gets the taint DeletionCandidateOfClusterAutoscaler. After 10 minutes (and 10 minutes after the
 last scale-up) it gets the taint ToBeDeletedByClusterAutoscaler, its Pods are evicted, and the machine is deleted. The
-ConfigMap kube-system/cluster-autoscaler-node-group configures the node group.
+ConfigMap kube-system/cluster-autoscaler-node-group configures the node group. The dry runs are in
+`kubesim.addons.cluster_autoscaler_simulator`.
 
 Upstream: kubernetes/autoscaler, cluster-autoscaler. Left out: multiple node groups, pricing, GPUs, machines that fail
-to boot.
+to boot, the removal of NotReady nodes, the delays after a failed check or drain.
 """
 
 from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
+from contextlib import suppress
 from typing import NamedTuple, Protocol
 
-import msgspec
-
 from kubesim.addons import cluster_autoscaler_rules as rules
+from kubesim.addons.cluster_autoscaler_simulator import (
+    MAX_SIZE,
+    SAFE_TO_EVICT,
+    ClusterSnapshot,
+    ScaleUp,
+    plan_scale_up,
+    pods_to_move,
+    simulate_node_removal,
+    utilization,
+    why_not_movable,
+)
+from kubesim.api import quantity
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.durations import parse_go_duration
 from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
-from kubesim.api.meta import controller_of, with_fields
-from kubesim.api.resources import CONFIG_MAPS, NODES
-from kubesim.api.scheduling import tolerates
+from kubesim.api.meta import field, with_fields
+from kubesim.api.resources import CONFIG_MAPS, NODES, POD_DISRUPTION_BUDGETS, PODS
+from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import Node, Pod, Toleration, read
+from kubesim.api.validation.metadata import dns_label
+from kubesim.api.views import Node, Pod
 from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
 from kubesim.client.informer import Informers
 from kubesim.controllers.blockers import blocker_names
-from kubesim.controllers.daemon_set.nodes import matches_node
 from kubesim.controllers.pods import NODE_INDEX, node_name, pods_by_node
-from kubesim.scheduler.pod_info import amounts, pod_requests
+from kubesim.controllers.taints import NOT_READY
 from kubesim.sim import Decision, DecisionScope, Simulation, Tasks, because
-
-# -- scaling decisions ---------------------------------------------------------------------------------
-# Pure functions that compute how many nodes are missing and which nodes are unneeded.
-#
-# Scale-up: each unschedulable Pod is placed on a node that is still booting, or else on a new node of the group
-# (first fit), and that many new nodes are requested. Scale-down: a node is unneeded if its utilization is below 50%
-# and all its Pods fit elsewhere. Upstream: cluster-autoscaler/{estimator,simulator,core/scaledown}. Left out: ports,
-# volumes, topology spread and Pod affinity in the simulated placement; choosing between multiple node groups.
-
-UTILIZATION_MAX = 0.5  # --scale-down-utilization-threshold
-SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict"
-MAX_SIZE = "max node group size reached"
-BY_AFFINITY = "node(s) didn't match Pod's node affinity/selector"
-OWN_TAINTS = ("ToBeDeletedByClusterAutoscaler", "DeletionCandidateOfClusterAutoscaler")
-
-
-class ScaleUp(msgspec.Struct, frozen=True):
-    """A scale-up decision: how many nodes to add, which Pods triggered it, and why the other Pods did not."""
-
-    machines: int
-    helped: Sequence[Stored]
-    refused: Sequence[tuple[Stored, str]]
-    waiting: Sequence[Stored]  # These fit on nodes that were requested earlier.
-
-
-class FreeCapacity:
-    """The unrequested resources of an existing or planned node."""
-
-    def __init__(self, node: Stored, pods: Sequence[Stored] = ()) -> None:
-        self.node = node
-        allocatable: Mapping[str, str] = (node.object.get("status") or {}).get("allocatable") or {}
-        self.free = amounts(allocatable)
-        for pod in pods:
-            self.take(pod)
-
-    def why_not(self, pod: Stored) -> str:
-        """Why the Pod does not fit; "" if it does."""
-        if not matches_node(pod.view(Pod).spec, self.node.view(Node)):
-            return BY_AFFINITY
-        tolerations = [read(each, Toleration) for each in pod.object["spec"].get("tolerations") or ()]
-        for taint in self.node.view(Node).spec.taints:
-            if taint.effect != "PreferNoSchedule" and not any(tolerates(each, taint) for each in tolerations):
-                return "node(s) had untolerated taint(s)"
-        for name, wanted in requests_of(pod).items():
-            if wanted > self.free.get(name, 0):
-                return "Too many pods" if name == "pods" else f"Insufficient {name}"
-        return ""
-
-    def take(self, pod: Stored) -> None:
-        """Reserves the Pod's requests on this node."""
-        for name, wanted in requests_of(pod).items():
-            self.free[name] = self.free.get(name, 0) - wanted
-
-
-def plan_scale_up(pending: Sequence[Stored], template: Stored, upcoming: int, size: int, size_max: int) -> ScaleUp:
-    """Decides how many nodes to add. `upcoming` nodes were requested but have not joined; `size` includes them."""
-    rooms = [FreeCapacity(template) for _ in range(upcoming)]
-    fresh: list[FreeCapacity] = []
-    helped: list[Stored] = []
-    waiting: list[Stored] = []
-    refused: list[tuple[Stored, str]] = []
-    for pod in pending:
-        room = next((each for each in rooms if not each.why_not(pod)), None)
-        if room is not None:
-            room.take(pod)
-            waiting.append(pod)
-            continue
-        room = next((each for each in fresh if not each.why_not(pod)), None)
-        if room is None:
-            room = FreeCapacity(template)
-            if why := room.why_not(pod):
-                refused.append((pod, why))
-                continue
-            if size + len(fresh) >= size_max:
-                refused.append((pod, MAX_SIZE))
-                continue
-            fresh.append(room)
-        room.take(pod)
-        helped.append(pod)
-    return ScaleUp(len(fresh), helped, refused, waiting)
-
-
-def utilization(node: Stored, pods: Sequence[Stored]) -> dict[str, float]:
-    """The fraction of a node's allocatable CPU and memory that its Pods request."""
-    allocatable: Mapping[str, str] = (node.object.get("status") or {}).get("allocatable") or {}
-    shares = {}
-    for name in ("cpu", "memory"):
-        total = amounts(allocatable).get(name, 0)
-        asked = sum(requests_of(pod).get(name, 0) for pod in pods)
-        shares[name] = asked / total if total else 0.0
-    return shares
-
-
-def pods_to_move(pods: Sequence[Stored]) -> list[Stored] | None:
-    """The Pods that would have to be rescheduled; None if one of them must not be moved."""
-    moving = [pod for pod in pods if not belongs_to_node(pod)]
-    return None if any(why_not_movable(pod) for pod in moving) else moving
-
-
-def belongs_to_node(pod: Stored) -> bool:
-    """Whether a Pod is a mirror Pod or a DaemonSet Pod, which is not rescheduled."""
-    owner = controller_of(pod.object) or {}
-    return "kubernetes.io/config.mirror" in pod.metadata.annotations or owner.get("kind") == "DaemonSet"
-
-
-def why_not_movable(pod: Stored) -> str:
-    """Why the autoscaler must not evict a Pod; "" if it may."""
-    safe_to_evict = pod.metadata.annotations.get(SAFE_TO_EVICT)
-    if safe_to_evict == "true":
-        return ""
-    if safe_to_evict == "false":
-        return "is annotated as not safe to evict"
-    if controller_of(pod.object) is None:
-        return "has no controller that would replace it"
-    if any("emptyDir" in volume for volume in pod.object["spec"].get("volumes") or ()):
-        return "has an emptyDir volume"
-    return "is in kube-system" if pod.namespace == "kube-system" else ""
-
-
-def can_reschedule(moving: Sequence[Stored], rooms: Sequence[FreeCapacity]) -> bool:
-    """Whether the Pods fit on other nodes. Their requests are reserved there."""
-    for pod in moving:
-        room = next((each for each in rooms if not each.why_not(pod)), None)
-        if room is None:
-            return False
-        room.take(pod)
-    return True
-
-
-def requests_of(pod: Stored) -> dict[str, int]:
-    """The requests of a Pod, including one Pod slot."""
-    return {**pod_requests(pod.view(Pod).spec), "pods": 1}
-
-
-def without_own_taints(node: Object) -> list[Object]:
-    """The taints that are not the autoscaler's."""
-    return [taint for taint in node["spec"].get("taints") or () if taint["key"] not in OWN_TAINTS]
-
-
-# -- cluster autoscaler --------------------------------------------------------------------------------
 
 NAME = "cluster-autoscaler"
 NAMESPACE = "kube-system"
@@ -182,9 +54,14 @@ STATUS = "cluster-autoscaler-status"
 GROUP = "cluster-autoscaler-node-group"
 SCAN_SECONDS = 10.0  # --scan-interval
 GROUP_LABEL = "cloud.kubesim.dev/node-group"
-TO_BE_DELETED, CANDIDATE = OWN_TAINTS
-DRAIN_SECONDS_MAX = 600.0
-REMOVALS_MAX = 10  # The maximum number of empty nodes that are removed at once.
+TO_BE_DELETED = "ToBeDeletedByClusterAutoscaler"
+CANDIDATE = "DeletionCandidateOfClusterAutoscaler"
+SCALE_DOWN_DISABLED = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
+UTILIZATION_MAX = 0.5  # --scale-down-utilization-threshold
+PRIORITY_CUTOFF = -10  # --expendable-pods-priority-cutoff
+GRACE_SECONDS_MAX = 600  # --max-graceful-termination-sec
+DRAIN_SECONDS_MAX = GRACE_SECONDS_MAX + 30
+REMOVALS_MAX = 10  # --max-scale-down-parallelism
 DEFAULTS = {
     "name": "pool", "min": "0", "max": "5", "cpu": "2", "memory": "4Gi", "pods": "110", "bootTime": "45s",
     "unneededTime": "10m", "delayAfterAdd": "10m",
@@ -211,8 +88,12 @@ class Cloud(Protocol):
         """The Node object that a new machine would register."""
         ...
 
-    def add(self, group: NodeGroup) -> None:
-        """Requests a new machine, which joins the cluster after it has booted."""
+    def add(self, group: NodeGroup) -> str:
+        """Requests a new machine, and returns its name."""
+        ...
+
+    async def boot(self, name: str, seconds: float) -> None:
+        """Waits for a requested machine to boot. It then joins the cluster."""
         ...
 
     async def remove(self, name: str) -> None:
@@ -247,9 +128,17 @@ def node_group(data: Object) -> NodeGroup:
         except ValueError:
             return parse_go_duration(DEFAULTS[name])
 
+    def amount(name: str) -> str:
+        try:
+            quantity.parse(found[name])
+        except ValueError:
+            return DEFAULTS[name]
+        return DEFAULTS[name] if found[name].startswith("-") else found[name]
+
+    group_name = DEFAULTS["name"] if dns_label(found["name"]) else found["name"]
     return NodeGroup(
-        found["name"], whole("min"), whole("max"), found["cpu"], found["memory"], found["pods"], seconds("bootTime"),
-        seconds("unneededTime"), seconds("delayAfterAdd"),
+        group_name, whole("min"), whole("max"), amount("cpu"), amount("memory"), str(whole("pods")),
+        seconds("bootTime"), seconds("unneededTime"), seconds("delayAfterAdd"),
     )  # fmt: skip
 
 
@@ -264,10 +153,13 @@ class ClusterAutoscaler:
         self._nodes = self.informers.of(NODES)
         self._pods = pods_by_node(self.informers)
         self._configs = self.informers.of(CONFIG_MAPS)
+        self._budgets = self.informers.of(POD_DISRUPTION_BUDGETS)
+        self._snapshot = ClusterSnapshot(client, self.informers)
         self._recorder = EventRecorder(sim, client, NAME)
         self._unneeded_since: dict[str, float] = {}
         self._last_added: float | None = None
-        self._removing: dict[str, None] = {}
+        self._removing: dict[str, bool] = {}  # Whether each node needs a drain.
+        self._upcoming: list[str] = []  # The requested nodes that have not been Ready yet.
         self._pending: list[Stored] = []  # The unschedulable Pods of the last scan.
         self._tasks = Tasks(NAME)
         self._status: Object = {}
@@ -278,7 +170,6 @@ class ClusterAutoscaler:
             tasks.spawn(self.informers.run(), "informers")
             tasks.spawn(self._recorder.run(), "events")
             await self.informers.wait_synced()
-            await self._make_status()
             while True:
                 with because("timer cluster-autoscaler/scan"):
                     try:
@@ -288,6 +179,10 @@ class ClusterAutoscaler:
                 await asyncio.sleep(SCAN_SECONDS)
 
     async def _scan(self) -> None:
+        if not self._status:
+            with suppress(ApiError):  # Scaling does not depend on it.
+                await self._make_status()
+        self._upcoming = [name for name in self._upcoming if not has_started(self._nodes.get(name))]
         known = self._configs.get(f"{NAMESPACE}/{GROUP}")
         group = node_group((known.object.get("data") if known else None) or {})
         if not self._scale_up(group):
@@ -300,6 +195,12 @@ class ClusterAutoscaler:
     def _decide(self, subject: Stored, decision: Decision) -> DecisionScope:
         return self._sim.decisions.record(self._client.name, subject, decision)
 
+    def _reset_snapshot(self) -> None:
+        self._snapshot.clear()
+        for node in self._nodes.list():
+            if node.name not in self._removing and node.name not in self._upcoming:
+                self._snapshot.add_node(node, self._pods_of(node.name))
+
     # -- scale-up -------------------------------------------------------------------------------------
 
     def _scale_up(self, group: NodeGroup) -> bool:
@@ -310,21 +211,24 @@ class ClusterAutoscaler:
             if pod.uid not in uids:
                 self._sim.decisions.resolve(self._client.name, pod, rules.NOT_PENDING())
         self._pending = pending
+        # A nominated Pod has preempted others, and waits for them to terminate.
+        pending = [pod for pod in pending if not (is_expendable(pod) or field(pod.object, "status.nominatedNodeName"))]
         if not pending:
             return False
         pending.sort(key=lambda pod: (str(pod.object["metadata"].get("creationTimestamp")), pod.key))
-        machines = self._cloud.machines()
-        ready = {node.name for node in self._nodes.list() if is_ready(node.object)}
-        upcoming = sum(name not in ready for name in machines)
-        size = len(machines)
-        found = plan_scale_up(pending, self._cloud.template(group), upcoming, size, group.size_max)
+        upcoming = len(self._upcoming)
+        size = len(self._cloud.machines())
+        self._reset_snapshot()
+        found = plan_scale_up(self._snapshot, pending, self._cloud.template(group), upcoming, group.size_max - size)
         self._record_scale_up(found, group)
         if found.machines:
             wanted = size + found.machines
             self._emit_event("ScaledUpGroup", f"Scale-up: setting group {group.name} size to {wanted} instead of "
                               f"{size} (max: {group.size_max})")  # fmt: skip
             for _ in range(found.machines):
-                self._cloud.add(group)
+                name = self._cloud.add(group)
+                self._upcoming.append(name)
+                self._tasks.spawn(self._cloud.boot(name, group.boot_seconds), f"boot {name}")
             self._last_added = self._sim.clock.now()
             self._emit_event("ScaledUpGroup", f"Scale-up: group {group.name} size set to {wanted} instead of {size} "
                               f"(max: {group.size_max})")  # fmt: skip
@@ -349,34 +253,37 @@ class ClusterAutoscaler:
     # -- scale-down -----------------------------------------------------------------------------------
 
     async def _scale_down(self, group: NodeGroup) -> None:
-        machines = self._cloud.machines()
         now = self._sim.clock.now()
-        rooms = {
-            node.name: FreeCapacity(node, self._pods_of(node.name))
-            for node in self._nodes.list()
-            if is_ready(node.object)
-            and not node.object["spec"].get("unschedulable")
-            and node.name not in self._removing
-        }
-        for name in sorted(machines):
-            node = self._nodes.get(name)
-            if node is None or name in self._removing:
-                continue
-            if reason := self._reason_to_keep(node, rooms):
+        for node, reason in self._categorize_nodes():
+            name = node.name
+            if reason is not None:
                 self._decide(node, reason)
                 self._unneeded_since.pop(name, None)
                 await self._taint(name, "")
                 continue
             since = self._unneeded_since.setdefault(name, now)
             await self._taint(name, CANDIDATE)
-            decision = self._decide_removal(group, now, since, len(machines) - len(self._removing))
-            scope = self._decide(node, decision)
-            if decision.rule is rules.REMOVE:
-                self._removing[name] = None
-                self._tasks.spawn(self._remove(node, scope), f"remove {name}")
-                rooms.pop(name, None)
-                if pods_to_move(self._pods_of(name)) or len(self._removing) == REMOVALS_MAX:
-                    return  # Rescheduled Pods use capacity on other nodes, so wait for the next scan.
+            size = sum(each not in self._removing for each in self._cloud.machines())
+            decision = self._decide_removal(group, now, since, size)
+            if decision.rule is not rules.REMOVE:
+                self._decide(node, decision)
+                continue
+            needs_drain = self._needs_drain(name)
+            must_wait = needs_drain and any(self._removing.values())  # Only one node is drained at a time.
+            if not must_wait and len(self._removing) < REMOVALS_MAX:
+                self._removing[name] = needs_drain
+                self._tasks.spawn(self._remove(node, self._decide(node, decision)), f"remove {name}")
+
+    def _categorize_nodes(self) -> list[tuple[Stored, Decision | None]]:
+        """The nodes of the group, the empty ones first, each with the reason to keep it."""
+        names = sorted(name for name in self._cloud.machines() if name not in self._removing)
+        if names:
+            self._reset_snapshot()
+        nodes = map(self._nodes.get, sorted(names, key=self._needs_drain))
+        return [(node, self._reason_to_keep(node)) for node in nodes if node is not None]
+
+    def _needs_drain(self, name: str) -> bool:
+        return bool(pods_to_move(self._pods_of(name)))
 
     def _decide_removal(self, group: NodeGroup, now: float, unneeded_since: float, size: int) -> Decision:
         """Decides whether an unneeded node can be removed in this scan."""
@@ -393,26 +300,30 @@ class ClusterAutoscaler:
             wait_seconds=max(1, math.ceil(round(left / SCAN_SECONDS, 6))) * SCAN_SECONDS,
         )
 
-    def _reason_to_keep(self, node: Stored, rooms: dict[str, FreeCapacity]) -> Decision | None:
+    def _reason_to_keep(self, node: Stored) -> Decision | None:
         """Returns why a node is needed, or None if it is unneeded."""
-        if node.name not in rooms:
+        is_disabled = node.metadata.annotations.get(SCALE_DOWN_DISABLED) == "true"
+        if is_disabled or node.name in self._upcoming or not is_ready(node.object):
             return rules.NOT_CONSIDERED()
         pods = self._pods_of(node.name)
         requested = max(utilization(node, pods).values())
-        if requested >= UTILIZATION_MAX:
+        if requested > UTILIZATION_MAX:
             return rules.UTILIZED(utilization=round(requested, 2), threshold=UTILIZATION_MAX)
-        moving = [pod for pod in pods if not belongs_to_node(pod)]
-        for pod in moving:
-            if reason := why_not_movable(pod):
+        for pod in pods_to_move(pods):
+            if pod.metadata.annotations.get(SAFE_TO_EVICT) == "true":
+                continue
+            budgets = [each for each in self._budgets.list(pod.namespace) if is_covered(pod, each)]
+            if reason := why_not_movable(pod, has_pdb=bool(budgets)):
                 return rules.POD_BLOCKS(reason=reason, waits_for=blocker_names([pod]))
-        others = [FreeCapacity(rooms[name].node, self._pods_of(name)) for name in sorted(rooms) if name != node.name]
-        return None if can_reschedule(moving, others) else rules.NO_ROOM()
+            if exhausted := [each for each in budgets if not field(each.object, "status.disruptionsAllowed")]:
+                return rules.PDB_BLOCKS(pod=pod.key, waits_for=blocker_names(exhausted[:1]))
+        return None if simulate_node_removal(self._snapshot, node) else rules.NO_ROOM()
 
     def _pods_of(self, node: str) -> list[Stored]:
         alive = [
             pod
             for pod in self._pods.by_index(NODE_INDEX, node)
-            if (pod.object.get("status") or {}).get("phase") not in ("Succeeded", "Failed")
+            if field(pod.object, "status.phase") not in ("Succeeded", "Failed") and not is_expendable(pod)
         ]
         return sorted(alive, key=lambda pod: pod.key)
 
@@ -420,7 +331,7 @@ class ClusterAutoscaler:
         """Taints and drains a node, and deletes its machine."""
         name = node.name
         pods = self._pods_of(node.name)
-        moving = pods_to_move(pods) or []
+        moving = pods_to_move(pods)
         if moving:
             shares = utilization(node, pods)
             names = ",".join(pod.name for pod in moving)
@@ -438,8 +349,10 @@ class ClusterAutoscaler:
                 await self._cloud.remove(name)
         except (ApiError, TransportError, TimeoutError) as error:
             failed = "failed to drain and delete node" if moving else "failed to delete empty node"
-            self._recorder.event(node, "Warning", "ScaleDownFailed", f"{failed}: {error}")
-            await self._taint(name, "")
+            cause = str(error) or f"Failed to drain node /{name}: pods remaining after timeout"
+            self._recorder.event(node, "Warning", "ScaleDownFailed", f"{failed}: {cause}")
+            with suppress(ApiError, TransportError):  # The next scan corrects the taints too.
+                await self._taint(name, "")
         else:
             self._recorder.event(node, "Normal", "ScaleDown", "nodes removed by cluster autoscaler")
             words = (
@@ -458,7 +371,7 @@ class ClusterAutoscaler:
                 while True:
                     try:
                         with self._decide(pod, rules.EVICT(node=node_name(pod))):
-                            await self._client.evict(pod.namespace, pod.name)
+                            await self._evict(pod)
                     except NotFoundError:
                         break
                     except ApiError:
@@ -468,9 +381,19 @@ class ClusterAutoscaler:
             for pod in pods:
                 await self._gone(pod)
 
+    async def _evict(self, pod: Stored) -> None:
+        grace_seconds = min(pod.object["spec"]["terminationGracePeriodSeconds"], GRACE_SECONDS_MAX)
+        eviction = {
+            "apiVersion": "policy/v1",
+            "kind": "Eviction",
+            "metadata": {"name": pod.name, "namespace": pod.namespace},
+            "deleteOptions": {"gracePeriodSeconds": grace_seconds},
+        }
+        await self._client.request("create", PODS, pod.namespace, pod.name, "eviction", eviction)
+
     async def _gone(self, pod: Stored) -> None:
-        """Waits until a Pod has left the cache. Polls every second, like the real autoscaler."""
-        for _ in range(round(DRAIN_SECONDS_MAX)):
+        """Waits until a Pod has left the cache."""
+        for _ in range(DRAIN_SECONDS_MAX):
             found = self._pods.get(pod.key)
             if found is None or found.uid != pod.uid:
                 return
@@ -481,16 +404,16 @@ class ClusterAutoscaler:
         node = self._nodes.get(name)
         if node is None:
             return
-        taints: list[Object] = node.object["spec"].get("taints") or []
-        wanted = without_own_taints(node.object)
-        known = [taint for taint in taints if taint["key"] == key]
+        own = (TO_BE_DELETED, CANDIDATE)
+        current = [taint.key for taint in node.view(Node).spec.taints if taint.key in own]
+        if current == ([key] if key else []):
+            return
+        live = await self._client.get(NODES, name)
+        taints = [taint for taint in live.object["spec"].get("taints") or () if taint["key"] not in own]
         if key:
             effect = "NoSchedule" if key == TO_BE_DELETED else "PreferNoSchedule"
-            fresh = {"key": key, "value": str(self._sim.clock.unix_ns() // 10**9), "effect": effect}
-            wanted = [*wanted, *(known or [fresh])]
-        if wanted != taints:
-            live = await self._client.get(NODES, name)
-            await self._client.update(NODES, with_fields(live.object, {"taints": wanted or None}, "spec"))
+            taints.append({"key": key, "value": str(self._sim.clock.unix_ns() // 10**9), "effect": effect})
+        await self._client.update(NODES, with_fields(live.object, {"taints": taints or None}, "spec"))
 
     # -- status and events ----------------------------------------------------------------------------
 
@@ -503,7 +426,8 @@ class ClusterAutoscaler:
             self._status = (await self._client.get(CONFIG_MAPS, STATUS, NAMESPACE)).object
 
     def _emit_event(self, reason: str, message: str) -> None:
-        self._recorder.event(self._status, "Normal", reason, message)
+        if self._status:
+            self._recorder.event(self._status, "Normal", reason, message)
 
 
 def is_unschedulable(pod: Object) -> bool:
@@ -511,3 +435,20 @@ def is_unschedulable(pod: Object) -> bool:
     found = condition(pod, "PodScheduled")
     is_leaving = "deletionTimestamp" in pod["metadata"]
     return not is_leaving and (found.get("status"), found.get("reason")) == ("False", "Unschedulable")
+
+
+def is_expendable(pod: Stored) -> bool:
+    """Whether a Pod's priority is too low to add or keep a node for it."""
+    return (pod.view(Pod).spec.priority or 0) < PRIORITY_CUTOFF
+
+
+def is_covered(pod: Stored, budget: Stored) -> bool:
+    """Whether a PodDisruptionBudget of its namespace selects a Pod."""
+    return label_selector(field(budget.object, "spec.selector")).matches(pod.metadata.labels)
+
+
+def has_started(node: Stored | None) -> bool:
+    """Whether a new node is Ready and has lost its initial taint."""
+    if node is None or not is_ready(node.object):
+        return False
+    return all(taint.key != NOT_READY for taint in node.view(Node).spec.taints)

@@ -52,15 +52,16 @@ NOT_PENDING = Rule(
 NOT_CONSIDERED = Rule(
     "cluster-autoscaler.scale-down.not-considered",
     Effect.SETTLED,
-    brief="the node stays, because it is cordoned or not Ready",
-    text="The cluster-autoscaler does not consider Node {name} for removal, because it is cordoned or not Ready.",
+    brief="the node stays, because it is not Ready or its scale-down is disabled",
+    text="The cluster-autoscaler does not consider Node {name} for removal, because it is not Ready or has the "
+    "annotation cluster-autoscaler.kubernetes.io/scale-down-disabled.",
 )
 UTILIZED = Rule(
     "cluster-autoscaler.scale-down.utilized",
     Effect.SETTLED,
     brief="the node stays, because Pods request {utilization:.0%} of it",
     text="The cluster-autoscaler keeps Node {name}, because its Pods request {utilization:.0%} of its CPU or "
-    "memory. Only a node below {threshold:.0%} is removed; actual usage does not count.",
+    "memory. Only a node at or below {threshold:.0%} is removed; actual usage does not count.",
     controlled_by="--scale-down-utilization-threshold",
 )
 POD_BLOCKS = Rule(
@@ -70,6 +71,14 @@ POD_BLOCKS = Rule(
     text="The cluster-autoscaler does not remove Node {name}, because {waits_for} {reason}.",
     remedy='Delete that Pod, or give it the annotation `cluster-autoscaler.kubernetes.io/safe-to-evict: "true"`.',
     controlled_by="the annotation cluster-autoscaler.kubernetes.io/safe-to-evict",
+)
+PDB_BLOCKS = Rule(
+    "cluster-autoscaler.scale-down.pdb-blocks",
+    Effect.WAITS,
+    brief="{waits_for} allows no eviction",
+    text="The cluster-autoscaler does not remove Node {name}, because {waits_for} allows no eviction of Pod {pod}.",
+    remedy="Add a replica, or change the PodDisruptionBudget so that it allows one disruption.",
+    controlled_by="minAvailable or maxUnavailable of the PodDisruptionBudget",
 )
 NO_ROOM = Rule(
     "cluster-autoscaler.scale-down.no-room",

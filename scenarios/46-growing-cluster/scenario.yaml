@@ -88,7 +88,7 @@ spec:
           mark: period
           title: Unneeded nodes
           say: >-
-            A node is **unneeded** if its Pods request less than half of it and fit elsewhere. It is removed after
+            A node is **unneeded** if its Pods request at most half of it and fit elsewhere. It is removed after
             {delay_seconds:duration} in that state.
           note: No node is removed within ten minutes of a scale-up.
         - see: gone node

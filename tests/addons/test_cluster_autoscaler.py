@@ -8,6 +8,7 @@ import pytest
 
 from kubesim.addons import Addons, cluster_autoscaler
 from kubesim.addons.cluster_autoscaler import GROUP, NAMESPACE, node_group
+from kubesim.addons.cluster_autoscaler_simulator import SAFE_TO_EVICT, SAFE_VOLUMES, pods_to_move, why_not_movable
 from kubesim.api.resources import CONFIG_MAPS, EVENTS, NODES, PODS
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
@@ -153,10 +154,6 @@ async def test_each_reason_to_keep_a_node_has_its_rule(cluster: SimCluster) -> N
         "Pod default/bare",
     )
     await cluster.client.delete(PODS, "bare", "default", grace_period_seconds=0)
-    await cluster.kubectl.run("cordon pool-1")
-    await cluster.run_for(15)
-    deciding(cluster.sim, "Node pool-1", "cluster-autoscaler.scale-down.not-considered")
-    await cluster.kubectl.run("uncordon pool-1")
     await cluster.run_for(15)
     deciding(cluster.sim, "Node pool-1", "cluster-autoscaler.scale-down.min-size", size_min=1)
     await cluster.apply(deployment(6))
@@ -172,15 +169,158 @@ def pod(name: str = "p", *, owner: str = "ReplicaSet", namespace: str = "default
 
 
 def test_bare_pods_local_storage_and_system_pods_block_scale_down() -> None:
-    """The safe-to-evict annotation overrides the default in both directions."""
-    for one in (pod(owner=""), pod(volumes=[{"name": "v", "emptyDir": {}}]), pod(namespace="kube-system")):
-        assert cluster_autoscaler.pods_to_move([one]) is None
-    assert cluster_autoscaler.pods_to_move([pod(annotations={cluster_autoscaler.SAFE_TO_EVICT: "false"})]) is None
-    bare = pod(owner="", annotations={cluster_autoscaler.SAFE_TO_EVICT: "true"})
+    scratch = [{"name": "v", "emptyDir": {}}]
+    for one in (
+        pod(owner=""),
+        pod(owner="Database"),
+        pod(volumes=scratch),
+        pod(volumes=[{"name": "v", "hostPath": {}}]),
+        pod(namespace="kube-system"),
+        pod(annotations={SAFE_TO_EVICT: "false"}),
+    ):
+        assert why_not_movable(one)
     plain = pod()
-    assert cluster_autoscaler.pods_to_move([bare, plain, pod(owner="DaemonSet")]) == [bare, plain]
+    for one in (
+        plain,
+        pod(volumes=scratch, annotations={SAFE_VOLUMES: "u,v"}),
+        pod(volumes=[{"name": "v", "emptyDir": {"medium": "Memory"}}]),
+        pod(namespace="kube-system"),
+    ):
+        assert not why_not_movable(one, has_pdb=True)
+    assert pods_to_move([plain, pod(owner="DaemonSet")]) == [plain]
 
 
 def test_invalid_node_group_settings_fall_back_to_the_defaults() -> None:
-    assert node_group({"max": "many", "bootTime": "soon"}) == node_group({})
+    assert node_group({"max": "many", "bootTime": "soon", "memory": "4GB", "name": "My Pool"}) == node_group({})
     assert node_group({"max": "7", "unneededTime": "90s"})[2:8] == (7, "2", "4Gi", "110", 45.0, 90.0)
+
+
+def bare_pod(name: str, cpu: str, **spec: Any) -> Object:
+    template = deployment(1, cpu, **spec)["spec"]["template"]
+    metadata = {"name": name, "annotations": {SAFE_TO_EVICT: "true"}}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template["spec"]}
+
+
+def daemon_set(cpu: str) -> Object:
+    labels = {"app": "agent"}
+    template = deployment(1, cpu)["spec"]["template"] | {"metadata": {"labels": labels}}
+    return deployment(1) | {"kind": "DaemonSet", "spec": {"selector": {"matchLabels": labels}, "template": template}}
+
+
+def priority_class(value: int) -> Object:
+    return {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "p"}, "value": value}
+
+
+WEB_PODS = {"labelSelector": {"matchLabels": {"app": "web"}}, "topologyKey": "kubernetes.io/hostname"}
+APART = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [WEB_PODS]}}
+SLOW_EXIT = {
+    "terminationGracePeriodSeconds": 3600,
+    "containers": [
+        {"name": "c", "image": "busybox", "command": ["sleep", "9999"], "resources": {"requests": {"cpu": "900m"}}}
+    ],
+}
+NODES_ADDED = {
+    "anti-affinity": ([deployment(3, "100m", affinity=APART)], 2),
+    "missing PVC": ([deployment(1, volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": "x"}}])], 0),
+    "DaemonSet": ([daemon_set("500m"), deployment(1, "2")], 0),
+    "expendable": ([priority_class(-11), deployment(3, priorityClassName="p")], 0),
+    "not expendable": ([priority_class(-10), deployment(3, priorityClassName="p")], 1),
+    "preempting": ([priority_class(9), bare_pod("a", "", **SLOW_EXIT), deployment(1, "2", priorityClassName="p")], 0),
+    "largest first": ([bare_pod("a", "2"), bare_pod("b", "0.6"), bare_pod("c", "0.6"), deployment(2, "1.4")], 2),
+}
+
+
+@pytest.mark.cluster(nodes=1)
+@pytest.mark.parametrize("case", NODES_ADDED)
+async def test_a_scale_up_adds_only_the_nodes_that_the_scheduler_needs(cluster: SimCluster, case: str) -> None:
+    objects, added = NODES_ADDED[case]
+    for obj in objects:
+        await cluster.apply(obj)
+        await cluster.run_for(5)
+    await enable(cluster)
+    assert said(cluster, "TriggeredScaleUp") == (
+        [f"pod triggered scale-up: [{{pool 0->{added} (max: 5)}}]"] if added else []
+    )
+
+
+async def grow(cluster: SimCluster, workload: Object, **group: str) -> None:
+    """Fills node-1 with the Pod `filler`, and waits for the nodes that a workload needs."""
+    await cluster.apply(bare_pod("filler", "2"))
+    await enable(cluster, **{"bootTime": "1s", "unneededTime": "20s", "delayAfterAdd": "0s", **group})
+    await cluster.apply(workload)
+    await cluster.run_for(20)
+
+
+@pytest.mark.cluster(nodes=1)
+@pytest.mark.parametrize(
+    ("cpu", "command", "rule"),
+    [
+        ("1", "get nodes", "remove"),
+        ("0.1", "cordon pool-1", "remove"),
+        ("0.1", "create pdb web --selector=app=web --min-available=1", "pdb-blocks"),
+        ("0.1", "annotate node pool-1 cluster-autoscaler.kubernetes.io/scale-down-disabled=true", "not-considered"),
+    ],
+)
+async def test_a_node_that_is_at_most_half_full_is_removed_unless_it_is_protected(
+    cluster: SimCluster, cpu: str, command: str, rule: str
+) -> None:
+    await grow(cluster, deployment(1, cpu))
+    await cluster.kubectl.run(command)
+    await cluster.client.delete(PODS, "filler", "default")
+    await cluster.run_for(40)
+    deciding(cluster.sim, "Node pool-1", f"cluster-autoscaler.scale-down.{rule}")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_node_that_anti_affinity_requires_is_kept(cluster: SimCluster) -> None:
+    await grow(cluster, deployment(2, "0", affinity=APART))
+    deciding(cluster.sim, "Node pool-1", "cluster-autoscaler.scale-down.no-room")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_two_nodes_are_not_each_others_destination(cluster: SimCluster) -> None:
+    """The drain also limits the grace period to ten minutes."""
+    await grow(cluster, deployment(2, "1.1"))
+    for name in ("pool-1", "pool-2"):
+        await cluster.apply(bare_pod(name, "", nodeName=name, **SLOW_EXIT))
+    await cluster.kubectl.run("scale deployment web --replicas=0")
+    await cluster.run_for(15)
+    deciding(cluster.sim, "Node pool-1", "cluster-autoscaler.scale-down.unneeded")
+    deciding(cluster.sim, "Node pool-2", "cluster-autoscaler.scale-down.no-room")
+    await cluster.run_for(30)
+    assert await cluster.kubectl("get pods -o jsonpath={..deletionGracePeriodSeconds}") == "600"
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_failed_node_does_not_count_as_booting(cluster: SimCluster) -> None:
+    await grow(cluster, deployment(2))
+    cluster.faults.crash("pool-1")
+    await cluster.run_for(60)
+    deciding(cluster.sim, "Node pool-1", "cluster-autoscaler.scale-down.not-considered")
+    await cluster.kubectl.run("scale deployment web --replicas=3")
+    await cluster.run_for(15)
+    assert names(cluster) == ["node-1", "pool-1", "pool-2"]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_autoscaler_can_restart_while_a_node_boots(cluster: SimCluster) -> None:
+    await grow(cluster, deployment(2), bootTime="20s")
+    cluster.faults.crash("cluster-autoscaler")
+    cluster.faults.restart("cluster-autoscaler")
+    await cluster.run_for(30)
+    assert names(cluster) == ["node-1", "pool-1"]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_new_node_does_not_take_the_name_of_another(cluster: SimCluster) -> None:
+    await grow(cluster, deployment(2), name="node")
+    assert names(cluster) == ["node-1", "node-2"]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_autoscaler_survives_a_rejected_status_config_map(cluster: SimCluster) -> None:
+    await cluster.apply(cluster_autoscaler.OBJECTS[0], NAMESPACE)
+    await cluster.kubectl.run("-n kube-system create quota none --hard=configmaps=0")
+    await cluster.run_for(1)
+    await grow(cluster, deployment(2))
+    assert names(cluster) == ["node-1", "pool-1"]
