@@ -5,7 +5,8 @@ or changes its type. The load balancer's backends are updated when nodes are add
 because the load balancer has its own health checks. Addresses come from 203.0.113.0/24, which is reserved for
 documentation (RFC 5737).
 
-Upstream: k8s.io/cloud-provider/controllers/service. Left out: health checks, cloud quotas.
+Upstream: k8s.io/cloud-provider/controllers/service. Left out: health checks, cloud quotas, and the events after a
+change of ports or annotations.
 """
 
 from __future__ import annotations
@@ -19,8 +20,10 @@ from kubesim.api.resources import NODES, SERVICES
 from kubesim.api.services import balancer_addresses
 from kubesim.api.stored import Object, Stored
 from kubesim.api.tokens import Trust
+from kubesim.api.traffic import INTERNET_ADDRESS, SITES_ADDRESS
 from kubesim.client.client import Client
-from kubesim.controllers.controller import Controller, ControllerContext
+from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
+from kubesim.proxy.routes import OUTSIDE_ADDRESS
 from kubesim.sim import Simulation
 
 NAME = "cloud-load-balancers"
@@ -51,7 +54,7 @@ class ServiceController(Controller):
         self._services = self.informers.of(SERVICES)
         self._nodes = self.informers.of(NODES)
         self._hosts: dict[str, tuple[Host, ...]] = {}  # The backend nodes of each Service's load balancer.
-        self._services.add_handler(on_add=self._seen, on_update=self._updated, on_delete=self._gone)
+        self._services.add_handler(on_add=self._seen, on_update=lambda _, new: self._seen(new), on_delete=self._gone)
         self._nodes.add_handler(on_add=self._node_seen, on_update=self._node_updated, on_delete=self._node_seen)
 
     async def reconcile(self, key: str) -> None:
@@ -67,7 +70,9 @@ class ServiceController(Controller):
 
     async def _ensure(self, service: Stored) -> None:
         hosts = self._usable()
-        if balancer_addresses(service.object):
+        assigned = balancer_addresses(service.object)
+        requested = service.object["spec"].get("loadBalancerIP", "")
+        if assigned and requested in ("", *assigned):
             if self._hosts.setdefault(service.key, hosts) != hosts:
                 self._hosts[service.key] = hosts
                 self.recorder.event(service, "Normal", "UpdatedLoadBalancer", "Updated load balancer with new hosts")
@@ -81,8 +86,12 @@ class ServiceController(Controller):
         if not hosts:
             words = "There are no available nodes for LoadBalancer"
             self.recorder.event(service, "Warning", "UnAvailableLoadBalancer", words)
-        wanted: str = service.object["spec"].get("loadBalancerIP") or self._free_address()
-        ingress = [{"ip": wanted, "ipMode": "VIP"}]
+        address = self._free_address(requested)
+        if not address:
+            words = "Error syncing load balancer: failed to ensure load balancer: the IP address is not available"
+            self.recorder.event(service, "Warning", "SyncLoadBalancerFailed", words)
+            raise RetryLaterError(words)
+        ingress = [{"ip": address, "ipMode": "VIP"}]
         self._hosts[service.key] = hosts
         await self._write(service, {"ingress": ingress})
         self.recorder.event(service, "Normal", "EnsuredLoadBalancer", "Ensured load balancer")
@@ -105,10 +114,14 @@ class ServiceController(Controller):
             return
         await self.client.update_status(SERVICES, with_fields(fresh.object, {"loadBalancer": balancer}, "status"))
 
-    def _free_address(self) -> str:
+    def _free_address(self, requested: str) -> str:
+        """The requested address, or else the first free one; "" if it is not available."""
         taken = {address for service in self._services.list() for address in balancer_addresses(service.object)}
+        if requested:
+            return "" if requested in taken else requested
+        taken |= {OUTSIDE_ADDRESS, INTERNET_ADDRESS, SITES_ADDRESS}
         numbers = (f"{NETWORK}.{number}" for number in range(1, SIZE + 1))
-        return next(address for address in numbers if address not in taken)
+        return next((address for address in numbers if address not in taken), "")
 
     def _usable(self) -> tuple[Host, ...]:
         """The nodes that can be load balancer backends."""
@@ -119,12 +132,6 @@ class ServiceController(Controller):
     def _seen(self, service: Stored) -> None:
         if wants_load_balancer(service.object) or FINALIZER in finalizers_of(service.object):
             self.enqueue(service)
-
-    def _updated(self, old: Stored, service: Stored) -> None:
-        before, after = (stored.object["spec"].get("type", "ClusterIP") for stored in (old, service))
-        if before != after and "LoadBalancer" in (before, after):
-            self.recorder.event(service, "Normal", "Type", f"{before} -> {after}")
-        self._seen(service)
 
     def _gone(self, service: Stored) -> None:
         self._hosts.pop(service.key, None)

@@ -9,7 +9,7 @@ Upstream: metallb v0.9, as in minikube's addon. Left out: BGP, multiple pools, s
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from ipaddress import IPv4Address, IPv4Network
 
 from kubesim.addons.program import Program
@@ -66,22 +66,21 @@ class Allocator(Controller):
         service = self._services.get(key)
         if service is None or not needs_address(service.object):
             return
-        address = self._choose(service.object)
-        if not address:
-            self.recorder.event(
-                service, "Warning", "AllocationFailed", f'Failed to allocate IP for "{key}": no available IPs'
-            )
-            raise RetryLaterError(f"no address is left for {key}")
+        # The cache may not show the address that the previous reconcile has assigned.
+        services = (await self.client.list(SERVICES)).items
+        owners = {ip: other.key for other in services if other.key != key for ip in balancer_addresses(other.object)}
+        try:
+            address = allocate_ip(service, self._text(), owners)
+        except ValueError as error:
+            self.recorder.event(service, "Warning", "AllocationFailed", f'Failed to allocate IP for "{key}": {error}')
+            if balancer_addresses(service.object):
+                await self._write(service, {})
+            raise RetryLaterError(f"no address is available for {key}") from error
         self.recorder.event(service, "Normal", "IPAllocated", f'Assigned IP "{address}"')
-        balancer = {"ingress": [{"ip": address, "ipMode": "VIP"}]}
-        await self.client.update_status(SERVICES, with_fields(service.object, {"loadBalancer": balancer}, "status"))
+        await self._write(service, {"ingress": [{"ip": address, "ipMode": "VIP"}]})
 
-    def _choose(self, service: Object) -> str:
-        """The requested `loadBalancerIP`, or else the first free address; "" if none is available."""
-        taken = {address for other in self._services.list() for address in balancer_addresses(other.object)}
-        free = (address for address in pool(self._text()) if address not in taken)
-        wanted = service["spec"].get("loadBalancerIP", "")
-        return next((address for address in free if not wanted or address == wanted), "")
+    async def _write(self, service: Stored, balancer: Object) -> None:
+        await self.client.update_status(SERVICES, with_fields(service.object, {"loadBalancer": balancer}, "status"))
 
     def _text(self) -> str:
         config = self._config.get(f"{NAMESPACE}/{CONFIG}")
@@ -98,12 +97,37 @@ def needs_address(service: Object) -> bool:
     """Whether a Service is waiting for an address from MetalLB."""
     spec = service["spec"]
     is_ours = spec.get("type") == LOAD_BALANCER and not spec.get("loadBalancerClass")
-    return is_ours and "deletionTimestamp" not in service["metadata"] and not balancer_addresses(service)
+    assigned = balancer_addresses(service)
+    has_address = bool(assigned) and spec.get("loadBalancerIP", "") in ("", *assigned)
+    return is_ours and "deletionTimestamp" not in service["metadata"] and not has_address
+
+
+def allocate_ip(service: Stored, config: str, owners: Mapping[str, str]) -> str:
+    """The requested `loadBalancerIP`, or else the first free address. Raises ValueError if it is not available."""
+    requested: str = service.object["spec"].get("loadBalancerIP", "")
+    if not requested:
+        for address in pool(config):
+            if address not in owners:
+                return address
+        raise ValueError("no available IPs")
+    try:
+        number = int(IPv4Address(requested))
+    except ValueError:
+        raise ValueError(f'invalid spec.loadBalancerIP "{requested}"') from None
+    if not any(number in each for each in _ranges(config)):
+        raise ValueError(f'"{requested}" is not allowed in config')
+    if requested in owners:
+        raise ValueError(f'can\'t change sharing key for "{service.key}", address also in use by {owners[requested]}')
+    return requested
 
 
 def pool(text: str) -> Iterator[str]:
     """The addresses in a configuration, in order, from ranges such as 10.0.0.1-10.0.0.9 and from CIDRs."""
-    for match in ADDRESS_RANGE.finditer(text):
+    return (str(IPv4Address(number)) for each in _ranges(text) for number in each)
+
+
+def _ranges(text: str) -> Iterator[range]:
+    for match in ADDRESS_RANGE.finditer(re.sub(r"#.*", "", text)):
         try:
             if match["bits"]:
                 network = IPv4Network(match[0], strict=False)
@@ -116,4 +140,4 @@ def pool(text: str) -> Iterator[str]:
                 first, last = IPv4Address(match["first"]), IPv4Address(last_text)
         except ValueError:
             continue  # The real MetalLB would reject the whole configuration.
-        yield from (str(IPv4Address(number)) for number in range(int(first), int(last) + 1))
+        yield range(int(first), int(last) + 1)

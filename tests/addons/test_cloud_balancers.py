@@ -73,7 +73,7 @@ async def test_changing_the_service_type_deletes_the_load_balancer(cluster: SimC
     assert stored is not None
     assert "finalizers" not in stored.object["metadata"]
     assert not ingress(cluster)
-    assert ("Type", "LoadBalancer -> ClusterIP") in said(cluster)
+    assert all(reason.endswith("LoadBalancer") for reason, _ in said(cluster))
 
 
 async def test_a_load_balancer_is_updated_for_an_excluded_node_but_not_a_failed_one(cluster: SimCluster) -> None:
@@ -88,3 +88,12 @@ async def test_a_load_balancer_is_updated_for_an_excluded_node_but_not_a_failed_
     await cluster.kubectl.run("label node node-1 node.kubernetes.io/exclude-from-external-load-balancers=true")
     await cluster.run_for(5)
     assert updated in said(cluster)
+
+
+async def test_a_service_stays_pending_while_its_requested_address_is_in_use(cluster: SimCluster) -> None:
+    await Addons(cluster).enable("cloud-load-balancers")
+    for name in ("web", "other"):
+        await cluster.apply(service(name) | {"spec": service()["spec"] | {"loadBalancerIP": "203.0.113.5"}})
+        await cluster.run_for(9)
+    assert ingress(cluster, "other") is None
+    assert "SyncLoadBalancerFailed" in dict(said(cluster))

@@ -9,6 +9,7 @@ from kubesim.addons.metallb import pool
 from kubesim.api.resources import EVENTS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
+from kubesim.proxy.routes import OUTSIDE_ADDRESS
 from kubesim.why.packet import trace_packet
 
 
@@ -82,7 +83,40 @@ async def test_external_traffic_to_the_address_reaches_a_pod(cluster: SimCluster
         ("- 10.0.0.8/30", ["10.0.0.8", "10.0.0.9", "10.0.0.10", "10.0.0.11"]),
         ("- 10.0.0.254-10.0.0.300", []),
         ("nothing", []),
+        ("# - 10.0.0.8/30", []),
     ],
 )
 def test_pools_are_ip_ranges_or_cidrs(text: str, found: list[str]) -> None:
     assert list(pool(text)) == found
+
+
+@pytest.mark.cluster(nodes=1)
+@pytest.mark.parametrize("addon", ["metallb", "cloud-load-balancers"])
+async def test_waiting_services_get_distinct_addresses(cluster: SimCluster, addon: str) -> None:
+    for name in "abcdefghij":
+        await cluster.apply(service(name))
+    await Addons(cluster).enable(addon)
+    await cluster.run_for(81)
+    assert len({address(cluster, name) for name in "abcdefghij"} - {"", OUTSIDE_ADDRESS}) == 10
+
+
+@pytest.mark.cluster(nodes=1)
+@pytest.mark.parametrize("addon", ["metallb", "cloud-load-balancers"])
+async def test_the_address_follows_a_changed_load_balancer_ip(cluster: SimCluster, addon: str) -> None:
+    await Addons(cluster).enable(addon)
+    for requested in ("192.168.49.105", "192.168.49.106"):
+        await cluster.apply(service("web", loadBalancerIP=requested))
+        await cluster.run_for(9)
+        assert address(cluster, "web") == requested
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_an_event_says_why_a_requested_address_is_not_assigned(cluster: SimCluster) -> None:
+    await Addons(cluster).enable("metallb")
+    for name, requested in (("a", ""), ("b", "192.168.49.100"), ("c", "10.0.0.1"), ("d", "x")):
+        await cluster.apply(service(name, loadBalancerIP=requested))
+        await cluster.run_for(1)
+    events = await cluster.kubectl("get events")
+    assert "address also in use by default/a" in events
+    assert '"10.0.0.1" is not allowed in config' in events
+    assert 'invalid spec.loadBalancerIP "x"' in events
