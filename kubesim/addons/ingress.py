@@ -2,7 +2,7 @@
 
 Like ingress-nginx, it sends requests directly to the endpoints, round-robin. It returns 404 if no rule matches and 503
 if no endpoint is ready. If an endpoint refuses the connection or does not accept it within 5 seconds, the next one is
-tried, up to three in total. The controller writes its node's address to the Ingress status.
+tried, up to three in total. The controller writes the addresses of its nodes to the Ingress status.
 
 TLS terminates here, with the certificate from the Secret that an Ingress specifies for the host. If that is missing or
 is for other names, the default certificate is used. A plain HTTP request for such a host is redirected with 308.
@@ -27,15 +27,15 @@ from kubesim.addons.ingress_routes import (
     decide_class,
     host_rank,
     match_route,
-    matches_class,
     matches_host,
     routes_of,
 )
 from kubesim.addons.program import Program
 from kubesim.api.certificates import curl_name_problem, loaded, make_certificate
-from kubesim.api.meta import with_fields
+from kubesim.api.conditions import is_ready
+from kubesim.api.meta import field, with_fields
 from kubesim.api.regexp.searcher import TooComplexError
-from kubesim.api.resources import ENDPOINT_SLICES, INGRESS_CLASSES, INGRESSES, NODES, PODS, SECRETS, SERVICES
+from kubesim.api.resources import ENDPOINT_SLICES, INGRESS_CLASSES, INGRESSES, PODS, SECRETS, SERVICES
 from kubesim.api.services import DEFAULT_INGRESS_CLASS, service_of_slice
 from kubesim.api.stored import Object, Stored
 from kubesim.api.tokens import Trust
@@ -60,7 +60,7 @@ from kubesim.client.client import Client
 from kubesim.client.informer import Informer
 from kubesim.containers.http_message import NOTICE_HEADER
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.sim import Simulation
+from kubesim.sim import Decision, Simulation
 from kubesim.sim.clock import date_of
 from kubesim.sim.loop import IS_IN_BROWSER
 
@@ -151,17 +151,16 @@ class IngressController(Controller):
         self._ingresses = self.informers.of(INGRESSES)
         self._classes = self.informers.of(INGRESS_CLASSES)
         self._services = self.informers.of(SERVICES)
-        self._nodes = self.informers.of(NODES)
         self._slices = self.informers.of(ENDPOINT_SLICES)
         self._slices.add_index("service", service_of_slice)
+        self._served_ingresses: list[Object] | None = None
         self._routes: list[Route] | None = None
         self._secrets: Informer | None = None  # Watched once an Ingress has a certificate.
         self._own_certificate = ""
         self._turns: Counter[tuple[str, bool]] = Counter()
+        self._synced: dict[str, int] = {}  # The revision of each Ingress that got the last Sync event.
         self._pods: dict[str, Stored] = {}
-        self._ingresses.add_handler(
-            on_add=self._seen, on_update=lambda _, new: self._seen(new), on_delete=lambda _: self._forget_routes()
-        )
+        self._ingresses.add_handler(on_add=self._seen, on_update=lambda _, new: self._seen(new), on_delete=self._gone)
         self._classes.add_handler(
             on_add=self._class_changed, on_update=lambda _, new: self._class_changed(new), on_delete=self._class_changed
         )
@@ -170,17 +169,20 @@ class IngressController(Controller):
         )
 
     async def reconcile(self, key: str) -> None:
-        """Writes the controller's address to the status of an Ingress."""
+        """Writes the controller's addresses to the status of an Ingress."""
         stored = self._ingresses.get(key)
-        address = self._address()
+        addresses = self._addresses()
         if stored is None:
             return
-        decision = decide_class(stored.object, by_default=self._is_default())
+        decision = self._decide_class(stored.object)
         self.decide(stored, decision)
-        if decision.rule is not SERVED or not address:
+        if decision.rule is not SERVED:
             return
-        wanted = {"loadBalancer": {"ingress": [{"ip": address}]}}
-        if (stored.object.get("status") or {}) != wanted:
+        if self._synced.get(key) != stored.revision:
+            self._synced[key] = stored.revision
+            self.recorder.event(stored, "Normal", "Sync", "Scheduled for sync")
+        wanted = {"loadBalancer": {"ingress": [{"ip": address} for address in addresses]}}
+        if addresses and (stored.object.get("status") or {}) != wanted:
             await self.client.update_status(INGRESSES, with_fields(stored.object, {"status": wanted}))
 
     # -- requests -------------------------------------------------------------------------------------
@@ -281,11 +283,7 @@ class IngressController(Controller):
 
     def _current_routes(self) -> list[Route]:
         if self._routes is None:
-            default = self._is_default()
-            mine = [
-                each.object for each in self._ingresses.list() if matches_class(each.object, CLASS, by_default=default)
-            ]
-            self._routes = routes_of(mine)
+            self._routes = routes_of(self._served())
         return self._routes
 
     def _endpoint(self, route: Route, connection: Connection) -> tuple[str, int] | None:
@@ -295,7 +293,7 @@ class IngressController(Controller):
         if service is None:
             return None
         ports = service.view(Service).spec.ports
-        names = [port.name for port in ports if route.port in (port.port, port.name)]
+        names = [port.name for port in ports if route.port in (port.port, port.target_port, port.name)][:1]
         found = [
             (address, port.port)
             for stored in sorted(self._slices.by_index("service", key), key=lambda stored: stored.name)
@@ -314,11 +312,10 @@ class IngressController(Controller):
 
     def _certificate_for(self, host: str) -> str | None:
         """The certificate for a host; "" means the default certificate, None that no Ingress has TLS for it."""
-        mine = [each.object for each in self._ingresses.list()
-                if matches_class(each.object, CLASS, by_default=self._is_default())]  # fmt: skip
+        mine = self._served()
         servers = ((rule.get("host", ""), obj) for obj in sorted(mine, key=age_order) if obj["spec"].get("tls")
                    for rule in obj["spec"].get("rules") or ())  # fmt: skip
-        fitting = [(name, obj) for name, obj in servers if name and matches_host(name, host)]
+        fitting = [(name, obj) for name, obj in servers if name and matches_host(name, host.lower())]
         if not fitting:
             return None
         name, obj = max(fitting, key=lambda each: host_rank(each[0]))
@@ -346,19 +343,22 @@ class IngressController(Controller):
 
     # -- caches and event handlers --------------------------------------------------------------------
 
-    def _is_default(self) -> bool:
-        stored = self._classes.get(CLASS)
-        annotations = (stored.object["metadata"].get("annotations") or {}) if stored is not None else {}
-        return bool(annotations.get(DEFAULT_INGRESS_CLASS) == "true")
+    def _served(self) -> list[Object]:
+        if self._served_ingresses is None:
+            objects = (each.object for each in self._ingresses.list())
+            self._served_ingresses = [obj for obj in objects if self._decide_class(obj).rule is SERVED]
+        return self._served_ingresses
 
-    def _address(self) -> str:
-        """The IP address of the node that runs the controller's first Pod."""
-        for key in sorted(self._pods):
-            node = self._nodes.get(self._pods[key].object["spec"]["nodeName"])
-            for entry in (node.object.get("status") or {}).get("addresses") or () if node is not None else ():
-                if entry["type"] == "InternalIP":
-                    return str(entry["address"])
-        return ""
+    def _decide_class(self, ingress: Object) -> Decision:
+        own = [each for each in self._classes.list() if each.object["spec"].get("controller") == CONTROLLER]
+        is_default = any(each.metadata.annotations.get(DEFAULT_INGRESS_CLASS) == "true" for each in own)
+        return decide_class(ingress, [each.name for each in own], by_default=is_default)
+
+    def _addresses(self) -> list[str]:
+        """The IP addresses of the nodes on which a Pod of the controller is Ready."""
+        return sorted(
+            {field(pod.object, "status.hostIP") for pod in self._pods.values() if is_ready(pod.object)} - {None}
+        )
 
     def _seen(self, stored: Stored) -> None:
         self._forget_routes()
@@ -366,12 +366,20 @@ class IngressController(Controller):
             self._secrets = self.informers.of(SECRETS)
         self.queue.add(stored.key)
 
+    def _gone(self, stored: Stored) -> None:
+        self._forget_routes()
+        self._synced.pop(stored.key, None)
+
     def _class_changed(self, _: Stored) -> None:
         self._forget_routes()
+        self._enqueue_all()
+
+    def _enqueue_all(self) -> None:
         for stored in self._ingresses.list():
             self.queue.add(stored.key)
 
     def _forget_routes(self) -> None:
+        self._served_ingresses = None
         self._routes = None
 
     def _pod_seen(self, pod: Stored) -> None:
@@ -381,9 +389,7 @@ class IngressController(Controller):
             return
         if not (pod.object.get("status") or {}).get("podIP"):
             return
-        if pod.key not in self._pods:
-            for stored in self._ingresses.list():
-                self.queue.add(stored.key)
+        self._enqueue_all()
         self._pods[pod.key] = pod
         node = pod.object["spec"]["nodeName"]
 
@@ -394,6 +400,7 @@ class IngressController(Controller):
 
     def _pod_gone(self, pod: Stored) -> None:
         self._pods.pop(pod.key, None)
+        self._enqueue_all()
         self._network.detach(program_of(pod.namespace, pod.name))
 
 

@@ -2,15 +2,15 @@
 
 Every host with a rule is a separate virtual server. An exact host wins over a wildcard, and a wildcard over
 rules without a host; a request never falls through to a less specific host. Within a host, an exact path wins, then the
-longest prefix. Prefixes match whole segments, so /shop does not match /shopping. A request that matches no path goes to
-the `defaultBackend` of the first Ingress with this host. An Ingress without rules handles all other hosts. With
-`rewrite-target` or `use-regex`, all paths of the host are regular expressions.
+longest prefix. The type Prefix matches whole segments, so /shop does not match /shopping; ImplementationSpecific does.
+A request that matches no path goes to the `defaultBackend` of the first Ingress with this host. An Ingress without
+rules handles all other hosts. With `rewrite-target` or `use-regex`, all paths of the host are regular expressions.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 import msgspec
 
@@ -19,6 +19,7 @@ from kubesim.api.regexp.limited import LimitedMatcher
 from kubesim.api.regexp.searcher import Submatches
 from kubesim.api.services import INGRESS_CLASS_ANNOTATION
 from kubesim.api.stored import Object
+from kubesim.flags.values import FALSE, TRUE
 from kubesim.sim import Decision, Effect, Rule
 
 CLASS = "nginx"
@@ -39,6 +40,14 @@ OTHER_CLASS = Rule(
     text="The Ingress controller ignores Ingress {name}, because its {field} is {wanted} and the controller serves "
     "only the class {served}.",
     remedy="An Ingress needs the class of a controller that runs in the cluster.",
+    controlled_by="spec.ingressClassName",
+)
+CLASS_MISSING = Rule(
+    "ingress.class-missing",
+    Effect.REFUSES,
+    brief="ignored: no IngressClass names this controller",
+    text="The Ingress controller ignores Ingress {name}, because no IngressClass {wanted} names this controller.",
+    remedy="Create the IngressClass {wanted} with `spec.controller: k8s.io/ingress-nginx`.",
     controlled_by="spec.ingressClassName",
 )
 NO_CLASS = Rule(
@@ -66,6 +75,7 @@ class Route(msgspec.Struct, frozen=True):
     redirects: str = "true"  # Redirect to HTTPS: "true" if there is a certificate, "force" always, "false" never.
     backend_tls: bool = False
     is_pattern: bool = False  # If set, all paths of its host are regular expressions.
+    is_string_prefix: bool = False  # If set, `path` may end within a segment.
 
     @property
     def rule(self) -> str:
@@ -74,12 +84,14 @@ class Route(msgspec.Struct, frozen=True):
 
     def path_inside(self, path: str) -> str:
         """The path that the backend sees."""
-        if not self.rewrite or self.rewrite == self.path:
+        if not self.rewrite:
             return path
         asked, mark, query = path.partition("?")
         found = _match_start(LimitedMatcher(), self.path, asked)
         groups = [found.group(number) for number in range(len(found.slots) // 2)] if found is not None else []
         target = GROUP.sub(lambda match: groups[int(match[1])] if int(match[1]) < len(groups) else "", self.rewrite)
+        if query and "?" in target:
+            mark = "&"
         return f"{target}{mark}{query}"
 
 
@@ -106,18 +118,17 @@ def match_route(routes: Sequence[Route], host: str, path: str) -> Route | None:
     return next((route for route in locations if _is_path(route, path)), None)
 
 
-def matches_class(obj: Object, class_name: str, *, by_default: bool) -> bool:
-    """Whether an Ingress belongs to this IngressClass. One without a class belongs to the default class."""
-    _, wanted = _class_of(obj)
-    return wanted == class_name if wanted else by_default
-
-
-def decide_class(obj: Object, *, by_default: bool) -> Decision:
-    """Decides whether this controller serves an Ingress."""
-    if matches_class(obj, CLASS, by_default=by_default):
-        return SERVED(served=CLASS)
+def decide_class(obj: Object, classes: Collection[str], *, by_default: bool) -> Decision:
+    """Decides whether this controller serves an Ingress. `classes` are the IngressClasses that name the controller."""
     field, wanted = _class_of(obj)
-    return OTHER_CLASS(field=field, wanted=wanted, served=CLASS) if wanted else NO_CLASS(served=CLASS)
+    if not wanted:
+        return SERVED(served=CLASS) if by_default else NO_CLASS(served=CLASS)
+    served = classes if field == "spec.ingressClassName" else (CLASS,)
+    if wanted in served:
+        return SERVED(served=wanted)
+    if not served:
+        return CLASS_MISSING(wanted=wanted)
+    return OTHER_CLASS(field=field, wanted=wanted, served=" or ".join(sorted(served)))
 
 
 def _class_of(obj: Object) -> tuple[str, str]:
@@ -129,30 +140,49 @@ def _class_of(obj: Object) -> tuple[str, str]:
 
 
 def _routes(obj: Object) -> list[Route]:
-    metadata = obj["metadata"]
-    spec = obj.get("spec") or {}
-    key = f"{metadata['namespace']}/{metadata['name']}"
-    said = {name.removeprefix(PREFIX): value for name, value in (metadata.get("annotations") or {}).items()}
-    rewrite = said.get("rewrite-target", "")
-    wants_tls = said.get("backend-protocol", "").upper() == "HTTPS"
-    redirects = "force" if said.get("force-ssl-redirect") == "true" else said.get("ssl-redirect", "true")
     found = []
-    for rule in spec.get("rules") or ():
+    for rule in (obj.get("spec") or {}).get("rules") or ():
         for path in (rule.get("http") or {}).get("paths") or ():
-            exact = path.get("pathType") == "Exact"
             if (backend := _backend(path["backend"])) is not None:
-                host = rule.get("host", "")
-                where = path.get("path", "") if exact else path.get("path", "").rstrip("/")
-                is_pattern = said.get("use-regex") == "true" or bool(rewrite and rewrite != path.get("path", ""))
-                where = path.get("path", "") if is_pattern else where
-                found.append(Route(host, where, exact, metadata["namespace"], *backend, key, rewrite, redirects,
-                                   wants_tls, is_pattern))  # fmt: skip
+                route = _host_route(obj, rule.get("host", ""), backend)
+                found.append(_with_path(route, obj, path.get("path") or "/", path.get("pathType", "Prefix")))
     return found
+
+
+def _host_route(obj: Object, host: str, backend: tuple[str, int | str]) -> Route:
+    """A route for all paths of a host."""
+    namespace = obj["metadata"]["namespace"]
+    redirects = "false" if _annotation(obj, "ssl-redirect") in FALSE else "true"
+    if _annotation(obj, "force-ssl-redirect") in TRUE:
+        redirects = "force"
+    backend_tls = _annotation(obj, "backend-protocol").upper() == "HTTPS"
+    key = f"{namespace}/{obj['metadata']['name']}"
+    return Route(host, "", False, namespace, *backend, key, redirects=redirects, backend_tls=backend_tls)
+
+
+def _with_path(route: Route, obj: Object, path: str, path_type: str) -> Route:
+    rewrite = _annotation(obj, "rewrite-target")
+    if rewrite == path:
+        rewrite = ""
+    is_pattern = bool(rewrite) or _annotation(obj, "use-regex") in TRUE
+    if path_type == "Prefix" and not is_pattern:
+        path = path.rstrip("/")
+    return msgspec.structs.replace(
+        route,
+        path=path,
+        exact=path_type == "Exact",
+        rewrite=rewrite,
+        is_pattern=is_pattern,
+        is_string_prefix=path_type == "ImplementationSpecific",
+    )
+
+
+def _annotation(obj: Object, name: str) -> str:
+    return str((obj["metadata"].get("annotations") or {}).get(PREFIX + name, ""))
 
 
 def _defaults(obj: Object, hosts: dict[str, None]) -> list[Route]:
     """The routes to an Ingress's default backend. `hosts` are those already claimed by older Ingresses."""
-    metadata = obj["metadata"]
     spec = obj.get("spec") or {}
     rules = [rule.get("host", "") for rule in spec.get("rules") or ()]
     new = [host for host in dict.fromkeys(rules) if host and host not in hosts] if rules else [""]
@@ -160,8 +190,7 @@ def _defaults(obj: Object, hosts: dict[str, None]) -> list[Route]:
     backend = _backend(spec.get("defaultBackend") or {})
     if backend is None:
         return []
-    key = f"{metadata['namespace']}/{metadata['name']}"
-    return [Route(host, "", False, metadata["namespace"], *backend, key) for host in new]
+    return [_host_route(obj, host, backend) for host in new]
 
 
 def _backend(backend: Object) -> tuple[str, int | str] | None:
@@ -203,4 +232,6 @@ def _match_start(matcher: LimitedMatcher, pattern: str, path: str) -> Submatches
 def _is_path(route: Route, path: str) -> bool:
     if route.exact:
         return path == route.path
+    if route.is_string_prefix:
+        return path.startswith(route.path)
     return not route.path or path == route.path or path.startswith(f"{route.path}/")

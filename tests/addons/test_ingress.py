@@ -13,6 +13,8 @@ from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, Connection, HttpCall, Reply, kernel_of
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import default_nodes
+from tests.decided import deciding
+from tests.rows import assert_for_each
 
 
 def ingress(name: str, *rules: Object, **spec: Any) -> Object:
@@ -148,6 +150,7 @@ async def test_the_controller_itself_returns_404_503_and_308(cluster: SimCluster
     assert (await get(cluster, "nobody.test")).code == 404
     assert (await get(cluster, "other.test")).code == 404
     moved = await get(cluster, "tls.test", "/a")
+    assert (await get(cluster, "TLS.test")).code == 308
     assert (moved.outcome, moved.code, moved.headers["location"]) == (ANSWERED, 308, "https://tls.test/a")
     await cluster.kubectl.run("scale deployment web --replicas=0")
     await cluster.settle()
@@ -166,3 +169,66 @@ async def test_the_controller_can_be_patched_on_one_node_and_keeps_the_entries_o
 
         await Addons(cluster).enable("ingress")
         assert (await cluster.kubectl("-n ingress-nginx get configmaps -o jsonpath={..data}")).count("a/b:1") == 3
+
+
+def annotated(obj: Object, annotation: str) -> Object:
+    name, _, value = annotation.replace("nginx/", "nginx.ingress.kubernetes.io/").partition("=")
+    return obj | {"metadata": obj["metadata"] | {"annotations": {name: value}}}
+
+
+def test_the_path_type_and_the_annotations_determine_the_path_that_the_backend_gets() -> None:
+    def check(row: tuple[str, str, str, str, str | None]) -> None:
+        path, kind, annotation, requested, received = row
+        route = match_route(
+            routes_of([annotated(ingress("a", rule("", (path, kind, "a"))), annotation)]), "", requested
+        )
+        assert (route and route.path_inside(requested)) == received
+
+    rows = [
+        ("/a", "Prefix", "nginx/rewrite-target=/", "/a/b", "/"),
+        ("/", "Prefix", "nginx/rewrite-target=/", "/a/b", "/a/b"),
+        ("/a", "Prefix", "rewrite-target=/", "/a/b", "/a/b"),
+        ("/a", "Prefix", "", "/ab", None),
+        ("/a", "ImplementationSpecific", "", "/ab", "/ab"),
+        ("/a.c", "ImplementationSpecific", "nginx/use-regex=True", "/abc", "/abc"),
+        ("/(.*)", "ImplementationSpecific", "nginx/rewrite-target=/?p=$1", "/a?b", "/?p=a&b"),
+    ]
+    assert_for_each(rows, check)
+
+
+def test_annotations_also_apply_to_the_default_backend() -> None:
+    obj = ingress("a", defaultBackend={"service": {"name": "a", "port": {"number": 443}}})
+    assert routes_of([annotated(obj, "nginx/backend-protocol=HTTPS")])[0].backend_tls
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_backend_can_name_the_target_port(cluster: SimCluster) -> None:
+    await begin(cluster, ingress("web", rule("", ("/", "Prefix", "other"))))
+    await cluster.kubectl.run("expose deployment web --name=other --port=8080 --target-port=80")
+    await cluster.run_for(1)
+    assert (await get(cluster, "web.test")).code == 200
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_controller_serves_every_ingress_class_that_names_it(cluster: SimCluster) -> None:
+    public = ingress("public", controller="k8s.io/ingress-nginx") | {
+        "kind": "IngressClass",
+        "metadata": {"name": "public"},
+    }
+    await begin(cluster, public, ingress("web", rule("", ("/", "Prefix", "web")), ingressClassName="public"))
+    assert (await get(cluster, "web.test")).code == 200
+    assert "Scheduled for sync" in await cluster.kubectl("get events")
+    await cluster.kubectl.run("delete ingressclass public nginx")
+    await cluster.run_for(1)
+    deciding(cluster.sim, "Ingress default/web", "ingress.class-missing")
+    assert (await get(cluster, "web.test")).code == 404
+
+
+@pytest.mark.cluster(nodes=2)
+async def test_the_status_follows_the_nodes_of_the_controller(cluster: SimCluster) -> None:
+    await begin(cluster, ingress("web", rule("", ("/", "Prefix", "web"))))
+    for replicas in (2, 1):
+        await cluster.kubectl.run(f"-n ingress-nginx scale deployment ingress-nginx-controller --replicas={replicas}")
+        await cluster.run_for(40)
+        nodes = await cluster.kubectl("-n ingress-nginx get pods -o jsonpath={..hostIP}")
+        assert (await cluster.kubectl("get ingress -o jsonpath={..ip}")).split() == sorted(nodes.split())

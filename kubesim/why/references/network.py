@@ -83,9 +83,13 @@ def ingress_references(past: History, ingress: Stored) -> Iterator[Unresolved]:
             is_found = any(port.value in (each.get("port"), each.get("name")) for each in ports)
             if not is_found and field(service.object, "spec.type") != "ExternalName":
                 finding = f"{title(service)} has no port {port.value}; {_list_ports(ports)}."
-                if any(each.get("targetPort") == port.value for each in ports):
-                    finding += f" {port.value} is a targetPort, which an Ingress cannot name."
-                yield Unresolved(cite(finding, ingress, port.path), ALWAYS, f"Service {service.key}")
+                is_target_port = any(each.get("targetPort") == port.value for each in ports)
+                if is_target_port:
+                    finding += f" {port.value} is a targetPort, which only some Ingress controllers accept."
+                is_served = is_target_port and field(ingress.object, "status.loadBalancer.ingress")
+                yield Unresolved(
+                    cite(finding, ingress, port.path), () if is_served else ALWAYS, f"Service {service.key}"
+                )
 
 
 def selector_references(past: History, stored: Stored) -> Iterator[Unresolved]:
