@@ -12,7 +12,7 @@ Other CoreDNS plugins are accepted. Those that would change answers or the log (
 As in CoreDNS, an unknown directive makes the file invalid.
 
 Upstream: github.com/coredns/coredns, plugin.cfg and plugin/rewrite/name.go. Left out of rewrite: types, classes,
-options, and the names in answers.
+options, and `answer` rules: an answer always has the queried name.
 """
 
 from __future__ import annotations
@@ -28,13 +28,21 @@ from kubesim.api.regexp.searcher import TooComplexError
 
 SILENT = frozenset(
     ("bind", "bufsize", "cache", "cancel", "chaos", "dnssec", "dnstap", "errors", "geoip", "header", "health",
-     "lameduck", "loadbalance", "local", "loop", "metadata", "minimal", "multisocket", "nsid", "pprof", "prometheus",
-     "quic", "ready", "reload", "root", "sign", "timeouts", "tls", "trace", "transfer", "tsig")
+     "loadbalance", "local", "loop", "metadata", "minimal", "multisocket", "nsid", "pprof", "prometheus",
+     "quic", "ready", "reload", "root", "sign", "timeouts", "tls", "trace", "transfer", "tsig",
+     "grpc_server", "https", "https3")
 )  # fmt: skip
 VISIBLE = frozenset(
     ("acl", "any", "auto", "autopath", "azure", "clouddns", "debug", "dns64", "erratic", "etcd", "file", "grpc",
-     "k8s_external", "log", "nomad", "on", "route53", "secondary", "template", "view", "whoami")
+     "import", "k8s_external", "log", "nomad", "on", "route53", "secondary", "template", "view", "whoami")
 )  # fmt: skip
+# The options of the plugin `kubernetes`, and the values that need no warning.
+KUBERNETES_OPTIONS = frozenset(
+    ("apiserver_burst", "apiserver_max_inflight", "apiserver_qps", "endpoint", "endpoint_pod_names", "fallthrough",
+     "ignore", "kubeconfig", "labels", "multicluster", "namespace_labels", "namespaces", "noendpoints", "pods",
+     "startup_timeout", "tls", "ttl")
+)  # fmt: skip
+SIMULATED_OPTIONS = ("pods insecure", "pods disabled", "ttl 30", "fallthrough in-addr.arpa ip6.arpa")
 KINDS = ("exact", "prefix", "suffix", "substring", "regex")  # The match types of `rewrite name`.
 NAME_LENGTH_MAX = 255
 GROUP = re.compile(r"\{(\d+)\}")
@@ -48,7 +56,7 @@ class CorefileError(ValueError):
 class Hosts:
     """The plugin `hosts`. Without `fallthrough`, it returns SERVFAIL for unknown names."""
 
-    addresses: dict[str, str] = field(default_factory=dict)
+    addresses: dict[str, list[str]] = field(default_factory=dict)
     zones: tuple[str, ...] = ("",)  # The zones that it handles.
     falls_through: tuple[str, ...] = ()  # The zones that fall through to the next plugin; "" means all.
 
@@ -88,68 +96,109 @@ class Rewrite(msgspec.Struct, frozen=True):
 class Corefile:
     """The simulated settings of the server block for `.`."""
 
-    domain: str = ""  # The zone of the plugin `kubernetes`, without the trailing dot; "" if it is absent.
+    domains: tuple[str, ...] = ()  # The zones of the plugin `kubernetes`, without trailing dots and reverse zones.
+    has_pod_records: bool = False
     hosts: Hosts | None = None
     rewrites: list[Rewrite] = field(default_factory=list)
-    forwards: bool = False
-    ignored: list[str] = field(default_factory=list)  # Plugins with a visible effect that is not simulated.
+    forwards: list[str] = field(default_factory=list)  # The forwarded zones.
+    ignored: list[str] = field(default_factory=list)  # Plugins and options whose effect is not simulated.
     has_more_blocks: bool = False
 
 
 def parse(text: str) -> Corefile:
     """Parses the first server block for the root zone."""
-    lines = [line for raw in text.splitlines() if (line := raw.partition("#")[0].split())]
-    if not lines or lines[0][-1] != "{" or not lines[0][0].startswith("."):
-        raise CorefileError("Corefile:1 - a server block such as .:53 { is expected")
     found = Corefile()
-    within: list[str] = []
-    for number, words in enumerate(lines[1:], 2):
-        if words == ["}"]:
-            if not within:
-                found.has_more_blocks = number < len(lines)
-                return found
+    within: list[list[str]] = []  # The words before each open brace, beginning with the zones of a server block.
+    root: list[str] | None = None
+    lines = [line.partition("#")[0].split() for line in text.splitlines()]
+    for number, words in enumerate(lines, 1):
+        if not words:
+            continue
+        if words == ["}"] and within:
             within.pop()
             continue
+        head = words[:-1] if words[-1] == "{" else words
         try:
-            if not within:
+            if not within and root is None and words[-1] == "{" and any(map(_is_root_zone, head)):
+                root = head
+            elif not within:
+                found.has_more_blocks = True
+            elif within[0] is root and len(within) == 1:
                 _plugin(found, words)
-            elif len(within) == 1:
-                _option(found, within[0], words)
+            elif within[0] is root and len(within) == 2:
+                _option(found, within[1], words)
         except (ValueError, TooComplexError) as error:
             raise CorefileError(f"Corefile:{number} - Error during parsing: {error}") from None
         if words[-1] == "{":
-            within.append(" ".join(words[:-1]))
-    raise CorefileError(f"Corefile:{len(lines)} - Error during parsing: Unexpected EOF, expecting '}}'")
+            within.append(head)
+    if root is None:
+        raise CorefileError("Corefile:1 - a server block such as .:53 { is expected")
+    if within:
+        raise CorefileError(f"Corefile:{len(lines)} - Error during parsing: Unexpected EOF, expecting '}}'")
+    return found
+
+
+def _is_root_zone(key: str) -> bool:
+    return key.removeprefix("dns://").partition(":")[0] == "."
 
 
 def _plugin(found: Corefile, words: Sequence[str]) -> None:
-    plugin, *arguments = [word for word in words if word != "{"]
+    plugin = words[0]
+    arguments = [word for word in words[1:] if word != "{"]
+    if (plugin == "kubernetes" and found.domains) or (plugin == "hosts" and found.hosts is not None):
+        raise ValueError("this plugin can only be used once per Server Block")
     if plugin == "kubernetes":
-        found.domain = arguments[0].rstrip(".") if arguments else "cluster.local"
+        zones = _normalize(arguments) or ("cluster.local",)
+        found.domains = tuple(zone for zone in zones if not zone.endswith(".arpa"))
     elif plugin == "forward":
-        found.forwards = True
+        found.forwards += _normalize(arguments[:1])
     elif plugin == "hosts":
-        zones = [word.rstrip(".") for word in arguments if not word.startswith("/")]  # The first may be a file.
-        found.hosts = Hosts(zones=tuple(zones) or ("",))
+        found.hosts = Hosts(zones=_normalize(arguments[1:]) or ("",))  # The first argument is a file.
     elif plugin == "rewrite" and arguments and words[-1] != "{":
         if (rule := rule_of(arguments)) is not None:
             found.rewrites.append(rule)
+        else:
+            found.ignored.append(f"rewrite {arguments[0]}")
     elif plugin in VISIBLE:
         found.ignored.append(plugin)
     elif plugin not in SILENT and plugin != "rewrite":
         raise ValueError(f"Unknown directive '{plugin}'")
 
 
-def _option(found: Corefile, plugin: str, words: Sequence[str]) -> None:
+def _option(found: Corefile, plugin: Sequence[str], words: Sequence[str]) -> None:
     """Parses one line in a plugin's block."""
-    name, *arguments = plugin.split()
-    if name == "hosts" and found.hosts is not None:
-        if words[0] == "fallthrough":
-            found.hosts.falls_through = tuple(zone.rstrip(".") for zone in words[1:]) or ("",)
-        elif len(words) > 1 and words[0][0].isdigit():
-            found.hosts.addresses |= {each.rstrip(".").lower(): words[0] for each in words[1:]}
+    name, *arguments = plugin
+    if name == "kubernetes":
+        if words[0] not in KUBERNETES_OPTIONS:
+            raise ValueError(f"unknown property '{words[0]}'")
+        if words[0] == "pods":
+            found.has_pod_records = "disabled" not in words
+        if " ".join(words) not in SIMULATED_OPTIONS:
+            found.ignored.append(f"kubernetes {words[0]}")
+    elif name == "hosts" and found.hosts is not None:
+        _hosts_option(found.hosts, words)
     elif name == "rewrite" and (rule := rule_of([*arguments, *words])) is not None:
         found.rewrites.append(rule)
+
+
+def _hosts_option(hosts: Hosts, words: Sequence[str]) -> None:
+    if words[0] == "fallthrough":
+        hosts.falls_through = _normalize(words[1:]) or ("",)
+    elif hosts.falls_through and words[0] not in ("no_reverse", "reload", "ttl"):
+        raise ValueError(f"unknown property '{words[0]}'")  # Entries must come before `fallthrough`.
+    elif is_address(words[0]):
+        for name in _normalize(words[1:]):
+            hosts.addresses.setdefault(name, []).append(words[0])
+
+
+def _normalize(names: Iterable[str]) -> tuple[str, ...]:
+    return tuple(name.rstrip(".").lower() for name in names)
+
+
+def is_address(name: str) -> bool:
+    """Whether a name is a literal IPv4 address."""
+    parts = name.split(".")
+    return len(parts) == 4 and all(part.isdecimal() and int(part) < 256 for part in parts)
 
 
 def is_in_zone(name: str, zone: str) -> bool:
@@ -185,7 +234,7 @@ def rule_of(words: Sequence[str]) -> Rewrite | None:
     kind = rest[0] if rest and rest[0] in KINDS and len(rest) > 2 else "exact"
     given = rest[1:] if rest[:1] == [kind] and len(rest) > 2 else rest
     if len(given) < 2:
-        raise ValueError("few arguments for a name rule")
+        raise ValueError("too few arguments for a name rule")
     old = given[0]
     new = given[1]
     if kind == "regex":

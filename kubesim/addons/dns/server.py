@@ -12,11 +12,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
-from kubesim.addons.dns.corefile import Corefile, CorefileError, parse, rewritten
-from kubesim.addons.dns.manifests import ADDRESS, NAME, NAMESPACE
-from kubesim.api.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPACES, SERVICES
+import msgspec
+
+from kubesim.addons.dns.corefile import Corefile, CorefileError, Hosts, is_address, is_in_zone, parse, rewritten
+from kubesim.addons.dns.manifests import ADDRESS, NAME, NAMESPACE, SERVICE
+from kubesim.api.meta import field
+from kubesim.api.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPACES, PODS, SERVICES
 from kubesim.api.services import service_of_slice
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import (
@@ -66,7 +70,6 @@ TXT = "TXT"
 NOERROR = "NOERROR"
 NXDOMAIN = "NXDOMAIN"
 SERVFAIL = "SERVFAIL"
-REFUSED = "REFUSED"
 SCHEMA_VERSION = "1.1.0"
 SCHEMA_TTL_SECONDS = 28800
 TTL_SECONDS = 30  # `ttl 30` in the Corefile.
@@ -173,11 +176,14 @@ class Zone:
         return [stored.view(EndpointSlice) for stored in sorted(found, key=lambda stored: stored.name)]
 
     def _reverse(self, domain: str, name: str, type_: str) -> Answer:
-        address = ".".join(reversed(name.removesuffix(REVERSE).split(".")))
+        address = _address_in(name)
         names = [f"{each.name}.{each.namespace}" for each in self._services.by_index("cluster-ip", address)[:1]]
         for stored in () if names else self._slices.by_index("address", address):
             hosts = [
-                host for each in stored.view(EndpointSlice).endpoints for host, ip in names_of(each) if ip == address
+                host
+                for each in _ready(stored.view(EndpointSlice).endpoints)
+                for host, ip in names_of(each)
+                if ip == address
             ]
             for key in service_of_slice(stored):
                 namespace, _, service = key.partition("/")
@@ -204,6 +210,10 @@ class Zone:
         self._serial = self._clock.unix_ns() // NANOSECONDS_PER_SECOND
 
 
+def _address_in(reverse_name: str) -> str:
+    return ".".join(reversed(reverse_name.removesuffix(REVERSE).split(".")))
+
+
 def _by_cluster_ip(stored: Stored) -> tuple[str, ...]:
     address = (stored.object.get("spec") or {}).get("clusterIP", "")
     return (address,) if address and address != "None" else ()
@@ -226,12 +236,6 @@ def _ready(endpoints: Iterable[Endpoint]) -> list[Endpoint]:
 def names_of(endpoint: Endpoint) -> list[tuple[str, str]]:
     """The host name of an endpoint, with each of its addresses."""
     return [(endpoint.hostname or address.replace(".", "-"), address) for address in endpoint.addresses]
-
-
-def is_address(name: str) -> bool:
-    """Whether a name is a literal IPv4 address."""
-    parts = name.split(".")
-    return len(parts) == 4 and all(part.isdigit() and int(part) < 256 for part in parts)
 
 
 def _records(name: str, type_: str, found: Sequence[Target]) -> tuple[tuple[Record, ...], tuple[Record, ...]]:
@@ -270,8 +274,9 @@ class CoreDns:
         self._zone = Zone(self.informers, sim.clock)
         self._loop = sim.loop
         self._corefile = Corefile()
-        maps = self.informers.of(CONFIG_MAPS, namespace=NAMESPACE)
-        maps.add_handler(on_add=self._first, on_update=lambda _, new: self._later(new))
+        self._maps = self.informers.of(CONFIG_MAPS, namespace=NAMESPACE)
+        self._maps.add_handler(on_add=self._first, on_update=lambda _, new: self._later(new))
+        self.informers.of(PODS, namespace=NAMESPACE).add_handler(on_update=self._pod_updated)
 
     async def run(self) -> None:
         """Runs until it is cancelled."""
@@ -284,7 +289,14 @@ class CoreDns:
     def ask(self, name: str, type_: str = A) -> Answer:
         """Answers a query for a fully qualified name (with or without the trailing dot), following CNAMEs."""
         name = name.rstrip(".").lower()
-        name = rewritten(self._corefile.rewrites, name)
+        target = rewritten(self._corefile.rewrites, name)
+        answer = self._follow(target, type_)
+        if target == name:
+            return answer
+        records = (msgspec.structs.replace(each, name=name) if each.name == target else each for each in answer.records)
+        return answer._replace(records=tuple(records))
+
+    def _follow(self, name: str, type_: str) -> Answer:
         found: tuple[Record, ...] = ()
         for _ in range(CHAIN_MAX):
             answer = self._one(name, type_)
@@ -293,48 +305,70 @@ class CoreDns:
             if is_dead_end:
                 return Answer(NOERROR, authority=answer.authority)
             if not answer.records or answer.records[-1].type != CNAME or type_ == CNAME:
-                return answer._replace(records=found)
+                return answer._replace(code=NOERROR, records=found) if found else answer
             name = answer.records[-1].data.rstrip(".")
         return Answer(SERVFAIL, found)
 
     def _one(self, name: str, type_: str) -> Answer:
         corefile = self._corefile
-        hosts = corefile.hosts
-        if hosts is not None and (address := hosts.addresses.get(name)) is not None:
-            return Answer(NOERROR, (Record(name, A, address),) if type_ == A else ())
-        if hosts is not None and hosts.answers(name) and not name.endswith(REVERSE):
-            return Answer(SERVFAIL)
-        domain = corefile.domain
-        if domain and (name == domain or name.endswith((f".{domain}", REVERSE))):
-            return self._zone.answer(domain, name, type_)
-        if not corefile.forwards:
-            return Answer(REFUSED)
-        return outside(name, type_)
+        if corefile.hosts is not None and (answer := _from_hosts(corefile.hosts, name, type_)) is not None:
+            return answer
+        for domain in corefile.domains:
+            if name.endswith(f".pod.{domain}") and not corefile.has_pod_records:
+                return Answer(NXDOMAIN)
+            if is_in_zone(name, domain) or name.endswith(REVERSE):
+                return self._zone.answer(domain, name, type_)
+        if any(is_in_zone(name, zone) for zone in corefile.forwards):
+            return outside(name, type_)
+        return Answer(SERVFAIL)
 
     # -- configuration ----------------------------------------------------------------------------------
 
     def _first(self, stored: Stored) -> None:
         if stored.name == NAME:
-            self._load(stored)
+            self._load()
 
     def _later(self, stored: Stored) -> None:
         if stored.name == NAME:
-            self._loop.call_later(RELOAD_SECONDS, self._load, stored)
+            self._loop.call_later(RELOAD_SECONDS, self._load)
 
-    def _load(self, stored: Stored) -> None:
+    def _pod_updated(self, old: Stored, pod: Stored) -> None:
+        """A CoreDNS Pod reads the Corefile when it starts, without waiting for a reload."""
+        has_started = field(old.object, "status.phase") == "Pending" and field(pod.object, "status.phase") == "Running"
+        if has_started and pod.metadata.labels.get("k8s-app") == SERVICE:
+            with suppress(CorefileError):  # The reload logs it.
+                self._read_corefile()
+
+    def _read_corefile(self) -> None:
+        if stored := self._maps.get(f"{NAMESPACE}/{NAME}"):
+            self._corefile = parse(field(stored.object, "data.Corefile") or "")
+
+    def _load(self) -> None:
         try:
-            self._corefile = parse((stored.object.get("data") or {}).get("Corefile", ""))
+            self._read_corefile()
         except CorefileError as error:
             self._print(f"[ERROR] plugin/reload: Corefile changed but reload failed: /etc/coredns/{error}")
             return
         for plugin in self._corefile.ignored:
             self._print(f"[WARNING] plugin/{plugin}: not simulated by kubesim, so it has no effect")
         if self._corefile.has_more_blocks:
-            self._print("[WARNING] kubesim simulates only the first server block, so the others have no effect")
+            self._print("[WARNING] kubesim simulates only the server block of the root zone")
+
+
+def _from_hosts(hosts: Hosts, name: str, type_: str) -> Answer | None:
+    """The answer of the plugin `hosts`; None if the query goes on to the next plugin."""
+    if name.endswith(REVERSE):
+        names = [host for host, addresses in hosts.addresses.items() if _address_in(name) in addresses]
+        records = tuple(Record(name, PTR, f"{host}.") for host in names)
+        return Answer(NOERROR, records) if records and type_ == PTR else None
+    if name in hosts.addresses:
+        records = tuple(Record(name, A, address) for address in hosts.addresses[name])
+        return Answer(NOERROR, records if type_ == A else ())
+    return Answer(SERVFAIL) if hosts.answers(name) else None
 
 
 def outside(name: str, type_: str) -> Answer:
-    """Simulates external DNS: any name that looks like a public one resolves to an address."""
+    """Simulates external DNS: any name in a common top-level domain resolves to an address."""
     address = SITES_ADDRESS if name.removeprefix("www.") in SITES else INTERNET_ADDRESS
     if address == INTERNET_ADDRESS and not name.endswith(tuple(f".{domain}" for domain in OUTSIDE_DOMAINS)):
         return Answer(NXDOMAIN, is_authoritative=False)
@@ -349,8 +383,8 @@ class ClusterResolver:
         options ndots:5
 
     A name with fewer than five dots is first tried with every search domain. So the short name of a Service works, and
-    an external name costs three failed queries. If the server does not respond within 5 seconds, the query is retried,
-    twice.
+    an external name costs three failed queries. If the server does not respond within 5 seconds, the query is sent
+    once more.
     """
 
     def __init__(self, running: Callable[[], CoreDns | None]) -> None:
@@ -375,7 +409,7 @@ class ClusterResolver:
                 return Addresses(addresses, full, "", *answer[1:], hops)
             if answer.code == NOERROR or exists.code != NOERROR:
                 exists = answer
-            reason = answer.code if answer.code in (SERVFAIL, REFUSED) else reason
+            reason = SERVFAIL if answer.code == SERVFAIL else reason
         reason = "" if exists.code == NOERROR else reason
         return Addresses((), "", reason, *exists[1:], hops)
 

@@ -134,7 +134,7 @@ OMISSIONS = (
     Omission(
         "ConfigMap",
         "data.Corefile",
-        "CoreDNS reads only the first server block, so stub domains have no effect",
+        "CoreDNS reads only the server block of the root zone, so stub domains have no effect",
         _has_more_server_blocks,
         only="of `kube-system/coredns`, with more than one server block",
         is_partial=True,

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubesim.addons.dns.server import DOMAIN, A, CoreDns, is_address
+from kubesim.addons.dns.corefile import is_address
+from kubesim.addons.dns.server import DOMAIN, A, CoreDns
 from kubesim.api.meta import field
 from kubesim.api.resources import CONFIG_MAPS, SERVICES
 from kubesim.cluster import SimCluster

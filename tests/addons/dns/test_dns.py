@@ -6,6 +6,7 @@ import pytest
 
 from kubesim.addons import Addons
 from kubesim.addons.dns import CoreDns
+from kubesim.addons.dns.manifests import COREFILE
 from kubesim.api.resources import CONFIG_MAPS, PODS
 from kubesim.api.stored import Object
 from kubesim.api.traffic import Addresses, Name, kernel_of
@@ -158,7 +159,7 @@ async def test_a_changed_corefile_is_reloaded_after_30_seconds(cluster: SimClust
     assert said(server, "lab.example") == ("NOERROR", ["203.0.113.80"])
     await cluster.run_for(2)
     assert said(server, "lab.example") == ("NOERROR", ["10.9.9.9"])
-    assert said(server, "www.example") == ("REFUSED", []), "nothing is forwarded any more"
+    assert said(server, "www.example") == ("SERVFAIL", []), "nothing is forwarded any more"
     await change_corefile(cluster, ".:53 {\n nonsense\n}\n")
     await cluster.run_for(31)
     assert said(server, "lab.example") == ("NOERROR", ["10.9.9.9"])
@@ -209,3 +210,48 @@ async def test_service_names_still_resolve_after_the_dns_addon_is_disabled(clust
     await addons.disable("dns")
     await cluster.settle()
     assert (await ask(cluster, "web")).addresses == ("10.96.7.7",)
+
+
+async def test_a_restarted_coredns_loads_the_corefile_at_once(cluster: SimCluster) -> None:
+    server = await with_dns(cluster)
+    await change_corefile(cluster, COREFILE.replace("loop", "rewrite name api kubernetes.default.svc.cluster.local"))
+    await cluster.kubectl.run("-n kube-system rollout restart deployment coredns")
+    await cluster.run_for(10)
+    assert [(record.name, record.data) for record in server.ask("api").records] == [("api", "10.96.0.1")]
+
+
+async def test_the_arguments_of_plugins_change_the_answers(cluster: SimCluster) -> None:
+    api = "kubernetes.default.svc"
+    hosts = "hosts custom.hosts {\n 10.0.0.1 a\n 10.0.0.2 a\n 2001:db8::1 a\n}"
+    rows = [
+        ("kubernetes cluster.local other.local", f"{api}.other.local", "A", "NOERROR 10.96.0.1"),
+        ("kubernetes in-addr.arpa Cluster.Local", f"{api}.cluster.local", "A", "NOERROR 10.96.0.1"),
+        ("kubernetes cluster.local", "10-0-0-1.default.pod.cluster.local", "A", "NXDOMAIN"),
+        ("forward example.org 10.0.0.1", "a.example.org", "A", "NOERROR 203.0.113.80"),
+        ("forward example.org 10.0.0.1", "a.example.com", "A", "SERVFAIL"),
+        (hosts, "a", "A", "NOERROR 10.0.0.1 10.0.0.2"),
+        (hosts, "1.0.0.10.in-addr.arpa", "PTR", "NOERROR a."),
+        (f"{hosts}\nforward . 10.0.0.1", "a.example.com", "A", "SERVFAIL"),
+    ]
+    server = await with_dns(cluster)
+    answers = []
+    for plugins, name, type_, _ in rows:
+        await change_corefile(cluster, f".:53 {{\nreload\n{plugins}\n}}")
+        await cluster.run_for(31)
+        code, records = said(server, name, type_)
+        answers.append(" ".join([code, *records]))
+    assert answers == [row[-1] for row in rows]
+
+
+async def test_an_unready_endpoint_has_no_name_and_a_dangling_alias_has_one(cluster: SimCluster) -> None:
+    unready = {
+        "apiVersion": "discovery.k8s.io/v1",
+        "kind": "EndpointSlice",
+        "metadata": {"name": "db", "labels": {"kubernetes.io/service-name": "db"}},
+        "addressType": "IPv4",
+        "endpoints": [{"addresses": ["10.0.0.1"], "conditions": {"ready": False}}],
+    }
+    alias = service("alias") | {"spec": {"type": "ExternalName", "externalName": "missing"}}
+    server = await with_dns(cluster, unready, alias)
+    answers = [said(server, "1.0.0.10.in-addr.arpa", "PTR"), said(server, "alias.default.svc.cluster.local")]
+    assert answers == [("NXDOMAIN", []), ("NOERROR", ["missing."])]
