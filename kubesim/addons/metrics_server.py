@@ -1,6 +1,7 @@
 """The objects of the metrics-server addon: a ServiceAccount with RBAC, a Service, a Deployment, an APIService.
 
-They follow minikube's addon. The program behind them is `kubesim.cluster.metrics_server`.
+They follow minikube's addon, which however uses port 4443 and a resolution of 60 s.
+The program behind them is `kubesim.cluster.metrics_server`.
 """
 
 from __future__ import annotations

@@ -65,6 +65,7 @@ def make_program(sim: Simulation, client: Client, trust: Trust, *, replaces_othe
         PROVISION_SECONDS,
         disk_of,
         has_finalizer=True,
+        supports_block=True,
         replaces=lambda name: replaces_others and is_foreign(name),
     )
     source = f"{DRIVER}_disk-csi-controller_{sim.chance.uid()}"

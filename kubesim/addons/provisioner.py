@@ -6,7 +6,8 @@ claim, and the binder binds the two. When the claim is deleted and the volume is
 Delete, the provisioner deletes the volume.
 
 Upstream: sigs.k8s.io/sig-storage-lib-external-provisioner, used by minikube's storage-provisioner and every CSI driver.
-Left out: leader election, capacity tracking, cloning and snapshots, a threshold of failed attempts.
+Left out: leader election, capacity tracking, cloning and snapshots, a threshold of failed attempts, and restoring the
+finalizer when the reclaim policy returns to Delete.
 """
 
 from __future__ import annotations
@@ -42,6 +43,7 @@ class VolumeType(msgspec.Struct, frozen=True):
     source: Callable[[Object], Object]
     annotations: Callable[[Object], dict[str, str]] = lambda _claim: {}
     has_finalizer: bool = False
+    supports_block: bool = False
     replaces: Callable[[str], bool] = lambda _provisioner: False  # Whether it also does another provisioner's work.
     # Called with a volume that is about to be created or deleted, and all other PersistentVolumes.
     create_storage: Callable[[Object, Iterable[Stored]], None] = lambda _volume, _others: None
@@ -75,6 +77,8 @@ class Provisioner(Controller):
         if volume is not None and self._is_to_delete(volume):
             with self.decide(volume, DELETE(provisioner=self._kind.provisioner)):
                 await self._delete(volume)
+        elif volume is not None and self._has_unneeded_finalizer(volume):
+            await self._remove_finalizer(volume)
 
     def subject_of(self, key: str) -> str:
         """Returns the PVC or the PV that a key refers to."""
@@ -84,6 +88,11 @@ class Provisioner(Controller):
         name = f"pvc-{claim.uid}"
         class_ = self._classes.get(class_of(claim.object))
         if class_ is None or self._volumes.get(name) is not None:
+            return
+        if claim.object["spec"].get("volumeMode") == "Block" and not self._kind.supports_block:
+            self.decide(claim, BLOCK_UNSUPPORTED(provisioner=self._kind.provisioner))
+            words = f"{self._kind.provisioner} does not support block volume provisioning"
+            self.recorder.event(claim, "Warning", "ProvisioningFailed", words)
             return
         words = f'External provisioner is provisioning volume for claim "{claim.key}"'
         self.recorder.event(claim, "Normal", "Provisioning", words)
@@ -146,11 +155,22 @@ class Provisioner(Controller):
         try:
             remaining = await self.client.delete(PERSISTENT_VOLUMES, volume.name)
             if remaining is not None and FINALIZER in (remaining.object["metadata"].get("finalizers") or ()):
-                kept = [each for each in remaining.object["metadata"]["finalizers"] if each != FINALIZER]
-                changed = with_fields(remaining.object, {"finalizers": kept or None}, "metadata")
-                await self.client.update(PERSISTENT_VOLUMES, changed)
+                await self._remove_finalizer(remaining)
         except NotFoundError:
             return
+
+    async def _remove_finalizer(self, volume: Stored) -> None:
+        kept = [each for each in volume.metadata.finalizers if each != FINALIZER]
+        await self.client.update(
+            PERSISTENT_VOLUMES, with_fields(volume.object, {"finalizers": kept or None}, "metadata")
+        )
+
+    def _has_unneeded_finalizer(self, volume: Stored) -> bool:
+        """The finalizer ensures that the storage is deleted, so only the reclaim policy Delete needs it."""
+        if volume.object["spec"].get("persistentVolumeReclaimPolicy") == "Delete":
+            return False
+        is_own = annotations_of(volume.object).get(PROVISIONED_BY) == self._kind.provisioner
+        return is_own and FINALIZER in volume.metadata.finalizers
 
     def _other_volumes(self, name: str) -> Iterator[Stored]:
         return (each for each in self._volumes.list() if each.name != name)
@@ -183,7 +203,7 @@ class Provisioner(Controller):
             self.resolve(claim, NOT_NEEDED())
 
     def _volume_seen(self, volume: Stored) -> None:
-        if self._is_to_delete(volume):
+        if self._is_to_delete(volume) or self._has_unneeded_finalizer(volume):
             self.queue.add(f"volume/{volume.name}")
 
 
@@ -204,6 +224,15 @@ SELECTOR_UNSUPPORTED = Rule(
     remedy="An existing PersistentVolume needs the selected labels and the PVC's storageClassName. Only a PVC without "
     "`spec.selector` gets a new, empty volume.",
     controlled_by="spec.selector",
+)
+BLOCK_UNSUPPORTED = Rule(
+    "provisioner.block-unsupported",
+    Effect.REFUSES,
+    brief="this provisioner creates no block volumes",
+    text="The provisioner {provisioner} creates no volume for PVC {name}, because it does not support "
+    "volumeMode Block.",
+    remedy="Recreate the PVC with `volumeMode: Filesystem`, or with a StorageClass for disks, such as network-disk.",
+    controlled_by="spec.volumeMode",
 )
 NOT_NEEDED = Rule(
     "provisioner.not-needed",

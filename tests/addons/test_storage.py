@@ -336,3 +336,28 @@ async def test_a_manually_created_volume_attachment_is_not_deleted(cluster: SimC
     await cluster.apply(made)
     await cluster.run_for(60)
     assert [each.name for each in await listed(cluster, VOLUME_ATTACHMENTS)] == ["mine"]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_host_path_provisioner_rejects_block_mode(cluster: SimCluster) -> None:
+    await enabled(cluster, "default-storageclass", "storage-provisioner")
+    await cluster.apply(claim("block", volumeMode="Block"))
+    await cluster.apply(claim("data"))
+    await cluster.run_for(1)
+    assert await cluster.kubectl("get pvc -o jsonpath={..phase}") == "Pending Bound"
+    deciding(cluster.sim, "PersistentVolumeClaim default/block", "provisioner.block-unsupported")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_retained_disk_can_be_deleted(cluster: SimCluster) -> None:
+    await enabled(cluster, "network-disk")
+    await cluster.apply(claim(storageClassName="network-disk"))
+    await cluster.run_for(3)
+    (volume,) = await listed(cluster, PERSISTENT_VOLUMES)
+    await cluster.client.merge_patch(
+        PERSISTENT_VOLUMES, volume.name, {"spec": {"persistentVolumeReclaimPolicy": "Retain"}}
+    )
+    await cluster.client.delete(PERSISTENT_VOLUME_CLAIMS, "data", "default")
+    await cluster.client.delete(PERSISTENT_VOLUMES, volume.name)
+    await cluster.run_for(5)
+    assert await listed(cluster, PERSISTENT_VOLUMES) == []
