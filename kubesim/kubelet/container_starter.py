@@ -232,7 +232,7 @@ def runs_to_completion(pod: PodState, container: ContainerSpec, *, is_hollow: bo
     """Whether a container is expected to exit: an init container or, except on a hollow node, one of a Job or hook."""
     if any(each.name == container.name for each in pod.spec.init_containers):
         return container.restart_policy != "Always"
-    if is_hollow:
+    if is_hollow or isinstance(container, EphemeralContainer):
         return False
     metadata = pod.stored.object["metadata"]
     if "helm.sh/hook" in (metadata.get("annotations") or {}):

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Awaitable
 
 from kubesim import KUBERNETES_MINOR
 from kubesim.api.go_text import go_quote
@@ -20,11 +19,10 @@ from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import ExecAction, HTTPGetAction, LifecycleHandler
 from kubesim.kubelet.container_environment import ContainerEnvironments
 from kubesim.kubelet.node_config import NodeConfig
-from kubesim.kubelet.oom_killer import EXIT_CODE_KILLED
 from kubesim.kubelet.pod_state import PodState, pod_ip
-from kubesim.kubelet.probes import format_url, resolve_container_port
+from kubesim.kubelet.probes import format_url, request_path, resolve_container_port
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import Container, ContainerState, ExecError, ExecResult, HttpRequest
+from kubesim.runtime.cri import Container, ExecError, HttpRequest
 from kubesim.sim import Network
 
 HEADERS = {"user-agent": f"kube-lifecycle/1.{KUBERNETES_MINOR}"}
@@ -70,8 +68,7 @@ class HookRunner:
             pod.stored, pod.status, container.spec or spec, container.environment, started_at=container.started_at
         )
         try:
-            execution = self._runtime.exec_sync(container, command, environment)
-            code, output, errors = await self._until_exit(container, execution)
+            code, output, errors = await self._runtime.exec_sync(container, command, environment)
         except ExecError as error:
             return f'rpc error: code = Unknown desc = {error}, message: ""'
         if not code:
@@ -79,23 +76,6 @@ class HookRunner:
         text = go_quote((output + errors).decode(errors="replace"))
         stderr = errors.decode(errors="replace")
         return f"command '{' '.join(command)}' exited with {code}: {stderr}, message: {text}"
-
-    async def _until_exit(self, container: Container, execution: Awaitable[ExecResult]) -> ExecResult:
-        """Waits for a command, which is killed if its container exits first."""
-        timeout = asyncio.timeout(None)
-
-        def container_changed(_pod_uid: str, changed: Container) -> None:
-            if changed is container and container.state is ContainerState.EXITED and timeout.when() is None:
-                timeout.reschedule(0)
-
-        unsubscribe = self._runtime.subscribe(container_changed)
-        try:
-            async with timeout:
-                return await execution
-        except TimeoutError:
-            return ExecResult(EXIT_CODE_KILLED, b"", b"")
-        finally:
-            unsubscribe()
 
     async def _run_http_handler(
         self, pod: PodState, spec: ContainerSpec, container: Container, action: HTTPGetAction
@@ -106,7 +86,7 @@ class HookRunner:
         if not str(found).isdigit():
             return f'strconv.Atoi: parsing "{found}": invalid syntax'
         port = int(str(found))
-        path = "/" + action.path.lstrip("/")
+        path = request_path(action)
         if action.host and action.host != address:
             return await self._http_to_other_host(action, port, path)
         request = HttpRequest("GET", path, HEADERS | {each.name.lower(): each.value for each in action.http_headers})

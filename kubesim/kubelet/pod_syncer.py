@@ -228,6 +228,7 @@ class PodSyncer:
                 self._probes.stop_liveness_and_startup(pod)
                 killed = self.running(pod)
                 await self._kill_pod(pod, pod.grace_seconds)
+                pod.grace_end_ns = None
             for kill in actions.kill:
                 killed = (kill.container,)
                 if kill.cause:
@@ -239,6 +240,7 @@ class PodSyncer:
                 await self._remove_for_restart(pod, actions.reset)
                 actions = self._compute_actions(pod)
         except CriError as error:
+            pod.grace_end_ns = None
             self._record_failed_kill(pod, killed, error, sandbox=actions.kill_pod)
             return ERROR_RETRY_NS
         try:
@@ -360,7 +362,6 @@ class PodSyncer:
         while True:
             self.decisions.resolve(pod, sync_rules.POD_WAIT_ENDED())
             try:
-                pod.grace_end_ns = self._clock.now_ns() + round(pod.grace_seconds * NANOSECONDS_PER_SECOND)
                 await self._kill_pod(pod, max(pod.grace_seconds, POD_GRACE_SECONDS_MIN))
                 break
             except CriError as error:  # Termination cannot complete until the runtime responds.
@@ -400,6 +401,7 @@ class PodSyncer:
 
     async def _kill_pod(self, pod: PodState, grace_seconds: float) -> None:
         """Stops all containers concurrently, then the sandbox. Sidecars stop last, in reverse order."""
+        pod.grace_end_ns = self._clock.now_ns() + round(pod.grace_seconds * NANOSECONDS_PER_SECOND)
         running = self._runtime.pod_status(pod.uid).running()
         sidecars = [each.name for each in pod.spec.init_containers if is_sidecar(each)]
         order = {name: number for number, name in enumerate(sidecars)}

@@ -167,14 +167,14 @@ class PodWorkers:
         if not pod.deleting or pod.stage not in (Stage.SYNC, Stage.TERMINATING):
             return
         grace_seconds = self._grace_seconds(pod)
-        if pod.stage is Stage.TERMINATING and grace_seconds >= pod.grace_seconds:
-            return
-        end_ns = self._sim.clock.now_ns() + grace_seconds * NANOSECONDS_PER_SECOND
-        if pod.grace_end_ns is None or end_ns < pod.grace_end_ns:
+        if pod.stage is Stage.SYNC or grace_seconds < pod.grace_seconds:
             self._terminate(pod, grace_seconds)
 
     def _terminate(self, pod: PodState, grace_seconds: float) -> None:
         pod.stage = Stage.TERMINATING
+        end_ns = self._sim.clock.now_ns() + grace_seconds * NANOSECONDS_PER_SECOND
+        if pod.grace_end_ns is not None and pod.grace_end_ns <= end_ns:
+            return  # The containers are already stopping, and that grace period ends first.
         pod.grace_seconds = grace_seconds
         if pod.task is not None:
             pod.task.cancel()  # Interrupts an image pull or a longer grace period.

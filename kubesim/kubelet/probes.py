@@ -30,6 +30,7 @@ from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.http_probe import HttpProbeResult, do_http_probe
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState, Stage, pod_ip
+from kubesim.kubelet.status_manager import readiness
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container, ContainerState, Deferred, ExecProbeResult
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Simulation, because
@@ -136,11 +137,12 @@ class ProbeManager:
         everything = (*pod.spec.init_containers, *pod.spec.containers, *pod.spec.ephemeral_containers)
         spec = next(each for each in everything if each.name == container.name)
         probes = {STARTUP: spec.startup_probe, READINESS: spec.readiness_probe, LIVENESS: spec.liveness_probe}
+        is_inherited = container.started_ns < self._began_ns  # From the kubelet's previous run.
         for kind, probe in probes.items():
             if probe is None:
                 continue
             if kind != LIVENESS:
-                known = container.started_ns < self._began_ns and self._previous_result(pod, spec.name, kind)
+                known = is_inherited and self._previous_result(pod, spec.name, kind)
                 results = pod.started if kind == STARTUP else pod.ready
                 results[spec.name] = known
             if spec.name in pod.starting or (kind == STARTUP and pod.started[spec.name]):
@@ -152,7 +154,8 @@ class ProbeManager:
                 self._explain(
                     worker, probe_rules.STARTUP_PENDING(part=spec.name, delay=delay, period=worker.period_seconds)
                 )
-            is_due = not probe.initial_delay_seconds and pod.started.get(spec.name, True)
+            # After a kubelet restart, no status may be published until the results of all containers are restored.
+            is_due = not is_inherited and not probe.initial_delay_seconds and pod.started.get(spec.name, True)
             if kind == READINESS and is_due and not any(self._run_probe(worker)) and not worker.error:
                 self._do_probe(worker)  # The container is ready in the same status update that shows it running.
             else:
@@ -187,6 +190,8 @@ class ProbeManager:
 
     def _previous_result(self, pod: PodState, name: str, kind: str) -> bool:
         """The probe result in the Pod's status, for a container that started before this kubelet."""
+        if kind == READINESS and readiness(pod.status) == "False":
+            return False
         statuses = (*pod.status.get("initContainerStatuses", ()), *pod.status.get("containerStatuses", ()))
         field = "started" if kind == STARTUP else "ready"
         return any(status["name"] == name and status.get(field, False) for status in statuses)
@@ -557,7 +562,15 @@ def run_http_probe(
 def format_url(action: HTTPGetAction, address: str, port: str) -> str:
     """The URL of an HTTP probe or hook, for a Pod with this IP address."""
     host = f"[{action.host}]" if ":" in action.host else action.host
-    return f"{(action.scheme or 'HTTP').lower()}://{host or address}:{port}/{action.path.lstrip('/')}"
+    return f"{(action.scheme or 'HTTP').lower()}://{host or address}:{port}{request_path(action)}"
+
+
+def request_path(action: HTTPGetAction) -> str:
+    """The path of an HTTP probe or hook. If `path` is a whole URL, its scheme and host are ignored."""
+    path = action.path
+    if path.startswith(("http://", "https://")):
+        path = path.partition("://")[2].partition("/")[2]
+    return "/" + path.lstrip("/")
 
 
 def resolve_container_port(port: int | str | None, ports: Sequence[ContainerPort]) -> int | str | None:

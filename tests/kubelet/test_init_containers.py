@@ -170,3 +170,24 @@ async def test_a_sidecar_stops_without_waiting_for_ephemeral_containers(sim: Sim
     await world.delete()
     await world.run_until(41.5)
     assert world.pod() is None
+
+
+async def test_a_delete_does_not_extend_the_grace_period_of_a_stopping_sidecar(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    sidecar = shell("s", "sleep 3600", restartPolicy="Always")
+    world.bind(containers=[shell("c", "sleep 2")], initContainers=[sidecar], restartPolicy="Never")
+    await world.run_until(25)
+    await world.delete()
+    await world.run_until(35)
+    assert world.pod() is None
+    assert world.reasons().count("Killing") == 1
+
+
+async def test_an_ephemeral_container_keeps_running_in_the_pod_of_a_job(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(ephemeralContainers=[{"name": "debug", "image": "example.com/tools:1"}])
+    world.patch(metadata={"ownerReferences": [{"apiVersion": "batch/v1", "kind": "Job", "name": "j", "uid": "j"}]})
+    await world.run_until(60)
+    assert "running" in world.status()["ephemeralContainerStatuses"][0]["state"]

@@ -264,3 +264,14 @@ async def test_a_probe_does_not_report_an_evicted_pod_as_failed_without_its_disr
     await world.run_until(10)
     failed = next(pod["status"] for _, _, pod in world.history() if pod["status"]["phase"] == "Failed")
     assert "DisruptionTarget" in [each["type"] for each in failed["conditions"]]
+
+
+@pytest.mark.parametrize(("path", "is_ready"), [("http://localhost:81/index.html", True), ("http://web/nope", False)])
+async def test_the_scheme_and_host_in_the_path_of_a_probe_are_ignored(
+    sim: Simulation, new_world: NewWorld, path: str, is_ready: bool
+) -> None:
+    world = new_world(sim)
+    probe = {"httpGet": {"port": 80, "path": path}}
+    world.bind(containers=[{"name": "c", "image": "nginx:1.27", "readinessProbe": probe}])
+    await world.run_until(12)
+    assert world.container()["ready"] == is_ready

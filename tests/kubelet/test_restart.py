@@ -277,3 +277,50 @@ async def test_an_evicted_pod_loses_its_containers_but_keeps_their_statuses(
     world.start()
     await world.run_until(20)
     assert world.container() == before
+
+
+async def test_a_probe_that_passes_after_a_restart_does_not_make_other_containers_ready(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    slow = {"name": "a", "image": "nginx:1.27", "readinessProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 60}}
+    broken = {"name": "b", "image": "busybox:1.36", "command": ["sleep", "3600"]}
+    broken["startupProbe"] = {"exec": {"command": ["false"]}, "failureThreshold": 30}
+    world.bind(containers=[slow, broken])
+    await world.run_until(5)
+    await world.crash_kubelet()
+    world.patch(status={"containerStatuses": [world.container() | {"ready": False}, world.container(number=1)]})
+    world.start()
+    await world.run_until(10)
+    assert [each["ready"] for each in world.status()["containerStatuses"]] == [True, False]
+
+
+async def test_a_restarted_kubelet_probes_a_pod_that_is_not_ready_before_it_restores_ready(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    command = ["sh", "-c", "touch /tmp/ok; sleep 15; rm /tmp/ok; sleep 3600"]
+    probe = {"exec": {"command": ["cat", "/tmp/ok"]}}
+    world.bind(containers=[{"name": "c", "image": "busybox:1.36", "command": command, "readinessProbe": probe}])
+    await world.run_until(12)
+    assert world.container()["ready"]
+    await world.crash_kubelet()
+    await world.run_until(60)
+    world.patch(status={"conditions": [{"type": "Ready", "status": "False"}]})  # As the node lifecycle controller does.
+    world.start()
+    await world.run_until(65)
+    assert world.condition("Ready")["status"] == "False"
+
+
+async def test_an_eviction_does_not_extend_the_grace_period_of_a_deleted_pod(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    world.bind(containers=[{"name": "c", "image": "busybox:1.36", "command": ["sleep", "3600"]}])
+    await world.run_until(10)
+    await world.delete()
+    await world.run_until(35)
+    (pod,) = world.kubelet.pods.values()
+    world.kubelet._workers.kill(pod, ("Evicted", "low"), 20, "low", POD_WAIT_ENDED())
+    await world.run_until(42)
+    assert world.pod() is None
