@@ -146,6 +146,8 @@ class Faults:
 
     def drop(self, source: str, target: str, probability: float, *, one_way: bool = False) -> None:
         """Drops each message between `source` and `target` with `probability` (0 to 1)."""
+        if not 0 <= probability <= 1:
+            raise ValueError(f"the probability must be between 0 and 1, not {probability}")
         directions = self._directions(source, target, one_way)
         self._record("drop", source, target=target, probability=probability, one_way=one_way)
         for a, b in directions:
@@ -206,3 +208,18 @@ class Faults:
 
     def _record(self, verb: str, name: str, **fields: object) -> None:
         self._trace.emit("fault", verb=verb, name=name, **fields)
+
+
+def remove_endpoint(faults: Faults, network: Network, name: str) -> None:
+    """Detaches a host or a process that is about to be removed. Its network faults end, since no call could name it."""
+    links = network.links()
+    if (incoming := links.get((ANY, name))) is not None:
+        if incoming.lag_seconds:
+            faults.late_events(name, 0)
+        if incoming.held is not None:
+            faults.resume(name)
+    for ends in links:
+        if name in ends and ends in network.links():
+            faults.repair(*ends)
+    network.detach(name)
+    network.bring_up(name)

@@ -87,6 +87,7 @@ class Process:
         self.life = Life()
         token = LIFE.set(self.life)  # The task, and all that it starts, keep a copy of this context.
         try:
+            self._tasks = Tasks(self.name)  # A group belongs to the run that creates it.
             self._tasks.spawn(self._main(), "main")
         finally:
             LIFE.reset(token)
@@ -102,13 +103,17 @@ class Process:
     async def stop(self) -> None:
         """SIGTERM: runs its `shutdown`, then ends its tasks; its endpoint refuses connections from then on."""
         self.host.report_process(self.name, "stopped")
+        life = self.life
         try:
             if self.state is State.RUNNING and self._shutdown is not None:
                 await self._shutdown()
-            await self._tasks.stop()
-            self.host.network.take_down(self.name)
-            self.state = State.STOPPED
+            if self.life is life:  # Otherwise it has crashed and restarted in the meantime.
+                await self._tasks.stop()
         finally:
+            if self.life is life:
+                self._tasks.cancel()  # The caller may have been cancelled.
+                self.host.network.take_down(self.name)
+                self.state = State.STOPPED
             self.host.report_process(self.name, self.run_state)
 
 
@@ -130,6 +135,7 @@ class Host:
         self.on_power_off: list[Callable[[], None]] = []  # Stops things that are not processes, at power-off.
         self._report = report
         self._run_state: RunState = "running"
+        self._power_offs = 0  # How often the host was powered off.
         network.attach(name, name)
 
     def add(
@@ -169,11 +175,12 @@ class Host:
     async def stop(self) -> None:
         """Shuts down gracefully: waits for the `on_shutdown` hooks, then stops the processes in reverse order."""
         self._set_run_state("stopping" if self.delays_shutdown and self.is_on else "stopped")
+        power_offs = self._power_offs
         try:
-            for delay in self.on_shutdown:
-                await delay()
-            for process in reversed(self.processes.values()):
-                await process.stop()
+            for step in (*self.on_shutdown, *(process.stop for process in reversed(self.processes.values()))):
+                await step()
+                if self._power_offs != power_offs:
+                    return  # A crash has ended this shutdown, and the host may have booted again.
             self.network.take_down(self.name)
         finally:
             self.report_power()
@@ -196,5 +203,6 @@ class Host:
         self._report(states)
 
     def _power_off(self) -> None:
+        self._power_offs += 1
         for end in self.on_power_off:
             end()

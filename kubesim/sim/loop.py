@@ -42,6 +42,7 @@ from kubesim.system.event_loop import EventLoop
 Arguments = TypeVarTuple("Arguments")
 Result = TypeVar("Result")
 NANOSECONDS_PER_SECOND = 1_000_000_000
+FOREVER_NS = 2**63  # 292 years, which stand for an infinite delay.
 IS_IN_BROWSER = sys.platform == "emscripten"  # No sockets, signals or threads: nothing comes through the selector.
 NEWEST_TESTED_PYTHON = (3, 15)
 CALLBACKS_PER_INSTANT_MAX = 1_000_000
@@ -142,7 +143,7 @@ class SimLoop(EventLoop):
         context: Context | None = None,
     ) -> asyncio.TimerHandle:
         """Runs `callback` at virtual second `when`; ties run in the order of these calls."""
-        return self.call_at_ns(round(when * NANOSECONDS_PER_SECOND), callback, *args, context=context)
+        return self.call_at_ns(nanoseconds(when), callback, *args, context=context)
 
     def call_later(
         self,
@@ -152,8 +153,13 @@ class SimLoop(EventLoop):
         context: Context | None = None,
     ) -> asyncio.TimerHandle:
         """Runs `callback` after `delay` seconds. Uses integers, so it stays exact in very long runs."""
-        when_ns = self.now_ns + round(delay * NANOSECONDS_PER_SECOND)
-        return self.call_at_ns(when_ns, callback, *args, context=context)
+        try:  # `nanoseconds`, inlined for speed.
+            delay_ns = round(delay * NANOSECONDS_PER_SECOND)
+        except OverflowError:
+            delay_ns = nanoseconds(delay)
+        if not delay_ns and delay > 0:
+            delay_ns = 1  # Otherwise a loop that sleeps for the rest of a period could never reach its end.
+        return self.call_at_ns(self.now_ns + delay_ns, callback, *args, context=context)
 
     def call_at_ns(
         self, when_ns: int, callback: Callable[..., object], *args: Any, context: Context | None = None
@@ -315,7 +321,7 @@ class SimLoop(EventLoop):
             return
         if (when_ns := self._next_timer_ns()) is None:
             self._poll(0)  # A signal handler or another thread may have something for us.
-            if not self._ready and not self._stopping:  # type: ignore[attr-defined]
+            if not (self._ready or self._threads or self._stopping):  # type: ignore[attr-defined]
                 raise DeadlockError(waiting_tasks(self))
             return
         self._set_time(when_ns)
@@ -492,6 +498,14 @@ class SimLoop(EventLoop):
     def _report(self, handle: asyncio.Handle, error: BaseException) -> None:
         message = f"callback {handle!r} failed"
         self.call_exception_handler({"message": message, "exception": error, "handle": handle})
+
+
+def nanoseconds(seconds: float) -> int:
+    """Converts seconds, which may be infinite, to the unit of the loop's clock."""
+    try:
+        return round(seconds * NANOSECONDS_PER_SECOND)
+    except OverflowError:
+        return FOREVER_NS if seconds > 0 else -FOREVER_NS
 
 
 @cache

@@ -246,8 +246,12 @@ class Network(msgspec.Struct):
         return rules
 
     def _direct_rules(self, source: str, target: str) -> list[Link]:
-        names = [(a, b) for a in self._names(source) for b in self._names(target)]
-        return [self._links[pair] for pair in names if pair in self._links]
+        sources = self._names(source)
+        targets = self._names(target)
+        if source in targets[1:] or target in sources[1:]:
+            sources = sources[1:]  # `*` does not apply between a host and its own endpoints, such as its containers.
+            targets = targets[1:]
+        return [self._links[pair] for pair in product(sources, targets) if pair in self._links]
 
     def _names(self, name: str) -> tuple[str, ...]:
         endpoint = self._endpoints.get(name)

@@ -48,6 +48,8 @@ class Simulation:
 
     def add_host(self, name: str, address: str) -> Host:
         """Adds a host, which has its own clock and can be the target of faults."""
+        if name in self.faults.hosts:
+            raise ValueError(f'the simulation already has a host named "{name}"; choose another name')
         host = self.faults.hosts[name] = Host(
             name, address, self.network, self.clock.of_a_machine(), self.outages.report
         )

@@ -352,6 +352,8 @@ def run_call(future: futures.Future[Any], call: Call) -> None:
 
 def start(threads: Threads, real: Call, thread: threading.Thread) -> None:
     """Starts a thread and runs its first turn immediately, because the caller may busy-wait for it."""
+    if thread.ident is not None:
+        raise RuntimeError("threads can only be started once")
     turns = Turns(threads, thread)
     run = thread.run
     context = copy_context()
@@ -371,9 +373,9 @@ def start(threads: Threads, real: Call, thread: threading.Thread) -> None:
 def join(_: Threads, real: Call, thread: threading.Thread, timeout: float | None = None) -> None:
     """Waits for a thread's last turn, and then for its real end."""
     turns: Turns | None = getattr(thread, "kubesim_turns", None)
-    if turns is None:
+    if turns is None or turns is running():
         real(thread, timeout)
-    elif turns.ended.acquire(timeout=-1 if timeout is None else timeout):
+    elif turns.ended.acquire(timeout=-1 if timeout is None else max(timeout, 0)):
         turns.ended.release()
         real(thread)
 
@@ -393,7 +395,11 @@ def shutdown(threads: Threads, real: Call, executor: Any, wait: bool = True, *, 
 
 def sleep(_: Threads, real: Call, seconds: float) -> None:
     """Sleeps in virtual time."""
-    (real if (thread := running()) is None else thread.wait)(seconds)
+    thread = running()
+    if thread is None or seconds < 0:  # The original rejects a negative time.
+        real(seconds)
+    else:
+        thread.wait(seconds)
 
 
 def monotonic(threads: Threads, real: Callable[[], float]) -> float:

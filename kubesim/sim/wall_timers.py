@@ -13,6 +13,7 @@ from collections.abc import Callable
 from heapq import heappop, heappush
 from typing import Any
 
+from kubesim.sim.loop import WAIT_SECONDS_MAX
 from kubesim.sim.tasks import settle
 
 
@@ -95,7 +96,7 @@ class WallTimers:
         while True:
             with self._changed:
                 while not self._stopped and (not self._heap or self._heap[0][0] > wall_time()):
-                    self._changed.wait(self._heap[0][0] - wall_time() if self._heap else None)
+                    self._changed.wait(min(self._heap[0][0] - wall_time(), WAIT_SECONDS_MAX) if self._heap else None)
                 if self._stopped:
                     return
                 timer = heappop(self._heap)[2]

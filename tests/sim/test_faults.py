@@ -248,3 +248,67 @@ async def test_watch_events_can_lag_behind_responses(sim: Simulation) -> None:
     world.faults.late_events("scheduler", 0)
     assert sim.network.is_free
     assert [record.fields["verb"] for record in sim.trace.records] == ["lag", "lag"]
+
+
+async def clean_up_slowly() -> None:
+    try:
+        await asyncio.Event().wait()
+    finally:
+        await asyncio.sleep(10)
+
+
+@pytest.mark.parametrize("crash_seconds", [5, 15, 25])
+@pytest.mark.parametrize("name", ["node-1", "second"])
+async def test_a_crash_ends_a_shutdown_so_a_restart_lasts(sim: Simulation, name: str, crash_seconds: int) -> None:
+    host = sim.add_host("node-1", "10.0.0.1")
+    host.on_shutdown.append(lambda: asyncio.sleep(10))
+    host.add("first", clean_up_slowly)
+    host.add("second", clean_up_slowly, shutdown=lambda: asyncio.sleep(10))
+    host.start()
+    stop = asyncio.create_task(sim.faults.stop(name))
+    await asyncio.sleep(crash_seconds)
+    sim.faults.crash(name)
+    sim.faults.restart(name)
+    await asyncio.sleep(60)
+    assert stop.done()
+    assert sim.network.is_free
+    assert not sim.outages.present().states
+
+
+async def test_a_process_is_stopped_even_if_the_caller_does_not_wait_for_its_cleanup(sim: Simulation) -> None:
+    process = sim.add_host("node-1", "10.0.0.1").add("worker", clean_up_slowly)
+    process.start()
+    stop = asyncio.create_task(sim.faults.stop("worker"))
+    await asyncio.sleep(1)
+    stop.cancel()
+    await asyncio.sleep(60)
+    assert process.state is State.STOPPED
+
+
+async def test_a_process_outlives_the_process_that_installed_it(sim: Simulation) -> None:
+    world = World(sim)
+    host = sim.faults.hosts["node-1"]
+
+    async def install() -> None:
+        host.add("child", lambda: world.live("child")).start()
+
+    host.add("parent", install).start()
+    await asyncio.sleep(1)
+    sim.faults.crash("parent")
+    await sim.faults.stop("child")
+    assert world.written == ["goodbye from child"]
+
+
+async def test_a_probability_must_be_between_zero_and_one(sim: Simulation) -> None:
+    world = World(sim)
+    with pytest.raises(ValueError, match="between 0 and 1, not 30"):
+        sim.faults.drop("node-1", "*", 30)
+    assert world.verbs() == []
+
+
+async def test_a_host_that_is_cut_off_from_all_others_still_reaches_its_containers(sim: Simulation) -> None:
+    World(sim)
+    sim.network.attach("podnet/node-1", "node-1")
+    sim.faults.partition("node-1", "*")
+    assert sim.network.connects("node-1", "podnet/node-1")
+    assert not sim.network.connects("apiserver", "podnet/node-1")

@@ -11,6 +11,8 @@ import pytest
 
 from kubesim.sim import DeadlockError, LivelockError, SimLoop, Simulation, run
 from kubesim.sim import loop as loop_module
+from kubesim.sim.clock import wall_sleep
+from kubesim.sim.wall_timers import WallTimers
 
 SECOND = 1_000_000_000
 
@@ -265,3 +267,37 @@ def test_a_permuted_run_executes_every_callback_once_and_never_early(seed: int) 
     assert run(main, permute_seed=seed) == list(range(9))
     assert len(seen) == 27
     assert [moment for moment, _ in seen] == sorted(moment for moment, _ in seen)
+
+
+async def test_a_sleep_and_a_timeout_can_be_infinite() -> None:
+    forever = asyncio.create_task(asyncio.sleep(float("inf")))
+    async with asyncio.timeout(float("inf")):
+        await asyncio.sleep(3600)
+    assert forever.cancel()
+
+
+async def test_a_sleep_for_a_rounding_error_advances_time() -> None:
+    loop = asyncio.get_running_loop()
+    deadline = 0.1 + 0.2
+    await asyncio.sleep(0.3)
+    await asyncio.sleep(deadline - loop.time())
+    assert loop.time() >= deadline
+
+
+def test_a_slow_thread_is_not_a_deadlock(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kubesim.sim.loop.ANSWER_SECONDS_MAX", 0.001)
+    run(lambda: asyncio.to_thread(wall_sleep, 0.05))
+
+
+def test_a_distant_wall_timer_does_not_stop_the_others() -> None:
+    async def main() -> None:
+        timers = WallTimers(asyncio.get_running_loop())
+        timers.call_later(1e18, print)
+        try:
+            async with asyncio.timeout(20):
+                await asyncio.sleep(0.02)
+                await timers.sleep(0)
+        finally:
+            timers.stop()
+
+    asyncio.run(main())

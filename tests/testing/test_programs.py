@@ -300,3 +300,29 @@ def test_a_program_that_polls_without_sleeping_gets_an_error_that_names_its_requ
 
     with pytest.raises(PollingError, match='"list pods in namespace default" 50 times'):
         run(main)
+
+
+async def test_a_join_with_a_negative_timeout_returns_immediately(cluster):
+    def join_late():
+        thread = threading.Thread(target=time.sleep, args=(5,))
+        thread.start()
+        thread.join(-0.5)
+        return thread.is_alive()
+
+    assert await result_of(cluster, join_late)
+
+
+@pytest.mark.parametrize(
+    ("mistake", "message"),
+    [
+        (lambda: time.sleep(-1), "sleep length must be non-negative"),
+        (lambda: threading.current_thread().join(), "cannot join current thread"),
+        (lambda: threading.current_thread().start(), "threads can only be started once"),
+    ],
+)
+async def test_a_mistake_in_a_thread_raises_the_error_of_python(cluster, mistake, message):
+    def attempt():
+        with ThreadPoolExecutor() as pool:
+            return str(pool.submit(mistake).exception())
+
+    assert await result_of(cluster, attempt) == message
