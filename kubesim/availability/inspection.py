@@ -32,9 +32,9 @@ from kubesim.availability.workloads import (
     workload_of,
 )
 from kubesim.cluster import SimCluster
-from kubesim.cluster.waiting import nanoseconds
 from kubesim.flags.delays import extra_delays
 from kubesim.history.decision_text import format_list, format_seconds
+from kubesim.sim.loop import nanoseconds
 from kubesim.why import ClusterHistory, why
 from kubesim.why.statement import Statement
 

@@ -28,10 +28,10 @@ from kubesim.api.views import EndpointSlice
 from kubesim.availability.ports import PodPorts, client_ports
 from kubesim.availability.workloads import Workload, pods_by_workload
 from kubesim.cluster import SimCluster
-from kubesim.cluster.waiting import nanoseconds
 from kubesim.containers.container import Container
 from kubesim.containers.listening import declared_ports, follows_services
 from kubesim.history.recording import Change
+from kubesim.sim.loop import nanoseconds
 
 CLIENT = "outside"  # An endpoint of the simulated network that no partition between two hosts affects.
 

@@ -95,7 +95,7 @@ class ApiServers(ApiServerEndpoint):
 
     def servers(self) -> list[ApiServer]:
         """The running servers."""
-        return [each.server for each in self._endpoints or [self] if each.server is not None]
+        return [each.server for each in self._endpoints or [self] if each.server is not None and each.is_listening]
 
     def transport(self, source: str, limit: RateLimit | None = None) -> Transport:
         """The transport for one client at the endpoint `source`."""

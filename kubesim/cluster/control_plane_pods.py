@@ -18,6 +18,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Mapping
 from functools import partial
+from itertools import pairwise
+from pathlib import PurePosixPath
 from typing import Any
 
 import msgspec
@@ -144,7 +146,18 @@ def _words(pod: Mapping[str, Any]) -> list[str]:
 
 
 def _flags(pod: Mapping[str, Any]) -> dict[str, str]:
-    return dict(word.partition("=")[::2] for word in _words(pod) if word.startswith("-"))
+    found = {}
+    for word, next_word in pairwise([*_words(pod), ""]):
+        name, equals, text = word.partition("=")
+        if name.startswith("-"):
+            found[name] = text if equals or next_word.startswith("-") else next_word
+    return found
+
+
+def _is_etcd_manifest_broken(runtime: ContainerRuntime) -> bool:
+    """Whether etcd's manifest was removed, cannot be parsed, or has an invalid flag."""
+    is_missing = "etcd.yaml" in written_manifests(runtime) and "etcd" not in edited_manifests(runtime)
+    return is_missing or bool(manifest_error(runtime, "etcd"))
 
 
 def _database(runtime: ContainerRuntime, directory: str) -> File | None:
@@ -241,7 +254,7 @@ class ControlPlanePods:
             runs = f"kube-{process}" in running and not manifest_error(runtime, f"kube-{process}")
             if not runs and process in cluster.faults.targets():
                 cluster.faults.crash(process)
-        if manifest_error(runtime, "etcd"):
+        if _is_etcd_manifest_broken(runtime):
             self._switch_etcd(cluster, has_failed=True)
 
     def apply_edited_flags(self, programs: Iterable[str] = HOST_PATHS) -> None:
@@ -255,7 +268,7 @@ class ControlPlanePods:
             cluster.etcd.cluster.reconfigure(cluster.extra_config.etcd)
 
     def _switch_etcd(self, cluster: SimCluster, *, has_failed: bool) -> None:
-        """Stops etcd because of an invalid flag, or starts it again."""
+        """Stops etcd because its manifest is broken, or starts it again."""
         if has_failed == self._has_etcd_failed:
             return
         self._has_etcd_failed = has_failed
@@ -309,12 +322,17 @@ class ControlPlanePods:
         cluster = self._cluster
         assert cluster is not None, "it is followed"
         self._connect_etcd_programs(cluster, uid)
-        if container.name not in HOST_PATHS or f"{container.name}.yaml" not in written_manifests(
-            cluster.runtimes[self.node.name]
-        ):
+        runtime = cluster.runtimes[self.node.name]
+        if container.name not in HOST_PATHS or f"{container.name}.yaml" not in written_manifests(runtime):
             return
+        sandbox = runtime.pod_status(uid).sandbox()
+        if sandbox is not None and not sandbox.name.endswith(f"-{self.node.name}"):
+            return  # It is not a static Pod, but for example a second scheduler.
         process = container.name.removeprefix("kube-")
-        is_invalid = bool(manifest_error(cluster.runtimes[self.node.name], container.name))
+        if process == "etcd":
+            is_invalid = _is_etcd_manifest_broken(runtime)
+        else:
+            is_invalid = bool(manifest_error(runtime, container.name))
         if is_invalid and self.is_booting:
             return
         runs = container.state is ContainerState.RUNNING and not is_invalid
@@ -338,13 +356,15 @@ class ControlPlanePods:
             log.append(cluster.sim.clock.unix_ns(), STDERR, notice.encode())
 
     def _restore_etcd(self, cluster: SimCluster) -> None:
-        from kubesim.cluster.etcd_tools import snapshot_in  # A cluster starts without a shell.
+        from kubesim.cluster.etcd_tools import RESTORED, snapshot_in  # A cluster starts without a shell.
 
         runtime = cluster.runtimes[self.node.name]
         pods = (each for each in static_manifests(self.node, runtime) if each["metadata"]["name"] == "etcd")
         directory = next(map(data_directory, pods), "")
         file = _database(runtime, directory)
-        state = None if file is None or directory == self.restored_directory else snapshot_in(file.data)
+        marker = runtime.written_files.pop(f"{directory.strip('/')}/{RESTORED}", None)
+        is_new = marker is not None or directory != self.restored_directory
+        state = snapshot_in(file.data) if file is not None and is_new else None
         if state is not None and isinstance(cluster.etcd, Balancer):
             self.restored_directory = directory
             bump = cluster.etcd.cluster.store.revision + REVISIONS_BUMPED  # Also exceeds an earlier restore's bump.
@@ -393,11 +413,14 @@ def _etcd_programs(cluster: SimCluster) -> Programs:
 
 
 def data_directory(etcd: Mapping[str, Any]) -> str:
-    """The host path of etcd's --data-dir; "" if no hostPath volume is mounted there."""
+    """The host path of etcd's --data-dir; "" if it is not in a hostPath volume."""
     container = etcd["spec"]["containers"][0]
-    mounts = {each.get("mountPath"): each.get("name") for each in container.get("volumeMounts") or ()}
+    mounts = {str(each.get("mountPath")): each.get("name") for each in container.get("volumeMounts") or ()}
     paths = {each.get("name"): (each.get("hostPath") or {}).get("path") for each in etcd["spec"].get("volumes") or ()}
-    return str(paths.get(mounts.get(_flags(etcd).get("--data-dir"))) or "")
+    directory = PurePosixPath(_flags(etcd).get("--data-dir", ""))
+    mount = max(filter(directory.is_relative_to, mounts), key=len, default="")
+    path = paths.get(mounts.get(mount))
+    return str(PurePosixPath(path, directory.relative_to(mount))) if path else ""
 
 
 def _source(event: Object) -> str:

@@ -33,6 +33,7 @@ from kubesim.etcd.balancer import Balancer, current_state
 from kubesim.etcd.snapshot import StoreState
 
 DATABASE = "member/snap/db"  # In etcd's data directory.
+RESTORED = "member/snap/restored"  # Marks a restored data directory until etcd has started from it.
 ENDPOINT = "127.0.0.1:2379"
 CONNECTION_OPTIONS = "cacert= cert= endpoints= key= write-out="
 GET_OPTIONS = "keys-only limit= prefix print-value-only rev="
@@ -64,6 +65,8 @@ def etcdctl(cluster: SimCluster, shell: Shell, words: Sequence[str]) -> Program:
     if endpoint.rpartition("://")[2] not in [f"{host}:2379" for host in hosts]:
         raise NotSimulatedError(f"the endpoint {endpoint}", f"Use {ENDPOINT}.")
     match options.words:
+        case ["get" | "member" | "snapshot", *_] if is_down(cluster, endpoint):
+            program = print_result(failed(TIMEOUT))
         case ["get", key, *end] if len(end) < 2:
             program = get(cluster, shell, options, key, "".join(end))
         case ["member", "list"]:
@@ -127,7 +130,7 @@ def member_list(cluster: SimCluster, options: Options) -> Result:
 
 def endpoint_health(cluster: SimCluster, endpoint: str) -> Result:
     """Whether etcd has a quorum and no alarm."""
-    problem = "" if has_quorum(cluster) else TIMEOUT
+    problem = "" if has_quorum(cluster) and not is_down(cluster, endpoint) else TIMEOUT
     if isinstance(cluster.etcd, Balancer) and cluster.etcd.cluster.has_alarm:
         problem = problem or "Active Alarm(s): NOSPACE "
     if problem:
@@ -137,14 +140,23 @@ def endpoint_health(cluster: SimCluster, endpoint: str) -> Result:
     return Result(f"{endpoint} is healthy: successfully committed proposal: took = 0s\n")
 
 
+def is_down(cluster: SimCluster, endpoint: str) -> bool:
+    """Whether the endpoint is the address of one of several members, and that member does not run."""
+    members = {f"{address}:2379": name for name, address in member_addresses(cluster).items()}
+    name = members.get(endpoint.rpartition("://")[2])
+    return name is not None and cluster.sim.network.is_down(f"etcd/{name}")
+
+
 def is_running(cluster: SimCluster) -> bool:
     """Whether any member runs."""
-    return not isinstance(cluster.etcd, Balancer) or bool(cluster.etcd.cluster.replicas)
+    if isinstance(cluster.etcd, Balancer):
+        return bool(cluster.etcd.cluster.replicas)
+    return not cluster.sim.network.is_down(cluster.etcd.name)
 
 
 def has_quorum(cluster: SimCluster) -> bool:
     """Whether etcd can serve a linearizable read."""
-    return not isinstance(cluster.etcd, Balancer) or bool(cluster.etcd.cluster.leader)
+    return bool(cluster.etcd.cluster.leader) if isinstance(cluster.etcd, Balancer) else is_running(cluster)
 
 
 def snapshot_save(cluster: SimCluster, shell: Shell, file: str) -> Result:
@@ -182,6 +194,7 @@ def etcdutl(cluster: SimCluster, shell: Shell, words: Sequence[str]) -> Result:
         return failed(f'data-dir "{directory}" not empty or could not be read')
     for parent in reversed(database.parents):
         shell.files.make_directory(str(parent))
+    shell.files.write(str(PurePosixPath(shell.path(directory), RESTORED)), b"")
     problem = shell.files.write(str(database), content)
     return failed(problem) if problem else Result("", f'restored snapshot\t{{"data-dir": "{directory}"}}\n')
 

@@ -17,7 +17,7 @@ from operator import attrgetter
 import msgspec
 
 from kubesim.api import json_codec
-from kubesim.api.errors import ApiError, MethodNotSupportedError, NotFoundError
+from kubesim.api.errors import MethodNotSupportedError, NotFoundError
 from kubesim.api.extension import (
     DISCOVER,
     METRICS_GROUP,
@@ -29,6 +29,7 @@ from kubesim.api.resources import NODES, PODS, Resource
 from kubesim.api.selectors import parse_label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import KubeletCall, KubeletError, Request, Response
+from kubesim.apiserver.selection import SelectionPredicate
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer, Informers
 from kubesim.client.pod_groups import PodGroups
@@ -134,22 +135,14 @@ class MetricsServer:
 
     def _list(self, request: Request) -> Response:
         options = request.options
-        try:
-            selector = parse_label_selector(options.label_selector, validates_labels=True)
-        except ValueError as error:
-            raise ApiError(str(error)) from None
-        field, _, value = options.field_selector.replace("==", "=").partition("=")
+        matches = SelectionPredicate(request.resource, request.namespace, options).matches
         if request.resource == POD_METRICS and request.namespace and options.label_selector:
+            selector = parse_label_selector(options.label_selector)
             groups = self._groups.groups(request.namespace, options.label_selector, selector)
             candidates: Sequence[Stored] = self._groups.pods(request.namespace, groups)
         else:
             candidates = self._source(request.resource).list(request.namespace)
-        found = [
-            about
-            for about in candidates
-            if selector.matches(about.object["metadata"].get("labels"))
-            and (field not in ("metadata.name", "metadata.namespace") or getattr(about, field[9:]) == value)
-        ]
+        found = [about for about in candidates if matches is None or matches(about.object)]
         found.sort(key=attrgetter("key"))
         items = [metrics for about in found if (metrics := self._metrics(request.resource, about)) is not None]
         return Response(200, items=items)
@@ -161,6 +154,8 @@ class MetricsServer:
         """The NodeMetrics or PodMetrics of a Node or Pod, None if there are none."""
         if resource == NODE_METRICS:
             sample = self._of_nodes.get(about.name)
+        elif about.object["status"].get("phase") != "Running":
+            return None
         else:
             sample = self._of_pods.get(about.object["spec"].get("nodeName", ""), {}).get(about.uid)
         if sample is None:

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Sequence
 from functools import partial
 
@@ -16,7 +15,7 @@ from kubesim.cluster.control_plane_pods import flag_notices
 from kubesim.cluster.etcd_tools import etcd_programs
 from kubesim.cluster.sim_cluster import SimCluster
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.program import Await, Program, Sleep
+from kubesim.containers.program import ERR, Await, Program, Sleep, Write
 from kubesim.containers.shell import Interpreter
 from kubesim.containers.shell.files import Files, Volume
 from kubesim.containers.shell.shell import Shell
@@ -54,7 +53,7 @@ async def run_shell(cluster: SimCluster, node: NodeConfig, words: list[str], ses
 
     async def keep_looking() -> None:
         while True:
-            await asyncio.sleep(LOOK_SECONDS)
+            await cluster.sim.loop.sleep_period(LOOK_SECONDS)
             look_at_manifests()
 
     async with Tasks(f"shell/{node.name}") as tasks:
@@ -93,6 +92,9 @@ def systemctl(cluster: SimCluster, node: NodeConfig, tasks: Tasks, shell: Shell,
         return 0
     if verb not in ("start", "stop", "restart", "enable") or len(units) != 1 or units[0] not in NAMES:
         return (yield from systemctl_of(cluster.runtimes[node.name].journal)(shell, words))
+    if process not in cluster.faults.targets():
+        yield Write(ERR, f"Failed to {verb} kubelet.service: Unit kubelet.service not found.\n".encode())
+        return 5
     if verb in ("stop", "restart") and cluster.running(process) is not None:
         # Polling would take virtual time, which does not pass in a paused cluster.
         yield Await(lambda: tasks.spawn(cluster.faults.stop(process), "stop"))

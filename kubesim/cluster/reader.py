@@ -11,7 +11,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Options
 from kubesim.apiserver import ApiServer
 from kubesim.client.client import Client, ListResult
-from kubesim.client.observer import Observer, kind_name
+from kubesim.client.observer import BUILT_IN_KINDS, Observer, kind_name
 
 READY_CONDITIONS = ("Ready", "Available", "Complete")
 
@@ -72,7 +72,8 @@ class ClusterReader:
         """Whether `resource` has at least one object, and all of them are ready.
 
         An object is ready if its Ready, Available or Complete condition is True. Without such a condition,
-        `status.readyReplicas` must equal `spec.replicas`. `status.observedGeneration`, if set, must be current.
+        `status.readyReplicas` must equal `spec.replicas`, and a DaemonSet needs all its Pods to be ready.
+        `status.observedGeneration`, if set, must be current.
         """
         found = self.all(resource)
         return bool(found) and all(is_ready(stored.object) for stored in found)
@@ -88,14 +89,17 @@ class ClusterReader:
         options = Options(resource_version=str(revision), resource_version_match="Exact")
         return await self.client.list(resource, namespace, options)
 
-    def _belongs_to(self, obj: Object, owner: str) -> bool:
-        """Whether an object of that name owns this one, or one of its owners."""
+    def _belongs_to(self, obj: Object, owner: str, visited: tuple[str, ...] = ()) -> bool:
+        """Whether an object of that name owns this one, or one of its owners. `visited` has UIDs, to end a cycle."""
         for reference in obj["metadata"].get("ownerReferences") or ():
-            if reference["name"] == owner:
+            name = reference["name"]
+            if name == owner:
                 return True
-            key = f"{obj['metadata'].get('namespace', '')}/{reference['name']}"
-            above = self.observer.latest.get(reference["kind"], {}).get(key)
-            if above is not None and above.uid == reference["uid"] and self._belongs_to(above.object, owner):
+            known = self.observer.latest.get(reference["kind"], {})
+            above = known.get(f"{obj['metadata'].get('namespace', '')}/{name}") or known.get(name)
+            if above is None or above.uid != reference["uid"] or above.uid in visited:
+                continue
+            if self._belongs_to(above.object, owner, (*visited, above.uid)):
                 return True
         return False
 
@@ -116,4 +120,9 @@ def is_ready(obj: Object) -> bool:
     statuses = [found for kind in READY_CONDITIONS if (found := condition(obj, kind).get("status"))]
     if statuses:
         return "True" in statuses
-    return bool(status.get("readyReplicas", 0) == (obj.get("spec") or {}).get("replicas", 0))
+    if "desiredNumberScheduled" in status:
+        return "observedGeneration" in status and status.get("numberReady") == status["desiredNumberScheduled"]
+    if (replicas := (obj.get("spec") or {}).get("replicas")) is not None:
+        return bool(status.get("readyReplicas", 0) == replicas)
+    needs_condition = obj.get("kind") in ("Pod", "Node", "Job") or obj.get("kind") not in BUILT_IN_KINDS
+    return not needs_condition and status.get("phase") != "Pending"

@@ -43,7 +43,7 @@ from kubesim.cluster.apiservers import APISERVER, ApiServers
 from kubesim.cluster.disabled import checked_names
 from kubesim.cluster.idle import restrict_skips
 from kubesim.cluster.reader import ClusterReader
-from kubesim.cluster.waiting import STALLED_SECONDS, Waiter, nanoseconds
+from kubesim.cluster.waiting import STALLED_SECONDS, Waiter
 from kubesim.controllers import ALL_CONTROLLERS, ALLOCATING_CONTROLLERS, ControllerManager
 from kubesim.etcd.balancer import Etcd, make_etcd
 from kubesim.flags.delays import extra_delays
@@ -58,6 +58,8 @@ from kubesim.scheduler import Scheduler, SchedulerConfiguration
 from kubesim.scheduler.config.configuration import LEASE_NAME, LEASE_NAMESPACE
 from kubesim.sim import Chance, Host, Process, Simulation, resume
 from kubesim.sim.clock import VIRTUAL_EPOCH
+from kubesim.sim.faults import remove_endpoint
+from kubesim.sim.loop import nanoseconds
 from kubesim.sim.trace import Origin
 
 CONTROL_PLANE = "control-plane"
@@ -235,7 +237,6 @@ class SimCluster(ClusterReader):
 
     def add_node(self, node: NodeConfig) -> None:
         """Adds the node that `node` configures and powers it on. Its kubelet registers the Node object."""
-        assert node.name not in self.faults.hosts, "host names are unique"
         node = self._with_flags(with_distinct_addresses((*self.nodes, node))[-1])
         self._build_node(node)
         self.nodes = (*self.nodes, node)
@@ -251,10 +252,12 @@ class SimCluster(ClusterReader):
         if not all(process.is_running for process in host.processes.values()):
             self.faults.removed_while_down.add(name)
         await host.stop()
+        if self.faults.hosts.get(name) is not host:
+            return  # Another call has removed it in the meantime.
+        if host.is_on:
+            host.crash()  # It was restarted during the shutdown.
         for endpoint in (*host.processes, name):
-            self._components.pop(endpoint, None)
-            self.sim.network.detach(endpoint)
-            self.sim.network.bring_up(endpoint)  # Clears the down state of the removed endpoint.
+            self._forget(endpoint)
         self.pod_network.remove_machine(name)
         del self.faults.hosts[name]
         self.sim.outages.report(dict.fromkeys((name, *host.processes), "removed"))
@@ -362,6 +365,8 @@ class SimCluster(ClusterReader):
                 instance are checked like those of the built-in components.
             host: The host to run on: the control plane or a node's name.
         """
+        if name in self._components and self.running(name) is not None:
+            raise ValueError(f'a component named "{name}" is already running; choose another name')
         machine = self.faults.hosts[host]
         self._install(machine, name, lambda: make(self.client_for(name, ADMIN)))
         machine.processes[name].start()
@@ -377,12 +382,14 @@ class SimCluster(ClusterReader):
         process = self.faults.find(name)
         assert isinstance(process, Process), "use remove_node to remove a node"
         await process.stop()
+        self._forget(name)
         del process.host.processes[name]
         self.sim.outages.report({name: "removed"})
+
+    def _forget(self, name: str) -> None:
         self._added.pop(name, None)
         self._components.pop(name, None)
-        self.sim.network.detach(name)
-        self.sim.network.bring_up(name)
+        remove_endpoint(self.faults, self.sim.network, name)
 
     def handle(self, request: Request) -> Coroutine[Any, Any, Response]:
         """Sends `request` to a running API server and returns the response."""
@@ -452,6 +459,7 @@ class SimCluster(ClusterReader):
         client = self.client_for("scheduler", credential, field_manager="kube-scheduler", is_built_in=True)
         election = self.extra_config.scheduler
         elects = self.scheduler_configuration.leader_elect and election.leader_elect
+        elects = elects and "leader-election" not in self.without
         config = replace(self.scheduler_configuration, leader_elect=elects, election=election)
         config = replace(config, lease_namespace=LEASE_NAMESPACE, lease_name=LEASE_NAME)  # RBAC allows only this Lease.
         return Scheduler(sim, client, config=config)

@@ -9,9 +9,12 @@ from types import CoroutineType, GeneratorType
 
 from kubesim.api.resources import LEASES
 from kubesim.client.observer import Change, Observer, is_heartbeat
-from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation, StalledError
+from kubesim.sim import Simulation, StalledError
+from kubesim.sim.loop import nanoseconds
+from kubesim.sim.tasks import settle
 
 STALLED_SECONDS = 30 * 60
+HEARTBEAT_REQUESTS = (" leases", " nodes/status")  # The endings of `Origin.request`.
 
 
 class NotReachedError(Exception):
@@ -41,12 +44,14 @@ class Waiter:
         Raises NotReachedError after `timeout_seconds`. Raises StalledError if only heartbeats were written for
         `stalled_seconds` and no component waits for a deadline, because the condition would then never become true.
         """
-        stalled_seconds = min(stalled_seconds, timeout_seconds)  # It may be infinite.
-        reached = asyncio.get_running_loop().create_future()
+        reached: asyncio.Future[Exception | None] = self.sim.loop.create_future()
 
         def ask(_: Change) -> None:
-            if not reached.done() and is_true(holds()):
-                reached.set_result(None)
+            try:
+                if not reached.done() and is_true(holds()):
+                    reached.set_result(None)
+            except Exception as error:  # It belongs to the caller, and must not interrupt the observer.
+                reached.set_result(error)
 
         unsubscribe = self.observer.listen(ask, needs_heartbeats=needs_heartbeats)
         started_ns = self.sim.clock.now_ns()
@@ -54,7 +59,7 @@ class Waiter:
         try:
             while not (reached.done() or is_true(holds())):
                 now_ns = self.sim.clock.now_ns()  # Integers, because a remainder of 1e-12 s would never elapse.
-                quiet_since_ns = max(started_ns, self._last_change_ns)
+                quiet_since_ns = self._quiet_since_ns(started_ns)
                 stalled_ns = quiet_since_ns + nanoseconds(stalled_seconds)
                 if now_ns >= deadline_ns:
                     raise NotReachedError(f"timed out after {timeout_seconds:g} virtual seconds waiting for {what}")
@@ -68,6 +73,8 @@ class Waiter:
                         await asyncio.shield(reached)
         finally:
             unsubscribe()
+        if reached.done() and (error := reached.result()) is not None:
+            raise error
 
     async def settle(self, quiet_seconds: float = 30, *, timeout_seconds: float = 3600) -> None:
         """Waits until only heartbeats have been written for `quiet_seconds`."""
@@ -75,10 +82,20 @@ class Waiter:
         clock = self.sim.clock
         quiet_ns = nanoseconds(quiet_seconds)
         deadline_ns = clock.now_ns() + nanoseconds(timeout_seconds)
-        while (rest_ns := self._last_change_ns + quiet_ns - clock.now_ns()) > 0:
+        while (rest_ns := self._quiet_since_ns(clock.now_ns() - quiet_ns) + quiet_ns - clock.now_ns()) > 0:
             if clock.now_ns() >= deadline_ns:
                 raise NotReachedError(f"the cluster was never quiet for {quiet_seconds:g} seconds")
             await asyncio.sleep(min(rest_ns, deadline_ns - clock.now_ns()) / 1e9)
+
+    def _quiet_since_ns(self, earliest_ns: int) -> int:
+        """The time of the last write that was not a heartbeat, or `earliest_ns` if that is later."""
+        since_ns = max(earliest_ns, self._last_change_ns)
+        for origin in reversed(self.sim.trace.origins.values()):  # The observer does not watch every kind.
+            if origin.time_ns <= since_ns:
+                break
+            if not origin.request.endswith(HEARTBEAT_REQUESTS):
+                return origin.time_ns
+        return since_ns
 
     def _next_deadline_ns(self, end_ns: int) -> int | None:
         """The next time before `end_ns` that a component waits for, as the CronJob controller does."""
@@ -89,7 +106,7 @@ class Waiter:
     async def _instant_over(self) -> None:
         """Waits until the current instant has no more work and all its writes have been published."""
         over = self.sim.loop.create_future()
-        self.sim.loop.call_at_ns(self.sim.loop.now_ns, over.set_result, None)
+        self.sim.loop.call_at_ns(self.sim.loop.now_ns, settle, over)
         await over
         self.observer.flush()
 
@@ -106,8 +123,3 @@ def is_true(result: object) -> bool:
     if isinstance(result, GeneratorType):
         raise TypeError("the condition returned a generator, which is always true; pass it to `all` or `any`")
     return bool(result)
-
-
-def nanoseconds(seconds: float) -> int:
-    """Converts seconds to nanoseconds, the unit of the loop's clock."""
-    return round(seconds * NANOSECONDS_PER_SECOND)

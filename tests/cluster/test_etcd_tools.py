@@ -8,9 +8,11 @@ from contextlib import asynccontextmanager
 
 from kubesim.api.session import session_pair
 from kubesim.cluster import SimCluster
-from kubesim.cluster.control_plane_pods import ControlPlanePods
+from kubesim.cluster.control_plane_pods import ControlPlanePods, data_directory
 from kubesim.cluster.node_shell import run_shell
+from kubesim.cluster.single_etcd import switch_single_etcd
 from kubesim.kubelet import default_nodes
+from kubesim.kubelet.node_files import MANIFESTS
 
 
 @asynccontextmanager
@@ -117,3 +119,70 @@ async def test_a_restart_of_the_kubelet_names_the_settings_that_have_no_effect()
             ("mkdir -p /etc/default; echo A=--max-pods=5 > /etc/default/kubelet", "/etc/default/kubelet (--max-pods)"),
         ):
             assert f"the changes to {named} have no effect" in await on_node(cluster, f"{edit}; {restart}")
+
+
+async def test_etcdctl_fails_while_a_single_member_is_stopped() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        switch_single_etcd(cluster, is_on=False)
+        for command in ("endpoint health", "get a", "member list", "snapshot save /tmp/a"):
+            assert "context deadline exceeded" in await on_node(cluster, f"etcdctl {command}")
+
+
+async def test_the_endpoint_of_a_crashed_member_is_unhealthy() -> None:
+    async with cluster_with_etcd_pod(members=3) as cluster:
+        cluster.faults.crash("etcd-2")
+        await cluster.run_for(5)
+        for name, state in (("etcd-1", "is healthy"), ("etcd-2", "is unhealthy")):
+            address = cluster.faults.hosts[name].address
+            assert state in await on_node(cluster, f"etcdctl --endpoints=https://{address}:2379 endpoint health")
+
+
+async def test_etcd_stops_while_its_manifest_is_missing() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        await on_node(cluster, f"mv {MANIFESTS}/etcd.yaml /root/; sleep 5")
+        assert cluster.sim.network.is_down(cluster.etcd.name)
+        await on_node(cluster, f"mv /root/etcd.yaml {MANIFESTS}/; sleep 30")
+        await cluster.kubectl.run("create configmap a")
+
+
+async def test_a_snapshot_can_be_restored_into_the_same_directory_again() -> None:
+    async with cluster_with_etcd_pod(members=3) as cluster:
+        await on_node(cluster, "etcdctl snapshot save /root/a")
+        restore = "rm -rf /var/lib/etcd; etcdutl snapshot restore /root/a --data-dir /var/lib/etcd"
+        for script, restores in ((restore, 1), ("true", 1), (restore, 2)):
+            await on_node(cluster, f"mv {MANIFESTS}/etcd.yaml /root/; sleep 5; {script}")
+            await on_node(cluster, f"mv /root/etcd.yaml {MANIFESTS}/; sleep 30")
+            assert sum(record.event == "etcd_restored" for record in cluster.sim.trace.records) == restores
+
+
+def test_the_data_directory_can_be_anywhere_in_a_volume() -> None:
+    for flag, expected in (
+        ("--data-dir=/data", "/host"),
+        ("--data-dir=/data/restored", "/host/restored"),
+        ("--data-dir=/data/", "/host"),
+        ("--data-dir /data", "/host"),
+        ("--data-dir=/database", ""),
+    ):
+        container = {"command": ["etcd", *flag.split()], "volumeMounts": [{"name": "a", "mountPath": "/data"}]}
+        spec = {"containers": [container], "volumes": [{"name": "a", "hostPath": {"path": "/host"}}]}
+        assert data_directory({"spec": spec}) == expected
+
+
+async def test_another_container_with_the_name_of_a_component_does_not_stop_it() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        await on_node(cluster, f"sed -i s/v=3/v=4/ {MANIFESTS}/kube-scheduler.yaml; sleep 30")
+        assert cluster.running("scheduler")
+        await cluster.kubectl.run("run kube-scheduler --image=busybox --restart=Never -- true")
+        await cluster.run_for(20)
+        assert cluster.running("scheduler")
+
+
+async def test_idle_time_is_skipped_while_a_shell_is_open() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        await on_node(cluster, "sleep 300")
+        assert cluster.sim.loop.idle.skips
+
+
+async def test_systemctl_reports_a_disabled_kubelet() -> None:
+    async with SimCluster(1, without=["kubelet"]) as cluster:
+        assert "Unit kubelet.service not found" in await on_node(cluster, "systemctl start kubelet")

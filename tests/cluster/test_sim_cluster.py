@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
+from types import SimpleNamespace
+
 import pytest
 
 from kubesim.api.errors import ExpiredError
-from kubesim.api.resources import DEPLOYMENTS, NODES, PODS
+from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, JOBS, LEASES, NODES, PODS
 from kubesim.api.stored import Object
+from kubesim.client.informer import Informers
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.kubelet import NodeConfig
+from kubesim.scheduler import SchedulerConfiguration
 from kubesim.sim import Simulation, StalledError, UnknownTargetError, run
 
 WEB = "create deployment web --image=nginx --replicas=3"
@@ -188,3 +193,105 @@ async def test_components_create_their_own_objects_again() -> None:
             await cluster.kubectl.run(f"delete {objects}")
             await cluster.run_for(seconds)
             assert await cluster.kubectl.run(f"get {objects}")
+
+
+def idle_component(cluster: SimCluster):
+    return lambda client: SimpleNamespace(informers=Informers(cluster.sim, client), run=asyncio.Event().wait)
+
+
+async def test_the_network_faults_of_a_removed_node_or_component_end(cluster: SimCluster) -> None:
+    cluster.add("agent", idle_component(cluster))
+    cluster.faults.pause("agent")
+    cluster.faults.partition("node-3", "control-plane")
+    cluster.faults.late_events("kubelet/node-3", 1)
+    cluster.faults.slow("node-1", "node-2", 1, one_way=True)
+    await cluster.remove("agent")
+    await cluster.remove_node("node-3")
+    assert list(cluster.sim.network.links()) == [("node-1", "node-2")]
+
+
+async def test_a_component_is_removed_with_its_node() -> None:
+    async with SimCluster(1) as cluster:
+        cluster.add("agent", idle_component(cluster), host="node-1")
+        await cluster.remove_node("node-1")
+
+
+async def test_two_removals_of_a_node_can_overlap() -> None:
+    async with SimCluster(1) as cluster:
+        await asyncio.gather(cluster.remove_node("node-1"), cluster.remove_node("node-1"))
+        assert not cluster.nodes
+
+
+async def test_a_component_cannot_take_the_name_of_a_running_one(cluster: SimCluster) -> None:
+    with pytest.raises(ValueError, match='"scheduler" is already running'):
+        cluster.add("scheduler", idle_component(cluster))
+
+
+@pytest.mark.parametrize("name", ["a", "control-plane"])
+async def test_a_node_cannot_take_the_name_of_another_host(name: str) -> None:
+    with pytest.raises(ValueError, match=f'already has a host named "{name}"'):
+        SimCluster([NodeConfig(name="a"), NodeConfig(name=name)])
+
+
+async def test_a_crashed_api_server_is_not_listed_as_running() -> None:
+    async with SimCluster(0) as cluster:
+        cluster.faults.crash("apiserver")
+        await cluster.run_for(1)
+        assert cluster.apiservers == []
+
+
+async def test_leader_election_can_be_disabled_for_a_configured_scheduler() -> None:
+    configuration = SchedulerConfiguration(leader_elect=True)
+    async with SimCluster(0, without=["leader-election"], scheduler=configuration) as cluster:
+        await cluster.run_for(1)
+        assert cluster.get(LEASES, "kube-system/kube-scheduler") is None
+
+
+async def test_workloads_are_not_ready_before_their_pods_are_scheduled() -> None:
+    cluster = SimCluster(1)
+    await cluster.start(off=["scheduler"])
+    labels = {"app": "a"}
+    spec = {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": POD["spec"]}}
+    await cluster.apply({"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "a"}, "spec": spec})
+    await cluster.kubectl.run("create job a --image=busybox -- true")
+    await cluster.run_for(1)
+    assert [each.kind for each in (PODS, JOBS, DAEMON_SETS) if cluster.all_ready(each)] == []
+    cluster.faults.restart("scheduler")
+    await cluster.run_until(lambda: cluster.all_ready(JOBS) and cluster.all_ready(DAEMON_SETS))
+    await cluster.stop()
+
+
+async def test_owners_can_be_cluster_scoped_and_form_a_cycle() -> None:
+    def owned_by(owner) -> Object:
+        reference = {"apiVersion": "v1", "kind": "Node", "name": owner.name, "uid": owner.uid}
+        return {"metadata": {"ownerReferences": [reference]}}
+
+    async with SimCluster(2) as cluster:
+        first, second = cluster.all(NODES)
+        await cluster.apply(POD)
+        await cluster.client.patch(PODS, "hello", owned_by(first), "default")
+        await cluster.client.patch(NODES, first.name, owned_by(second))
+        await cluster.client.patch(NODES, second.name, owned_by(first))
+        await cluster.run_for(1)
+        assert [len(cluster.pods(owner)) for owner in ("node-2", "web")] == [1, 0]
+
+
+async def test_settle_counts_writes_of_every_kind(cluster: SimCluster) -> None:
+    await cluster.settle(10)
+    for command in ("create configmap a", "create secret generic a", "label node node-1 a=b"):
+        began_ns = cluster.sim.clock.now_ns()
+        await cluster.kubectl.run(command)
+        await cluster.settle(5)
+        assert cluster.sim.clock.now_ns() - began_ns == 5 * 10**9, command
+
+
+async def test_a_wait_can_have_an_infinite_timeout(cluster: SimCluster) -> None:
+    await cluster.apply(POD)
+    await cluster.run_until(lambda: running(cluster) == 1, timeout_seconds=float("inf"))
+    await cluster.settle(1, timeout_seconds=float("inf"))
+
+
+async def test_run_until_raises_the_error_of_its_condition(cluster: SimCluster) -> None:
+    await cluster.apply(POD)
+    with pytest.raises(KeyError):
+        await cluster.run_until(lambda: any(pod.object["missing"] for pod in cluster.all(PODS)))

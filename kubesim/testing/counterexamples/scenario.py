@@ -11,7 +11,6 @@ from kubesim.api import yaml_writer
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.cluster.waiting import nanoseconds
 from kubesim.history.recording.facts import pod_state
 from kubesim.interop.realcluster.plan import NOT_MARKED, why_not_replayable
 from kubesim.kubelet import NodeConfig, default_nodes
@@ -21,6 +20,7 @@ from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.schema import ClusterSpec, NodeSpec
 from kubesim.lessons.scenario.state_facts import ZONE, facts_of
 from kubesim.sim import run
+from kubesim.sim.loop import nanoseconds
 from kubesim.testing.counterexamples.journal import Journal
 from kubesim.testing.counterexamples.naming import Failure
 from kubesim.testing.tested_cluster import TestedCluster
