@@ -87,14 +87,14 @@ class CertificateSigningController(Controller):
 
     async def _run_cleaner(self) -> None:
         while True:
-            await self.sim.loop.sleep_period(CLEAN_SECONDS, lambda: len(self._requests) == 0)
             for stored in self._requests.list():
                 if is_past_deadline(stored.view(CertificateSigningRequest), self.sim.clock.unix_seconds()):
                     try:
                         with self.decide(stored, EXPIRED()):
                             await self.client.delete(REQUESTS, stored.name)
                     except (ApiError, TransportError) as error:
-                        self._handle_error(stored.key, error)
+                        self.sim.trace.emit("reconcile_failed", controller=self.name, key=stored.key, error=str(error))
+            await self.sim.loop.sleep_period(CLEAN_SECONDS, lambda: len(self._requests) == 0)
 
 
 def is_past_deadline(request: CertificateSigningRequest, now: float) -> bool:

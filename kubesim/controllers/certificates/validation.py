@@ -65,10 +65,14 @@ def parse_subject(pem: bytes) -> Subject:
     """Reads the identity from a PEM-encoded request. Raises ValueError if the request is invalid."""
     from cryptography import x509  # Slow to import, and missing in the browser version.
 
-    request = x509.load_pem_x509_csr(pem)
+    try:
+        request = x509.load_pem_x509_csr(pem)
+        values = [each.value for each in request.extensions]
+    except (x509.InvalidVersion, x509.DuplicateExtension, x509.UnsupportedGeneralNameType) as error:
+        raise ValueError(str(error)) from error
     common_names = request.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)
     organizations = request.subject.get_attributes_for_oid(x509.NameOID.ORGANIZATION_NAME)
-    extensions = [each.value for each in request.extensions if isinstance(each.value, x509.SubjectAlternativeName)]
+    extensions = [value for value in values if isinstance(value, x509.SubjectAlternativeName)]
     present = [type(name) for extension in extensions for name in extension]
     types = {"DNS": x509.DNSName, "Email": x509.RFC822Name, "IP": x509.IPAddress, "URI": x509.UniformResourceIdentifier}
     return Subject(

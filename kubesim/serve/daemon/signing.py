@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 KEY_BITS = 2048
 EXPONENT = 65537
 BACKDATED = timedelta(minutes=5)
+SHORT_LIVED_SECONDS = 8 * 3600  # Backdating does not count against a lifetime shorter than this.
 PURPOSES = {  # By their names in `ExtendedKeyUsageOID`.
     "server auth": "SERVER_AUTH",
     "client auth": "CLIENT_AUTH",
@@ -126,7 +127,8 @@ class Authority:
         if not request.is_signature_valid:
             raise ValueError("the signature of the request is not valid")
         now = wall_now()
-        ends = min(now - BACKDATED + timedelta(seconds=seconds), pair.certificate.not_valid_after_utc)
+        counted_from = now if seconds < SHORT_LIVED_SECONDS else now - BACKDATED
+        ends = min(counted_from + timedelta(seconds=seconds), pair.certificate.not_valid_after_utc)
         identifier = pair.certificate.extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value
         builder = (
             x509.CertificateBuilder()

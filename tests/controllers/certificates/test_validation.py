@@ -1,5 +1,6 @@
 """What the built-in signers accept, and when a CertificateSigningRequest is deleted."""
 
+import asyncio
 from base64 import b64decode, b64encode
 from datetime import UTC, datetime
 
@@ -22,6 +23,8 @@ from kubesim.controllers.certificates.validation import (
     parse_subject,
     validate_request,
 )
+from kubesim.sim import Tasks
+from tests.controllers.harness import Harness, make
 from tests.controllers.requests import create
 
 NODE = Subject("system:node:a", ["system:nodes"], [])
@@ -104,3 +107,18 @@ async def test_an_approved_request_is_signed_or_marked_as_failed(sim, plane):
         assert b64decode((await cluster.get(CSRS, "good"))["status"]["certificate"]).decode() == certificate
         failed = (await cluster.get(CSRS, "bad"))["status"]["conditions"][-1]
         assert (failed["type"], failed["reason"]) == ("Failed", "SignerValidationFailure")
+
+
+def test_a_request_of_an_unknown_version_is_invalid():
+    begin, *lines, end = make_request("jane", ["a.example"]).encode().splitlines()
+    version_3 = b64decode(b"".join(lines)).replace(b"\x02\x01\x00", b"\x02\x01\x02", 1)
+    with pytest.raises(ValueError, match="version"):
+        parse_subject(b"\n".join([begin, b64encode(version_3), end]))
+
+
+async def test_old_requests_are_deleted_when_the_controller_starts(sim):
+    test = Harness(sim, CertificateSigningController, make("CertificateSigningRequest", "jane", age=25 * HOUR))
+    async with Tasks("test") as tasks:
+        test.controller.background(tasks)
+        await asyncio.sleep(1)
+    assert test.writes == ["delete CertificateSigningRequest jane"]
