@@ -187,13 +187,15 @@ class DeploymentController(Controller):
         """Updates the status. If it is unchanged, requeues the Deployment for its progress deadline."""
         is_changed = await rollout.sync_status(check_progress=True)
         seconds = progress.seconds_until_deadline(rollout.deployment, self.sim.clock.unix_seconds())
-        self._decide_progress(rollout, decide_progress(rollout, seconds))
+        deadline = decide_progress(rollout, seconds)
+        self._decide_progress(rollout, deadline)
         if is_changed or seconds is None:
             return
-        if seconds < SKEW_SECONDS:
-            self.queue.add_rate_limited(rollout.deployment.key)
-        else:
+        if seconds >= SKEW_SECONDS:
             self.queue.add_after(rollout.deployment.key, seconds + SKEW_SECONDS)
+        elif deadline is not None:
+            # A finished rollout cannot time out. Upstream requeues it too, endlessly while a Pod is unavailable.
+            self.queue.add_rate_limited(rollout.deployment.key)
 
     def _decide_progress(self, rollout: Rollout, decision: Decision | None) -> None:
         if decision is None:

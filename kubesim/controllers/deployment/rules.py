@@ -162,8 +162,8 @@ COMPLETE = Rule(
     "{replica_set} (revision {revision}). Only a change to spec.template starts a rollout; a changed ConfigMap or "
     "Secret, or a new image under the same tag, does not.{paused:? The Deployment is paused, so such a change would "
     "wait.|}",
-    remedy="To replace the Pods, change spec.template or run `kubectl rollout restart deployment/{name} -n "
-    "{namespace}`.",
+    remedy="To replace the Pods, {paused:?resume the Deployment, and then |}change spec.template or run `kubectl "
+    "rollout restart deployment/{name} -n {namespace}`.",
     controlled_by="spec.template",
 )
 CREATE_FAILED = Rule(

@@ -35,7 +35,7 @@ def progressing_condition(deployment: Stored) -> DeploymentCondition | None:
     return next((condition for condition in conditions if condition.type == PROGRESSING), None)
 
 
-def make_condition(type_: str, status: str, reason: str, message: str, now: str) -> Object:
+def make_condition(type_: str, status: str, reason: str, message: str, now: str | None) -> Object:
     """Returns a condition with both timestamps set to `now`."""
     return {
         "type": type_,
@@ -113,7 +113,7 @@ def with_progress(deployment: Stored, status: Object, new: Stored | None, now: s
     elif deployment_progressing(old, counts):
         condition = make_condition(PROGRESSING, "True", REPLICA_SET_UPDATED, f"{subject} is progressing.", now)
         if current is not None and current.status == "True":
-            condition["lastTransitionTime"] = current.last_transition_time
+            condition["lastTransitionTime"] = current.last_transition_time or None
         # Remove the old condition, so that lastUpdateTime advances even if the reason is the same.
         conditions = remove_condition(conditions, PROGRESSING)
     elif deployment_timed_out(deployment, current, unix_seconds):
@@ -130,7 +130,7 @@ def with_replica_failure(status: Object, sets: Sequence[Stored], new: Stored | N
     for stored in candidates:
         for failure in stored.view(ReplicaSet).status.conditions:
             if failure.type == REPLICA_FAILURE:
-                since = failure.last_transition_time
+                since = failure.last_transition_time or None
                 condition = make_condition(REPLICA_FAILURE, failure.status, failure.reason, failure.message, since)
                 return with_conditions(status, set_condition(status["conditions"], condition))
     return with_conditions(status, remove_condition(status["conditions"], REPLICA_FAILURE))
@@ -180,6 +180,8 @@ def has_progress_deadline(deployment: Stored) -> bool:
 
 def deadline_of(deployment: Stored, progressing: DeploymentCondition) -> float:
     """Returns the Unix time at which the rollout times out unless it makes progress."""
+    if not progressing.last_update_time:
+        return 0.0  # Another client wrote the condition. A missing time counts as long ago.
     seconds = deployment.view(Deployment).spec.progress_deadline_seconds or 0
     return parse_timestamp(progressing.last_update_time) + seconds
 

@@ -352,3 +352,25 @@ async def test_an_orphan_enqueues_a_deployment_only_if_it_has_labels(sim, labels
     selector = {"matchExpressions": [{"key": "canary", "operator": "DoesNotExist"}]}
     test = harness(sim, deployment(selector=selector))
     assert test.put(edit(replica_set(1, owner=None), labels=labels)) == delays
+
+
+async def test_unavailable_pods_long_after_a_rollout_cause_no_further_syncs(sim):
+    finished = {"type": "Progressing", "status": "True", "reason": "NewReplicaSetAvailable", "lastUpdateTime": ago(700)}
+    test = harness(sim, deployment(status=COMPLETE | {"conditions": [finished]}), replica_set(9, 4, 3))
+    await test.sync()
+    test.deliver()
+    assert (await test.sync(), test.requeues) == ([], set())
+
+
+@pytest.mark.parametrize(("available", "reason"), [(0, "ProgressDeadlineExceeded"), (1, "ReplicaSetUpdated")])
+async def test_conditions_that_a_client_wrote_need_no_timestamps(sim, available, reason):
+    status = {"replicas": 4, "updatedReplicas": 4, "conditions": [{"type": "Progressing", "status": "True"}]}
+    failure = {"conditions": [{"type": "ReplicaFailure", "status": "True"}]}
+    test = harness(sim, deployment(status=status), replica_set(9, 4, available, status=failure))
+    await test.sync()
+    _, progressing, copied = test.status["conditions"]
+    assert progressing["reason"] == reason
+    assert progressing["lastTransitionTime"] != ""
+    assert copied["lastTransitionTime"] is None
+    test.deliver()
+    assert await test.sync() == []
