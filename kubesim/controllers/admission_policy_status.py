@@ -2,6 +2,7 @@
 
 The warnings do not affect how the policy is enforced. CEL and the schemas are part of the API server's package, which
 controllers do not import, so the check is passed in as `ControllerContext.check_policy`.
+Left out: upstream writes the status with server-side apply, as the field manager `validatingadmissionpolicy-status`.
 Upstream: pkg/controller/validatingadmissionpolicystatus.
 """
 

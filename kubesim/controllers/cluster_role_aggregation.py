@@ -54,8 +54,8 @@ class ClusterRoleAggregationController(Controller):
             matches = label_selector(selector)
             for other in sorted(self._roles.list(), key=lambda stored: stored.name):
                 if other.name != role.name and matches.matches(other.metadata.labels):
-                    rules += [rule for rule in other.object.get("rules") or () if rule not in rules]
-        return rules
+                    rules += other.object.get("rules") or ()
+        return [rule for position, rule in enumerate(rules) if rules.index(rule) == position]  # Without duplicates.
 
     def _enqueue_all(self, _role: Stored) -> None:
         """Enqueues all aggregated ClusterRoles. There are few, and any of them may select the changed role."""
@@ -74,7 +74,7 @@ AGGREGATE = Rule(
     "clusterrole.aggregate",
     Effect.ACTS,
     brief="copies {rules:#rule} from the selected ClusterRoles",
-    text="The aggregation controller replaced the rules of ClusterRole {name} with the {rules:#rule} of the "
-    "ClusterRoles that its aggregationRule selects. Direct edits are overwritten.",
+    text="The aggregation controller copied {rules:#rule} to ClusterRole {name} from the ClusterRoles that its "
+    "aggregationRule selects. Direct edits are overwritten, unless there is no rule to copy.",
     controlled_by="aggregationRule",
 )

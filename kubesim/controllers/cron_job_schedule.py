@@ -24,6 +24,8 @@ from kubesim.sim.clock import bounded_duration
 NEXT_SCHEDULE_DELTA = timedelta(milliseconds=100)  # Requeue slightly late, so that the scheduled time has passed.
 MANY_MISSED_THRESHOLD = 100
 RFC1123Z = "%a, %d %b %Y %H:%M:%S %z"
+ZERO_TIME = "0001-01-01T00:00:00Z"  # In Go, this means that a time is not set.
+TIME_MAX = datetime(9000, 1, 1, tzinfo=UTC)  # Leaves room for the next run: Python's dates end in the year 9999.
 
 
 class InvalidScheduleError(ValueError):
@@ -46,7 +48,10 @@ def most_recent_schedule_time(
     As upstream, it estimates the missed times from the interval between the first two, so a long outage does not make
     it slow.
     """
-    earliest = parse_time(cron_job.status.last_schedule_time or cron_job.metadata.creation_timestamp)
+    since = cron_job.status.last_schedule_time
+    if not since or since == ZERO_TIME:
+        since = cron_job.metadata.creation_timestamp
+    earliest = min(parse_time(since), TIME_MAX)
     deadline = cron_job.spec.starting_deadline_seconds
     if with_deadline and deadline is not None:
         earliest = max(earliest, now - bounded_duration(deadline))

@@ -32,20 +32,17 @@ class CustomKinds:
         resource = BY_KIND.get((api_version, kind))
         if resource is not None:
             return resource
-        for stored in self._definitions.list():
-            for custom in rows_of(stored.object):
-                if (custom.api_version, custom.kind) == (api_version, kind):
-                    return custom
+        custom = [each for stored in self._definitions.list() for each in rows_of(stored.object)]
+        for each in (*custom, *BY_KIND.values()):
+            if each.api_version == api_version and has_kind(each, kind):
+                return each
         return None
 
     def find_in_group(self, group: str, kind: str) -> Resource | None:
-        """Returns the resource of a kind in the preferred version of its API group, or None if it is not served.
-
-        Like client-go's RESTMapper, it also accepts the kind in lower case.
-        """
+        """Returns the resource of a kind in the preferred version of its API group, or None if it is not served."""
 
         def matches(resource: Resource) -> bool:
-            return resource.group == group and kind in (resource.kind, resource.kind.lower())
+            return resource.group == group and has_kind(resource, kind)
 
         return next(filter(matches, RESOURCES), None) or next(filter(matches, self.resources()), None)
 
@@ -74,3 +71,8 @@ class CustomKinds:
             on_update=lambda _old, stored: update_definition(stored),
             on_delete=delete_definition,
         )
+
+
+def has_kind(resource: Resource, kind: str) -> bool:
+    """Whether a resource has this kind. Like client-go's RESTMapper, it also accepts the kind in lower case."""
+    return kind in (resource.kind, resource.kind.lower())

@@ -144,6 +144,8 @@ def seconds_until_stale(pod: Stored, now: float) -> float | None:
         if condition.type == DISRUPTION_TARGET:
             if condition.status != "True" or condition.reason == "TerminationByKubelet":
                 return None
+            if not condition.last_transition_time:
+                return 0.0
             return max(0.0, parse_timestamp(condition.last_transition_time) + STALE_SECONDS - now)
     return None
 
@@ -190,9 +192,10 @@ NOT_UPDATED = Rule(
     "pdb.overlaps",
     Effect.REFUSES,
     brief="shares Pods with {chosen}, so its status is not updated",
-    text="The status of PodDisruptionBudget {name} can be out of date, because PodDisruptionBudget {chosen} selects "
-    "some of the same Pods. When such a Pod changes, the disruption controller updates only one of them.",
-    remedy="Change the selectors or delete PodDisruptionBudgets until only one selects each Pod.",
+    text="The status of PodDisruptionBudget {name} can be out of date, because PodDisruptionBudget {chosen} also "
+    "selected one of its Pods when that Pod changed. The disruption controller then updates only one of them.",
+    remedy="Change the selectors or delete PodDisruptionBudgets until only one selects each Pod. The status is "
+    "updated at the next change to the PodDisruptionBudget or one of its Pods.",
     controlled_by="spec.selector",
 )
 NO_EXPECTED_PODS = Rule(

@@ -42,6 +42,10 @@ async def test_expressions_are_checked_against_the_schema(cluster: SimCluster) -
     status = (await client.get(VALIDATING_POLICIES, "any")).object["status"]
     assert status == {"observedGeneration": 1, "typeChecking": {}}
     deciding(cluster.sim, "ValidatingAdmissionPolicy p", "admission-policy-status.type-check", warnings=1)
+    await client.merge_patch(VALIDATING_POLICIES, "p", policy("p", good))
+    await cluster.run_for(seconds=1)
+    fixed = (await client.get(VALIDATING_POLICIES, "p")).object
+    assert fixed["status"] == {"observedGeneration": 2, "typeChecking": {}}
 
 
 async def test_expressions_are_checked_against_the_schema_of_a_crd(cluster: SimCluster) -> None:

@@ -99,3 +99,15 @@ async def test_a_quota_counts_custom_objects(sim: Simulation, plane: Any) -> Non
         assert (await cluster.client.get(RESOURCE_QUOTAS, "q", "default")).object["status"]["used"] == {
             "count/vases.example.com": "0"
         }
+
+
+async def test_an_owner_reference_may_have_the_kind_in_lower_case(sim: Simulation, plane: Any) -> None:
+    async with plane(sim, (GarbageCollector,), []) as cluster:
+        row = await define(cluster)
+        owner = await cluster.client.create(row, vase("owner", "default"))
+        await cluster.client.create(row, vase("child", "default", owner_reference(owner.object) | {"kind": "vase"}))
+        await cluster.at(2)
+        assert await cluster.names(row, "default") == ["child", "owner"]
+        await cluster.client.delete(row, "owner", "default")
+        await cluster.at(4)
+        assert await cluster.names(row, "default") == []

@@ -73,6 +73,7 @@ def test_an_evicted_pod_counts_as_disrupted_for_two_minutes_or_until_it_terminat
     [
         (pod(condition={}), 20, 100),
         (pod(condition={}), 200, 0),
+        (pod(condition={"lastTransitionTime": None}), 20, 0),
         (pod(), 0, None),
         (pod(condition={"status": "False"}), 0, None),
         (pod(condition={"reason": "TerminationByKubelet"}), 0, None),
@@ -159,6 +160,7 @@ async def test_the_expected_pods_are_the_replicas_of_the_top_level_controllers(s
     [
         ("apps/v1", "DaemonSet", "daemonsets.apps does not implement the scale subresource"),
         ("apps/v1", "StatefulSet", 'found no controllers for pod "a"'),
+        ("apps/v1", "statefulset", 'found no controllers for pod "a"'),
         ("a.b/v1", "Widget", 'no matches for kind "Widget" in version "a.b/v1"'),
     ],
 )

@@ -77,7 +77,7 @@ async def test_aggregated_rules_are_applied_in_name_order_without_duplicates(sim
             labelled,
             aggregationRule={"clusterRoleSelectors": [{"matchLabels": labelled["labels"]}]},
         )
-        await create(cluster, CLUSTER_ROLES, "b", labelled, rules=[rule("pods"), rule("nodes")])
+        await create(cluster, CLUSTER_ROLES, "b", labelled, rules=[rule("pods"), rule("nodes"), rule("pods")])
         await create(cluster, CLUSTER_ROLES, "a", labelled, rules=[rule("nodes")])
         role = await cluster.get(CLUSTER_ROLES, "all")
         assert role["rules"] == [rule("nodes"), rule("pods")]

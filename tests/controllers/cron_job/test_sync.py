@@ -264,3 +264,10 @@ async def test_an_incomplete_reference_is_removed_from_the_active_jobs(sim):
     test = Harness(sim, CronJobController, cron_job(age=1, status={"active": [{"name": "a"}]}))
     await test.sync()
     assert (test.reasons, active_names(test)) == (["Normal MissingJob"], [])
+
+
+@pytest.mark.parametrize(("last", "reasons"), [("0001-01-01T00:00:00Z", [CREATED]), ("9999-12-31T23:59:59Z", [])])
+async def test_the_last_schedule_time_can_be_the_first_or_last_possible_time(sim, last, reasons):
+    test = Harness(sim, CronJobController, cron_job(status={"lastScheduleTime": last}, timeZone="America/New_York"))
+    await test.sync()
+    assert test.reasons == reasons
