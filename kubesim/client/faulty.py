@@ -14,6 +14,7 @@ from enum import Enum
 import msgspec
 
 from kubesim.api.errors import ERRORS_BY_REASON, ApiError, ExpiredError, InternalError, TransportError
+from kubesim.api.meta import field
 from kubesim.api.session import Session
 from kubesim.api.stored import Stored
 from kubesim.api.wire import BOOKMARK, Request, Response, Transport, WatchEvent, WatchStream
@@ -111,7 +112,7 @@ class FaultyTransport:
         await self._apply_before_request(rule)
         response = await self._inner.request(request)
         if rule.effect is Effect.LOSE_RESPONSE:
-            raise TransportError(f"{request.verb} {request.resource.plural}: the answer was lost", definite=False)
+            raise _lost_response(request)
         return response
 
     async def watch(self, request: Request) -> WatchStream:
@@ -120,6 +121,9 @@ class FaultyTransport:
         if rule is not None:
             await self._apply_before_request(rule)
         stream = FaultyStream(self, request, await self._inner.watch(request))
+        if rule is not None and rule.effect is Effect.LOSE_RESPONSE:
+            stream.close()
+            raise _lost_response(request)
         self._streams[stream] = None
         ending = next((active.rule for active in self._rules if self._ends_watch(active, stream)), None)
         if ending is not None:
@@ -131,7 +135,11 @@ class FaultyTransport:
         rule = self._find_for_request(request)
         if rule is not None:
             await self._apply_before_request(rule)
-        return await self._inner.connect(request)
+        session = await self._inner.connect(request)
+        if rule is not None and rule.effect is Effect.LOSE_RESPONSE:
+            session.close()
+            raise _lost_response(request)
+        return session
 
     def forget(self, stream: FaultyStream) -> None:
         """Stops tracking a watch that has ended."""
@@ -164,9 +172,12 @@ class FaultyTransport:
 
     def _find_for_request(self, request: Request) -> Rule | None:
         """The rule that acts on a request, if any."""
+        name = request.name
+        if request.verb == "create" and not name:
+            name = field(request.body, "metadata.name") or ""
         for active in self._rules:
             is_for_requests = active.rule.effect not in EVENT_EFFECTS | WATCH_EFFECTS
-            if is_for_requests and self._applies(active, request, request.namespace, request.name):
+            if is_for_requests and self._applies(active, request, request.namespace, name):
                 return active.rule
         return None
 
@@ -241,3 +252,7 @@ class FaultyStream:
         if rule.effect is Effect.EXPIRE_WATCH:
             raise ExpiredError("too old resource version")
         return ()
+
+
+def _lost_response(request: Request) -> TransportError:
+    return TransportError(f"{request.verb} {request.resource.plural}: the answer was lost", definite=False)

@@ -138,3 +138,16 @@ async def test_a_watch_closed_by_the_server_ends_if_no_rule_matches(sim: Simulat
     stream = await client.watch(PODS, options=WATCH)
     server.close_watches()
     assert list(await stream.next()) == []
+
+
+async def test_a_rule_with_a_name_applies_to_a_create(sim: Simulation, server: Any, pod: Pod) -> None:
+    _, client = connect(sim, server, Rule(effect=Effect.ERROR, name="a"))
+    await client.create(PODS, pod("b"))
+    with pytest.raises(InternalError):
+        await client.create(PODS, pod("a"))
+
+
+async def test_the_response_to_a_watch_can_be_lost(sim: Simulation, server: Any) -> None:
+    _, client = connect(sim, server, Rule(effect=Effect.LOSE_RESPONSE))
+    with pytest.raises(TransportError):
+        await client.watch(PODS, options=WATCH)

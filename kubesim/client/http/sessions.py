@@ -3,7 +3,7 @@
 A log is a byte stream. Exec and attach are WebSockets in which the first byte of a message is the channel. Port-forward
 uses one WebSocket per connection.
 
-Upstream: k8s.io/client-go/tools/remotecommand/websocket.go. Left out: the proxy subresource.
+Upstream: k8s.io/client-go/tools/remotecommand/websocket.go. Left out: the proxy subresource, WebSocket pings.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from yarl import URL
 from kubesim.api.errors import MethodNotSupportedError, TransportError
 from kubesim.api.http_answers import error_of
 from kubesim.api.http_requests import HttpRequest, path_of, session_query
-from kubesim.api.session import CLOSE, ERROR, STDOUT, Session, session_pair
+from kubesim.api.session import CLOSE, ERROR, STDOUT, Frame, Session, session_pair
 from kubesim.api.wire import Request
 from kubesim.client.http.streams import close_stream
 from kubesim.sim import Tasks
@@ -80,12 +80,16 @@ async def connect(transport: SessionTransport, pool: aiohttp.ClientSession, task
 
 async def copy_log(response: aiohttp.ClientResponse, session: Session) -> None:
     """Copies a log to the session until the log ends or the session is closed."""
+
+    def stop_when_closed(frame: Frame | None) -> None:
+        if frame is None:
+            close_stream(response)
+
+    session.incoming.listen(stop_when_closed)
     try:
         while data := await response.content.readany():
             session.send(STDOUT, data)
             await session.outgoing.drain()
-            if session.incoming.is_closed:
-                return
     except (aiohttp.ClientError, TimeoutError, OSError):
         return  # A broken connection ends the log.
     finally:

@@ -145,9 +145,11 @@ class HttpTransport:
                 continue
             pause_seconds = retry_after(response)
             if pause_seconds is None or attempt == RETRIES_MAX:
-                raise error_of(response.status, body)
+                break
             await asyncio.sleep(pause_seconds * self.patience)
-        raise error_of(response.status, body)
+        refusal = error_of(response.status, body)
+        refusal.warnings = warnings_of(response.headers.getall("Warning", []))
+        raise refusal
 
     async def _exchange(self, http: HttpRequest, seconds: float | None) -> aiohttp.ClientResponse:
         session = await self._open()

@@ -123,7 +123,7 @@ def cluster_fields(entry: Entry, name: str) -> Fields:
     if not server or parts.scheme not in ("http", "https") or not parts.hostname:
         raise KubeconfigError(f'cluster "{name}" in {file}: server {server!r} is not a valid API server URL')
     authority = content(entry, "certificate-authority", f'cluster "{name}"')
-    insecure = text(fields, "insecure-skip-tls-verify", file).lower() == "true"
+    insecure = text(fields, "insecure-skip-tls-verify", file).lower() in go_yaml.TRUE
     if authority and insecure:
         raise KubeconfigError(
             f'cluster "{name}" in {file}: specifying a root certificates file with the insecure flag is not allowed'
@@ -153,7 +153,7 @@ def user_fields(entry: Entry, name: str, *, is_secure: bool) -> Fields:
         raise KubeconfigError(
             f"{what} in {file}: more than one authentication method found; found [token basicAuth], only one is allowed"
         )
-    if "exec" in fields and "auth-provider" in fields:
+    if fields.get("exec") and fields.get("auth-provider") is not None:
         raise KubeconfigError(f"{what} in {file}: authProvider cannot be provided in combination with an exec plugin")
     plugin = plugin_of(fields["exec"], what, file) if fields.get("exec") else None
     certificate = content(entry, "client-certificate", what)
@@ -163,7 +163,7 @@ def user_fields(entry: Entry, name: str, *, is_secure: bool) -> Fields:
     acts_as = impersonation(fields, what, file)
     if not is_secure:
         return {"impersonation": acts_as}
-    if "auth-provider" in fields and not token and not token_file:
+    if fields.get("auth-provider") is not None and not token and not token_file:
         token = token_of(fields["auth-provider"], what, file)
     has_credentials = bool(token or token_file or username or password or certificate)
     return {
@@ -183,7 +183,7 @@ def content(entry: Entry, key: str, what: str) -> bytes:
     fields, file = entry
     if data := text(fields, f"{key}-data", file):
         try:
-            return base64.b64decode(data, validate=True)
+            return base64.b64decode("".join(data.splitlines()), validate=True)
         except binascii.Error:
             raise KubeconfigError(f"{what} in {file}: {key}-data is not base64") from None
     path = text(fields, key, file)
@@ -222,7 +222,7 @@ def plugin_of(plugin: object, what: str, file: Path) -> ExecConfig:
         args=tuple(map(str, plugin.get("args") or ())),
         env=tuple((text(item, "name", file), text(item, "value", file)) for item in variables),
         install_hint=text(plugin, "installHint", file),
-        provide_cluster_info=text(plugin, "provideClusterInfo", file).lower() == "true",
+        provide_cluster_info=text(plugin, "provideClusterInfo", file).lower() in go_yaml.TRUE,
         interactive_mode=mode,
     )
 
@@ -232,7 +232,7 @@ def plugin_config(entry: Entry, cluster: str) -> Any:
     extensions = entry.fields.get("extensions") or ()
     if not any(isinstance(each, dict) and each.get("name") == PLUGIN_EXTENSION for each in extensions):
         return None
-    content = go_yaml.load(entry.file.read_text(encoding="utf-8"))
+    content = next(go_yaml.load_all(read_file(entry.file)))
     fields = next(each["cluster"] for each in content["clusters"] if str(each["name"]) == cluster)
     return next(each.get("extension") for each in fields["extensions"] if each.get("name") == PLUGIN_EXTENSION)
 

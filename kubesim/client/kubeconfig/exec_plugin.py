@@ -104,7 +104,7 @@ def parse(output: bytes, config: ExecConfig) -> Issued:
         answer = json_codec.loads(output) if output.lstrip().startswith(b"{") else go_yaml.load(output)
     except (ValueError, yaml.YAMLError):
         raise KubeconfigError(f"{problem}: its output is neither JSON nor YAML") from None
-    if not isinstance(answer, dict) or answer.get("kind") != "ExecCredential":
+    if not isinstance(answer, dict) or answer.get("kind", "ExecCredential") != "ExecCredential":
         raise KubeconfigError(f"{problem}: its output is not an ExecCredential")
     if answer.get("apiVersion") != config.api_version:
         raise KubeconfigError(
@@ -116,7 +116,9 @@ def parse(output: bytes, config: ExecConfig) -> Issued:
         raise KubeconfigError(f"{problem} didn't return a status field")
     certificate = status.get("clientCertificateData") or ""
     key = status.get("clientKeyData") or ""
-    if not status.get("token") and not (certificate and key):
+    if not isinstance(certificate, str) or not isinstance(key, str):
+        raise KubeconfigError(f"{problem}: clientCertificateData and clientKeyData must be strings")
+    if not (status.get("token") or certificate or key):
         raise KubeconfigError(f"{problem} didn't return a token or cert/key pair")
     if bool(certificate) != bool(key):
         raise KubeconfigError(f"{problem} returned only certificate or key, not both")

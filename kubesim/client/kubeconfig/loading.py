@@ -29,7 +29,7 @@ Fields = dict[str, Any]
 class TextLoader(go_yaml.Loader):
     """Reads every scalar except null as a string, so that a context may be named `1.10` or `no`."""
 
-    yaml_implicit_resolvers = go_yaml.resolvers({"null": go_yaml.SCALARS["null"]})
+    yaml_implicit_resolvers = go_yaml.resolvers({name: go_yaml.SCALARS[name] for name in ("null", "merge")})
 
 
 class Entry(NamedTuple):
@@ -81,23 +81,23 @@ def candidates(given: Path | None, environment: Mapping[str, str]) -> tuple[Path
 
 
 def read(file: Path, *, must_exist: bool) -> Fields | None:
-    """Reads one file; None if it is missing or empty."""
+    """Reads the first YAML document of a file; None if the file is missing."""
     try:
         if file.stat().st_size > FILE_BYTES_MAX:
             raise KubeconfigError(f"{file} is not a kubeconfig: it is larger than 16 MB")
-        content = go_yaml.load(read_file(file).decode(), TextLoader)
+        content = next(go_yaml.load_all(read_file(file), TextLoader), None)
     except FileNotFoundError:
         if must_exist:
             raise KubeconfigError(f"the kubeconfig {file} does not exist") from None
         return None
     except OSError as error:
         raise KubeconfigError(f"the kubeconfig {file} cannot be read ({error.strerror})") from None
-    except (yaml.YAMLError, UnicodeDecodeError) as error:
+    except yaml.YAMLError as error:
         mark = getattr(error, "problem_mark", None)
         place = f", line {mark.line + 1}" if mark is not None else ""
         raise KubeconfigError(f"the kubeconfig {file}{place} is not valid YAML") from None
     if content is None:
-        return None
+        return {}
     if not isinstance(content, dict):
         raise KubeconfigError(f"{file} is not a kubeconfig: a mapping is expected")
     return content
@@ -115,13 +115,13 @@ def merge(merged: Kubeconfig, content: Fields, file: Path) -> Kubeconfig:
 
 
 def section(content: Fields, name: str, file: Path) -> dict[str, Entry]:
-    """The entries of a section by name. The first entry with a name wins."""
+    """The entries of a section by name. The first entry with a name wins, where kubectl rejects a duplicate."""
     found: dict[str, Entry] = {}
     items = content.get(name) or []
     if not isinstance(items, list):
         raise KubeconfigError(f"{file}: {name} must be a list")
     for item in items:
-        if not isinstance(item, dict) or not isinstance(item.get("name"), str) or not item["name"]:
+        if not isinstance(item, dict) or not isinstance(item.get("name"), str):
             raise KubeconfigError(f"{file}: every entry of {name} must have a name")
         fields = item.get(SECTIONS[name]) or {}
         if not isinstance(fields, dict):

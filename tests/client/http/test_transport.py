@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import sys
 from collections.abc import Callable
 from typing import Any
@@ -404,3 +405,35 @@ def test_a_401_reruns_the_exec_plugin_and_retries_once(answered: Served, tmp_pat
     plugin = ExecConfig(version, sys.executable, (str(script),), interactive_mode="Never")
     answered(answer, test, exec=plugin)
     assert seen == ["Bearer t0", "Bearer t1", "Bearer t1"]
+
+
+def test_closing_an_idle_followed_log_closes_its_connection(answered: Served) -> None:
+    disconnected = asyncio.Event()
+
+    async def answer(request: web.BaseRequest) -> web.StreamResponse:
+        response = web.StreamResponse()
+        await response.prepare(request)
+        while request.transport is not None:  # noqa: ASYNC110 - aiohttp has no event for a disconnect
+            await asyncio.sleep(0.01)
+        disconnected.set()
+        return response
+
+    async def test(client: Client) -> None:
+        session = await client.connect("web", "log", verb="get", follow=True)
+        session.close()
+        async with asyncio.timeout(20):
+            await disconnected.wait()
+
+    answered(answer, test)
+
+
+def test_an_error_has_the_warnings_of_its_response(answered: Served) -> None:
+    async def answer(_: web.BaseRequest) -> web.StreamResponse:
+        return web.Response(status=404, headers={"Warning": '299 - "deprecated"'})
+
+    async def test(client: Client) -> None:
+        with pytest.raises(NotFoundError) as caught:
+            await client.list(PODS)
+        assert caught.value.warnings == ("deprecated",)
+
+    answered(answer, test)

@@ -151,3 +151,17 @@ def test_contradictory_settings_are_refused(
 def test_a_context_that_refers_to_a_missing_entry_is_refused(missing: str, write: Write) -> None:
     with pytest.raises(KubeconfigError, match=rf'^context "main" names the {missing} "gone", which .* does not have$'):
         access_of(load(write(context={missing: "gone"})))
+
+
+def test_base64_data_can_have_line_breaks(write: Write) -> None:
+    assert access_of(load(write(cluster={"certificate-authority-data": "Q0\nE=\n"}))).authority == b"CA"
+
+
+def test_yes_is_a_boolean(write: Write) -> None:
+    file = write(cluster={"insecure-skip-tls-verify": True})
+    file.write_text(file.read_text().replace("true", "yes"))
+    assert access_of(load(file)).insecure
+
+
+def test_a_null_auth_provider_is_ignored(write: Write) -> None:
+    assert access_of(load(write(user={"auth-provider": None, "exec": PLUGIN}))).exec is not None

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.client.kubeconfig import Access, ExecConfig, KubeconfigError
-from kubesim.client.kubeconfig.exec_plugin import ExecPlugin
+from kubesim.client.kubeconfig.exec_plugin import ExecPlugin, parse
 from kubesim.sim import Simulation
 from kubesim.sim.clock import wall_now
 from kubesim.sim.real_time import run_in_wall_time
@@ -121,6 +121,8 @@ def test_a_plugin_can_return_a_client_certificate(plugin: Plugin) -> None:
         ("print('[]')", {}, "its output is not an ExecCredential"),
         (answer("{'token': 'a'}", "v9"), {}, f"is configured to use API version {V1}, plugin returned version v9"),
         (answer("None"), {}, "didn't return a status field"),
+        (answer("{'clientKeyData': 'b'}"), {}, "returned only certificate or key, not both"),
+        (answer("{'clientCertificateData': 1, 'clientKeyData': 1}"), {}, "must be strings"),
         (answer("{}"), {}, "didn't return a token or cert/key pair"),
         (answer("{'token': 'a', 'clientKeyData': 'b'}"), {}, "returned only certificate or key, not both"),
         (
@@ -139,3 +141,7 @@ def test_a_plugin_failure_gets_a_clear_error(script: str, config: dict[str, str]
             await asked.credential()
 
     run_in_wall_time(main)
+
+
+def test_the_output_needs_no_kind() -> None:
+    assert parse(f"apiVersion: {V1}\nstatus: {{token: a}}".encode(), ExecConfig(V1, "login")).token == "a"

@@ -53,3 +53,23 @@ def test_an_invalid_kubeconfig_is_refused(text: str, words: str, tmp_path: Path)
 def test_a_directory_is_refused_as_a_kubeconfig(tmp_path: Path) -> None:
     with pytest.raises(KubeconfigError, match=r"cannot be read \(Is a directory\)"):
         load(tmp_path)
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        "users: [{name: a, user: {token: t}}]".encode("utf-16"),  # As `>` in Windows PowerShell writes it.
+        b"users: [{name: a, user: {token: t}}]\n---\n",
+        b"users: [{name: a, user: {<<: {token: t}}}]",
+        b"users: [{name: ''}, {name: a, user: {token: t}}]",
+    ],
+)
+def test_a_file_that_kubectl_accepts_is_loaded(content: bytes, tmp_path: Path) -> None:
+    (tmp_path / "config").write_bytes(content)
+    assert load(tmp_path / "config").users["a"].fields == {"token": "t"}
+
+
+def test_an_empty_file_is_not_reported_as_missing(tmp_path: Path) -> None:
+    (tmp_path / "config").touch()
+    with pytest.raises(KubeconfigError, match="has no current context"):
+        access_of(load(tmp_path / "config"))
