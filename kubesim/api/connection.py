@@ -34,6 +34,7 @@ class Reply(NamedTuple):
     close: Callable[[], None]
     warnings: tuple[str, ...] = ()
     code: int = 200
+    content_type: str = ""  # Empty if it is not known.
 
     async def body(self) -> bytes:
         """Reads the whole body."""

@@ -2,34 +2,33 @@
 
 Its certificate is signed by the CA that Pods have in ca.crt. A virtual run has no CA and uses a placeholder.
 
-A request with a token has the permissions of its ServiceAccount. An anonymous request can read only the public paths,
-and otherwise gets 403. Upstream: the ClusterRole system:public-info-viewer, and the handlers of k8s.io/apiserver.
+A request is handled by the same code as one from the built-in kubectl. With a token, it has the permissions of that
+ServiceAccount, and otherwise those of system:anonymous.
 
-Left out: watches, streaming subresources and query parameters. kubectl and client libraries use the full HTTP server
-instead.
+Left out: streams, because a simulated connection has one complete response; impersonation; all response headers except
+Content-Type. An error is always a Status, also where a real server returns plain text.
 """
 
 from __future__ import annotations
 
-import json
+import re
 from functools import lru_cache
-from typing import Any
+from urllib.parse import parse_qsl, unquote
 
-from kubesim import KUBERNETES_MINOR, KUBERNETES_VERSION
 from kubesim.api import json_codec
 from kubesim.api.certificates import SIGNED, make_request
-from kubesim.api.errors import ApiError, BadRequestError, NotFoundError, TransportError
-from kubesim.api.resources import BY_PLURAL
-from kubesim.api.tokens import TokenSigner, Trust, issuer_page
+from kubesim.api.connection import ConnectionFactory, Login, Reply
+from kubesim.api.errors import ApiError, TransportError
+from kubesim.api.tokens import Trust
 from kubesim.api.traffic import HttpCall
-from kubesim.api.wire import BearerToken, Request, Response, Transport
+from kubesim.sim.causes import USER_COMMAND, because
 
 ADDRESS = "kubernetes.default.svc"
-PUBLIC = ("/healthz", "/livez", "/readyz")
-VERSION = {"major": "1", "minor": str(KUBERNETES_MINOR), "gitVersion": KUBERNETES_VERSION, "platform": "linux/amd64"}
 PLAIN_TEXT = "text/plain; charset=utf-8"
 JSON = "application/json"
-VERBS = {"DELETE": "delete", "PATCH": "patch", "POST": "create", "PUT": "update"}
+WATCH_PATH = re.compile(r"/+(api|apis/[^/]+)/[^/]+/watch/")
+CONNECT_PATH = re.compile(r"/+api/v1/(nodes|namespaces/[^/]+/[^/]+)/[^/]+/(exec|attach|portforward|proxy)\b")
+NO_STREAMS = b"kubesim: watch, follow, exec, attach, portforward and proxy are not simulated for requests from a Pod\n"
 NAMES = ("kubernetes", "kubernetes.default", ADDRESS, f"{ADDRESS}.cluster.local", "10.96.0.1")
 DAY_SECONDS = 86400
 HttpResponse = tuple[int, dict[str, str], bytes]
@@ -43,80 +42,41 @@ def certificate_of(trust: Trust) -> str:
     return trust.sign_request(make_request("kube-apiserver", NAMES), 365 * DAY_SECONDS, ("server auth",))
 
 
-async def handle_request(call: HttpCall, apiserver: Transport, signer: TokenSigner | None = None) -> HttpResponse:
+async def handle_request(call: HttpCall, connect: ConnectionFactory) -> HttpResponse:
     """Handles a request and returns the status code, headers and body."""
     if not call.tls:
         return 400, {"Content-Type": PLAIN_TEXT}, b"Client sent an HTTP request to an HTTPS server.\n"
-    path = call.path.partition("?")[0]
-    if path in PUBLIC:
-        return 200, {"Content-Type": PLAIN_TEXT}, b"ok"
-    if path == "/version":
-        return _json(200, VERSION)
-    token = call.headers.get("authorization", "").partition("Bearer ")[2]
-    if not token:
-        message = f'forbidden: User "system:anonymous" cannot get path "{path}"'
-        status = {
-            "kind": "Status",
-            "apiVersion": "v1",
-            "metadata": {},
-            "status": "Failure",
-            "message": message,
-            "reason": "Forbidden",
-            "details": {},
-            "code": 403,
-        }
-        return _json(403, status)
-    if path.rstrip("/") == "/api":
-        return _json(200, {"kind": "APIVersions", "versions": ["v1"]})
-    page = issuer_page(path, signer, ADDRESS) if signer is not None else None
-    if page is not None:
-        return _json(200, page)
+    path, _, query_string = call.path.partition("?")
+    query = parse_qsl(query_string, keep_blank_values=True)
+    if _is_stream(unquote(path), query):
+        return 501, {"Content-Type": PLAIN_TEXT}, NO_STREAMS
     try:
-        request = request_of(call, path, token)
-        return _json(*_body(request, await apiserver.request(request)))
+        reply = await _send(call, path, query, connect)
+        return reply.code, {"Content-Type": reply.content_type or PLAIN_TEXT}, await reply.body()
     except ApiError as error:
-        return _json(error.code, error.status())
+        return error.code, {"Content-Type": JSON}, json_codec.dumps(error.status(), indent=True)
     except TransportError:
         return 503, {"Content-Type": PLAIN_TEXT}, b"service unavailable\n"
 
 
-def request_of(call: HttpCall, path: str, token: str) -> Request:
-    """Converts an HTTP call such as `GET /api/v1/namespaces/default/pods/web` to an API request."""
-    parts = path.strip("/").split("/")
-    prefix_length = 2 if parts[0] == "api" else 3  # /api/VERSION or /apis/GROUP/VERSION
-    version = parts[1:prefix_length]
-    rest = parts[prefix_length:]
-    namespace = rest[1] if rest[:1] == ["namespaces"] and len(rest) > 2 else ""
-    plural, name, subresource = ([*(rest[2:] if namespace else rest), "", "", ""])[:3]
-    resource = BY_PLURAL.get(("/".join(version), plural))
-    if resource is None or parts[0] not in ("api", "apis"):
-        raise NotFoundError("the server could not find the requested resource")
-    verb = VERBS.get(call.method, "get" if name else "list")
+def _is_stream(path: str, query: list[tuple[str, str]]) -> bool:
+    if WATCH_PATH.match(path) or CONNECT_PATH.match(path):
+        return True
+    return any(name in ("watch", "follow") and value.lower() not in ("0", "false") for name, value in query)
+
+
+async def _send(call: HttpCall, path: str, query: list[tuple[str, str]], connect: ConnectionFactory) -> Reply:
+    from kubesim.api.http_requests import HttpRequest  # In most runs, no Pod calls the API server.
+
+    scheme, _, token = call.headers.get("authorization", "").partition(" ")
+    user = {"token": token} if scheme.lower() == "bearer" else {}
+    connection = connect(Login({"server": f"https://{ADDRESS}"}, user, user_name="", command=""))
+    headers = {name.title(): value for name, value in call.headers.items()}
+    headers["Content-Type"] = headers.get("Content-Type", "").partition(";")[0].strip()
+    # The trace must not attribute the request to the event or command that started the program.
+    previous_command = USER_COMMAND.set(None)
     try:
-        body = json.loads(call.body) if call.body else None
-    except ValueError:
-        raise BadRequestError("the request body is not valid JSON") from None
-    patch_type = call.headers.get("content-type", "") if verb == "patch" else ""
-    return Request(
-        verb,
-        resource,
-        namespace,
-        name,
-        subresource,
-        body,
-        patch_type,
-        credential=BearerToken(token),
-        user_agent=call.headers.get("user-agent", ""),
-    )
-
-
-def _body(request: Request, response: Response) -> tuple[int, Any]:
-    if request.verb == "list":
-        metadata = {"resourceVersion": str(response.revision)}
-        kind = {"kind": f"{request.resource.kind}List", "apiVersion": request.resource.api_version}
-        return response.code, {**kind, "metadata": metadata, "items": [each.object for each in response.items]}
-    return response.code, response.stored.object if response.stored is not None else response.status
-
-
-def _json(code: int, body: Any) -> HttpResponse:
-    return code, {"Content-Type": JSON}, json_codec.dumps(body, indent=True)
+        with because():
+            return await connection.open(HttpRequest(call.method, path, query, headers, call.body))
+    finally:
+        USER_COMMAND.reset(previous_command)

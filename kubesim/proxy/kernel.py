@@ -18,6 +18,7 @@ import msgspec
 
 from kubesim.api.attempts import is_failure
 from kubesim.api.certificates import SIGNED
+from kubesim.api.connection import ConnectionFactory
 from kubesim.api.tokens import Trust
 from kubesim.api.traffic import (
     ANSWERED,
@@ -44,7 +45,6 @@ from kubesim.api.traffic import (
     containers_on,
     kernel_of,
 )
-from kubesim.api.wire import Transport
 from kubesim.proxy.apiserver_port import certificate_of, handle_request
 from kubesim.proxy.attempt_log import AttemptLog
 from kubesim.proxy.config import IPTABLES, ProxyConfig, ProxyNode
@@ -83,7 +83,7 @@ class SharedNetwork(Protocol):
     config: ProxyConfig
     resolver: Resolver
     policies: PolicyAgent
-    apiserver: Transport
+    apiserver: ConnectionFactory | None
     trust: Trust | None
     attempts: AttemptLog
     rules_reporter: RulesReporter
@@ -346,7 +346,8 @@ class Kernel:
     async def _to_apiserver(self, connection: Connection) -> Reply:
         network = self._sim.network
         here = kernel_of(self.name)
-        if network.refuses(here, APISERVER):
+        apiserver = self._shared.apiserver
+        if apiserver is None or network.refuses(here, APISERVER):
             return self._failed(connection, REFUSED, AT_API_SERVER, "the API server is not listening", ())
         retransmit = not connection.probing
         for way in ((here, APISERVER), (APISERVER, here)):
@@ -371,7 +372,7 @@ class Kernel:
             certificates = certificate_of(trust) if trust is not None else SIGNED
             if reason := call.distrust(certificates):
                 return msgspec.structs.replace(reply, outcome=UNTRUSTED, reason=reason, certificates=certificates)
-        code, headers, body = await handle_request(call, self._shared.apiserver, trust.signer if trust else None)
+        code, headers, body = await handle_request(call, apiserver)
         return msgspec.structs.replace(
             reply, outcome=ANSWERED, code=code, headers=headers, body=body, certificates=certificates
         )

@@ -23,7 +23,7 @@ from kubesim.sim import Process, Simulation
 class PodNetwork:
     """The network of one cluster. `client` is kube-proxy's API client, and `agent` is the CNI plugin's.
 
-    `trust` holds the cluster's CA and token signer. `resolver` resolves names for Pods; the dns addon replaces it.
+    `trust` holds the cluster's CA. `resolver` resolves names for Pods; the dns addon replaces it.
     """
 
     def __init__(
@@ -43,7 +43,7 @@ class PodNetwork:
         self.resolver: Resolver = self.table_resolver
         self._sim = sim
         self._client = client
-        self.apiserver = client.transport  # For programs in Pods, which send their own tokens.
+        self.apiserver = client.make_connection  # For programs in Pods, which send their own tokens.
         self.trust = trust
         self.attempts = AttemptLog(sim)
         self.outside = Outside(sim.network, self.routes, self.kernels, self.attempts)

@@ -1,4 +1,4 @@
-"""The API for the in-process kubectl: the same responses as over HTTPS, without sockets, TLS or aiohttp.
+"""The API for the in-process kubectl and for Pods: the same responses as over HTTPS, without sockets, TLS or aiohttp.
 
 Requests for objects go through the caller's transport, so network and API server faults also affect kubectl.
 
@@ -22,6 +22,7 @@ from kubesim.api.session import Session
 from kubesim.api.wire import BearerToken, ClientCertificate, Credential, Request, Response, Transport, WatchStream
 from kubesim.apiserver.http import encoding
 from kubesim.apiserver.http.api import (
+    HttpResponse,
     ResourceHandler,
     add_deprecations,
     call_for,
@@ -100,7 +101,7 @@ class LocalConnection:
             encoder = WatchEncoder(server, call, api.printer(target.resource))
             return Reply(partial(_events, stream, encoder), stream.close, deprecations(server, call.request))
         response = reformat_response(await api.respond(call), http.headers, dict(http.query).get("pretty", ""))
-        return _complete_reply(b"".join((response.body, *response.more)), response.warnings)
+        return _complete_reply(response)
 
     def _running(self) -> ApiServer:
         server = self._latest()
@@ -147,7 +148,7 @@ class LocalConnection:
             raise NotFoundError(UNKNOWN_RESOURCE)
         if response.code >= 400:
             raise error_of(response.code, response.body)
-        return _complete_reply(response.body)
+        return _complete_reply(reformat_response(response, http.headers, dict(http.query).get("pretty", "")))
 
     def _credential(self) -> Credential:
         """Returns the kubeconfig user's credential, or the impersonated identity if that is authorized."""
@@ -190,10 +191,10 @@ async def _events(stream: WatchStream, encoder: WatchEncoder) -> bytes:
         return encoding.error_line(error)
 
 
-def _complete_reply(body: bytes, warnings: tuple[str, ...] = ()) -> Reply:
-    chunks = [body]
+def _complete_reply(response: HttpResponse) -> Reply:
+    chunks = [b"".join((response.body, *response.more))]
 
     async def read() -> bytes:
         return chunks.pop() if chunks else b""
 
-    return Reply(read, chunks.clear, warnings)
+    return Reply(read, chunks.clear, response.warnings, response.code, response.content_type)

@@ -50,13 +50,14 @@ def issuer_discovery(shell: Shell, flags: Flags) -> Program:
     yield log_line(shell, "validating with in-cluster discovery")
     claims = token.claims
     yield log_line(shell, f"OK: got issuer {claims['iss']}")
-    code, body = yield from _get(shell, DISCOVERY, raw)
+    credential = (shell.files.read(TOKEN) or b"").decode()  # The token under test has another audience.
+    code, body = yield from _get(shell, DISCOVERY, credential)
     found = json.loads(body) if code == 200 else {}
     if found.get("issuer") != claims["iss"]:
         yield log_line(shell, f"failed to validate with in-cluster discovery: {code} {body.decode(errors='replace')}")
         return 1
     yield log_line(shell, f"OK: Constructed OIDC provider for issuer {claims['iss']}")
-    code, body = yield from _get(shell, KEYS, raw)
+    code, body = yield from _get(shell, KEYS, credential)
     if code != 200 or not any(is_signed_with(token, key) for key in json.loads(body)["keys"]):
         yield log_line(shell, "failed to verify signature: failed to verify id token signature")
         return 1
