@@ -120,7 +120,11 @@ class AttemptLog:
 
     def _append(self, attempt: Attempt) -> None:
         trace = self._sim.trace
-        record = trace.publish(ATTEMPT_FAILED, **msgspec.to_builtins(without_secrets(attempt, self.get)))
+        if attempt.pod:
+            masked = without_secrets(attempt, self.get)
+        else:
+            masked = msgspec.structs.replace(self._without_secrets(attempt), pod="")
+        record = trace.publish(ATTEMPT_FAILED, **msgspec.to_builtins(masked))
         if len(trace.attempts) >= RECORDS_MAX:
             trace.attempts = _without_repeats(trace.attempts)[-RECORDS_MAX // 2 :]
         trace.attempts.append(record)

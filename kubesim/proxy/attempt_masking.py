@@ -1,6 +1,7 @@
 """Masks the parts of a failed attempt that come from a Secret, because recordings and MQTT contain no Secrets.
 
-Upstream has no counterpart. Left out: earlier values of a Secret, which a running container may still have.
+Upstream has no counterpart. Left out: earlier values of a Secret, which a running container may still have, and
+values that a program has encoded.
 """
 
 from __future__ import annotations
@@ -17,6 +18,9 @@ from kubesim.api.resources import PODS, SECRETS, SERVICES, Resource
 from kubesim.api.stored import Object, Stored
 
 LENGTH_MIN = 4
+TOKEN_LENGTH_MIN = 12  # A value of this length is also masked inside a word.
+TOKEN_PREFIX_LENGTH = 32  # Only this much of it must match, because long fields are truncated.
+URL = re.compile(r"://(?:[^/\s]*@)?([\w.-]+)(?::\d+)?([^?\s]*)")  # The groups are the host and the path.
 VALUE_LENGTH_MAX = 10_000
 
 Lookup = Callable[[Resource, str], Stored | None]
@@ -27,8 +31,12 @@ def without_secrets(attempt: Attempt, get: Lookup) -> Attempt:
     pod = get(PODS, attempt.pod)
     if pod is None or not (values := list(_secret_values(pod, get))):
         return attempt
+    tokens = [value[:TOKEN_PREFIX_LENGTH] for value in values if len(value) >= TOKEN_LENGTH_MIN]
+    prefixes = tuple(_url_prefixes(values))
 
     def mask(text: str) -> str:
+        if text.startswith(prefixes) or any(token in text for token in tokens):
+            return MASK
         is_secret = any(_contains(text, value) or _contains(value, text) for value in values)
         return MASK if is_secret else text
 
@@ -52,6 +60,15 @@ def without_secrets(attempt: Attempt, get: Lookup) -> Attempt:
     )
 
 
+def _url_prefixes(values: list[str]) -> Iterator[str]:
+    """The hosts and paths of URLs, to which a program may append a search domain or more segments."""
+    for host, path in URL.findall("\n".join(values)):
+        if len(host) >= LENGTH_MIN:
+            yield f"{host}."
+        if len(path.strip("/")) >= LENGTH_MIN:
+            yield path
+
+
 def _contains(text: str, part: str) -> bool:
     """Whether a text contains another one as whole words."""
     text = text.lower()
@@ -67,7 +84,8 @@ def _secret_values(pod: Stored, get: Lookup) -> Iterator[str]:
 
 
 def _secret_names(spec: Object) -> Iterator[str | None]:
-    for container in (*spec["containers"], *(spec.get("initContainers") or ())):
+    kinds = ("containers", "initContainers", "ephemeralContainers")
+    for container in (each for kind in kinds for each in spec.get(kind) or ()):
         yield from (field(each, "secretRef.name") for each in container.get("envFrom") or ())
         yield from (field(each, "valueFrom.secretKeyRef.name") for each in container.get("env") or ())
     for volume in spec.get("volumes") or ():

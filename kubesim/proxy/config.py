@@ -7,8 +7,6 @@ from __future__ import annotations
 
 import msgspec
 
-from kubesim.api.services import HEADLESS_SERVICE
-
 IPTABLES = "iptables"
 IPVS = "ipvs"
 NFTABLES = "nftables"
@@ -19,9 +17,7 @@ IPVS_DEPRECATION = (  # Since 1.35, in the log of kube-proxy and in an Event abo
 CLUSTER_CIDR = "10.244.0.0/16"
 SERVICE_CIDR = "10.96.0.0/12"
 MIN_SYNC_SECONDS = 1.0
-SERVICE_PROXY_NAME = "service.kubernetes.io/service-proxy-name"
-# Another proxy handles Services with this label.
-SELECTOR = f"!{SERVICE_PROXY_NAME},!{HEADLESS_SERVICE}"
+SERVICE_PROXY_NAME = "service.kubernetes.io/service-proxy-name"  # Another proxy handles Services with this label.
 
 
 class ProxyConfig(msgspec.Struct, frozen=True):

@@ -50,17 +50,14 @@ def endpoints_of(slices: Iterable[Object]) -> dict[PortKey, tuple[Endpoint, ...]
 
 def _endpoint(entry: Object, port: int) -> Endpoint:
     conditions = entry.get("conditions") or {}
-    ready = conditions.get("ready")
-    ready = True if ready is None else ready
-    serving = conditions.get("serving")
     hints = entry.get("hints") or {}
     ip = entry["addresses"][0]
     return Endpoint(
         ip=ip,
         port=port,
         address=f"{ip}:{port}",
-        ready=ready,
-        serving=ready if serving is None else serving,
+        ready=conditions.get("ready") is not False,
+        serving=conditions.get("serving") is not False,
         terminating=bool(conditions.get("terminating")),
         node=entry.get("nodeName") or "",
         zone_hints=frozenset(each["name"] for each in hints["forZones"]) if hints.get("forZones") else NO_HINTS,

@@ -7,7 +7,8 @@ Connectivity is checked when the next change arrives.
 Syncs are rate-limited as in kube-proxy. A change is applied immediately if the last sync was at least minSyncPeriod
 ago, and otherwise in a batch at the end of that period. This needs no timer, because `current` runs any overdue sync.
 
-Upstream: pkg/proxy/runner/bounded_frequency_runner.go, pkg/proxy/config. Left out: different lag on different nodes.
+Upstream: pkg/proxy/runner/bounded_frequency_runner.go, pkg/proxy/config. Left out: different lag on different nodes,
+and skipping the sync for a change that affects no rule.
 """
 
 from __future__ import annotations
@@ -17,11 +18,11 @@ from collections.abc import Callable, Collection
 from typing import Protocol
 
 from kubesim.api.resources import ENDPOINT_SLICES, NODES, SERVICES
-from kubesim.api.services import SERVICE_NAME, ZONE, uses_topology_annotation
+from kubesim.api.services import HEADLESS_SERVICE, SERVICE_NAME, ZONE, uses_topology_annotation
 from kubesim.api.stored import Object, Stored
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer, Informers
-from kubesim.proxy.config import SELECTOR, ProxyConfig
+from kubesim.proxy.config import SERVICE_PROXY_NAME, ProxyConfig
 from kubesim.proxy.table import Table
 from kubesim.sim import Simulation
 
@@ -96,11 +97,11 @@ class ServiceFeed:
 
     async def run(self) -> None:
         """Runs the watches until canceled."""
-        services = self.informers.of(SERVICES, label_selector=SELECTOR)
+        services = self.informers.of(SERVICES, label_selector=f"!{SERVICE_PROXY_NAME}")
         services.add_handler(
             on_add=self._put_service, on_update=lambda _, new: self._put_service(new), on_delete=self._drop_service
         )
-        slices = self.informers.of(ENDPOINT_SLICES, label_selector=SELECTOR)
+        slices = self.informers.of(ENDPOINT_SLICES, label_selector=f"!{HEADLESS_SERVICE}")
         slices.add_handler(on_add=self._put_slice, on_update=self._replace_slice, on_delete=self._drop_slice)
         unsubscribe = self._sim.network.subscribe(self._on_link_change)
         try:
@@ -200,5 +201,8 @@ def service_of(stored: Stored) -> str:
 
 
 def has_hints(obj: Object) -> bool:
-    """Whether an EndpointSlice has topology hints. Either all of its endpoints have them or none does."""
-    return any(entry.get("hints") for entry in (obj.get("endpoints") or ())[:1])
+    """Whether the first ready endpoint of a slice has topology hints. They apply only if all ready ones have them."""
+    for entry in obj.get("endpoints") or ():
+        if (entry.get("conditions") or {}).get("ready") is not False:
+            return bool(entry.get("hints"))
+    return False

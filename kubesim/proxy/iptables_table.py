@@ -102,6 +102,8 @@ class IptablesEvaluator:
         else:
             hook = "FORWARD"
         action = self._run(FILTER, hook) or ACCEPT
+        if here and action == ACCEPT and self._address == self._node:  # The packet returns over the loopback device.
+            action = self._run(FILTER, "INPUT") or ACCEPT
         masquerade = action == ACCEPT and hook != "INPUT" and self._run(NAT, "POSTROUTING") == "MASQUERADE"
         return Verdict(
             action,

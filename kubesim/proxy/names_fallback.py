@@ -18,6 +18,7 @@ from kubesim.proxy.kernel import Kernel
 from kubesim.proxy.packet import number_of
 
 DOMAIN = "cluster.local"
+SERVICE_SUFFIX = f".svc.{DOMAIN}"
 ALIASES_MAX = 8  # ExternalName Services can refer to each other in a cycle.
 
 
@@ -28,11 +29,11 @@ class TableResolver:
         self._client = client
 
     async def resolve(self, question: Name, kernel: Kernel, _unanswered: list[Reply], /) -> Addresses:
-        """Resolves NAME and NAME.NAMESPACE, optionally followed by .svc or .svc.cluster.local."""
+        """Resolves a name with the Pod's search path."""
         return await self._resolve(question, kernel, 0)
 
     async def _resolve(self, question: Name, kernel: Kernel, aliases: int) -> Addresses:
-        name = question.name.rstrip(".")
+        name = question.name.rstrip(".").lower()
         if number_of(name) >= 0:
             return Addresses((name,), name)
         if name == "localhost":
@@ -40,30 +41,30 @@ class TableResolver:
         if name.removeprefix("www.") in SITES:
             site_records = (Record(name, "A", SITES_ADDRESS),) if question.type == "A" else ()
             return Addresses((SITES_ADDRESS,), name, records=site_records)
-        if question.name.endswith(".") and not name.endswith(f".svc.{DOMAIN}"):
-            return Addresses(reason="NXDOMAIN")  # A fully qualified name in another domain.
-        labels = name.removesuffix(f".{DOMAIN}").removesuffix(".svc").split(".")
-        if len(labels) <= 2 and question.asks_cluster:
-            service, namespace = (*labels, question.namespace)[:2]
-            entry = kernel.table.get(f"{namespace}/{service}")
-            if entry is not None and entry.ports:
-                full = f"{service}.{namespace}.svc.{DOMAIN}"
-                address = entry.ports[0].cluster_ip
-                hop = Hop("dns", kernel.name, f"{question.name} is {full}: {address}")
-                records: tuple[Record, ...] = (Record(full, "A", address),) if question.type == "A" else ()
-                return Addresses((address,), full, hops=(hop,) if question.trace else (), records=records)
-            if aliases < ALIASES_MAX and (target := await self._external_name(namespace, service)):
-                found = await self._resolve(replace(question, name=f"{target.rstrip('.')}."), kernel, aliases + 1)
-                full = f"{service}.{namespace}.svc.{DOMAIN}"
-                return replace(found, records=(Record(full, "CNAME", f"{target.rstrip('.')}."), *found.records))
-        for parts in ((*labels, question.namespace), labels) if question.asks_cluster else ():
-            if len(parts) in (2, 3) and (addresses := await self._headless_addresses(*reversed(parts))):
-                full = f"{'.'.join(parts)}.svc.{DOMAIN}"
-                hop = Hop("dns", kernel.name, f"{question.name} is {full}: {', '.join(addresses)}")
-                records = tuple(Record(full, "A", each) for each in addresses if question.type == "A")
-                return Addresses(addresses, full, hops=(hop,) if question.trace else (), records=records)
+        names = candidates(question) if question.asks_cluster else []
+        # Services come before the hosts of headless Services, so that `web.shop` needs no request to the API server.
+        for full in sorted(names, key=lambda each: each.count(".")):
+            if (found := await self._resolve_service(full.lower().rstrip("."), question, kernel, aliases)) is not None:
+                return found
         hop = Hop("dns", kernel.name, f"{question.name}: no such name (NXDOMAIN)")
         return Addresses(reason="NXDOMAIN", hops=(hop,) if question.trace else ())
+
+    async def _resolve_service(self, full: str, question: Name, kernel: Kernel, aliases: int) -> Addresses | None:
+        """Resolves [HOST.]SERVICE.NAMESPACE.svc.cluster.local. Returns None if there is no such name."""
+        labels = full.removesuffix(SERVICE_SUFFIX).split(".")
+        if not full.endswith(SERVICE_SUFFIX) or len(labels) not in (2, 3) or "" in labels:
+            return None
+        *host, service, namespace = labels
+        if not host:
+            entry = kernel.table.get(f"{namespace}/{service}")
+            if entry is not None and entry.ports:
+                return _answer(full, (entry.ports[0].cluster_ip,), question, kernel)
+            if aliases < ALIASES_MAX and (target := await self._external_name(namespace, service)):
+                target = f"{target.rstrip('.')}."
+                found = await self._resolve(replace(question, name=target), kernel, aliases + 1)
+                return replace(found, records=(Record(full, "CNAME", target), *found.records))
+        addresses = await self._headless_addresses(namespace, service, *host)
+        return _answer(full, addresses, question, kernel) if addresses else None
 
     async def _external_name(self, namespace: str, service: str) -> str:
         """The target of an ExternalName Service; "" for any other name."""
@@ -87,3 +88,21 @@ class TableResolver:
             for endpoint in each.object.get("endpoints") or ()
             if (endpoint.get("conditions") or {}).get("ready") is not False and host in ("", endpoint.get("hostname"))
         )
+
+
+def candidates(question: Name) -> list[str]:
+    """The fully qualified names to try, in order. A name with a trailing dot is used as it is."""
+    name = question.name
+    searches = question.searches
+    if name.endswith("."):
+        return [name.rstrip(".")]
+    if searches is None:
+        searches = (f"{question.namespace}.svc.{DOMAIN}", f"svc.{DOMAIN}", DOMAIN) if question.asks_cluster else ()
+    searched = [f"{name}.{suffix}" for suffix in searches]
+    return [name, *searched] if name.count(".") >= question.dots else [*searched, name]
+
+
+def _answer(full: str, addresses: tuple[str, ...], question: Name, kernel: Kernel) -> Addresses:
+    hop = Hop("dns", kernel.name, f"{question.name} is {full}: {', '.join(addresses)}")
+    records = tuple(Record(full, "A", each) for each in addresses if question.type == "A")
+    return Addresses(addresses, full, hops=(hop,) if question.trace else (), records=records)

@@ -91,7 +91,7 @@ class ConnectionState:
 def number_of(address: str) -> int:
     """Converts an IPv4 address to an integer, or returns -1 if it is invalid."""
     parts = address.split(".")
-    if len(parts) != 4 or not all(part.isdigit() and len(part) <= 3 for part in parts):
+    if len(parts) != 4 or not address.isascii() or not all(part.isdigit() and len(part) <= 3 for part in parts):
         return -1
     a, b, c, d = (int(part) for part in parts)
     return -1 if max(a, b, c, d) > 255 else a << 24 | b << 16 | c << 8 | d
@@ -103,6 +103,8 @@ def in_cidr(address: str, cidr: str) -> bool:
     network, slash, length = cidr.partition("/")
     if not slash or length == "32":
         return address == network
+    if ":" in network:  # An IPv6 block.
+        return False
     shift = 32 - int(length)
     number = number_of(address)
     return number >= 0 and number >> shift == number_of(network) >> shift

@@ -5,7 +5,7 @@ Upstream: pkg/proxy/serviceport.go, servicechangetracker.go. Left out: IPv6.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 import msgspec
@@ -71,9 +71,9 @@ def _ports(service: Object, spec: Object) -> Iterator[ServicePort]:
         "namespace": metadata["namespace"],
         "service": metadata["name"],
         "cluster_ip": spec["clusterIP"],
-        "external_ips": tuple(spec.get("externalIPs") or ()),
+        "external_ips": _ipv4_only(spec.get("externalIPs") or ()),
         "load_balancer_ips": _load_balancer_ips(service),
-        "source_ranges": tuple(each.strip() for each in spec.get("loadBalancerSourceRanges") or ()),
+        "source_ranges": _source_ranges(spec),
         "affinity_seconds": _affinity_seconds(spec),
         "internal_local": spec.get("internalTrafficPolicy") == LOCAL,
         "external_local": spec.get("externalTrafficPolicy") == LOCAL,
@@ -92,9 +92,19 @@ def _ports(service: Object, spec: Object) -> Iterator[ServicePort]:
 def _load_balancer_ips(service: Object) -> tuple[str, ...]:
     """The load balancer IPs with ipMode VIP, whose traffic reaches the nodes with that IP as its destination."""
     balancer = (service.get("status") or {}).get("loadBalancer") or {}
-    return tuple(
+    return _ipv4_only(
         each["ip"] for each in balancer.get("ingress") or () if each.get("ip") and each.get("ipMode", "VIP") == "VIP"
     )
+
+
+def _source_ranges(spec: Object) -> tuple[str, ...]:
+    """The sources that may use the load balancer IPs; empty if all may."""
+    ranges = _ipv4_only(each.strip() for each in spec.get("loadBalancerSourceRanges") or ())
+    return () if any(each.endswith("/0") for each in ranges) else ranges
+
+
+def _ipv4_only(addresses: Iterable[str]) -> tuple[str, ...]:
+    return tuple(each for each in addresses if ":" not in each)
 
 
 def _affinity_seconds(spec: Object) -> int:

@@ -105,7 +105,7 @@ class Table:
     def has_address(self, address: str) -> bool:
         """Whether any Service has this IP address."""
         self._refresh()
-        return any(known[0] == address for known in self._index)
+        return any(known[0] == address and keys for known, keys in self._index.items())
 
     def _refresh(self) -> None:
         """Updates the index for the entries that changed since the last read."""

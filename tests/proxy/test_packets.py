@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubesim.proxy.config import MODES
-from kubesim.proxy.packet import ACCEPT, DROP, REJECT
+from kubesim.proxy.packet import ACCEPT, DROP, REJECT, in_cidr, number_of
 from kubesim.proxy.table import Table
 
 from .conftest import NODE, Send, rules, service, slice_of
@@ -171,3 +171,44 @@ def test_changing_one_service_does_not_rebuild_the_rules_of_others() -> None:
     assert after is not None
     assert len(before.cache) > 0
     assert not after.cache
+
+
+@in_every_mode
+@pytest.mark.parametrize("ranges", [["2001:db8::/64"], ["::/0"], ["10.0.0.0/8", "0.0.0.0/0"]])
+def test_ipv6_addresses_and_a_source_range_for_all_add_no_rules(mode: str, ranges: list[str]) -> None:
+    def listing(**spec: list[str]) -> list[str]:
+        table = Table()
+        table.put("a/web", service("a/web", "172.30.0.1", balancer="1.2.3.4", **spec), slice_of("10.180.0.1"))
+        return list(rules(table, mode).text())
+
+    assert listing(loadBalancerSourceRanges=ranges) == listing()
+    assert listing(externalIPs=["2001:db8::1"]) == listing()
+
+
+def test_an_ipv6_block_contains_no_ipv4_address() -> None:
+    assert not in_cidr(POD, "2001:db8::/64")
+
+
+def test_an_address_has_only_ascii_digits() -> None:
+    assert number_of("10.0.0.²") == -1
+
+
+def test_a_node_port_without_endpoints_rejects_the_node_itself(send: Send) -> None:
+    table = Table()
+    table.put("a/web", service("a/web", "172.30.0.1", node_port=30080), {})
+    assert send(rules(table), OUTSIDE, NODE, 30080).action == REJECT
+    assert send(rules(table), NODE, NODE, 30080).action == REJECT
+
+
+def test_the_address_of_a_deleted_service_is_removed() -> None:
+    table = balanced()
+    assert table.has_address("172.30.0.1")
+    table.put("a/web", None, {})
+    assert not table.has_address("172.30.0.1")
+
+
+def test_an_endpoint_without_the_serving_condition_is_serving(send: Send) -> None:
+    table = Table()
+    terminating = ("10.180.0.1", {"conditions": {"ready": False, "terminating": True}})
+    table.put("a/web", service("a/web", "172.30.0.1"), slice_of(terminating))
+    assert send(rules(table), POD, "172.30.0.1").address == "10.180.0.1"

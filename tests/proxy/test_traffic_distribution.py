@@ -95,3 +95,22 @@ async def test_the_topology_annotation_keeps_traffic_in_the_zone(cluster: SimClu
     await cluster.apply(WEB)
     await cluster.run_for(20)
     assert await answering(cluster, "node-1") == {"node-1", "node-3"}
+
+
+@pytest.mark.cluster(nodes=NODES[:1])
+@pytest.mark.parametrize("labels", [{}, {"service.kubernetes.io/service-proxy-name": "other"}])
+async def test_a_custom_slice_needs_hints_only_on_its_ready_endpoints(cluster: SimCluster, labels: Object) -> None:
+    """The label of another proxy has an effect only on a Service."""
+    spec = {"clusterIP": "10.96.7.7", "ports": [{"port": 80}]}
+    await cluster.client.create(SERVICES, {"metadata": {"name": "web"}, "spec": spec}, "default")
+    endpoints = [
+        {"addresses": ["10.244.9.1"], "conditions": {"ready": False}},
+        {"addresses": ["10.244.9.2"], "hints": {"forZones": [{"name": "a"}]}},
+        {"addresses": ["10.244.9.3"], "hints": {"forZones": [{"name": "b"}]}},
+    ]
+    metadata = {"name": "web", "labels": {"kubernetes.io/service-name": "web", **labels}}
+    custom = {"metadata": metadata, "addressType": "IPv4", "ports": spec["ports"], "endpoints": endpoints}
+    await cluster.client.create(ENDPOINT_SLICES, custom, "default")
+    await cluster.run_for(2)
+    listing = cluster.pod_network.kernels["node-1"].rules().text("default/web")
+    assert [line.split()[-1] for line in listing if "-j DNAT" in line] == ["10.244.9.3:80"]

@@ -3,6 +3,7 @@
 import pytest
 
 from kubesim.addons import Addons
+from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.kubelet import NodeConfig
@@ -172,6 +173,33 @@ async def test_names_and_paths_from_a_secret_are_masked(cluster):
         assert "private" not in text
         assert "192.0.2.77" not in text
         assert "public" in text
+
+
+async def test_a_secret_is_masked_in_a_longer_url_and_for_any_kind_of_sender(cluster):
+    values = ("A=1234:private-1", "B=http://private-2/a", "C=http://web/private-3", f"D=private-4{'x' * 300}")
+    await run_all(cluster, *WEB, f"create secret generic db {' '.join(f'--from-literal={each}' for each in values)}")
+
+    def container(script):
+        source = {"secretRef": {"name": "db"}}
+        return {"name": "c", "image": "busybox", "command": ["sh", "-c", script], "envFrom": [source]}
+
+    urls = "sleep 5; wget web/bot$A; nslookup private-2; wget $C/more; wget web/token/$D"
+    specs = {
+        "urls": {"containers": [container(urls)]},
+        "early": {"containers": [container("wget web/early/$A")]},
+        "host": {"containers": [container("sleep 5; wget $WEB_SERVICE_HOST/host/$A")], "hostNetwork": True},
+        "debugged": {"containers": [{"name": "web", "image": "nginx"}]},
+    }
+    for name, spec in specs.items():
+        await cluster.client.create(
+            PODS, {"metadata": {"name": name}, "spec": {**spec, "restartPolicy": "Never"}}, "default"
+        )
+    debugger = {"spec": {"ephemeralContainers": [container("sleep 5; wget web/debug/$A")]}}
+    await cluster.client.patch(PODS, "debugged", debugger, "default", subresource="ephemeralcontainers")
+    await cluster.run_for(30)
+    targets = [each.fields["host"] + each.fields.get("path", "") for each in cluster.sim.trace.attempts]
+    assert "private" not in " ".join(targets), " ".join(targets)
+    assert len(targets) == 7
 
 
 @pytest.mark.parametrize("is_graceful", [True, False])

@@ -42,6 +42,7 @@ from kubesim.api.views import Endpoint, EndpointSlice, Service
 from kubesim.client.client import Client
 from kubesim.client.informer import Informers
 from kubesim.proxy.kernel import Kernel
+from kubesim.proxy.names_fallback import candidates
 from kubesim.proxy.packet import in_cidr
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, Simulation
 
@@ -449,15 +450,3 @@ def is_in_cluster(address: str, kernel: Kernel) -> bool:
     if in_cidr(address, kernel.config.service_cidr):
         return True
     return kernel.table.has_address(address) or bool(kernel.routes.node_of(address))
-
-
-def candidates(question: Name) -> list[str]:
-    """The fully qualified names to try, in order. A name with a trailing dot is used as it is."""
-    name = question.name
-    searches = question.searches
-    if name.endswith("."):
-        return [name.rstrip(".")]
-    if searches is None:
-        searches = (f"{question.namespace}.svc.{DOMAIN}", f"svc.{DOMAIN}", DOMAIN) if question.asks_cluster else ()
-    searched = [f"{name}.{suffix}" for suffix in searches]
-    return [name, *searched] if name.count(".") >= question.dots else [*searched, name]

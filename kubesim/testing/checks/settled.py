@@ -187,9 +187,9 @@ def stale_endpoints(cluster: SimCluster, table: Table) -> Iterator[str]:
 def is_ours(stored: Stored) -> bool:
     """Whether kube-proxy handles an object. It ignores EndpointSlices without a Service name."""
     labels = stored.object["metadata"].get("labels") or {}
-    if SERVICE_PROXY_NAME in labels or HEADLESS_SERVICE in labels:
-        return False
-    return stored.object.get("kind") != "EndpointSlice" or bool(labels.get("kubernetes.io/service-name"))
+    if stored.object.get("kind") != "EndpointSlice":
+        return SERVICE_PROXY_NAME not in labels
+    return HEADLESS_SERVICE not in labels and bool(labels.get("kubernetes.io/service-name"))
 
 
 # Invariants of workloads in a settled cluster: no surplus Pods, and no endpoint without a Pod.
