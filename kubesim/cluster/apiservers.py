@@ -105,6 +105,11 @@ class ApiServers(ApiServerEndpoint):
         )
         return self.between[source](transport) if is_operator else transport
 
+    def is_reachable_from(self, source: str) -> bool:
+        """Whether the network connects the endpoint `source` to a running API server."""
+        names = [each.name for each in self._endpoints] or [self.name]
+        return any(self._sim.network.connects(source, name) for name in names)
+
     def connection(self, transport: Transport, credential: ClientCertificate, login: Login) -> ApiConnection:
         """The HTTP-level interface that kubectl uses."""
         from kubesim.apiserver.http.local import LocalConnection  # A plain run needs none.

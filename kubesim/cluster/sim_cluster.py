@@ -525,7 +525,8 @@ class SimCluster(ClusterReader):
         PodPorts(sim, runtime, node.name, node.internal_ip())
         if self._has_kubelet(node.name):
             connect = partial(self.client_for, endpoint, credential, is_built_in=True)
-            self._install(host, endpoint, lambda: Kubelet(sim, connect(), node, runtime=runtime))
+            reaches = partial(self._apiservers.is_reachable_from, endpoint)
+            self._install(host, endpoint, lambda: Kubelet(sim, connect(), node, runtime=runtime, is_connected=reaches))
         proxy = self.pod_network.add_machine(sim, node.name, node.internal_ip(), node.pod_network())
         runtime.on_pod_cidr = partial(self.pod_network.routes.move_pods, node.name)
         if "proxy" not in self.without:

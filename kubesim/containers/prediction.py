@@ -81,7 +81,8 @@ def predict_exit(
         (name, value) for name, value in context.variables.items()
         if name in text or not (is_script or name in COMMON or name.startswith("KUBERNETES_"))
     )  # fmt: skip
-    folders = tuple(mount.rstrip("/") for mount in context.mounts if mount != TOKEN_FOLDER)
+    names_token = any("/run/secrets" in each for each in (text, *dict(named).values()))
+    folders = tuple(mount.rstrip("/") for mount in context.mounts if names_token or mount != TOKEN_FOLDER)
     return _predict(
         tuple(words), known, named, folders, context.how, context.is_read_only, context.user, context.capabilities,
         context.working_dir,

@@ -15,17 +15,17 @@ from zlib import crc32
 
 from msgspec import structs
 
-from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.quantity import value as amount
-from kubesim.api.resources import CONFIG_MAPS, SECRETS, SERVICES, Resource
+from kubesim.api.resources import CONFIG_MAPS, SECRETS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import VolumeMount
-from kubesim.client.client import Client
 from kubesim.kubelet.downward_api import UnknownContainerError, default_limits, field_of, resource_of
 from kubesim.kubelet.env_files import EnvFileError, value_from_file
 from kubesim.kubelet.mounted_files import Values
 from kubesim.kubelet.node_config import NodeConfig
+from kubesim.kubelet.object_cache import ObjectCache
 from kubesim.kubelet.pod_names import domain_of, host_aliases_of, hostname_of, resolver_of
 from kubesim.kubelet.service_links import service_links
 from kubesim.kubelet.volume_files import VolumeFiles, clean_path, entries, is_in_memory, is_kubelet_managed
@@ -59,7 +59,7 @@ API_VARIABLES = {
     "KUBERNETES_SERVICE_HOST": "10.96.0.1", "KUBERNETES_SERVICE_PORT": "443", "KUBERNETES_SERVICE_PORT_HTTPS": "443",
 }  # fmt: skip
 REFERENCE = re.compile(r"\$\$|\$\(([^)]*)\)")  # An escaped dollar sign, or `$(NAME)`.
-SERVICE_REFERENCE = re.compile(r"\$\((\w+_(?:SERVICE_HOST|PORT\w*))\)")
+SERVICE_REFERENCE = re.compile(r"\$[({]?(\w+_(?:SERVICE_HOST|PORT\w*))")  # For the kubelet or a shell to expand.
 
 
 class ConfigError(Exception):
@@ -73,8 +73,8 @@ class ConfigError(Exception):
 class ContainerEnvironments:
     """Reads the ConfigMaps, Secrets and Services that the Pods of one node refer to."""
 
-    def __init__(self, client: Client, node: NodeConfig, volumes: VolumeFiles, runtime: ContainerRuntime) -> None:
-        self._client = client
+    def __init__(self, objects: ObjectCache, node: NodeConfig, volumes: VolumeFiles, runtime: ContainerRuntime) -> None:
+        self._objects = objects
         self._node = node
         self._volumes = volumes
         self._runtime = runtime  # Holds the files that containers have written to their Pod's volumes.
@@ -99,10 +99,9 @@ class ContainerEnvironments:
         files |= {f"/proc/{process}/{name}": file for process in ("1", "self") for name, file in own.items()}
         if spec.termination_message_path:
             files[spec.termination_message_path] = File(mode=0o666)
-        for mount in spec.volume_mounts:
-            files |= await self._mounted_files(pod, status, spec, mount, volumes.get(mount.name, {}))
+        files = await self._with_mounts(files, pod, status, spec)
         known = self._runtime.image_config(spec.image)
-        services = await self._services(pod)
+        services = await self._objects.services(pod)
         links = service_links(services if obj["spec"].get("enableServiceLinks", True) else [], started_at)
         if variables is None:
             declared = await self.make_environment_variables(pod, status, spec, strict=False)
@@ -140,15 +139,21 @@ class ContainerEnvironments:
             programs=self._programs(paths),
         )
 
-    async def _mounted_files(
-        self, pod: Stored, status: Object, spec: ContainerSpec, mount: VolumeMount, volume: Object
+    async def _with_mounts(
+        self, files: dict[str, File], pod: Stored, status: Object, spec: ContainerSpec
     ) -> dict[str, File]:
-        """The files of one volume mount, at their paths in the container."""
-        sub_path_user = spec.name if mount.sub_path else ""
-        content = await self._volumes.files_of(pod, status, volume, sub_path_user)
-        if not sub_path_user and is_kubelet_managed(volume) and "image" not in volume:
-            content = atomic_writer_layout(content, pod.object["metadata"].get("creationTimestamp") or "")
-        return files_at_mount(mount, content)
+        """Adds the files of a container's volumes. A mount hides the files below it, also those of an outer mount."""
+        volumes = {each["name"]: each for each in pod.object["spec"].get("volumes") or ()}
+        for mount in sorted(spec.volume_mounts, key=lambda each: each.mount_path):
+            volume = volumes.get(mount.name, {})
+            sub_path_user = spec.name if mount.sub_path else ""
+            content = await self._volumes.files_of(pod, status, volume, sub_path_user)
+            if not sub_path_user and is_kubelet_managed(volume) and "image" not in volume:
+                content = atomic_writer_layout(content, pod.object["metadata"].get("creationTimestamp") or "")
+            hidden = f"{mount.mount_path}/"
+            files = {path: file for path, file in files.items() if not path.startswith(hidden)}
+            files |= files_at_mount(mount, content)
+        return files
 
     def _programs(self, paths: Mapping[str, Object]) -> Programs:
         """The node's programs, under each path at which the node's root directory is mounted."""
@@ -160,7 +165,7 @@ class ContainerEnvironments:
         with_sub_path = {mount.name for mount in spec.volume_mounts if mount.sub_path}
         if volumes := [each for each in pod.object["spec"].get("volumes") or () if each["name"] in with_sub_path]:
             await self._volumes.keep(pod, status, filter(is_kubelet_managed, volumes), spec.name)
-        return await self._volumes.places(pod)
+        return self._volumes.places(pod)
 
     async def startup_files(self, pod: Stored, status: Object, spec: ContainerSpec) -> dict[str, File]:
         """The mounted files that affect whether a container starts: its command, and mounts that hide image files."""
@@ -173,13 +178,6 @@ class ContainerEnvironments:
                 found |= files_at_mount(mount, content)
         return found
 
-    async def _services(self, pod: Stored) -> list[Object]:
-        """The Services in the Pod's namespace."""
-        try:
-            return [each.object for each in (await self._client.list(SERVICES, pod.namespace)).items]
-        except (ApiError, TransportError):
-            return []
-
     async def make_environment_variables(
         self, pod: Stored, status: Object, spec: ContainerSpec, *, strict: bool = True
     ) -> dict[str, str]:
@@ -189,7 +187,7 @@ class ContainerEnvironments:
             reference, resource = (
                 (source.config_map_ref, CONFIG_MAPS) if source.config_map_ref else (source.secret_ref, SECRETS)
             )
-            values = await self._source(resource, pod.namespace, reference or {}, strict=strict)
+            values = await self._source(resource, pod, reference or {}, strict=strict)
             found |= {source.prefix + key: value.decode(errors="replace") for key, value in values.items()}
         links = await self._referenced_links(pod, spec, found)
         for variable in spec.env:
@@ -206,7 +204,7 @@ class ContainerEnvironments:
         names = set(SERVICE_REFERENCE.findall(" ".join(texts))).difference(known, API_VARIABLES)
         if not names:
             return API_VARIABLES
-        services = await self._services(pod) if pod.object["spec"].get("enableServiceLinks", True) else []
+        services = await self._objects.services(pod) if pod.object["spec"].get("enableServiceLinks", True) else []
         return API_VARIABLES | {name: value for name, value in service_links(services, "").items() if name in names}
 
     def with_runtime_variables(self, pod: Stored, spec: ContainerSpec, variables: Mapping[str, str]) -> dict[str, str]:
@@ -235,7 +233,7 @@ class ContainerEnvironments:
         """Resolves a variable's `valueFrom`. Returns None if the variable is to be omitted."""
         for name, resource in (("configMapKeyRef", CONFIG_MAPS), ("secretKeyRef", SECRETS)):
             if reference := source.get(name):
-                values = await self._source(resource, pod.namespace, reference, strict=strict)
+                values = await self._source(resource, pod, reference, strict=strict)
                 key = reference.get("key", "")
                 if key in values:
                     return values[key].decode(errors="replace")
@@ -256,21 +254,20 @@ class ContainerEnvironments:
                 raise ConfigError(str(error)) from None
             return None
 
-    async def _source(self, resource: Resource, namespace: str, reference: Object, *, strict: bool) -> Values:
+    async def _source(self, resource: Resource, pod: Stored, reference: Object, *, strict: bool) -> Values:
         """The `data` of the ConfigMap or Secret that a variable refers to. `binaryData` is only for volumes."""
         name = reference.get("name", "")
         try:
-            found = await self._client.get(resource, name, namespace)
-        except NotFoundError:
-            if not strict or reference.get("optional"):
-                return {}
-            source = f"{resource.kind} {namespace}/{name}"
-            raise ConfigError(f'{resource.kind.lower()} "{name}" not found', source) from None
+            found = await self._objects.get(pod, resource, name)
         except (ApiError, TransportError) as error:
             if not strict:
                 return {}
             raise ConfigError(f"failed to sync {resource.kind.lower()} cache: {error}") from None
-        return entries(resource, {"data": found.object.get("data")})
+        if found is not None:
+            return entries(resource, {"data": found.get("data")})
+        if not strict or reference.get("optional"):
+            return {}
+        raise ConfigError(f'{resource.kind.lower()} "{name}" not found', f"{resource.kind} {pod.namespace}/{name}")
 
 
 def sysctls(spec: Object) -> dict[str, File]:

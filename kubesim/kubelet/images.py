@@ -110,10 +110,10 @@ class ImageManager:
     async def _may_use(self, pod: PodState, image: str) -> bool:
         """Whether a Pod may use a present image: one that was pulled with credentials needs the same credentials."""
         records = self._runtime.pull_records.get(normalised(image))
-        if not records:
+        if not records and (self._runtime.is_hollow or not pod.spec.image_pull_secrets):
             return True
-        credentials, _ = await self._secrets.credentials_for(pod, image)
-        return any(each in records for each in credentials)
+        credentials, _ = await self._secrets.credentials_for(pod, image)  # This also reports missing Secrets.
+        return not records or any(each in records for each in credentials)
 
     async def _pull_image(self, pod: PodState, container: ContainerSpec, part: str, *, is_present: bool) -> None:
         image = container.image

@@ -9,6 +9,7 @@ Upstream: pkg/kubelet/kubelet.go.
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from contextlib import suppress
 
 from kubesim.api.resources import NODES, PODS
@@ -33,6 +34,7 @@ from kubesim.kubelet.node_files import static_manifests
 from kubesim.kubelet.node_lease import NodeLease
 from kubesim.kubelet.node_shutdown import NodeShutdown
 from kubesim.kubelet.node_status import NodeReporter
+from kubesim.kubelet.object_cache import ObjectCache
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState, Rejection
 from kubesim.kubelet.pod_syncer import PodSyncer
@@ -58,6 +60,7 @@ class Kubelet:
     """The kubelet of one node. Create a new one for each start, and pass it the machine's `runtime`.
 
     `behavior` ("plausible", "hollow" or a `Profile`) is used only to create a runtime if none is given.
+    `is_connected` returns whether the simulated network lets the kubelet reach an API server.
     """
 
     def __init__(
@@ -68,6 +71,7 @@ class Kubelet:
         *,
         behavior: str | Profile = "plausible",
         runtime: ContainerRuntime | None = None,
+        is_connected: Callable[[], bool] = lambda: True,
     ) -> None:
         self.node = node
         self.runtime = runtime if runtime is not None else make_runtime(sim, node, behavior)
@@ -80,17 +84,19 @@ class Kubelet:
         self._decisions = KubeletDecisions(sim.decisions, client.name, node.name)
         self._statuses = StatusManager(sim, client, self._tasks)
         files = MountedFiles(sim.clock, self.runtime.sub_path_data)
-        environments = ContainerEnvironments(client, node, VolumeFiles(client, node, files, self.runtime), self.runtime)
-        sources = VolumeSources(client, node, self.runtime, files)
+        self._objects = ObjectCache(client, is_connected)
+        volume_files = VolumeFiles(client, self._objects, node, files, self.runtime)
+        environments = ContainerEnvironments(self._objects, node, volume_files, self.runtime)
+        sources = VolumeSources(client, self._objects, node, self.runtime, files)
         self._volumes = VolumeManager(sim, sources, events, self._decisions)
-        self._create_pod_managers(client, events, environments)
+        self._create_pod_managers(events, environments)
         self._create_node_managers(client, events, environments)
 
-    def _create_pod_managers(self, client: Client, events: PodEvents, environments: ContainerEnvironments) -> None:
+    def _create_pod_managers(self, events: PodEvents, environments: ContainerEnvironments) -> None:
         """Creates the parts that admit Pods and run their containers."""
         sim = self._sim
         node = self.node
-        images = ImageManager(sim, self.runtime, events, PullSecrets(client, events), node, self._decisions)
+        images = ImageManager(sim, self.runtime, events, PullSecrets(self._objects, events), node, self._decisions)
         hooks = HookRunner(sim.network, node, self.runtime, environments)
         killer = ContainerKiller(sim, self.runtime, events, hooks, self._decisions)
         starter = ContainerStarter(sim, self.runtime, events, images, environments, hooks, killer, self._decisions)

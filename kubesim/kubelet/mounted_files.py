@@ -4,7 +4,8 @@ The kubelet syncs each Pod once a minute, and changes reach the files only then.
 content that it had when its container was created. kubesim writes nothing in advance: on each read it works out what
 the last sync would have written, from the time of the object's last change.
 
-Upstream: pkg/kubelet/util/manager and pkg/kubelet/token. Left out: the jitter of up to 30 s.
+Upstream: pkg/kubelet/util/manager and pkg/kubelet/token. Left out: the jitter of up to 30 s. A real kubelet also
+keeps the old files if a key in `items` is removed, or if it restarts after the object was deleted.
 """
 
 from __future__ import annotations

@@ -487,4 +487,5 @@ class PodSyncer:
     def forget(self, pod: PodState) -> None:
         """Drops the Pod and removes its dead containers."""
         self._starter.forget(pod)
+        self._volumes.unmount(pod)  # Reading the log of a finished Pod fills the caches again.
         self._runtime.remove_pod(pod.uid)

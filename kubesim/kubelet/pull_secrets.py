@@ -24,7 +24,7 @@ from kubesim.api.image_names import (
 )
 from kubesim.api.resources import SECRETS
 from kubesim.api.stored import Object
-from kubesim.client.client import Client
+from kubesim.kubelet.object_cache import ObjectCache
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
 from kubesim.runtime.cri import Credentials
@@ -36,8 +36,8 @@ DOCKER_HUB = "index.docker.io"  # The name under which `docker login` stores the
 class PullSecrets:
     """Finds the credentials of one kubelet's Pods."""
 
-    def __init__(self, client: Client, events: PodEvents) -> None:
-        self._client = client
+    def __init__(self, objects: ObjectCache, events: PodEvents) -> None:
+        self._objects = objects
         self._events = events
 
     async def credentials_for(self, pod: PodState, image: str) -> tuple[list[Credentials], list[str]]:
@@ -47,8 +47,10 @@ class PullSecrets:
         missing = []
         for name in names:
             try:
-                secret = (await self._client.get(SECRETS, name, pod.stored.namespace)).object
+                secret = await self._objects.get(pod.stored, SECRETS, name)
             except (ApiError, TransportError):
+                secret = None
+            if secret is None:
                 missing.append(name)
                 continue
             auths += docker_config(secret).items()

@@ -19,6 +19,7 @@ from typing import Any
 from kubesim.api import json_codec
 from kubesim.api.container_defaults import default_host_network_ports, default_requests_from_limits
 from kubesim.api.errors import AlreadyExistsError, ApiError, ConflictError, NotFoundError, TransportError
+from kubesim.api.go_text import go_quote
 from kubesim.api.pod_references import api_reference
 from kubesim.api.resources import PODS
 from kubesim.api.services import MIRROR_POD
@@ -160,6 +161,7 @@ class StaticPods:
             except AlreadyExistsError:
                 return
             except (ApiError, TransportError) as error:
+                self._log_error(f'"Failed creating a mirror pod" err={go_quote(str(error))} pod="{pod.stored.key}"')
                 self._sim.trace.emit("mirror_pod_failed", pod=pod.stored.key, error=str(error))
                 self._decisions.record(pod, MIRROR_FAILED(node=self._node.name, error=str(error)))
                 await asyncio.sleep(RETRY_SECONDS)

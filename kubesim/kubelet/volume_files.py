@@ -5,7 +5,7 @@ the item. `fsGroup` becomes the group of all files and gets access to them. `mou
 ConfigMap or Secret becomes visible.
 
 Upstream: pkg/volume/{configmap,secret,downwardapi,projected,emptydir}, pkg/volume/util/atomic_writer.go and
-pkg/volume/volume_linux.go. Left out: data that already exists on PersistentVolumes.
+pkg/volume/volume_linux.go. Left out: data that already exists on PersistentVolumes. An NFS volume shows the `fsGroup`.
 """
 
 from __future__ import annotations
@@ -15,11 +15,9 @@ import posixpath
 from collections.abc import Iterable
 from contextlib import suppress
 
-from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import (
     CONFIG_MAPS,
-    PERSISTENT_VOLUME_CLAIMS,
-    PERSISTENT_VOLUMES,
     SECRETS,
     SERVICE_ACCOUNTS,
     Resource,
@@ -31,6 +29,7 @@ from kubesim.kubelet.downward_api import UnknownContainerError, field_of, resour
 from kubesim.kubelet.mounted_files import MountedFiles, Values
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.node_files import node_files
+from kubesim.kubelet.object_cache import ObjectCache
 from kubesim.kubelet.volume_places import place_of_host_path, place_of_nfs, place_of_persistent_volume
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import DIRECTORY_BITS, WRITE_BITS, File, Place
@@ -52,8 +51,11 @@ FilesByPath = dict[str, File]
 class VolumeFiles:
     """The volumes of one node's Pods."""
 
-    def __init__(self, client: Client, node: NodeConfig, mounted: MountedFiles, runtime: ContainerRuntime) -> None:
+    def __init__(
+        self, client: Client, objects: ObjectCache, node: NodeConfig, mounted: MountedFiles, runtime: ContainerRuntime
+    ) -> None:
         self._client = client
+        self._objects = objects
         self._node = node
         self._mounted = mounted
         self._runtime = runtime  # Provides the files of images.
@@ -89,29 +91,20 @@ class VolumeFiles:
         start = f"{path}/"
         return {name[len(start) :]: file for name, file in files.items() if name.startswith(start) and name != start}
 
-    async def places(self, pod: Stored) -> dict[str, Place]:
+    def places(self, pod: Stored) -> dict[str, Place]:
         """The place of each volume that outlives the Pod."""
         found = {}
         fs_group = (pod.object["spec"].get("securityContext") or {}).get("fsGroup")
         volumes = pod.object["spec"].get("volumes") or ()
         on_node = node_files(self._node, self._runtime) if any("hostPath" in each for each in volumes) else {}
         for volume in volumes:
-            claim = claim_name(pod, volume)
             if "hostPath" in volume:
                 found[volume["name"]] = place_of_host_path(volume["hostPath"], on_node)
             elif "nfs" in volume:
                 found[volume["name"]] = place_of_nfs(volume["nfs"])
-            elif claim and (bound := await self._persistent_volume(claim, pod.namespace)):
+            elif claim_name(pod, volume) and (bound := self._objects.of(pod).persistent_volumes.get(volume["name"])):
                 found[volume["name"]] = place_of_persistent_volume(bound, fs_group)
         return found
-
-    async def _persistent_volume(self, claim: str, namespace: str) -> Object | None:
-        """The PersistentVolume that a PVC is bound to; None if it cannot be read."""
-        try:
-            name = (await self._client.get(PERSISTENT_VOLUME_CLAIMS, claim, namespace)).object["spec"]["volumeName"]
-            return (await self._client.get(PERSISTENT_VOLUMES, name)).object
-        except (ApiError, TransportError, KeyError):
-            return None
 
     async def _source(
         self, pod: Stored, status: Object, source: Object, default: int, sub_path_user: str
@@ -148,7 +141,7 @@ class VolumeFiles:
         audience = source.get("audience", "")
         seconds = source.get("expirationSeconds", 3600)
         token, requires_refresh = self._mounted.token(pod.uid, audience, seconds)
-        if requires_refresh:
+        if requires_refresh and self._objects.is_connected():
             with suppress(ApiError, TransportError):
                 token = await self._request_token(pod, audience, seconds)
                 self._mounted.record_token(pod.uid, audience, seconds, token)
@@ -185,15 +178,11 @@ class VolumeFiles:
     async def _values(self, resource: Resource, pod: Stored, name: str, source: Object, sub_path_user: str) -> Values:
         """The mounted data of a ConfigMap or Secret."""
         obj: Object | None = None
-        values: Values = {}
-        try:
-            obj = (await self._client.get(resource, name, pod.namespace)).object
-            values = entries(resource, obj)
-        except NotFoundError:
-            if source.get("optional"):
+        with suppress(ApiError, TransportError):
+            obj = await self._objects.get(pod, resource, name)
+            if obj is None and source.get("optional"):
                 self._mounted.remove((pod.uid, resource.kind, name))
-        except (ApiError, TransportError):
-            pass
+        values = entries(resource, obj or {})
         return self._mounted.current((pod.uid, resource.kind, name), obj, values, sub_path_user)
 
 

@@ -31,6 +31,7 @@ from kubesim.kubelet.downward_api import UnknownContainerError, resource_of
 from kubesim.kubelet.mounted_files import MountedFiles
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.node_files import node_files
+from kubesim.kubelet.object_cache import ObjectCache
 from kubesim.kubelet.volume_files import claim_name, clean_path, entries
 from kubesim.runtime import ContainerRuntime
 
@@ -39,7 +40,10 @@ TOKEN_VOLUME = "kube-api-access-"  # Added to Pods by the API server. Its source
 DIRECTORIES = (
     "/", "/bin", "/boot", "/dev", "/etc", "/home", "/lib", "/mnt", "/opt", "/proc", "/root", "/run", "/sys", "/tmp",
     "/usr", "/var", "/var/lib", "/var/lib/kubelet", "/var/log", "/var/log/containers", "/var/log/pods", "/var/run",
-    "/var/lib/docker", "/var/lib/containerd", "/lib/modules", "/etc/kubernetes", "/etc/cni/net.d",
+    "/var/lib/docker", "/var/lib/containerd", "/lib/modules", "/etc/kubernetes", "/etc/cni/net.d", "/opt/cni/bin",
+    "/var/lib/kubelet/pods", "/var/lib/kubelet/plugins", "/var/lib/kubelet/plugins_registry", "/etc/ssl/certs",
+    "/var/lib/kubelet/device-plugins", "/sys/fs/bpf", "/sys/fs/cgroup", "/sys/kernel/debug", "/run/containerd",
+    "/etc/systemd", "/srv", "/usr/local", "/var/local",
 )  # fmt: skip
 FILES = ("/etc/hostname", "/etc/hosts", "/etc/localtime", "/etc/machine-id", "/etc/os-release", "/run/xtables.lock")
 MISSING_KEY = {
@@ -88,8 +92,11 @@ class WaitsForAttachError(Exception):
 class VolumeSources:
     """Checks the sources of the volumes of one node's Pods."""
 
-    def __init__(self, client: Client, node: NodeConfig, runtime: ContainerRuntime, files: MountedFiles) -> None:
+    def __init__(
+        self, client: Client, objects: ObjectCache, node: NodeConfig, runtime: ContainerRuntime, files: MountedFiles
+    ) -> None:
         self._client = client
+        self._objects = objects
         self._node = node
         self._runtime = runtime
         self._files = files
@@ -108,7 +115,7 @@ class VolumeSources:
         elif volume.get("gitRepo"):
             raise MountError(NO_GIT_REPO)
         elif source := volume.get("hostPath"):
-            if error := self._host_path_error(source):
+            if error := self._host_path_error(pod, source):
                 raise MountError(error)
         elif source := volume.get("downwardAPI"):
             if errors := _downward_api_errors(pod, source):
@@ -119,13 +126,15 @@ class VolumeSources:
         elif claim := claim_name(pod, volume):
             bound = await self._bound_volume(pod, claim)
             _check_volume_mode(pod, volume["name"], bound["spec"].get("volumeMode") or "Filesystem")
-            self._check_node(bound)
+            self._check_node(pod, bound)
+            self._objects.of(pod).persistent_volumes[volume["name"]] = bound
             return await self._require_attached(bound)
         return ""
 
     def forget(self, pod_uid: str) -> None:
         """Drops the data of a deleted Pod."""
         self._files.forget(pod_uid)
+        self._objects.forget(pod_uid)
 
     async def _require_object(self, resource: Resource, pod: Stored, name: str, source: Spec) -> None:
         kind = resource.kind.lower()
@@ -160,21 +169,21 @@ class VolumeSources:
         if errors:
             raise MountError(_aggregate(errors), missing)
 
-    def _host_path_error(self, source: Spec) -> str:
+    def _host_path_error(self, pod: Stored, source: Spec) -> str:
         """Why a host path does not have its `type`, or ""."""
         wanted = source.get("type", "")
         if wanted not in TYPE_NAMES or self._runtime.assumes_healthy:
             return ""  # The type needs no check, or the directory is created.
         path = f"/{clean_path(source['path'])}"
-        found = self._path_type(path)
+        found = self._path_type(pod, path)
         if found == wanted.removesuffix("OrCreate"):
             return ""
         if wanted == "FileOrCreate" and not found:  # The kubelet creates the file, but not its directory.
-            return "" if self._path_type(posixpath.dirname(path)) else f"open {path}: no such file or directory"
+            return "" if self._path_type(pod, posixpath.dirname(path)) else f"open {path}: no such file or directory"
         return f"hostPath type check failed: {source['path']} is not a {TYPE_NAMES[wanted]}"
 
-    def _path_type(self, path: str) -> str:
-        """The hostPath type of a path on the node, or "" if it does not exist."""
+    def _path_type(self, pod: Stored, path: str) -> str:
+        """The hostPath type of a path on the node, or "" if it is missing and no volume of the Pod creates it."""
         if path in PATH_TYPES:
             return PATH_TYPES[path]
         if path.removeprefix("/var") in (self._runtime.socket.removeprefix("/var"), "/run/docker.sock"):
@@ -185,6 +194,9 @@ class VolumeSources:
         ]
         if path in existing:
             return "File"
+        sources = (each.get("hostPath") or {} for each in pod.object["spec"]["volumes"])
+        existing += (f"{each['path']}/" for each in sources if each.get("type") == "DirectoryOrCreate")
+        existing += PATH_TYPES
         return "Directory" if any(name.startswith(f"{path}/") for name in existing) else ""
 
     async def _bound_volume(self, pod: Stored, name: str) -> Object:
@@ -203,7 +215,7 @@ class VolumeSources:
             why = f"failed to fetch PV {volume_name} from API server: {error}"
             raise ClaimError(f"error processing PVC {pod.namespace}/{name}: {why}") from None
 
-    def _check_node(self, volume: Object) -> None:
+    def _check_node(self, pod: Stored, volume: Object) -> None:
         """Checks that a PersistentVolume is on this node. A Pod with `nodeName` has not passed the scheduler."""
         name = volume["metadata"]["name"]
         required = (volume["spec"].get("nodeAffinity") or {}).get("required")
@@ -211,7 +223,7 @@ class VolumeSources:
             matches = compile_terms(msgspec.convert(required, NodeSelector).node_selector_terms)
             if not matches(Stored(0, self.node_object).view(Node)):
                 raise MountError("no matching NodeSelectorTerms", step="NodeAffinity check", volume=name)
-        if error := self._host_path_error(volume["spec"].get("hostPath") or {}):
+        if error := self._host_path_error(pod, volume["spec"].get("hostPath") or {}):
             raise MountError(error, volume=name)
 
     async def _require_attached(self, volume: Object) -> str:

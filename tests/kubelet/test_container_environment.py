@@ -108,3 +108,13 @@ def test_the_file_of_an_optional_key_must_exist() -> None:
     with pytest.raises(EnvFileError):
         value_from_file(reference, {}, "uid")
     assert value_from_file(reference, {"env": File(b"A='x'")}, "uid") == "x"
+
+
+@pytest.mark.parametrize(("name", "code"), [("$DB_SERVICE_HOST", 0), ("${DB_PORT}", 0), ("$WEB_SERVICE_HOST", 1)])
+async def test_the_exit_code_of_a_script_depends_on_the_variables_of_services(
+    sim: Simulation, new_world: NewWorld, name: str, code: int
+) -> None:
+    world = new_world(sim)
+    put(world, SERVICES, "db", spec={"clusterIP": "10.96.0.20", "ports": [{"port": 80}]})
+    await start(world, {"command": ["sh", "-c", f'test -n "{name}"']}, restartPolicy="Never")
+    assert world.container()["state"]["terminated"]["exitCode"] == code

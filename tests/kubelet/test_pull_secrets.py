@@ -82,3 +82,10 @@ async def test_another_pull_does_not_restrict_an_image_or_repeat_its_record(
     world.runtime.pull_records["docker.io/library/nginx:1.27"] = list(record)
     assert await pull(world, RIGHT) == "Running"
     assert list(world.runtime.pull_records.values()) == [record]
+
+
+async def test_a_missing_secret_is_reported_even_if_the_image_is_present(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind(imagePullSecrets=[{"name": "none"}])
+    await world.run_until(3)
+    assert world.reasons() == ["FailedToRetrieveImagePullSecret", "Pulled", "Created", "Started"]

@@ -229,3 +229,12 @@ def test_the_toleration_of_a_static_pod_replaces_a_matching_one() -> None:
     toleration = {"operator": "Exists", "effect": "NoExecute"}
     spec = {**MANIFEST["spec"], "tolerations": [{**toleration, "tolerationSeconds": 5}]}
     assert static_pod({**MANIFEST, "spec": spec}, "node-1", "").object["spec"]["tolerations"] == [toleration]
+
+
+async def test_a_failure_to_create_the_mirror_pod_is_in_the_journal(sim: Simulation, new_world: Any) -> None:
+    world = new_world(sim)
+    await world.run_until(1)
+    world.api.failing = lambda _: TransportError("refused", definite=True)
+    write_manifest(world, "")
+    await world.run_until(2)
+    assert '"Failed creating a mirror pod" err="refused"' in "".join(world.runtime.journal.lines())

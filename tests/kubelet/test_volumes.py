@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.errors import TransportError
 from kubesim.api.meta import merged
 from kubesim.api.resources import (
     CONFIG_MAPS,
@@ -121,6 +122,7 @@ async def test_failed_mount_names_the_missing_source(
         {"hostPath": {"path": "/data"}},
         {"hostPath": {"path": "/data", "type": "DirectoryOrCreate"}},
         {"hostPath": {"path": "/var/log", "type": "Directory"}},
+        {"hostPath": {"path": "/var/lib/kubelet/plugins_registry/", "type": "Directory"}},
         {"hostPath": {"path": "/run/containerd/containerd.sock", "type": "Socket"}},
         {"hostPath": {"path": "/var/run/containerd/containerd.sock", "type": "Socket"}},
         {"hostPath": {"path": "/etc/kubernetes/manifests", "type": "Directory"}},
@@ -383,3 +385,39 @@ async def test_an_ephemeral_container_waits_for_a_volume_that_was_unused(sim: Si
     world.api.put(PODS, merged(world.pod(), {"metadata": {"generation": 2}, "spec": spec}))
     await world.run_until(3)
     assert failures(world)[0] == (2.0, 'MountVolume.SetUp failed for volume "v" : configmap "none" not found')
+
+
+async def test_file_or_create_can_use_the_directory_of_another_volume(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    volumes = [
+        {"name": "d", "hostPath": {"path": "/data/app", "type": "DirectoryOrCreate"}},
+        {"name": "f", "hostPath": {"path": "/data/app/log", "type": "FileOrCreate"}},
+    ]
+    mounts = [{"name": "d", "mountPath": "/d"}, {"name": "f", "mountPath": "/f"}]
+    world.bind(containers=[{**mounting()[0], "volumeMounts": mounts}], volumes=volumes)
+    await world.run_until(2)
+    assert await shell(world, "echo x > /f; cat /d/log") == "x"
+
+
+async def test_a_nested_mount_hides_the_files_below_it(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    put(world, CONFIG_MAPS, "settings", data={"hosts": "inner"})
+    volumes = [{"name": "in", "configMap": {"name": "settings"}}, {"name": "out", "hostPath": {"path": "/"}}]
+    mounts = [{"name": "in", "mountPath": "/host/etc"}, {"name": "out", "mountPath": "/host"}]
+    world.bind(containers=[{**mounting()[0], "volumeMounts": mounts}], volumes=volumes)
+    await world.run_until(2)
+    assert await shell(world, "cat /host/etc/*") == "inner"
+
+
+async def test_a_pod_writes_to_its_persistent_volume_if_the_api_fails_during_the_pull(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    put_claim(world, hostPath={"path": "/data"})
+    volumes = [{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}]
+    world.bind(containers=[{**mounting()[0], "image": "redis:8"}], volumes=volumes)
+    await world.run_until(0.1)
+    world.api.failing = lambda _: TransportError("refused", definite=True)
+    await world.run_until(10)
+    await shell(world, "echo x > /etc/v/a")
+    assert world.runtime.written_files["data/a"].data == b"x\n"

@@ -7,12 +7,15 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
 
+import pytest
+
 from kubesim.api.resources import EVENTS, LEASES, NODES, PODS, SERVICE_ACCOUNTS
 from kubesim.api.views import Lease, Node, Pod
 from kubesim.api.wire import ClientCertificate
 from kubesim.apiserver import ApiServer
 from kubesim.client.client import Client
 from kubesim.client.in_process import InProcessTransport
+from kubesim.cluster import SimCluster
 from kubesim.etcd.member import Member
 from kubesim.kubelet import Kubelet, NodeConfig
 from kubesim.sim import Simulation
@@ -127,3 +130,25 @@ async def test_a_pod_that_the_garbage_collector_has_failed_does_not_succeed(clus
     status = cluster.get(PODS, "default/web").object["status"]
     assert status["containerStatuses"][0]["state"]["terminated"]["exitCode"] == 0
     assert status["phase"] == "Failed"
+
+
+@pytest.mark.parametrize("fault", ["partition", "apiserver", "etcd-1 etcd-2"])
+async def test_a_container_restarts_with_its_configuration_without_the_control_plane(fault: str) -> None:
+    script = "sleep 20; test -f /var/run/secrets/kubernetes.io/serviceaccount/ca.crt && exit $CODE"
+    container = {"name": "c", "image": "busybox:1.36", "command": ["sh", "-c", script]}
+    manifest = pod("web", "node-1")
+    manifest["spec"]["containers"] = [{**container, "envFrom": [{"configMapRef": {"name": "settings"}}]}]
+    async with SimCluster(nodes=1, etcd_members=3 if "etcd" in fault else 1) as simulated:
+        await simulated.kubectl("create configmap settings --from-literal=CODE=7")
+        await simulated.apply(manifest)
+        await simulated.run_for(10)
+        [stored] = simulated.all(PODS)
+        if fault == "partition":
+            simulated.faults.partition("node-1", "control-plane")
+        else:
+            for target in fault.split():
+                simulated.faults.crash(target)
+        await simulated.run_for(38)
+        latest = simulated.runtimes["node-1"].pod_status(stored.uid).latest("c")
+        assert latest is not None
+        assert (latest.attempt, latest.exit_code) == (1, 7)

@@ -1,0 +1,71 @@
+"""The kubelet's cache of the objects that its Pods use, with which containers run and restart without the API server.
+
+A real kubelet watches ConfigMaps, Secrets and Services. kubesim reads them on demand from the API server's watch cache,
+which needs no etcd, and keeps the last response for each Pod.
+
+Upstream: pkg/kubelet/util/manager/watch_based_manager.go.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+import msgspec
+
+from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.resources import SERVICES, Resource
+from kubesim.api.stored import Object, Stored
+from kubesim.api.wire import Options, Response
+from kubesim.client.client import Client
+
+FROM_WATCH_CACHE = Options(resource_version="0")
+
+
+class PodObjects(msgspec.Struct):
+    """What the kubelet has read for one Pod."""
+
+    responses: dict[tuple[str, str], Response] = {}  # By kind and name.
+    persistent_volumes: dict[str, Object] = {}  # By the name of the Pod's volume, once it is mounted.
+
+
+class ObjectCache:
+    """The objects of one node's Pods. Without `is_connected`, each read in a partition would wait for a timeout."""
+
+    def __init__(self, client: Client, is_connected: Callable[[], bool]) -> None:
+        self._client = client
+        self.is_connected = is_connected
+        self._pods: dict[str, PodObjects] = {}
+
+    async def get(self, pod: Stored, resource: Resource, name: str) -> Object | None:
+        """A ConfigMap or Secret, or None if it does not exist. A failed read raises only if nothing is cached."""
+        stored = (await self._read(pod, "get", resource, name)).stored
+        return stored.object if stored is not None else None
+
+    async def services(self, pod: Stored) -> Sequence[Object]:
+        """The Services in the Pod's namespace."""
+        try:
+            return [each.object for each in (await self._read(pod, "list", SERVICES, "")).items]
+        except (ApiError, TransportError):
+            return []
+
+    def of(self, pod: Stored) -> PodObjects:
+        """The cached objects of a Pod."""
+        return self._pods.setdefault(pod.uid, PodObjects())
+
+    def forget(self, pod_uid: str) -> None:
+        """Drops the objects of a deleted Pod."""
+        self._pods.pop(pod_uid, None)
+
+    async def _read(self, pod: Stored, verb: str, resource: Resource, name: str) -> Response:
+        responses = self.of(pod).responses
+        key = (resource.kind, name)
+        try:
+            if not self.is_connected():
+                raise TransportError("timed out waiting for the condition", definite=True)
+            responses[key] = await self._client.request(verb, resource, pod.namespace, name, options=FROM_WATCH_CACHE)
+        except NotFoundError:
+            responses[key] = Response()
+        except (ApiError, TransportError):
+            if key not in responses:
+                raise
+        return responses[key]
