@@ -1,18 +1,19 @@
-"""The node IPAM controller: assigns each node a `spec.podCIDR`, the lowest free /24 of 10.244.0.0/16.
+"""The node IPAM controller: assigns each node a `spec.podCIDR`, the next free /24 of 10.244.0.0/16.
 
 It runs with `--allocate-node-cidrs`, which kubeadm and minikube set. The first CIDR is reserved for the control plane
-node, so node-1 gets 10.244.1.0/24. The CIDR of a deleted node is reused. If the /16 is exhausted, allocation continues
-with the addresses after it.
+node, so node-1 gets 10.244.1.0/24. The Pods of a deleted node may still have its addresses, so its CIDR is reused only
+after the end of the range, or after a restart. If the /16 is exhausted, allocation continues with the addresses after
+it. Unlike upstream, a node that registers again gets its previous CIDR if that is free.
 
-Left out: IPv6 and other mask sizes. Upstream reuses a released CIDR only after it has reached the end of the range.
+Left out: IPv6 and other mask sizes. Upstream tries a patch three times at once, and skips a node that is being deleted.
 Upstream: pkg/controller/nodeipam/ipam/range_allocator.go.
 """
 
 from __future__ import annotations
 
-import heapq
+from itertools import chain
 
-from kubesim.api.errors import NotFoundError
+from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.resources import NODES
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node
@@ -20,6 +21,7 @@ from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.sim import Effect, Rule
 
 CLUSTER_CIDR_START = (10 << 24) | (244 << 16)  # --cluster-cidr
+CLUSTER_NETWORKS = 256  # In the /16.
 NETWORKS = 16_384
 RESERVED = 1
 
@@ -35,21 +37,12 @@ class NodeIpamController(Controller):
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
         self._nodes = self.informers.of(NODES)
-        self._next = RESERVED  # CIDRs from this index on have never been allocated.
-        self._released: list[int] = []  # A heap of released CIDRs.
+        self._next = RESERVED  # The search for a free CIDR starts at this index.
         self._owners: dict[int, str] = {}
         self._allocated: dict[str, int] = {}  # Node name → CIDR index. CIDRs outside the range are not tracked.
+        self._released: dict[str, int] = {}  # The same for deleted nodes.
         self._waiting: dict[str, None] = {}  # Nodes that are waiting for a free CIDR.
-        self._nodes.add_handler(
-            on_add=self._node_added, on_update=lambda _, new: self._node_updated(new), on_delete=self._node_deleted
-        )
-
-    async def run(self) -> None:
-        """Marks the CIDRs of existing nodes as occupied before it allocates any."""
-        await self.informers.wait_synced()
-        for node in self._nodes.list():
-            self._occupy_cidr(node)
-        await super().run()
+        self._nodes.add_handler(on_add=self._node_added, on_update=self._node_updated, on_delete=self._node_deleted)
 
     async def reconcile(self, key: str) -> None:
         """Allocates a CIDR for a node that has none."""
@@ -58,11 +51,11 @@ class NodeIpamController(Controller):
             return
         index = self._allocated.get(key)
         if index is None:
-            index = self._allocate_next()
+            index = self._allocate_next(key)
         if index is None:
             self._waiting[key] = None
             self.decide(node, EXHAUSTED())
-            self.recorder.event(node, "Normal", "CIDRNotAvailable", f"Node {key} status is now: CIDRNotAvailable")
+            self._record_node_status_change(node, "CIDRNotAvailable")
             return
         self._assign(key, index)
         cidr = index_to_cidr(index)
@@ -71,14 +64,22 @@ class NodeIpamController(Controller):
                 await self.client.patch(NODES, key, {"spec": {"podCIDR": cidr, "podCIDRs": [cidr]}})
         except NotFoundError:
             self._release_cidr(key)
+        except (ApiError, TransportError):
+            self._record_node_status_change(node, "CIDRAssignmentFailed")
+            raise
+
+    def _record_node_status_change(self, node: Stored, reason: str) -> None:
+        self.recorder.event(node, "Normal", reason, f"Node {node.name} status is now: {reason}")
 
     def _node_added(self, node: Stored) -> None:
-        self._occupy_cidr(node)
-        self._node_updated(node)
-
-    def _node_updated(self, node: Stored) -> None:
-        if not node.view(Node).spec.pod_cidr and node.name not in self._waiting:
+        if node.view(Node).spec.pod_cidr:
+            self._occupy_cidr(node)
+        elif node.name not in self._waiting:
             self.enqueue(node)
+
+    def _node_updated(self, old: Stored, node: Stored) -> None:
+        if not old.view(Node).spec.pod_cidr:  # A CIDR cannot change once it is set.
+            self._node_added(node)
 
     def _node_deleted(self, node: Stored) -> None:
         self._waiting.pop(node.name, None)
@@ -88,16 +89,20 @@ class NodeIpamController(Controller):
         """Marks a node's existing CIDR as occupied."""
         index = cidr_to_index(node.view(Node).spec.pod_cidr)
         if index is not None and index not in self._owners:
+            self._release_cidr(node.name)  # A user may have set this CIDR while the patch with another one failed.
             self._assign(node.name, index)
 
-    def _allocate_next(self) -> int | None:
-        while self._released and self._released[0] in self._owners:
-            heapq.heappop(self._released)
-        if self._released:
-            return heapq.heappop(self._released)
-        while self._next in self._owners:
-            self._next += 1
-        return self._next if self._next < NETWORKS else None
+    def _allocate_next(self, name: str) -> int | None:
+        previous = self._released.pop(name, None)
+        if previous is not None and previous not in self._owners:
+            return previous
+        needed = RESERVED + len(self._owners) + 1
+        end = min(max(CLUSTER_NETWORKS, needed), NETWORKS)
+        for index in chain(range(self._next, end), range(RESERVED, end)):
+            if index not in self._owners:
+                self._next = index + 1
+                return index
+        return None
 
     def _assign(self, name: str, index: int) -> None:
         self._owners[index] = name
@@ -108,7 +113,7 @@ class NodeIpamController(Controller):
         if index is None:
             return
         del self._owners[index]
-        heapq.heappush(self._released, index)
+        self._released[name] = index
         for waiting in list(self._waiting)[:1]:
             del self._waiting[waiting]
             self.queue.add(waiting)

@@ -18,7 +18,9 @@ class Routes:
     def __init__(self) -> None:
         self._address_of: dict[str, str] = {}
         self._node_at: dict[str, str] = {}
-        self._networks: dict[int, dict[int, str]] = {}  # Prefix length → prefix → node.
+        # Prefix length → prefix → nodes. The last one gets the packets. A node that has not been allocated its CIDR
+        # yet, or whose Node was deleted, can have the same prefix as another.
+        self._networks: dict[int, dict[int, list[str]]] = {}
         self._cidr_of: dict[str, str] = {}
         self.apiserver = ("192.0.2.1", 6443)  # The address in the Endpoints of default/kubernetes.
 
@@ -33,7 +35,7 @@ class Routes:
         self._forget_network(node)
         self._cidr_of[node] = pod_cidr
         length, bits = _prefix(pod_cidr)
-        self._networks.setdefault(length, {})[bits] = node
+        self._networks.setdefault(length, {}).setdefault(bits, []).append(node)
 
     def remove(self, node: str) -> None:
         """Removes a node."""
@@ -43,9 +45,9 @@ class Routes:
         self._forget_network(node)
 
     def _forget_network(self, node: str) -> None:
-        length, bits = _prefix(self._cidr_of.pop(node, "0.0.0.0/32"))
-        if self._networks.get(length, {}).get(bits) == node:
-            del self._networks[length][bits]
+        if node in self._cidr_of:
+            length, bits = _prefix(self._cidr_of.pop(node))
+            self._networks[length][bits].remove(node)
 
     def address_of(self, node: str) -> str:
         """The address of a node, or "" if there is no such node."""
@@ -61,8 +63,8 @@ class Routes:
             return node
         number = number_of(address)
         for length in sorted(self._networks, reverse=True):
-            if number >= 0 and (node := self._networks[length].get(number >> (32 - length))):
-                return node
+            if number >= 0 and (nodes := self._networks[length].get(number >> (32 - length))):
+                return nodes[-1]
         return ""
 
 

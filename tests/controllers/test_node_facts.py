@@ -10,12 +10,17 @@ from kubesim.controllers import node_ipam
 from kubesim.controllers.node_ipam import NETWORKS, RESERVED, cidr_to_index, index_to_cidr
 from kubesim.controllers.node_ttl import ANNOTATION
 from kubesim.kubelet import NodeConfig
+from tests.controllers.requests import create, delete, patch
 
 OTHERS = (NodeConfig("a"), NodeConfig("b"), NodeConfig("c"))
 
 
 def networks(cluster: SimCluster) -> dict[str, str]:
     return {node.name: node.object["spec"].get("podCIDR", "") for node in cluster.all(NODES)}
+
+
+async def cidr_index(cluster, name):
+    return cidr_to_index((await cluster.get(NODES, name))["spec"]["podCIDR"])
 
 
 @pytest.mark.cluster(nodes=OTHERS)
@@ -30,7 +35,7 @@ async def test_every_node_gets_a_pod_cidr_and_its_pods_get_addresses_from_it(clu
 
 
 @pytest.mark.cluster(nodes=OTHERS)
-async def test_the_pod_cidr_of_a_deleted_node_is_reused(cluster: SimCluster) -> None:
+async def test_the_pod_cidr_of_a_deleted_node_is_reused_after_a_restart(cluster: SimCluster) -> None:
     await cluster.remove_node("b")
     await cluster.client.delete(NODES, "b")
     cluster.faults.crash("controller-manager")
@@ -42,6 +47,39 @@ async def test_the_pod_cidr_of_a_deleted_node_is_reused(cluster: SimCluster) -> 
     assert networks(cluster) == {
         "a": "10.244.1.0/24", "c": "10.244.3.0/24", "d": "10.244.2.0/24", "e": "10.244.4.0/24",
     }  # fmt: skip
+
+
+async def test_a_released_pod_cidr_goes_to_another_node_only_at_the_end_of_the_range(sim, plane, monkeypatch):
+    """The Pods of a deleted node keep their addresses until they are garbage collected."""
+    monkeypatch.setattr(node_ipam, "CLUSTER_NETWORKS", 4)
+    async with plane(sim, [node_ipam.NodeIpamController]) as cluster:
+        for name in "ab":
+            await create(cluster, NODES, name)
+        for name in "ab":
+            await delete(cluster, NODES, name)
+        for name in "cbde":
+            await create(cluster, NODES, name)
+        assert [await cidr_index(cluster, name) for name in "cbde"] == [3, 2, 1, 4]
+
+
+async def test_a_failed_assignment_is_reported_and_a_manual_one_is_respected(sim, plane):
+    async with plane(sim, [node_ipam.NodeIpamController]) as cluster:
+        cluster.refuse("patch", NODES, times=5)
+        await create(cluster, NODES, "a")
+        await patch(cluster, NODES, "a", {"spec": {"podCIDR": index_to_cidr(2)}})
+        await create(cluster, NODES, "b")
+        assert (await cidr_index(cluster, "b"), await cluster.events()) == (
+            3,
+            [("a", "Normal", "Node a status is now: CIDRAssignmentFailed", 5)],
+        )
+
+
+@pytest.mark.cluster(nodes=(NodeConfig("node-2"),))
+async def test_a_new_node_does_not_remove_the_route_of_another(cluster: SimCluster) -> None:
+    """Until node-1 is allocated a Pod CIDR, it has the default one for its number, which node-2 was allocated."""
+    cluster.add_node(NodeConfig("node-1"))
+    await cluster.run_for(5)
+    assert [cluster.pod_network.routes.node_of(f"10.244.{index}.2") for index in (1, 2)] == ["node-2", "node-1"]
 
 
 @pytest.mark.cluster(nodes=1, behavior="hollow")
