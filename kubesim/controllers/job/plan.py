@@ -23,7 +23,7 @@ from kubesim.controllers.job.indexes import (
     with_indexes,
 )
 from kubesim.controllers.job.policies import match_pod_failure_policy
-from kubesim.controllers.job.state import JobState
+from kubesim.controllers.job.state import JobState, describe_failure
 from kubesim.controllers.oversized import creations_allowed
 from kubesim.controllers.pod_ranking import get_job_pods_to_delete
 from kubesim.controllers.workload_decisions import Victim, blockers
@@ -136,7 +136,7 @@ def indexes_to_create(state: JobState, count: int, now: float) -> JobPlan:
     decision = rules.INDEX_BACK_OFF(
         index=soonest,
         limit=state.per_index_limit,
-        last_failure=state.last_failure(),
+        last_failure=describe_failure(state.delayed_deletion_pods[soonest].view(Pod)),
         wait_seconds=max(waits[soonest], BATCH_SECONDS),
     )
     return JobPlan(decision)

@@ -273,7 +273,8 @@ def describe_failure(pod: Pod) -> str:
         return f"Pod {name} failed with the reason {pod.status.reason}"
     if pod.metadata.deletion_timestamp:
         return f"Pod {name} was deleted before it succeeded, which counts as a failure"
-    for status in (*pod.status.init_container_statuses, *pod.status.container_statuses):
+    # Sidecars are killed when a Pod ends. They start before the container that failed, so they are checked after it.
+    for status in (*pod.status.container_statuses, *reversed(pod.status.init_container_statuses)):
         terminated = status.state.terminated if status.state else None
         if terminated is not None and terminated.exit_code:
             return f"container {status.name} of Pod {name} exited with code {terminated.exit_code}"

@@ -434,9 +434,13 @@ async def test_a_pod_is_tracked_again_only_after_its_finalizer_was_seen_to_be_go
     assert "patch Pod a" in await test.sync()
 
 
+KILLED_SIDECAR = {"initContainerStatuses": [{"name": "sidecar", "state": {"terminated": {"exitCode": 137}}}]}
+
+
 @pytest.mark.parametrize(
     ("last", "description"),
     [
+        (with_fields(failed("b", seconds=1), KILLED_SIDECAR, "status"), "container c of Pod b exited with code 1"),
         (failed("b", seconds=1), "container c of Pod b exited with code 1"),
         (running("b", deleted=True), "Pod b was deleted before it succeeded, which counts as a failure"),
         (running("b", phase="Failed", age=1, status={"reason": "Evicted"}), "Pod b failed with the reason Evicted"),
@@ -453,6 +457,11 @@ async def test_the_backoff_names_the_last_failure(sim, last, description):
         test.remove(deleted)
         await test.sync()
         deciding(sim, SUBJECT, "job.back-off", last_failure="a Pod that no longer exists")
+
+
+async def test_the_backoff_of_an_index_names_the_failure_of_that_index(sim):
+    await harness(sim, PER_INDEX, failed("a", 0, 3), failed("b", 1, 1), running("c", 2)).sync()
+    deciding(sim, SUBJECT, "job.index-back-off", index=0, last_failure="container c of Pod a exited with code 1")
 
 
 @pytest.mark.parametrize("finalizers", [["a/b"], ["a/b", FINALIZER]])
