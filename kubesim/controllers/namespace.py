@@ -11,6 +11,7 @@ Upstream: pkg/controller/namespace.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 
 from kubesim.api.errors import ApiError, NotFoundError
 from kubesim.api.meta import field, with_fields
@@ -59,22 +60,23 @@ class NamespaceController(Controller):
             if not namespace.view(Namespace).spec.finalizers:
                 self.resolve(namespace, decide_finalization(namespace))
                 return
-            namespace = await self._update_namespace(key, with_terminating_phase, "status")
+            namespace = await self._update_namespace(namespace, with_terminating_phase, "status")
             remaining = RemainingContent()
             with self.decide(namespace, DELETE_CONTENT()):
                 wait_seconds = await self._delete_all_content(namespace, remaining)
             scope = self.decide(namespace, decide_remaining(remaining) or decide_finalization(namespace))
             now = self.sim.clock.timestamp()
-            await self._update_namespace(
-                key, lambda stored: with_conditions(stored.object, remaining.failures(), now), "status"
-            )
+            with suppress(ApiError):  # The conditions are only informational, so the deletion continues without them.
+                await self._update_namespace(
+                    namespace, lambda stored: with_conditions(stored.object, remaining.failures(), now), "status"
+                )
             if errors := [*filter(None, [remaining.discovery_error]), *remaining.errors]:
                 raise RetryLaterError("; ".join(errors))
             if wait_seconds:
                 self.queue.add_after(key, wait_seconds // 2 + 1)
                 return
             with scope:
-                await self._update_namespace(key, without_finalizer, "finalize")
+                await self._update_namespace(namespace, without_finalizer, "finalize")
         except NotFoundError:
             return  # The namespace was deleted in the meantime.
 
@@ -128,11 +130,13 @@ class NamespaceController(Controller):
         )
         return 0 if self.sim.clock.since(namespace.metadata.deletion_timestamp) >= longest else longest
 
-    async def _update_namespace(self, name: str, change: Change, subresource: str) -> Stored:
+    async def _update_namespace(self, namespace: Stored, change: Change, subresource: str) -> Stored:
         """Applies `change` to the current Namespace and updates it if it differs. Retries after a conflict."""
 
         async def attempt() -> Stored:
-            before = await self.client.get(NAMESPACES, name)
+            before = await self.client.get(NAMESPACES, namespace.name)
+            if before.uid != namespace.uid:
+                raise NotFoundError(f'namespace "{namespace.name}" was deleted and created again')
             after = change(before)
             if after is before.object:
                 return before
@@ -152,11 +156,11 @@ def decide_remaining(remaining: RemainingContent) -> Decision | None:
     if remaining.undiscovered:
         services = [".".join(reversed(name.split("/"))) for name in remaining.undiscovered]
         return DISCOVERY_FAILED(waits_for=blocker_names(f"APIService {name}" for name in services))
+    waits_for = blocker_names(remaining.objects)
     if remaining.errors:
-        return DELETION_FAILED(error=remaining.errors[0])
+        return DELETION_FAILED(error=remaining.errors[0], waits_for=waits_for)
     if not remaining.objects:
         return None
-    waits_for = blocker_names(remaining.objects)
     finalizers = sorted({name for stored in remaining.objects for name in stored.metadata.finalizers})
     if finalizers:
         return FINALIZERS_REMAIN(objects=len(remaining.objects), finalizers=finalizers, waits_for=waits_for)

@@ -58,7 +58,7 @@ async def test_a_terminating_namespace_names_what_blocks_its_deletion(sim, plane
         assert decided(sim, "Namespace shop", "namespace.content.delete").time_ns == settling.until_ns
         assert deciding(sim, "Namespace shop", "namespace.pods-remain").decision.waits_for == ("Pod shop/web",)
         await cluster.at(60)
-        deciding(sim, "Namespace shop", "namespace.deletion-failed")
+        assert deciding(sim, "Namespace shop", "namespace.deletion-failed").decision.waits_for == ("Pod shop/web",)
         await cluster.client.delete(PODS, "web", "shop", grace_period_seconds=0)
         await cluster.at(130)
         held = deciding(sim, "Namespace shop", "namespace.finalizers-remain", finalizers=[FINALIZER])

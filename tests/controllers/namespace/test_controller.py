@@ -110,3 +110,27 @@ async def test_a_finalizer_blocks_namespace_deletion_and_the_conditions_report_i
         await cluster.at(60)
         # Rounds: 15 s, 20 s (because of its own write), then every 15 // 2 + 1 = 8 s.
         assert cluster.story("team", complaints)[-2:] == [(36.0, []), (36.0, None)]
+
+
+async def test_a_failed_update_of_the_conditions_does_not_delay_the_deletion(sim: Simulation, plane: Any) -> None:
+    async with plane(sim, [NamespaceController], WATCHED) as cluster:
+        await namespace(cluster, "team")
+        await cluster.client.delete(NAMESPACES, "team")
+        cluster.refuse("update", NAMESPACES)
+        await cluster.at(6)
+        assert cluster.story("team", is_deleting)[-1] == (5.0, None)
+
+
+async def test_a_namespace_that_is_recreated_during_a_pass_keeps_its_finalizer(sim: Simulation, plane: Any) -> None:
+    async def recreate() -> None:
+        old = await cluster.get(NAMESPACES, "team")
+        await cluster.client.update(NAMESPACES, old | {"spec": {}}, subresource="finalize")
+        await namespace(cluster, "team")
+
+    async with plane(sim, [NamespaceController], WATCHED) as cluster:
+        await namespace(cluster, "team")
+        await cluster.client.delete(NAMESPACES, "team")
+        cluster.before("list", SECRETS, recreate)
+        await cluster.at(6)
+        new = await cluster.get(NAMESPACES, "team")
+        assert (new["spec"], new["status"]) == ({"finalizers": ["kubernetes"]}, {"phase": "Active"})
