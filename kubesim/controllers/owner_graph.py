@@ -188,7 +188,7 @@ class OwnerGraph:
     def _add_dependent_to_owner(self, node: OwnerNode, reference: OwnerReference) -> GraphWork:
         """Adds an edge. An unknown owner becomes a virtual node, which has to be verified."""
         owner = self.nodes.get(reference.uid)
-        if owner is None:
+        if owner is None or (owner.is_virtual and not owner.dependents):  # Polling stops with the last dependent.
             identity = identity_of_owner(reference, node.identity.namespace)
             owner = self.nodes[reference.uid] = OwnerNode(identity, is_virtual=True)
             work = GraphWork([reference.uid])

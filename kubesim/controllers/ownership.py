@@ -76,8 +76,8 @@ def is_controlled_by(stored: Stored, owner: Stored) -> bool:
 
 
 def is_same_controller(first: OwnerReference | None, second: OwnerReference | None) -> bool:
-    """Whether two controller references have the same UID, or are both None."""
-    return (first and first.uid) == (second and second.uid)
+    """Whether two controller references are equal in all fields, or are both None."""
+    return first == second
 
 
 def resolve_controller_ref(informer: Informer, namespace: str, reference: OwnerReference | None) -> Stored | None:

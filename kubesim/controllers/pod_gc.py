@@ -8,7 +8,8 @@ Every 20 s it deletes:
 - terminating Pods that were never scheduled.
 
 Each Pod is marked Failed first, and then deleted with a grace period of 0. Unlike upstream, the deletion has the
-UID as a precondition, so a stale cache cannot delete a new Pod with the same name.
+UID as a precondition, so a stale cache cannot delete a new Pod with the same name, and it is not repeated for a
+Pod that only finalizers keep.
 Upstream: pkg/controller/podgc.
 """
 
@@ -86,7 +87,7 @@ class PodGarbageCollector(Controller):
         """Returns the nodes that still have Pods, have completed their quarantine, and no longer exist."""
         now_ns = self.sim.loop.now_ns
         for name in self._pods.index_values(NODE_INDEX):
-            if name and self._nodes.get(name) is None:
+            if name and self._nodes.get(name) is None and self._uncollected_pods(name):
                 until_ns = self._quarantine.setdefault(name, now_ns + QUARANTINE_NS)
                 if until_ns > now_ns:
                     self._report_quarantine(name, until_ns)
@@ -95,11 +96,14 @@ class PodGarbageCollector(Controller):
             del self._quarantine[name]
             if self._nodes.get(name) is not None:
                 continue
-            if self._pods.by_index(NODE_INDEX, name):
+            if self._uncollected_pods(name):
                 self._quarantine[name] = now_ns + QUARANTINE_NS  # The next attempt, in case this one fails.
             if await self._is_node_deleted(name):
                 deleted.append(name)
         return deleted
+
+    def _uncollected_pods(self, node: str) -> list[Stored]:
+        return [pod for pod in self._pods.by_index(NODE_INDEX, node) if not is_collected(pod)]
 
     async def _is_node_deleted(self, name: str) -> bool:
         try:
@@ -112,6 +116,8 @@ class PodGarbageCollector(Controller):
 
     async def _mark_failed_and_delete_pod(self, pod: Stored, reason: Decision, message: str = "") -> None:
         """Marks a Pod as Failed and force-deletes it. With a message, also adds a DisruptionTarget condition."""
+        if is_collected(pod):
+            return
         try:
             failed = with_failure(pod, message, self.sim.clock.timestamp())
             with self.decide(pod, reason):
@@ -152,8 +158,14 @@ class PodGarbageCollector(Controller):
 
     def _report_quarantine(self, node: str, until_ns: int) -> None:
         wait_seconds = (until_ns - self.sim.loop.now_ns) / NANOSECONDS_PER_SECOND
-        for pod in self._pods.by_index(NODE_INDEX, node):
+        for pod in self._uncollected_pods(node):
             self.decide(pod, NODE_MISSING(node=node, wait_seconds=wait_seconds))
+
+
+def is_collected(pod: Stored) -> bool:
+    """Whether a Pod has terminated and has been force-deleted, so that only its finalizers keep it."""
+    is_forced = pod.metadata.deletion_grace_period_seconds == 0
+    return is_forced and bool(pod.metadata.finalizers) and is_pod_terminal(pod.view(Pod))
 
 
 def with_failure(pod: Stored, message: str, timestamp: str) -> Object:

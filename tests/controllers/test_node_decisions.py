@@ -84,6 +84,9 @@ async def test_a_cordon_and_a_leftover_taint(sim, plane):
         await cluster.at(6)
         deciding(sim, "Node a", "node.no-schedule.cordoned")
         decided(sim, "Node a", "node.no-execute.reset")
+        await cluster.client.merge_patch(NODES, "a", {"spec": {"unschedulable": None, "taints": None}})
+        await cluster.at(7)
+        deciding(sim, "Node a", "node.no-schedule.none")
 
 
 async def test_the_taint_that_is_not_tolerated_is_named(sim, plane, monkeypatch):
@@ -128,3 +131,13 @@ async def test_the_pod_garbage_collector_gives_the_reason_for_each_deletion(sim,
         decided(sim, "Pod default/done", "pod-gc.threshold", limit=0)
         decided(sim, "Pod default/stuck", "pod-gc.out-of-service", node="off")
         decided(sim, "Pod default/pending", "pod-gc.unscheduled")
+
+
+async def test_a_force_deleted_pod_with_a_finalizer_no_longer_waits_for_its_node(sim, plane):
+    async with plane(sim, [PodGarbageCollector]) as cluster:
+        await cluster.pod("web", "missing")
+        await cluster.client.merge_patch(PODS, "web", {"metadata": {"finalizers": ["example.com/x"]}}, "default")
+        for second in (65, 85):
+            await cluster.at(second)
+            deciding(sim, WEB, "pod-gc.node-deleted")
+        assert len(cluster.sent("delete", PODS)) == 1

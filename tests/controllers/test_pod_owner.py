@@ -40,6 +40,7 @@ def harness(sim, replicas, *objects, **spec):
         (pod("a", SET), pod("a", SET, deleted=True), "web"),
         (pod("a", OTHER), pod("a"), "db web"),
         (pod("a", SET), pod("a", edit(SET, uid="earlier")), "web"),
+        (pod("a", SET), pod("a", edit(SET, name="other")), "web"),
         (pod("a"), pod("a"), ""),
         (pod("a"), pod("a", labels={"app": "db"}), "db"),
         (pod("a", SET), None, "web"),

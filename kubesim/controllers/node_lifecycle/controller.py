@@ -280,8 +280,10 @@ class NodeLifecycleController(Controller):
         self._membership_changed = True
         self._node_changed(node)
 
-    def _node_updated(self, _old: Stored, node: Stored) -> None:
+    def _node_updated(self, old: Stored, node: Stored) -> None:
         self._node_changed(node)
+        if old.view(Node).spec.unschedulable != node.view(Node).spec.unschedulable:
+            self.enqueue(node)  # Updates the decision, even if the same write has already changed the taint.
 
     def _node_deleted(self, _node: Stored) -> None:
         self._membership_changed = True

@@ -108,3 +108,10 @@ def test_a_cluster_scoped_owner_of_a_namespaced_object_is_found_once_it_is_seen(
 def test_removing_an_unknown_object_enqueues_nothing() -> None:
     """A delete event can arrive twice."""
     assert OwnerGraph().remove_object("r") is NO_WORK
+
+
+def test_a_virtual_owner_is_verified_again_when_it_regains_a_dependent() -> None:
+    graph = graph_of(thing("p1", "r"))
+    graph.remove_object("p1")
+    assert list(graph.add_object(thing("p2", "r")).to_delete) == ["r"]
+    assert list(graph.add_object(thing("p3", "r")).to_delete) == []
