@@ -122,12 +122,16 @@ class Controller:
 
     async def run(self) -> None:
         """Waits for the informer caches to sync, then runs the workers until cancelled."""
-        await self.informers.wait_synced()
+        await self.wait_for_cache_sync()
         async with Tasks(f"controller/{self.name}") as tasks:
             self.background(tasks)
             for number in range(self.workers - 1):
                 tasks.spawn(self._worker(), f"worker-{number + 1}")
             await self._worker()
+
+    async def wait_for_cache_sync(self) -> None:
+        """Waits until the informers have listed their objects."""
+        await self.informers.wait_synced()
 
     def background(self, tasks: Tasks) -> None:
         """Starts the tasks that run beside the workers. There are none by default."""

@@ -48,6 +48,7 @@ from kubesim.controllers.owner_graph import (
 from kubesim.sim import Decision
 
 ABSENT_OWNERS_MAX = 500
+INITIAL_SYNC_TIMEOUT_SECONDS = 30.0
 # The delay of a real request. It lets the owner's controller see the orphaned dependents before the owner is deleted.
 ORPHANED_SECONDS = 0.001
 TO_ORPHAN = "orphan/"  # The prefix of a queue key for an owner whose dependents are to be orphaned.
@@ -80,6 +81,13 @@ class GarbageCollector(Controller):
             if is_collectable(resource):
                 self._watch(resource)
         self._kinds.watch(self._watch, self.informers.forget)
+
+    async def wait_for_cache_sync(self) -> None:
+        """Also waits for the custom resources, since a dependent that is not in the graph cannot be orphaned."""
+        await super().wait_for_cache_sync()  # The list of CRDs starts more informers.
+        with suppress(TimeoutError):  # A failing conversion webhook must not stop all garbage collection.
+            async with asyncio.timeout(INITIAL_SYNC_TIMEOUT_SECONDS):
+                await self.informers.wait_synced()
 
     def _watch(self, resource: Resource) -> None:
         self.informers.of(resource).add_handler(
@@ -272,6 +280,15 @@ class GarbageCollector(Controller):
             del self._absent_owners[next(iter(self._absent_owners))]
         self._absent_owners[identity] = None
 
+    def _remember_deleted_owner(self, node: OwnerNode) -> None:
+        """Covers each served version that a dependent names, because a lookup fails once the owner's CRD is deleted."""
+        owner = node.identity
+        self._remember_absent(owner)
+        for dependent in node.dependents.values():
+            api_version = dependent.reference_to(owner.uid).api_version
+            if api_version != owner.api_version and self._kinds.find(api_version, owner.kind):
+                self._remember_absent(replace(owner, api_version=api_version))
+
     def _enqueue_work(self, work: GraphWork) -> None:
         for dependent, owner_uid in work.cross_namespace:
             self._report_invalid_namespace_owner_ref(dependent.identity, dependent.reference_to(owner_uid))
@@ -300,7 +317,7 @@ class GarbageCollector(Controller):
         uid = stored.uid
         node = self._graph.nodes.get(uid)
         if node is not None and node.dependents:
-            self._remember_absent(node.identity)
+            self._remember_deleted_owner(node)
         self._enqueue_work(self._graph.remove_object(uid))
 
 

@@ -32,9 +32,9 @@ OTHER_OWNER = Rule(
 ORPHAN_DEPENDENT = Rule(
     "gc.orphaned",
     Effect.ACTS,
-    brief="kept, because {owner} was deleted with --cascade=orphan",
+    brief="kept, because {owner} was deleted with the policy Orphan",
     text="The garbage collector kept {kind} {name} and removed its owner reference, because {owner} was deleted "
-    "with `--cascade=orphan`.",
+    "with the propagation policy Orphan (`--cascade=orphan`).",
     controlled_by="propagationPolicy",
 )
 DEPENDENTS_REMAIN = Rule(

@@ -45,4 +45,4 @@ async def define_scalable_kind(cluster):
     names = {"plural": "herds", "kind": "Herd"}
     spec = {"group": "example.com", "scope": "Namespaced", "names": names, "versions": [version]}
     await create(cluster, CUSTOM_RESOURCE_DEFINITIONS, "herds.example.com", spec=spec)
-    return rows_of(await cluster.get(CUSTOM_RESOURCE_DEFINITIONS, "herds.example.com"))[0]
+    return rows_of((await cluster.client.get(CUSTOM_RESOURCE_DEFINITIONS, "herds.example.com")).object)[0]

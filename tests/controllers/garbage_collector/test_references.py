@@ -3,7 +3,7 @@
 import pytest
 
 from kubesim.api.meta import owner_reference
-from kubesim.api.resources import CONFIG_MAPS, EVENTS, NAMESPACES, NODES, SECRETS
+from kubesim.api.resources import CONFIG_MAPS, CUSTOM_RESOURCE_DEFINITIONS, EVENTS, NAMESPACES, NODES, SECRETS
 from kubesim.api.stored import Stored
 from kubesim.controllers.garbage_collector import GarbageCollector
 from kubesim.controllers.owner_graph import FOREGROUND, Identity, OwnerGraph
@@ -203,3 +203,26 @@ async def test_a_cycle_of_custom_objects_is_deleted_in_the_foreground(sim, plane
         await patch(cluster, herds, "one", {"metadata": owned_by(two)})
         await delete(cluster, herds, "one", propagation_policy="Foreground")
         assert await cluster.names(herds) == []
+
+
+async def test_deleting_a_crd_deletes_the_dependents_that_refer_to_an_older_version(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        herds = await define_scalable_kind(cluster)
+        (version,) = (await cluster.get(CUSTOM_RESOURCE_DEFINITIONS, herds.qualified))["spec"]["versions"]
+        versions = [version, version | {"name": "v2", "storage": False}]
+        await patch(cluster, CUSTOM_RESOURCE_DEFINITIONS, herds.qualified, {"spec": {"versions": versions}})
+        owner = await create(cluster, herds, "one")
+        for name in ("v1", "v2", "v3"):
+            await create(cluster, SECRETS, name, owned_by(owner, apiVersion=f"example.com/{name}"))
+        await delete(cluster, CUSTOM_RESOURCE_DEFINITIONS, herds.qualified)
+        assert await cluster.names(SECRETS) == ["v3"]  # That version was never served.
+
+
+async def test_a_restarted_garbage_collector_lists_custom_objects_before_it_orphans(cluster):
+    herds = await define_scalable_kind(cluster)
+    await create(cluster, herds, "one", owned_by(await create(cluster, CONFIG_MAPS, "o")))
+    cluster.sim.faults.crash("controller-manager")
+    await delete(cluster, CONFIG_MAPS, "o", propagation_policy="Orphan")
+    cluster.sim.faults.restart("controller-manager")
+    await cluster.run_for(30)
+    assert not (await cluster.client.get(herds, "one", "default")).metadata.owner_references
