@@ -51,7 +51,7 @@ class EndpointSliceMirroringController(Controller):
                 on_add=self.enqueue, on_update=lambda _, new: self.enqueue(new), on_delete=self.enqueue
             )
         self._slices.add_handler(
-            on_add=self._slices_changed, on_update=self._slices_changed, on_delete=self._slices_changed
+            on_add=self._slice_changed, on_update=self._slice_updated, on_delete=self._slice_changed
         )
 
     async def reconcile(self, key: str) -> None:
@@ -94,11 +94,14 @@ class EndpointSliceMirroringController(Controller):
         except NotFoundError:
             self._consistency.clear(key)
 
-    def _slices_changed(self, *versions: Stored) -> None:
-        """Enqueues the Endpoints of a slice. An update may have changed the labels that say which those are."""
-        for stored in versions:
-            for key in mirrored_keys(stored):
-                self.queue.add(key)
+    def _slice_updated(self, old: Stored, stored: Stored) -> None:
+        if old.metadata.generation != stored.metadata.generation:  # It covers the labels, but not the annotations.
+            self._slice_changed(old)  # Its labels may have named other Endpoints.
+            self._slice_changed(stored)
+
+    def _slice_changed(self, stored: Stored) -> None:
+        for key in mirrored_keys(stored):
+            self.queue.add(key)
 
 
 def mirrored_keys(stored: Stored) -> Sequence[str]:

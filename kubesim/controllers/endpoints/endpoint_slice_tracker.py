@@ -48,8 +48,7 @@ class EndpointSliceTracker:
         tracked = self._tracked(service)
         if tracked.external.get(stored.key) == stored.revision:
             del tracked.external[stored.key]  # The watch event arrived before the response.
-        cached = self._informer.get(stored.key)
-        if cached is None or cached.revision < stored.revision:
+        if self._informer.revision < stored.revision:
             tracked.written[stored.key] = stored
 
     def record_deletion(self, service: str, existing: ExistingSlice) -> None:
@@ -67,10 +66,11 @@ class EndpointSliceTracker:
         """Records an add or update event, and returns whether it appears to come from another client."""
         tracked = self._tracked(service)
         written = tracked.written.get(stored.key)
+        if written is not None and stored.revision >= written.revision:  # A relist can skip the write's own event.
+            del tracked.written[stored.key]
         if written is None or stored.revision > written.revision:
             tracked.external[stored.key] = stored.revision
         elif stored.revision == written.revision:
-            del tracked.written[stored.key]
             return False
         return stored.key in tracked.external
 

@@ -1,6 +1,8 @@
 """Pure functions that decide which EndpointSlices mirror an Endpoints object.
 
 There is one slice for each address type and list of ports.
+
+Left out: upstream drops the `generateName` of a slice that it updates.
 Upstream: reconciler.go in pkg/controller/endpointslicemirroring.
 """
 

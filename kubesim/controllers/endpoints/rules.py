@@ -16,7 +16,7 @@ NO_SELECTOR = Rule(
     Effect.SETTLED,
     brief="without a selector, no endpoints are created",
     text="Service {name} has no selector, so the EndpointSlice controller creates no endpoints for it. It has only "
-    "those that a user or another program creates.",
+    "those that a user or another program creates, or that remain from an earlier selector.",
     remedy="Add `spec.selector`, or create an EndpointSlice with the label kubernetes.io/service-name={name}.",
     controlled_by="spec.selector",
 )

@@ -92,6 +92,9 @@ async def test_endpoints_written_by_hand_are_mirrored(sim: Simulation, plane: An
         await cluster.at(2)
         mirrored = await cluster.get(ENDPOINT_SLICES, name)
         assert mirrored["endpoints"][0]["addresses"] == ["192.0.2.9"]
+        await cluster.client.merge_patch(ENDPOINT_SLICES, name, {"metadata": {"annotations": {"a": "b"}}}, "default")
+        await cluster.at(3)
+        assert (await cluster.get(ENDPOINT_SLICES, name))["metadata"].get("annotations") == {"a": "b"}
         await cluster.client.delete(ENDPOINTS, "db", "default")
         await cluster.at(4)
         assert name not in await cluster.names(ENDPOINT_SLICES, "default")

@@ -102,3 +102,18 @@ async def test_a_terminating_slice_is_ignored() -> None:
     assert world.revisions() == []
     world.written.forget(SERVICE)
     assert world.revisions() == []
+
+
+async def test_a_relist_that_skips_a_write_replaces_the_written_slice() -> None:
+    world = World()
+    world.written.record_write(SERVICE, endpoint_slice(5))
+    world.informer.replace([endpoint_slice(9)], 9)
+    assert world.revisions() == [9]
+
+
+async def test_a_slice_that_is_deleted_before_the_write_response_stays_deleted() -> None:
+    world = World()
+    world.event(ADDED, endpoint_slice(5))
+    world.event(DELETED, endpoint_slice(6))
+    world.written.record_write(SERVICE, endpoint_slice(5))
+    assert world.revisions() == []
