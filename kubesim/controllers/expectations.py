@@ -32,17 +32,15 @@ class Expectations:
 
     def expect_creations(self, key: str, count: int) -> None:
         """Records that `count` Pods are about to be created. Replaces earlier expectations."""
-        self._reset(key)
-        self._creations[key] = count
+        self.set_expectations(key, count, ())
 
     def expect_deletions(self, key: str, pod_keys: Iterable[str]) -> None:
         """Records that these Pods are about to be deleted. Replaces earlier expectations."""
-        self._reset(key)
-        self._deletions[key] = dict.fromkeys(pod_keys)
+        self.set_expectations(key, 0, pod_keys)
 
     def set_expectations(self, key: str, creations: int, pod_keys: Iterable[str]) -> None:
         """Records both creations and deletions. Replaces earlier expectations."""
-        self._reset(key)
+        self._set_at[key] = self._now()
         self._creations[key] = creations
         self._deletions[key] = dict.fromkeys(pod_keys)
 
@@ -74,7 +72,3 @@ class Expectations:
         """Drops the expectations of a deleted owner."""
         for table in (self._creations, self._deletions, self._set_at):
             table.pop(key, None)
-
-    def _reset(self, key: str) -> None:
-        self.delete_expectations(key)
-        self._set_at[key] = self._now()
