@@ -34,7 +34,7 @@ from kubesim.api.extension import (
     is_metrics_server,
 )
 from kubesim.api.http_answers import decode, error_of, response_of
-from kubesim.api.http_requests import http_request
+from kubesim.api.http_requests import METHODS, http_request
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import API_SERVICES, ENDPOINT_SLICES, PODS, SERVICES, Resource
 from kubesim.api.stored import Object, Stored
@@ -300,7 +300,7 @@ class Aggregation:
 
 def unavailable_error(request: Request) -> ServiceUnavailableError:
     """The 503 error for a group whose extension server does not respond."""
-    resource = f"{request.verb} {request.resource.qualified}"
+    resource = f"{METHODS.get(request.verb, request.verb).lower()} {request.resource.qualified}"
     return ServiceUnavailableError(f"the server is currently unable to handle the request ({resource})")
 
 

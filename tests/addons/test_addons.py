@@ -62,7 +62,7 @@ async def test_the_metrics_api_is_available_when_its_pod_is_ready(cluster: SimCl
     await cluster.run_for(0.5)
     words = 'endpointslices for service/metrics-server in "kube-system" have no addresses with port name "https"'
     assert available(cluster) == ("False", "MissingEndpoints", words)
-    with pytest.raises(ServiceUnavailableError, match=r"unable to handle the request \(list nodes.metrics.k8s.io\)"):
+    with pytest.raises(ServiceUnavailableError, match=r"unable to handle the request \(get nodes.metrics.k8s.io\)"):
         await cluster.client.list(NODE_METRICS)
     await cluster.run_until(lambda: available(cluster)[1] == "Passed", timeout_seconds=30)
     await cluster.run_for(15)

@@ -11,6 +11,7 @@ from kubesim.api import json_codec
 from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, HORIZONTAL_POD_AUTOSCALERS, PODS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
+from tests.decided import deciding
 
 RATE = "http_requests"
 
@@ -192,3 +193,26 @@ async def test_kubectl_reads_metrics_by_their_urls(cluster: SimCluster) -> None:
         [line] = await cluster.kubectl.run(f"get --raw /apis/{path}")
         values = json_codec.loads(line)
         assert (values["kind"], values["items"][0]["value"]) == (kind, "5")
+
+
+async def test_an_invalid_metric_selector_is_reported(cluster: SimCluster) -> None:
+    """The API server does not validate these selectors."""
+    await begin(cluster, of_pods(), adapter=False)
+    for metric, expression, words in (
+        (of_queue(), {"operator": "Equals"}, '"Equals" is not a valid label selector operator'),
+        (of_service(), {"operator": "In"}, "for 'in', 'notin' operators, values set can't be empty"),
+        (of_pods(), {"operator": "In", "values": ["/api"]}, 'values[0][path]: Invalid value: "/api": a valid label'),
+    ):
+        metric[metric["type"].lower()]["metric"]["selector"] = {"matchExpressions": [{"key": "path", **expression}]}
+        await cluster.apply(autoscaler(metric))
+        await cluster.run_for(16)
+        assert dict(said(cluster))[f"FailedGet{metric['type']}Metric"].startswith(words)
+
+
+async def test_an_object_metric_is_explained_with_the_target_of_its_type(cluster: SimCluster) -> None:
+    metric = of_service()
+    metric["object"]["target"]["averageValue"] = "7"
+    await begin(cluster, metric)
+    await annotate(cluster, "150")
+    await cluster.run_for(16)
+    deciding(cluster.sim, "HorizontalPodAutoscaler default/web", "hpa.scale", target_value="100")

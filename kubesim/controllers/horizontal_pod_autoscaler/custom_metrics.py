@@ -30,6 +30,7 @@ from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import (
     get_external_metric,
     get_object_metric,
     get_raw_metric,
+    validate_selector,
 )
 from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import (
     Basis,
@@ -79,6 +80,7 @@ class CustomMetricsReader:
 
     async def pods(self, source: PodsMetricSource, raw_source: Object) -> MetricResult:
         """Calculates the replicas for a custom metric that is averaged over the Pods."""
+        validate_selector(source.metric)
         name = source.metric.name
         target = milli(source.target.average_value or 0)
         try:
@@ -94,6 +96,7 @@ class CustomMetricsReader:
 
     async def object(self, source: ObjectMetricSource, raw_source: Object) -> MetricResult:
         """Calculates the replicas for a metric of a single object, such as an Ingress."""
+        validate_selector(source.metric)
         described = source.described_object
         name = source.metric.name
         target = source.target
@@ -144,6 +147,7 @@ class CustomMetricsReader:
         """Returns the sum of all series of an external metric."""
         namespace = self._target.namespace
         metric = source.metric
+        validate_selector(metric, context=context)
         try:
             return sum(await get_external_metric(self._client, namespace, metric))
         except MetricsError as error:

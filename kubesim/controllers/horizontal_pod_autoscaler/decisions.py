@@ -84,7 +84,10 @@ def _metric_values(spec: HorizontalPodAutoscalerSpec, metric: MetricSpec, propos
         target_value = f"{target.average_utilization}%"
     else:
         used = _format_value(name, usage.average)
-        target_value = _format_value(name, milli(target.average_value or target.value or 0))
+        quantity = target.average_value or target.value
+        if metric.object is not None and target.type == "Value":  # Other metrics ignore the target's type.
+            quantity = target.value
+        target_value = _format_value(name, milli(quantity or 0))
     exact = usage.ratio * proposal.pods if math.isfinite(usage.ratio) else proposal.replicas
     values = {
         "metric": name,

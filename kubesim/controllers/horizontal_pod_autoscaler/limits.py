@@ -21,7 +21,6 @@ from kubesim.api.views import HorizontalPodAutoscalerSpec, HPAScalingRules, dere
 # Without `spec.behavior`, one step scales up to twice the replicas or to four, whichever is more.
 SCALE_UP_FACTOR = 2
 SCALE_UP_MINIMUM = 4
-END_OF_WINDOW_SECONDS = 1e-3
 PERIOD_SECONDS_MAX = 1800  # The longest periodSeconds of a scaling policy.
 INT32_MAX = 2**31 - 1
 
@@ -85,7 +84,7 @@ class ScalingHistory:
         events = self._scale_events[up]
         event = (now, abs(after - before))
         # Only one outdated event is replaced. The others still count for longer policies of the other direction.
-        outdated = [index for index, (time, _) in enumerate(events) if time < now - longest]
+        outdated = [index for index, (time, _) in enumerate(events) if not is_within(time, longest, now)]
         if outdated:
             events[outdated[-1]] = event
         else:
@@ -120,8 +119,7 @@ class ScalingHistory:
         holding = [time for time, count in self._recommendations if (count <= current if up else count >= current)]
         if not holding or not window:
             return None
-        # Without `spec.behavior`, a recommendation still counts at the very end of the window.
-        return Stabilization(window, holding[-1] + window + (END_OF_WINDOW_SECONDS if behavior is None else 0))
+        return Stabilization(window, holding[-1] + window)
 
     def rate_limit_end(self, behavior: Behavior, current: int, desired: int, syncs: Iterable[float]) -> float | None:
         """Returns the first of the times `syncs` at which the scaling policies allow a step towards `desired`."""
@@ -133,10 +131,8 @@ class ScalingHistory:
         return None
 
     def _stabilize_recommendation(self, desired: int, now: float) -> int:
-        since = now - self._downscale_seconds
-        self._recommendations = [entry for entry in self._recommendations if entry[0] >= since]
-        stable = max([desired, *(count for _, count in self._recommendations)])
-        self._recommendations.append((now, desired))
+        stable = max([desired, *self._recommended_within(self._downscale_seconds, now)])
+        self._store_recommendation(desired, self._downscale_seconds, now)
         return stable
 
     def _stabilize_recommendation_with_behaviors(
@@ -146,14 +142,18 @@ class ScalingHistory:
         down_seconds = deref(rules_of(behavior, up=False).stabilization_window_seconds, self._downscale_seconds)
         # Both windows always apply. Scale up only to the lowest recommendation in the scale-up window, and scale down
         # only to the highest recommendation in the scale-down window.
-        up = min([desired, *(count for time, count in self._recommendations if time > now - up_seconds)])
-        down = max([desired, *(count for time, count in self._recommendations if time > now - down_seconds)])
-        self._recommendations = [
-            entry for entry in self._recommendations if entry[0] >= now - max(up_seconds, down_seconds)
-        ]
-        self._recommendations.append((now, desired))
+        up = min([desired, *self._recommended_within(up_seconds, now)])
+        down = max([desired, *self._recommended_within(down_seconds, now)])
+        self._store_recommendation(desired, max(up_seconds, down_seconds), now)
         stable = min(max(current, up), down)
         return stable, STABLE_UP if desired >= current else STABLE_DOWN
+
+    def _recommended_within(self, window_seconds: float, now: float) -> list[int]:
+        return [count for time, count in self._recommendations if is_within(time, window_seconds, now)]
+
+    def _store_recommendation(self, desired: int, window_seconds: float, now: float) -> None:
+        self._recommendations = [entry for entry in self._recommendations if is_within(entry[0], window_seconds, now)]
+        self._recommendations.append((now, desired))
 
     def _convert_desired_replicas_with_behavior_rate(
         self, behavior: Behavior, current: int, desired: int, minimum: int, maximum: int, now: float
@@ -192,7 +192,15 @@ class ScalingHistory:
         return max(limits) if up else min(limits)
 
     def _get_replicas_change_per_period(self, period_seconds: int, now: float, *, up: bool) -> int:
-        return sum(count for time, count in self._scale_events[up] if time > now - period_seconds)
+        return sum(count for time, count in self._scale_events[up] if is_within(time, period_seconds, now))
+
+
+def is_within(time: float, window_seconds: float, now: float) -> bool:
+    """Whether a time is in the window that ends now, regardless of floating-point errors.
+
+    The start of the window is excluded: real syncs take time, so 20 periods of 15 s are just over five minutes.
+    """
+    return round(now - time, 6) < window_seconds
 
 
 def convert_desired_replicas_with_rules(

@@ -6,6 +6,9 @@
 - external.metrics.k8s.io has metrics from outside the cluster.
 
 If nothing serves an API, the errors have the same text as in client-go.
+
+Left out: version v1beta1 of custom.metrics.k8s.io, and the discovery errors of that API. client-go also converts the
+name of an external metric to lower case. Some errors for an invalid selector lack the field path.
 Upstream: pkg/controller/podautoscaler/metrics/client.go, and k8s.io/metrics.
 """
 
@@ -19,12 +22,12 @@ from kubesim.api.durations import parse_go_duration
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.extension import CUSTOM_METRICS_GROUP, POD_METRICS, custom_metric_of, external_metric
 from kubesim.api.quantity import milli
-from kubesim.api.resources import NAMESPACES, PODS
-from kubesim.api.selectors import label_selector
+from kubesim.api.resources import NAMESPACES, PODS, Resource
+from kubesim.api.selectors import label_selector, parse_label_selector
 from kubesim.api.stored import Object
 from kubesim.api.views import CrossVersionObjectReference, PodMetrics
 from kubesim.api.views.autoscaling import MetricIdentifier
-from kubesim.api.wire import Options, Request
+from kubesim.api.wire import Options
 from kubesim.client.client import Client
 from kubesim.controllers.custom_kinds import CustomKinds
 from kubesim.sim import parse_timestamp
@@ -105,8 +108,7 @@ async def get_raw_metric(
 ) -> dict[str, PodMetric]:
     """Returns a custom metric for each Pod that matches the selector."""
     options = Options(label_selector=selector, metric_label_selector=selector_text(metric))
-    request = Request("get", custom_metric_of(PODS), namespace, "*", metric.name, options=options)
-    items = await _request_custom_metrics(client, request)
+    items = await _request_custom_metrics(client, PODS, namespace, "*", metric.name, options)
     found: dict[str, PodMetric] = {}
     for item in items:
         window = float(item.get("windowSeconds") or 60)
@@ -129,9 +131,16 @@ async def get_object_metric(
     name = namespace if resource == NAMESPACES else described.name  # An HPA cannot read about other namespaces.
     where = namespace if resource.namespaced else ""
     options = Options(metric_label_selector=selector_text(metric))
-    request = Request("get", custom_metric_of(resource), where, name, metric.name, options=options)
-    items = await _request_custom_metrics(client, request)
+    items = await _request_custom_metrics(client, resource, where, name, metric.name, options)
     return milli(items[0]["value"])
+
+
+def validate_selector(metric: MetricIdentifier, *, context: str = "") -> None:
+    """Raises MetricsError if a metric's selector is invalid, which the API server does not check."""
+    try:
+        parse_label_selector(selector_text(metric), validates_labels=True)
+    except ValueError as error:
+        raise MetricsError(str(error).removeprefix("unable to parse requirement: "), context=context) from error
 
 
 def selector_text(metric: MetricIdentifier) -> str:
@@ -139,18 +148,20 @@ def selector_text(metric: MetricIdentifier) -> str:
     return str(label_selector(metric.selector)) if metric.selector else ""
 
 
-async def _request_custom_metrics(client: Client, request: Request) -> list[Object]:
+async def _request_custom_metrics(
+    client: Client, resource: Resource, namespace: str, name: str, metric: str, options: Options
+) -> list[Object]:
     """Returns the items of a MetricValueList."""
     try:
-        items = await _request_metrics(client, request)
+        response = await client.request("get", custom_metric_of(resource), namespace, name, metric, options=options)
     except NotFoundError as error:
         reason = NOT_REGISTERED if UNKNOWN_RESOURCE in str(error) else str(error)
         raise MetricsError(f"unable to fetch metrics from {CUSTOM}: {reason}") from error
     except (ApiError, TransportError) as error:
         raise MetricsError(f"unable to fetch metrics from {CUSTOM}: {error}") from error
-    if not items:
+    if not response.items:
         raise MetricsError(f"no metrics returned from {CUSTOM}")
-    return items
+    return [item.object for item in response.items]
 
 
 async def get_external_metric(client: Client, namespace: str, metric: MetricIdentifier) -> list[int]:
@@ -158,7 +169,7 @@ async def get_external_metric(client: Client, namespace: str, metric: MetricIden
     name = metric.name
     options = Options(label_selector=selector_text(metric))
     try:
-        items = await _request_metrics(client, Request("list", external_metric(name), namespace, options=options))
+        response = await client.request("list", external_metric(name), namespace, options=options)
     except NotFoundError as error:
         is_unknown = UNKNOWN_RESOURCE in str(error)
         message = (
@@ -167,22 +178,6 @@ async def get_external_metric(client: Client, namespace: str, metric: MetricIden
         raise MetricsError(message) from error
     except (ApiError, TransportError) as error:
         raise MetricsError(f"unable to fetch metrics from {EXTERNAL}: {error}") from error
-    if not items:
+    if not response.items:
         raise MetricsError(f"no metrics returned from {EXTERNAL}")
-    return [milli(item["value"]) for item in items]
-
-
-async def _request_metrics(client: Client, request: Request) -> list[Object]:
-    """Sends a metrics request with the client's credentials, and returns the items."""
-    authenticated = Request(
-        request.verb,
-        request.resource,
-        request.namespace,
-        request.name,
-        request.subresource,
-        options=request.options,
-        credential=client.credential,
-        user_agent=client.name,
-    )
-    response = await client.transport.request(authenticated)
-    return [item.object for item in response.items]
+    return [milli(item.object["value"]) for item in response.items]

@@ -56,7 +56,7 @@ def test_one_step_is_limited(limits, current, desired, replicas, reason):
     [
         (
             spec(),
-            [(10, 12, 12, "ReadyForNewScale"), (310, 4, 12, "ScaleDownStabilized"), (311, 3, 4, "ScaleDownStabilized")],
+            [(10, 12, 12, "ReadyForNewScale"), (309, 4, 12, "ScaleDownStabilized"), (310, 3, 4, "ScaleDownStabilized")],
         ),
         (
             spec({"stabilizationWindowSeconds": 60}),
@@ -105,7 +105,7 @@ def test_the_history_predicts_when_a_limit_ends():
         assert history.stabilization(behavior, 10, desired) == (40, 45)
     assert history.stabilization(None, 10, 20) is None
     assert history.stabilization(None, 11, 2) is None
-    assert history.stabilization(None, 10, 2) == (300, 305.001)
+    assert history.stabilization(None, 10, 2) == (300, 305)
 
 
 def test_the_transition_time_of_a_condition_changes_only_with_its_status():
@@ -129,3 +129,11 @@ def test_a_scale_event_replaces_only_one_outdated_event():
         history.store_scale_event(spec({}).behavior, before, after, now)
     limits = spec({"policies": [policy("Pods", 1, seconds=600)]})
     assert history.normalize_desired_replicas(limits, 17, 2, 110).replicas == 17 - (1 + 4) - 1
+
+
+def test_periods_and_windows_end_on_time_between_whole_seconds():
+    limits = spec({"stabilizationWindowSeconds": 15, "policies": [policy("Pods", 3, seconds=15)]})
+    for tenths in range(200):
+        history = ScalingHistory(10, tenths / 10, 300)
+        history.store_scale_event(limits.behavior, 7, 10, tenths / 10)
+        assert history.normalize_desired_replicas(limits, 10, 99, (tenths + 150) / 10).replicas == 13

@@ -44,11 +44,11 @@ def test_the_replicas_follow_the_need_after_the_stabilization_window():
     assert list(series_of(average)) == ["measured: 30", "target: 30"]
     assert series_of(replicas) == {
         "max: 12": [(0, 12)],
-        "replicas: 2": [(0, 2), (120, 4), (135, 8), (150, 10), (600, 2)],
+        "replicas: 2": [(0, 2), (120, 4), (135, 8), (150, 10), (585, 2)],
         "needed: 2": [(15, 2), (120, 10), (300, 2)],
         "min: 2": [(0, 2)],
     }
-    assert replicas.bands == [Band("stabilization window: 5 min", end=600, seconds=300)]
+    assert replicas.bands == [Band("stabilization window: 5 min", end=585, seconds=300)]
 
 
 def test_a_metric_changes_in_the_same_frame_as_the_need_that_it_causes():
@@ -61,7 +61,7 @@ def test_a_question_hides_the_stabilization_window_and_its_timer():
     asking = stop_of("autoscaler-load-wave", "The load drops")
     assert not any(frame.state.plots[-1].bands or frame.state.cards[0].timer for frame in asking.frames)
     assert "window" not in asking.description
-    assert final_state(stop_of("autoscaler-load-wave", "The stabilization window")).cards[0].timer.due == 600
+    assert final_state(stop_of("autoscaler-load-wave", "The stabilization window")).cards[0].timer.due == 585
 
 
 def test_each_oom_kill_is_a_cross_on_the_limit_and_each_back_off_a_band():
