@@ -17,6 +17,7 @@ from kubesim.api.views import Node, Taint, Toleration
 
 NO_SCHEDULE = "NoSchedule"
 NO_EXECUTE = "NoExecute"
+FOREVER_SECONDS = 2**63 - 1  # The largest `tolerationSeconds` means the same as none.
 
 NOT_READY = "node.kubernetes.io/not-ready"
 UNREACHABLE = "node.kubernetes.io/unreachable"
@@ -121,7 +122,7 @@ def get_min_toleration_seconds(taints: Sequence[Taint], tolerations: Sequence[To
         used = next((toleration for toleration in tolerations if tolerates(toleration, taint)), None)
         if used is None:
             return 0
-        if used.toleration_seconds is not None:
+        if used.toleration_seconds is not None and used.toleration_seconds < FOREVER_SECONDS:
             seconds = max(0, used.toleration_seconds)
             shortest = seconds if shortest is None else min(shortest, seconds)
     return shortest

@@ -92,6 +92,7 @@ def test_the_shortest_toleration_decides_how_long_a_pod_stays() -> None:
     assert get_min_toleration_seconds([TAINT, other], [for_300]) == 0
     assert get_min_toleration_seconds([TAINT], [Toleration(operator="Exists")]) is None
     assert get_min_toleration_seconds([TAINT], [Toleration(operator="Exists", toleration_seconds=-5)]) == 0
+    assert get_min_toleration_seconds([TAINT], [Toleration(operator="Exists", toleration_seconds=2**63 - 1)]) is None
     assert get_min_toleration_seconds([], []) is None
 
 
