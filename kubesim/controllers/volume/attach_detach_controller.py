@@ -8,13 +8,15 @@ The controller and the kubelet communicate through the node's status. The contro
 ready node.
 
 Left out: the 100 ms reconciler loop (this controller reacts to events), in-tree volume plugins, and the backoff of
-individual operations. A volume whose driver has no CSIDriver object is not attached.
+individual operations. A volume whose driver has no CSIDriver object is not attached. Volumes are identified by
+their PersistentVolume instead of their handle, so one whose PersistentVolume is gone is detached even if it is mounted.
+A failed attachment blocks other nodes like a successful one.
 Upstream: pkg/controller/volume/attachdetach.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
 
 from msgspec.structs import replace
@@ -23,8 +25,9 @@ from kubesim.api.errors import AlreadyExistsError, NotFoundError
 from kubesim.api.resources import CSI_DRIVERS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_ATTACHMENTS
 from kubesim.api.stored import Stored
 from kubesim.api.views import CSIDriver, Node, PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttachment
+from kubesim.controllers.consistency import ConsistencyStore
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.pods import node_name
+from kubesim.controllers.pods import NODE_INDEX, node_name, pods_by_node
 from kubesim.controllers.volume.attach_detach_plan import (
     MULTI_ATTACH,
     NAME_PREFIX,
@@ -58,13 +61,17 @@ class AttachDetachController(Controller):
         self._drivers = self.informers.of(CSI_DRIVERS)
         self._nodes = self.informers.of(NODES)
         self._pods = pods_by_claim(self.informers)
+        self._pods_by_node = pods_by_node(self.informers)
         self._attachments = self.informers.of(VOLUME_ATTACHMENTS)
         # Volume → node → the time since which no Pod on that node has needed it.
         self._detach_requested_at: dict[str, dict[str, float]] = {}
-        # (volume, node) pairs whose Multi-Attach error has been reported.
-        self._multi_attach_reported: dict[tuple[str, str], None] = {}
-        # (volume, node) pairs whose successful attach has been reported.
-        self._attach_reported: dict[tuple[str, str], None] = {}
+        # Volume → the blocked nodes, whose Multi-Attach error has been reported.
+        self._multi_attach_reported: dict[str, Sequence[str]] = {}
+        # The UIDs of the VolumeAttachments whose success has been reported.
+        self._attach_reported: set[str] = set()
+        # Volume → the deleted VolumeAttachments that their node may still list.
+        self._deleted_attachments: dict[str, list[Stored]] = {}
+        self._consistency = ConsistencyStore()
         # Volume → the objects that wait for it, each with the decision that ends the wait.
         self._waiting: dict[str, list[tuple[Stored, Decision]]] = {}
         # Node's UID → its `status.volumesAttached`. A patch replaces the whole list, and the cache may lack the last.
@@ -78,35 +85,38 @@ class AttachDetachController(Controller):
         self._claims.add_handler(on_update=lambda _, new: self._claim_changed(new))
         self._drivers.add_handler(on_add=self._driver_added)
         self._attachments.add_handler(
-            on_add=self._attachment_changed, on_update=self._attachment_updated, on_delete=self._attachment_changed
+            on_add=self._attachment_added, on_update=self._attachment_updated, on_delete=self._attachment_deleted
         )
-        self._nodes.add_handler(on_update=self._node_updated, on_delete=self._node_deleted)
+        self._nodes.add_handler(on_add=self._node_added, on_update=self._node_updated, on_delete=self._node_deleted)
 
     # -- one sync -------------------------------------------------------------------------------------
 
     async def reconcile(self, key: str) -> None:
         """Reconciles the VolumeAttachments of one PersistentVolume."""
+        await self._unlist_deleted_attachments(key)
         volume = self._volumes.get(key)
-        if volume is None or not self._is_attachable(volume):
-            self._end_waits(key, [])
-            for attachment in self._managed_attachments(key):
-                await self._detach(key, attachment)
-            return
-        desired = self._desired_nodes(volume)
         attachments = self._managed_attachments(key)
+        if volume is None or not self._is_attachable(volume, is_attached=bool(attachments)):
+            self._end_waits(key, [])
+            self._consistency.clear(key)
+            for attachment in attachments:
+                await self._detach(attachment)
+            return
         attached_nodes = {node_of(attachment) for attachment in attachments}
+        desired = self._desired_nodes(volume, attached_nodes)
         self._track_detach_requests(key, [name for name in sorted(attached_nodes) if name not in desired])
         now = self.sim.clock.now()
         since = self._detach_requested_at.get(key, {})
         unneeded = {name: now - since.get(name, now) for name in sorted(attached_nodes)}
         nodes = {name: self._nodes.get(name) or self._deleted_nodes.get(name) for name in sorted(attached_nodes)}
         plan = plan_volume(volume, desired, attachments, nodes, unneeded)
+        if plan.attach:
+            self._consistency.ensure_ready(key)  # The cache may lack an attachment to another node.
         scopes = self._record_decisions(volume, plan.decisions, desired)
         for attachment in plan.detach:
             with scopes.pop(node_of(attachment), nullcontext()):
-                await self._detach(key, attachment)
-        for node in plan.blocked:
-            self._report_multi_attach_error(volume, node, desired)
+                await self._detach(attachment)
+        self._report_multi_attach_errors(volume, plan.blocked, desired)
         for node in plan.attach:
             with scopes[node]:
                 await self._attach(volume, node)
@@ -150,17 +160,20 @@ class AttachDetachController(Controller):
         found = [each for each in self._attachments.by_index(VOLUME_INDEX, key) if each.name.startswith(NAME_PREFIX)]
         return sorted(found, key=lambda one: one.name)
 
-    def _desired_nodes(self, volume: Stored) -> dict[str, list[Stored]]:
-        """Returns the Pods that use the volume, by node name."""
+    def _desired_nodes(self, volume: Stored, attached_nodes: set[str]) -> dict[str, list[Stored]]:
+        """Returns the Pods that use the volume, by node name. A node must exist unless it has the volume already."""
         desired: dict[str, list[Stored]] = {}
         reference = volume.view(PersistentVolume).spec.claim_ref
-        key = f"{reference.namespace}/{reference.name}" if reference else ""
-        claim = self._claims.get(key)
-        if claim is None or claim.view(PersistentVolumeClaim).spec.volume_name != volume.name:
+        claim = self._claims.get(f"{reference.namespace}/{reference.name}") if reference else None
+        if reference is None or claim is None or claim.uid != reference.uid:
             return desired
-        for pod in sorted(self._pods.by_index(CLAIM_INDEX, key), key=lambda one: one.name):
-            if node_name(pod) and not is_pod_terminated(pod.view(Pod)):
-                desired.setdefault(node_name(pod), []).append(pod)
+        if claim.view(PersistentVolumeClaim).spec.volume_name != volume.name:
+            return desired
+        for pod in sorted(self._pods.by_index(CLAIM_INDEX, claim.key), key=lambda one: one.name):
+            node = node_name(pod)
+            is_known = node in attached_nodes or self._nodes.get(node) is not None
+            if is_known and not is_pod_terminated(pod.view(Pod)):
+                desired.setdefault(node, []).append(pod)
         return desired
 
     def _track_detach_requests(self, key: str, unneeded: list[str]) -> None:
@@ -180,14 +193,19 @@ class AttachDetachController(Controller):
             "metadata": {"name": name},
             "spec": spec,
         }
-        self._multi_attach_reported.pop((volume.name, node), None)
         try:
-            await self.client.create(VOLUME_ATTACHMENTS, attachment)
+            created = await self.client.create(VOLUME_ATTACHMENTS, attachment)
         except AlreadyExistsError:
             return  # The cache was stale.
+        self._consistency.wrote_at(volume.name, self._attachments, created.revision)
 
-    async def _detach(self, key: str, attachment: Stored) -> None:
-        self._attach_reported.pop((key, node_of(attachment)), None)
+    async def _unlist_deleted_attachments(self, key: str) -> None:
+        """Removes the VolumeAttachments that a user has deleted from the status of their nodes."""
+        for attachment in self._deleted_attachments.get(key, ()):
+            await self._update_volumes_attached(node_of(attachment), remove=attachment.name)
+        self._deleted_attachments.pop(key, None)
+
+    async def _detach(self, attachment: Stored) -> None:
         await self._update_volumes_attached(node_of(attachment), remove=attachment.name)
         if attachment.metadata.deletion_timestamp:
             return
@@ -205,8 +223,8 @@ class AttachDetachController(Controller):
             return
         if status.attached:
             await self._update_volumes_attached(node, add=unique_name(volume))
-            if (name, node) not in self._attach_reported:
-                self._attach_reported[name, node] = None
+            if attachment.uid not in self._attach_reported:
+                self._attach_reported.add(attachment.uid)
                 message = f'AttachVolume.Attach succeeded for volume "{name}" '
                 for pod in desired[node]:
                     self.recorder.event(pod, "Normal", "SuccessfulAttachVolume", message)
@@ -215,13 +233,16 @@ class AttachDetachController(Controller):
             for pod in desired[node]:
                 self.recorder.event(pod, "Warning", "FailedAttachVolume", message)
 
-    def _report_multi_attach_error(self, volume: Stored, node: str, desired: dict[str, list[Stored]]) -> None:
-        if (volume.name, node) in self._multi_attach_reported:
-            return
-        self._multi_attach_reported[volume.name, node] = None
-        others = [pod for name in sorted(desired) if name != node for pod in desired[name]]
-        for pod in desired[node]:
-            self.recorder.event(pod, "Warning", "FailedAttachVolume", multi_attach_message(volume.name, pod, others))
+    def _report_multi_attach_errors(
+        self, volume: Stored, blocked: Sequence[str], desired: dict[str, list[Stored]]
+    ) -> None:
+        """Records an Event on the Pods of each node that was not blocked in the previous sync."""
+        reported = self._multi_attach_reported.pop(volume.name, ())
+        if blocked:
+            self._multi_attach_reported[volume.name] = blocked
+        users = [pod for name in sorted(desired) if name not in blocked for pod in desired[name]]
+        for pod in (pod for name in blocked if name not in reported for pod in desired[name]):
+            self.recorder.event(pod, "Warning", "FailedAttachVolume", multi_attach_message(volume.name, pod, users))
 
     async def _update_volumes_attached(self, node_name: str, *, add: str = "", remove: str = "") -> None:
         """Adds a volume to a node's `status.volumesAttached`, or removes that of the VolumeAttachment `remove`."""
@@ -241,10 +262,12 @@ class AttachDetachController(Controller):
         except NotFoundError:
             return
 
-    def _is_attachable(self, volume: Stored) -> bool:
+    def _is_attachable(self, volume: Stored, *, is_attached: bool) -> bool:
         source = volume.view(PersistentVolume).spec.csi
-        driver = self._drivers.get(source.driver) if source else None
-        return driver is not None and driver.view(CSIDriver).spec.attach_required is not False
+        if source is None:
+            return False
+        driver = self._drivers.get(source.driver)
+        return is_attached if driver is None else driver.view(CSIDriver).spec.attach_required is not False
 
     # -- informer handlers ----------------------------------------------------------------------------
 
@@ -282,11 +305,23 @@ class AttachDetachController(Controller):
             if source is not None and source.driver == driver.name:
                 self.enqueue(volume)
 
-    def _attachment_changed(self, attachment: Stored) -> None:
+    def _attachment_added(self, attachment: Stored) -> None:
+        if attachment.view(VolumeAttachment).status.attached:  # It was attached before this controller started.
+            self._attach_reported.add(attachment.uid)
         self.queue.add(volume_of(attachment))
 
     def _attachment_updated(self, _: Stored, attachment: Stored) -> None:
-        self._attachment_changed(attachment)
+        self.queue.add(volume_of(attachment))
+
+    def _attachment_deleted(self, attachment: Stored) -> None:
+        self._attach_reported.discard(attachment.uid)
+        self._deleted_attachments.setdefault(volume_of(attachment), []).append(attachment)
+        self.queue.add(volume_of(attachment))
+
+    def _node_added(self, node: Stored) -> None:
+        self._enqueue_volumes_of_node(node)
+        for pod in self._pods_by_node.by_index(NODE_INDEX, node.name):
+            self._pod_changed(pod)
 
     def _node_updated(self, old: Stored, node: Stored) -> None:
         before = old.view(Node)

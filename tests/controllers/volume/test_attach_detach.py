@@ -1,10 +1,13 @@
 """When a CSI volume is attached to a node and detached from it."""
 
+import asyncio
+
 import pytest
 
 from kubesim.api.resources import CSI_DRIVERS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from kubesim.api.resources import VOLUME_ATTACHMENTS as ATTACHMENTS
 from kubesim.api.stored import Stored
+from kubesim.controllers import ControllerManager
 from kubesim.controllers.taints import OUT_OF_SERVICE
 from kubesim.controllers.volume import AttachDetachController, PersistentVolumeBinder
 from kubesim.controllers.volume import attach_detach_plan as plans
@@ -82,6 +85,7 @@ async def create_volume(cluster, name, claim, *, handle):
 async def use_volume(cluster, *, attach_required=True):
     await create_volume(cluster, "disk", "data", handle="h")
     await cluster.node("a", beating=False)
+    await cluster.node("b", beating=False)
     await cluster.pod("unscheduled", volumes=USES_DATA)
     await cluster.pod("first", "a", volumes=USES_DATA)
     await create(cluster, CSI_DRIVERS, "disk.example", spec={"attachRequired": attach_required})
@@ -174,3 +178,96 @@ async def test_a_volume_that_is_deleted_before_its_detach_leaves_the_node_status
         await patch_status(cluster, NODES, "a", volumesInUse=None)
         assert await cluster.names(ATTACHMENTS) == []
         assert await volumes_attached(cluster) == []
+
+
+async def test_the_replacement_of_a_blocked_pod_also_gets_a_multi_attach_error(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        for name in ("second", "third"):
+            await cluster.pod(name, "b", volumes=USES_DATA)
+            await asyncio.sleep(1)
+            await delete(cluster, PODS, name, grace_period_seconds=0)
+        assert [name for name, *_ in await cluster.events("FailedAttachVolume")] == ["second", "third"]
+
+
+async def test_a_restarted_controller_does_not_report_an_attachment_again(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await patch_status(cluster, ATTACHMENTS, ON_A, attached=True)
+        successor = ControllerManager(sim, cluster.client_for, controllers=CONTROLLERS, leader_elect=False)
+        cluster.tasks.spawn(successor.run(), "successor")
+        await cluster.at(5)
+        assert [count for *_, count in await cluster.events("SuccessfulAttachVolume")] == [1]
+
+
+async def test_a_volume_attachment_that_a_user_deletes_leaves_the_node_status(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await patch_status(cluster, ATTACHMENTS, ON_A, attached=True)
+        await patch_status(cluster, NODES, "a", volumesInUse=[UNIQUE])
+        await delete(cluster, PODS, "first", grace_period_seconds=0)
+        assert await volumes_attached(cluster) == [UNIQUE]
+        await delete(cluster, ATTACHMENTS, ON_A)
+        assert await volumes_attached(cluster) == []
+
+
+async def test_a_node_that_registers_again_lists_its_attached_volumes(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await patch_status(cluster, ATTACHMENTS, ON_A, attached=True)
+        await delete(cluster, NODES, "a")
+        await create(cluster, NODES, "a")
+        assert await volumes_attached(cluster) == [UNIQUE]
+
+
+async def test_a_volume_is_not_attached_to_a_node_before_it_exists(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await cluster.pod("second", "c", volumes=USES_DATA)
+        await delete(cluster, PODS, "first", grace_period_seconds=0)
+        assert await cluster.names(ATTACHMENTS) == []
+        await create(cluster, NODES, "c")
+        assert len(await cluster.names(ATTACHMENTS)) == 1
+
+
+async def test_a_released_volume_is_not_attached_for_a_new_pvc_of_the_same_name(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await delete(cluster, PODS, "first", grace_period_seconds=0)
+        await patch(cluster, PERSISTENT_VOLUMES, "disk", {"spec": {"claimRef": {"uid": "earlier"}}})
+        await cluster.pod("second", "a", volumes=USES_DATA)
+        await cluster.at(5)
+        assert await cluster.names(ATTACHMENTS) == []
+
+
+async def test_a_mounted_volume_stays_attached_when_its_csi_driver_object_is_deleted(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await delete(cluster, CSI_DRIVERS, "disk.example")
+        await patch_status(cluster, NODES, "a", volumesInUse=[UNIQUE])
+        assert await cluster.names(ATTACHMENTS) == [ON_A]
+
+
+async def test_a_stale_cache_does_not_attach_a_read_write_once_volume_twice(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await delete(cluster, PODS, "first", grace_period_seconds=0)
+
+        async def schedule_another_pod():
+            await cluster.pod("third", "a", volumes=USES_DATA)
+            await cluster.freeze_caches(1)
+
+        cluster.before("create", ATTACHMENTS, schedule_another_pod)
+        await cluster.pod("second", "b", volumes=USES_DATA)
+        await cluster.at(10)
+        assert await cluster.names(ATTACHMENTS) == [plans.attachment_name("h", "disk.example", "b")]
+
+
+async def test_the_multi_attach_error_does_not_name_other_blocked_pods(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await create(cluster, NODES, "c")
+        for name in ("b", "c"):
+            await cluster.pod(name, name, volumes=USES_DATA)
+        await cluster.at(5)
+        assert [message.split("pod(s) ")[1] for _, _, message, _ in await cluster.events()] == ["first", "first"]
