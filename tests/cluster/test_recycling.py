@@ -61,8 +61,12 @@ async def test_a_volume_without_a_recycler_fails(cluster: SimCluster) -> None:
 
 
 async def test_a_volume_fails_if_its_recycler_pod_fails(cluster: SimCluster) -> None:
-    await create_volume(cluster, {"hostPath": {"path": "/absent", "type": "Directory"}})
+    await create_volume(cluster, HOST_PATH)
+    await cluster.kubectl("cordon node-1")
     await claim_and_release(cluster)
-    await cluster.run_for(200)
-    assert "active on the node longer than the specified deadline" in (await status(cluster))["message"]
+    await cluster.run_for(1)
+    failed = {"status": {"phase": "Failed", "message": "too slow"}}
+    await cluster.client.patch(PODS, "recycler-for-reused", failed, "default", subresource="status")
+    await cluster.run_for(0.1)
+    assert (await status(cluster))["message"] == "Recycle failed: failed to recycle volume: too slow"
     assert (await cluster.client.list(PODS)).items == []

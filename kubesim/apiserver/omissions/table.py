@@ -108,7 +108,7 @@ OMISSIONS = (
     Omission(
         "PersistentVolume",
         "spec.csi",
-        "the driver is not called, so the mount succeeds without it, and the volume starts empty",
+        "the driver is not called, so the volume starts empty, or is never attached if a CSIDriver requires that",
         lambda source, _: source.get("driver") != NETWORK_DISK_DRIVER,
         only="of a driver other than that of the addon `network-disk`",
     ),

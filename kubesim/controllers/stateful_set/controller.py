@@ -3,7 +3,7 @@
 `sync.py` creates and deletes the Pods. As upstream, no PVC or ControllerRevision event causes a sync.
 
 Left out: upstream also deletes old revisions when the sync has failed to write a revision or the status. Upstream does
-not wait for its cache to contain a revision that it has written.
+not wait for its cache to contain a revision that it has written, and keeps a revision that only lacks newer defaults.
 Upstream: stateful_set.go and stateful_set_control.go in pkg/controller/statefulset.
 """
 

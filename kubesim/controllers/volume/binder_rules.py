@@ -25,7 +25,7 @@ def describe_candidates(claim: Stored, volumes: Iterable[Stored]) -> str:
 
 
 def rejection_reason(volume: Stored, claim: Stored) -> str:
-    """Returns why `volume_match.matches` has rejected a PV."""
+    """Returns why a PV cannot be bound to a PVC."""
     reference = volume.view(PersistentVolume).spec.claim_ref
     selector = claim.object["spec"].get("selector")
     if volume.metadata.deletion_timestamp:

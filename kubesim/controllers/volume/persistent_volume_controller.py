@@ -6,19 +6,18 @@ provisioner of its StorageClass. With WaitForFirstConsumer, it first waits for a
 
 When its PVC is deleted, a PV becomes Released. Retain keeps it, Delete deletes it, and Recycle empties it for reuse.
 
-Left out: in-tree provisioners (all provisioners are external), CSI migration, and in-tree deleters other than
-hostPath. A PV that is pre-bound to a PVC is always preferred, even to one with fewer access modes.
+Left out: the CSI migration of existing volumes, and reclaiming a PV that is already being deleted. A PV that is
+pre-bound to a PVC is always preferred, even to one with fewer access modes.
 Upstream: pkg/controller/volume/persistentvolume/pv_controller.go.
 """
 
 from __future__ import annotations
 
-import re
 from contextlib import suppress
 from functools import cached_property
 from typing import Any
 
-from kubesim.api.errors import NotFoundError
+from kubesim.api.errors import ConflictError, NotFoundError
 from kubesim.api.meta import with_fields
 from kubesim.api.quantity import canonical
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
@@ -40,6 +39,7 @@ from kubesim.controllers.ownership import get_live_object
 from kubesim.controllers.volume import binder_rules as rules
 from kubesim.controllers.volume import recycler
 from kubesim.controllers.volume.binder_rules import describe_candidates
+from kubesim.controllers.volume.in_tree_plugins import CSI_DRIVER_OF_PLUGIN, deletion_error, provisioning_error
 from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, is_pod_terminated, pods_by_claim
 from kubesim.sim import Tasks
 
@@ -49,7 +49,6 @@ DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 DEFAULT_CLASS_BETA = "storageclass.beta.kubernetes.io/is-default-class"
 PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity"
 RESYNC_SECONDS = 15
-DELETABLE_HOST_PATH = re.compile("/tmp/.+")
 YES = "yes"
 
 NO_VOLUMES_MESSAGE = "no persistent volumes available for this claim and no storage class is set"
@@ -81,6 +80,7 @@ class PersistentVolumeBinder(Controller):
         self.classes = self.informers.of(STORAGE_CLASSES)
         self.pods = pods_by_claim(self.informers)
         self._watches_recyclers = False
+        self._postponed_recycling: list[str] = []  # The PVs whose recycling is retried at the next resync.
         self.claims.add_handler(
             on_add=self._enqueue_claim, on_update=lambda _, new: self._enqueue_claim(new), on_delete=self._delete_claim
         )
@@ -99,6 +99,8 @@ class PersistentVolumeBinder(Controller):
         kind, name = key.split("/", 1)
         informer = self.claims if kind == "claim" else self.volumes
         stored = informer.get(name)
+        if kind == "volume" and self._watches_recyclers and not recycler.needs_recycling(stored):
+            await recycler.delete_finished_pod(self.client, self.pods, name)
         if stored is None:
             return
         if kind == "volume":
@@ -119,6 +121,9 @@ class PersistentVolumeBinder(Controller):
         return AvailableVolumes(self.volumes, by_location=False)
 
     async def _sync_unbound_claim(self, claim: Stored) -> None:
+        if claim.view(PersistentVolumeClaim).status.phase == "Lost":  # A user has removed BIND_COMPLETED.
+            pending = with_fields(claim.object, {"phase": "Pending"}, "status")
+            claim = await self.client.update_status(PERSISTENT_VOLUME_CLAIMS, pending)
         name = claim.view(PersistentVolumeClaim).spec.volume_name
         if name:
             await self._sync_prebound_claim(claim, name)
@@ -201,12 +206,12 @@ class PersistentVolumeBinder(Controller):
             self.recorder.event(claim, "Warning", "ProvisioningFailed", message)
             return
         provisioner = class_.view(StorageClass).provisioner
-        if provisioner == NO_PROVISIONER:
+        if message := provisioning_error(provisioner):
             candidates = describe_candidates(claim, self.volumes.list())
             self.decide(claim, rules.NO_PROVISIONING(storage_class=name, candidates=candidates))
-            message = f"no volume plugin matched name: {NO_PROVISIONER}"
             self.recorder.event(claim, "Warning", "ProvisioningFailed", message)
             return
+        provisioner = CSI_DRIVER_OF_PLUGIN.get(provisioner, provisioner)
         scope = self.decide(claim, rules.WAIT_FOR_PROVISIONER(storage_class=name, provisioner=provisioner))
         annotations = claim.metadata.annotations
         provisioner_annotations = {PROVISIONER_BETA: provisioner, PROVISIONER: provisioner}
@@ -257,10 +262,9 @@ class PersistentVolumeBinder(Controller):
             await self.client.update_status(PERSISTENT_VOLUME_CLAIMS, with_fields(claim.object, status, "status"))
 
     async def _bind_volume_to_claim(self, volume: Stored, claim: Stored) -> Stored:
-        reference = volume.view(PersistentVolume).spec.claim_ref
-        if reference and reference.uid == claim.uid:
+        if refers_to_claim(volume, claim):
             return volume
-        changed = volume.object if reference else with_bound_by_controller(volume.object)
+        changed = volume.object if is_for(volume.object, claim.object) else with_bound_by_controller(volume.object)
         claim_ref = {
             "kind": "PersistentVolumeClaim",
             "namespace": claim.namespace,
@@ -349,18 +353,11 @@ class PersistentVolumeBinder(Controller):
         if is_external:
             self.decide(volume, rules.WAIT_FOR_DELETER())
             return
-        if spec.host_path is None:
-            problem = (
-                f'error getting deleter volume plugin for volume "{volume.name}": no deletable volume plugin matched'
-            )
-        elif not DELETABLE_HOST_PATH.fullmatch(spec.host_path.path):
-            problem = f"host_path deleter only supports /tmp/.+ but received provided {spec.host_path.path}"
-        else:
-            try:
-                with self.decide(volume, rules.RECLAIM(claim=claim)):
-                    await self.client.delete(PERSISTENT_VOLUMES, volume.name)
-            except NotFoundError:
-                return
+        problem = deletion_error(volume)
+        if not problem:
+            version = volume.metadata.resource_version  # A PV that has changed may have a new PVC by now.
+            with self.decide(volume, rules.RECLAIM(claim=claim)), suppress(NotFoundError, ConflictError):
+                await self.client.delete(PERSISTENT_VOLUMES, volume.name, resource_version=version)
             return
         scope = self.decide(volume, rules.RECLAIM_FAILED(problem=problem))
         if volume.view(PersistentVolume).status.phase != "Failed":
@@ -369,24 +366,33 @@ class PersistentVolumeBinder(Controller):
             self.recorder.event(volume, "Warning", "VolumeFailedDelete", problem)
 
     async def _recycle_volume(self, volume: Stored, claim: str) -> None:
+        if volume.name in self._postponed_recycling:
+            return
         if (await self.client.get(PERSISTENT_VOLUMES, volume.name)).revision != volume.revision:
             return  # The PV may have a new PVC by now. Its watch event causes another sync.
-        status = volume.object["status"]
+        users = [pod for pod in self.pods.by_index(CLAIM_INDEX, claim) if not is_pod_terminated(pod.view(Pod))]
+        if users and self.claims.get(claim) is None:  # Otherwise, the Pods use a new PVC with the same name.
+            self._postponed_recycling.append(volume.name)
+            self.decide(volume, recycler.IN_USE(waits_for=blocker_names(users)))
+            names = ",".join(sorted(pod.key for pod in users))
+            self.recorder.event(volume, "Normal", "VolumeFailedRecycle", f"Volume is used by pods: {names}")
+            return
         if not self._watches_recyclers:
             self._watches_recyclers = True
             self.pods.add_handler(
                 on_update=lambda _, new: self._recycler_changed(new), on_delete=self._recycler_changed
             )
-        problem = status.get("message", "") if status["phase"] == "Failed" else ""
-        outcome = problem if problem.startswith(recycler.FAILURES) else await recycler.recycle(self, volume)
+        outcome = await recycler.recycle(self, volume)
         if outcome == "":
             self.recorder.event(volume, "Normal", "VolumeRecycled", "Volume recycled")
             with self.decide(volume, recycler.RECYCLED(claim=claim)):
                 await self._unbind_volume(volume)
         elif outcome is not None:
+            if outcome != recycler.NO_RECYCLER:
+                self._postponed_recycling.append(volume.name)
             with self.decide(volume, recycler.RECYCLE_FAILED(problem=outcome)):
                 await self._update_volume_phase(volume, "Failed", outcome)
-            if not problem:
+            if volume.view(PersistentVolume).status.phase != "Failed":
                 self.recorder.event(volume, "Warning", "VolumeFailedRecycle", outcome)
 
     async def _update_volume_phase(self, volume: Stored, phase: str, message: str = "") -> Stored:
@@ -419,15 +425,20 @@ class PersistentVolumeBinder(Controller):
 
     async def _resync(self) -> None:
         while True:
-            await self.sim.loop.sleep_period(RESYNC_SECONDS, self._is_everything_bound)
+            await self.sim.loop.sleep_period(RESYNC_SECONDS, self._has_nothing_to_resync)
             for claim in self.claims.list():
                 if not self._is_claim_bound(claim):
                     self._enqueue_claim(claim)
             for volume in self.volumes.list():
                 if self._is_binding_incomplete(volume):
                     self._enqueue_volume(volume)
+            for name in self._postponed_recycling:
+                self.queue.add(f"volume/{name}")
+            self._postponed_recycling.clear()
 
-    def _is_everything_bound(self) -> bool:
+    def _has_nothing_to_resync(self) -> bool:
+        if self._postponed_recycling:
+            return False
         claims_are_bound = all(map(self._is_claim_bound, self.claims.list()))
         return claims_are_bound and not any(map(self._is_binding_incomplete, self.volumes.list()))
 
@@ -437,9 +448,8 @@ class PersistentVolumeBinder(Controller):
         volume = self.volumes.get(view.spec.volume_name)
         if view.status.phase != "Bound" or volume is None:
             return False
-        spec = volume.view(PersistentVolume).spec
-        refers_to_claim = spec.claim_ref is not None and spec.claim_ref.uid == claim.uid
-        return refers_to_claim and claim.object["status"].get("accessModes") == list(spec.access_modes)
+        access_modes = list(volume.view(PersistentVolume).spec.access_modes)
+        return refers_to_claim(volume, claim) and claim.object["status"].get("accessModes") == access_modes
 
     def _is_binding_incomplete(self, volume: Stored) -> bool:
         """Whether a PV is assigned to a PVC that does not name it. No event about that PVC would sync the PV."""
@@ -455,6 +465,14 @@ def storage_subject(key: str) -> str:
     """Returns the object that a key "claim/NAMESPACE/NAME" or "volume/NAME" refers to."""
     kind, name = key.split("/", 1)
     return f"PersistentVolumeClaim {name}" if kind == "claim" else f"PersistentVolume {name}"
+
+
+def refers_to_claim(volume: Stored, claim: Stored) -> bool:
+    """Whether a PV's claimRef has the namespace, the name and the UID of a PVC."""
+    reference = volume.view(PersistentVolume).spec.claim_ref
+    if reference is None:
+        return False
+    return (reference.namespace, reference.name, reference.uid) == (claim.namespace, claim.name, claim.uid)
 
 
 def with_bound_by_controller(obj: Object) -> Object:

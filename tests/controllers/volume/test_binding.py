@@ -8,14 +8,14 @@ from kubesim.api.meta import owner_reference
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS as CLAIMS
 from kubesim.api.resources import PERSISTENT_VOLUMES as VOLUMES
 from kubesim.api.resources import PODS, STORAGE_CLASSES, VOLUME_ATTRIBUTES_CLASSES
-from kubesim.api.services import PROVISIONED_BY, SELECTED_NODE
+from kubesim.api.services import BIND_COMPLETED, PROVISIONED_BY, SELECTED_NODE
 from kubesim.api.stored import Stored
 from kubesim.api.views import Pod
 from kubesim.api.volume_match import mismatch
 from kubesim.controllers import volume as controllers
 from kubesim.controllers.volume import persistent_volume_controller as binder
 from kubesim.controllers.volume.protection_controllers import is_pod_terminated, pod_uses_pvc
-from tests.controllers.requests import create, delete, patch
+from tests.controllers.requests import create, delete, patch, patch_status
 from tests.decided import decided
 
 BINDER = (controllers.PersistentVolumeBinder,)
@@ -23,6 +23,7 @@ ONCE = ["ReadWriteOnce"]
 CLAIM = {"accessModes": ONCE, "resources": {"requests": {"storage": "1Gi"}}}
 VOLUME = {"accessModes": ONCE, "capacity": {"storage": "1Gi"}, "csi": {"driver": "disk.example", "volumeHandle": "h"}}
 RESERVED = {"namespace": "default", "name": "data"}
+NFS = {"server": "nas", "path": "/exports"}
 EPHEMERAL = [{"name": "v", "ephemeral": {"volumeClaimTemplate": {"metadata": {"labels": {"a": "b"}}, "spec": CLAIM}}}]
 DELETING = {"deletionTimestamp": "now", "deletionGracePeriodSeconds": 30}
 
@@ -229,3 +230,105 @@ async def test_two_pvcs_are_never_left_bound_to_a_pv_whose_claim_ref_was_edited(
         await asyncio.sleep(binder.RESYNC_SECONDS)
         await create(cluster, CLAIMS, "second", spec=CLAIM)
         assert [await phase(cluster, CLAIMS, name) for name in ("first", "second")] == phases
+
+
+async def test_the_name_in_the_claim_ref_of_a_bound_pv_is_restored(sim, plane):
+    async with plane(sim, BINDER) as cluster:
+        await create(cluster, VOLUMES, "disk", spec=VOLUME)
+        await create(cluster, CLAIMS, "data", spec=CLAIM)
+        await patch(cluster, VOLUMES, "disk", {"spec": {"claimRef": {"name": "other"}}})
+        assert await phase(cluster, VOLUMES, "disk") == "Released"
+        await asyncio.sleep(binder.RESYNC_SECONDS)
+        assert await phase(cluster, VOLUMES, "disk") == "Bound"
+
+
+async def test_a_lost_pvc_is_pending_again_without_its_bind_completed_annotation(sim, plane):
+    async with plane(sim, BINDER) as cluster:
+        await create(cluster, CLAIMS, "a", {"annotations": {BIND_COMPLETED: "yes"}}, spec=CLAIM | {"volumeName": "x"})
+        assert await phase(cluster, CLAIMS, "a") == "Lost"
+        await patch(cluster, CLAIMS, "a", {"metadata": {"annotations": None}})
+        assert await phase(cluster, CLAIMS, "a") == "Pending"
+
+
+@pytest.mark.parametrize(
+    ("plugin", "message"),
+    [
+        ("aws-ebs", "by the external provisioner 'ebs.csi.aws.com'"),
+        ("glusterfs", "no volume plugin matched name: kubernetes.io/glusterfs"),
+        ("nfs", "no provisionable volume plugin matched"),
+        ("host-path", 'provisioning in volume plugin "kubernetes.io/host-path" is disabled'),
+    ],
+)
+async def test_an_in_tree_provisioner_is_replaced_by_its_csi_driver_or_fails(sim, plane, plugin, message):
+    async with plane(sim, BINDER) as cluster:
+        await create(cluster, STORAGE_CLASSES, "old", provisioner=f"kubernetes.io/{plugin}")
+        await create(cluster, CLAIMS, "data", spec=CLAIM | {"storageClassName": "old"})
+        assert message in (await cluster.events())[0][2]
+
+
+async def create_released(cluster, name, policy, **fields):
+    spec = {"csi": None, "claimRef": RESERVED | {"uid": "gone"}, "persistentVolumeReclaimPolicy": policy}
+    await create(cluster, VOLUMES, name, spec=VOLUME | spec | fields)
+
+
+async def test_only_a_host_path_below_a_tmp_directory_has_a_deleter(sim, plane):
+    async with plane(sim, (*BINDER, controllers.VolumeProtectionController)) as cluster:
+        await create_released(cluster, "fc", "Delete", fc={"wwids": ["a"]})
+        await create_released(cluster, "nfs", "Delete", nfs=NFS)
+        await create_released(cluster, "tmp", "Delete", hostPath={"path": "/var/tmp/data"})
+        assert [message for _, _, message, _ in await cluster.events()] == [
+            'error getting deleter volume plugin for volume "fc": no volume plugin matched',
+            'error getting deleter volume plugin for volume "nfs": no deletable volume plugin matched',
+        ]
+        assert await cluster.names(VOLUMES) == ["fc", "nfs"]
+
+
+async def test_a_pv_whose_claim_ref_was_just_removed_is_not_deleted(sim, plane):
+    async with plane(sim, (*BINDER, controllers.VolumeProtectionController)) as cluster:
+        cluster.before("delete", VOLUMES, lambda: patch(cluster, VOLUMES, "disk", {"spec": {"claimRef": None}}))
+        await create_released(cluster, "disk", "Delete", hostPath={"path": "/tmp/data"})
+        await cluster.at(1)
+        assert await phase(cluster, VOLUMES, "disk") == "Available"
+
+
+@pytest.mark.parametrize(("size", "seconds"), [("1Gi", 300), ("20Gi", 600)])
+async def test_the_recycler_pod_can_write_and_has_more_time_for_a_larger_volume(sim, plane, size, seconds):
+    async with plane(sim, BINDER) as cluster:
+        await create_released(cluster, "disk", "Recycle", nfs=NFS | {"readOnly": True}, capacity={"storage": size})
+        spec = (await cluster.get(PODS, "recycler-for-disk"))["spec"]
+        assert (spec["volumes"][0]["nfs"], spec["activeDeadlineSeconds"]) == (NFS, seconds)
+
+
+async def test_the_recycler_pod_of_a_deleted_pv_is_removed_when_it_completes(sim, plane):
+    async with plane(sim, (*BINDER, controllers.VolumeProtectionController)) as cluster:
+        await create_released(cluster, "disk", "Recycle", nfs=NFS)
+        await delete(cluster, VOLUMES, "disk")
+        await patch_status(cluster, PODS, "recycler-for-disk", phase="Succeeded")
+        assert await cluster.names(PODS) == []
+
+
+async def test_a_volume_is_not_recycled_while_a_pod_uses_it(sim, plane):
+    async with plane(sim, BINDER) as cluster:
+        await cluster.pod("web", volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}])
+        await create_released(cluster, "disk", "Recycle", nfs=NFS)
+        assert await cluster.names(PODS) == ["web"]
+        assert (await cluster.events())[0][:3] == ("disk", "Normal", "Volume is used by pods: default/web")
+        decided(sim, "PersistentVolume disk", "pv.recycler.in-use")
+        await delete(cluster, PODS, "web")
+        await asyncio.sleep(binder.RESYNC_SECONDS)
+        assert await cluster.names(PODS) == ["recycler-for-disk"]
+
+
+@pytest.mark.parametrize("is_rejected", [True, False])
+async def test_a_failed_recycling_is_reported_and_retried_at_the_next_resync(sim, plane, is_rejected):
+    async with plane(sim, BINDER) as cluster:
+        if is_rejected:
+            cluster.refuse("create", PODS)
+        await create_released(cluster, "disk", "Recycle", nfs=NFS)
+        if not is_rejected:
+            await patch_status(cluster, PODS, "recycler-for-disk", phase="Failed")
+        assert await phase(cluster, VOLUMES, "disk") == "Failed"
+        await cluster.at(16)
+        assert cluster.sent("create", PODS) == [0, 15]
+        await patch_status(cluster, PODS, "recycler-for-disk", phase="Succeeded")
+        assert await phase(cluster, VOLUMES, "disk") == "Available"
