@@ -16,7 +16,7 @@ Next, read `probes.py`, `container_starter.py` (CrashLoopBackOff), `images.py` (
 `eviction_manager.py`.
 
 Skip at first: what containers see (`container_environment.py`, `volume_files.py`, `node_files.py`,
-`process_status.py`), the kubelet's API (`server.py`, `metrics.py`, `stats_summary.py`), `allocation.py` (in-place
+`downward_api.py`), the kubelet's API (`server.py`, `metrics.py`, `stats_summary.py`), `allocation.py` (in-place
 resize) and `static_pods.py`.
 
 Upstream: pkg/kubelet.

@@ -4,8 +4,9 @@ The scheduler should never bind a Pod that does not fit, but a stale cache, a se
 `spec.nodeName` can. Such a Pod fails immediately and permanently, with a reason such as OutOfcpu, NodeAffinity,
 NodePorts or TaintToleration. The kubelet checks only NoExecute taints.
 
-Upstream: pkg/kubelet/lifecycle/predicate.go. Left out: device plugins, preemption by critical Pods, and reading the
-Node again before a NodeAffinity rejection.
+Upstream: pkg/kubelet/lifecycle/predicate.go. Left out: device plugins, preemption by critical Pods, and checking the
+static Pods that exist at startup against the node's labels. A restarted kubelet admits Pods by name instead of by age.
+The shutdown and AppArmor checks run early instead of last, which changes the reason if several checks fail.
 """
 
 from __future__ import annotations
@@ -54,6 +55,10 @@ class Admission:
         """Stores the latest Node object, whose labels, taints and extended resources admission checks."""
         self._node = node
 
+    def matches_node(self, spec: PodSpec) -> bool:
+        """Whether the stored Node, if there is one, matches the Pod's nodeSelector and required node affinity."""
+        return self._node is None or matches_node_affinity(spec, self._node)
+
     def admit(self, pod: PodState) -> Rejection | None:
         """Admits the Pod and reserves its requests, or returns why it is rejected."""
         if why := forbidden_sysctl(pod.stored.object["spec"], self._sysctls):
@@ -89,7 +94,7 @@ class Admission:
 
     def _failed_predicate(self, pod: PodState) -> Rejection | None:
         """The first predicate that the Pod fails, if any."""
-        if self._node is not None and not matches_node_affinity(pod.spec, self._node):
+        if not self.matches_node(pod.spec):
             message = "node(s) didn't match Pod's node affinity/selector"
             return Rejection("NodeAffinity", message, NODE_AFFINITY(node=self._name))
         for port in host_ports(pod.spec):

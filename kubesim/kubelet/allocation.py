@@ -10,7 +10,7 @@ only if its `resizePolicy` for the resource is RestartContainer. A memory limit 
 usage, so such a resize waits until usage falls.
 
 Upstream: pkg/kubelet/allocation/allocation_manager.go, pkg/kubelet/events/resize.go, and `validateMemoryResizeAction`
-in pkg/kubelet/kuberuntime/kuberuntime_manager.go.
+in pkg/kubelet/kuberuntime/kuberuntime_manager.go. Events always name the Pod's latest generation here.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ class Resizer:
     def handle_pod_update(self, pod: PodState, before: PodSpec) -> None:
         """Allocates or defers the resize, if the Pod's resources differ from those in `before`."""
         wanted = pod.spec
-        if self._runtime.is_hollow or not resources_differ(before, wanted):
+        if not resources_differ(before, wanted):
             pod.desired_spec = None
             if pod.resize_pending is not None:
                 self._decisions.record(pod, RESIZE_CANCELLED())
@@ -71,15 +71,16 @@ class Resizer:
         if shortage is None:
             self._allocate(pod, wanted)
             return
+        is_new = pod.desired_spec is None or resources_differ(pod.desired_spec, wanted)
         self._defer(pod, with_old_resources(before, wanted))
-        self._report_shortage(pod, wanted, shortage, is_new=True)
+        self._report_shortage(pod, wanted, shortage, is_new=is_new)
 
     def restore_allocation(self, pod: PodState) -> None:
         """Finds a resize that the previous kubelet missed or did not finish, and queues it for `retry`.
 
         Upstream reads the allocated resources from a checkpoint file. Here they come from the Pod's status.
         """
-        if self._runtime.is_hollow or not self._runtime.pod_status(pod.uid).sandboxes:
+        if not self._runtime.pod_status(pod.uid).sandboxes:
             return
         pending = condition(pod.stored.object, "PodResizePending")
         is_observed = pod.status.get("observedGeneration", pod.generation) == pod.generation

@@ -66,7 +66,6 @@ from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Simulation, because
 CLEANUP_POLL_NS = 1_000_000_000
 CLEANUP_NS_MAX = 30_000_000_000
 HARD_GRACE_SECONDS = 1.0
-TERMINATION_BY_KUBELET = "TerminationByKubelet"
 MEMORY_PRESSURE_TAINT = Taint(key="node.kubernetes.io/memory-pressure", effect="NoSchedule")
 
 Kill = Callable[[PodState, tuple[str, str], float, str, Decision], None]

@@ -11,13 +11,15 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 
+from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Stored
-from kubesim.api.views import Node
+from kubesim.api.views import Node, Pod
 from kubesim.client.client import Client
 from kubesim.client.events import WARNING, EventRecorder
-from kubesim.client.informer import Informers
+from kubesim.client.informer import Informer, Informers
 from kubesim.kubelet.admission import Admission, check_app_armor
 from kubesim.kubelet.allocation import Resizer
 from kubesim.kubelet.container_environment import ContainerEnvironments
@@ -76,6 +78,7 @@ class Kubelet:
         self.node = node
         self.runtime = runtime if runtime is not None else make_runtime(sim, node, behavior)
         self._sim = sim
+        self._client = client
         self._random = sim.chance.stream(f"kubelet/{node.name}")
         self._tasks = Tasks(f"kubelet/{node.name}")
         self.informers = Informers(sim, client)
@@ -213,7 +216,9 @@ class Kubelet:
             self._tasks.spawn(self.informers.run(), "informers")
             await node.wait_synced()  # Admission needs the Node's labels and taints.
             pods = self.informers.of(PODS, field_selector=f"spec.nodeName={name}")
-            pods.add_handler(on_add=self._add_pod, on_update=self._update_pod, on_delete=self._remove_pod)
+            pods.add_handler(
+                on_add=partial(self._add_pod, pods), on_update=self._update_pod, on_delete=self._remove_pod
+            )
             await pods.wait_synced()
             self._reporter.knows_volumes = True
             self._workers.retry_deferred_resizes()
@@ -239,11 +244,22 @@ class Kubelet:
         self._static.read(static_manifests(self.node, self.runtime))
         self._static.create_mirror_pods()
 
-    def _add_pod(self, stored: Stored) -> None:
+    def _add_pod(self, pods: Informer, stored: Stored) -> None:
         if self._static.is_mirror_pod(stored):
             self._static.handle_mirror_update(stored)
+        elif pods.synced and not self._admission.matches_node(stored.view(Pod).spec):
+            self._tasks.spawn(self._add_pod_with_current_node(pods, stored), f"admission {stored.key}")
         else:
             self._workers.add(stored)
+
+    async def _add_pod_with_current_node(self, pods: Informer, stored: Stored) -> None:
+        """Reads the Node before admission, because the cache may lack a label that the scheduler has already seen."""
+        with suppress(ApiError, TransportError):
+            node = await self._client.get(NODES, self.node.name)
+            self._admission.set_node(node.view(Node))
+        latest = pods.get(stored.key)
+        if latest is not None and latest.uid == stored.uid:
+            self._workers.add(latest)
 
     def _update_pod(self, old: Stored, new: Stored) -> None:
         if self._static.is_mirror_pod(new):

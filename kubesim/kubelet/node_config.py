@@ -23,7 +23,6 @@ from kubesim.flags.configuration import HeartbeatConfiguration
 NODE_ADDRESS_BASE = (192 << 24) | (168 << 16) | (49 << 8)  # minikube's network, 192.168.49.0.
 POD_ADDRESS_BASE = (10 << 24) | (244 << 16)
 EMPTY: Mapping[str, str] = MappingProxyType({})
-NOTHING: Mapping[str, str] = MappingProxyType({})
 DEFAULT_EVICTION_HARD: Mapping[str, str] = MappingProxyType(
     {
         "memory.available": "100Mi",
@@ -49,13 +48,13 @@ class KubeletConfiguration(msgspec.Struct, frozen=True):
     """The settings of one kubelet. Durations are in seconds."""
 
     eviction_hard: Mapping[str, str] = DEFAULT_EVICTION_HARD
-    eviction_soft: Mapping[str, str] = NOTHING
+    eviction_soft: Mapping[str, str] = EMPTY
     eviction_soft_grace_period: Mapping[str, float] = MappingProxyType({})
-    eviction_minimum_reclaim: Mapping[str, str] = NOTHING
+    eviction_minimum_reclaim: Mapping[str, str] = EMPTY
     eviction_pressure_transition_period: float = DEFAULT_TRANSITION_SECONDS  # As upstream, 0 means the default.
     eviction_max_pod_grace_period: int = 0
-    kube_reserved: Mapping[str, str] = NOTHING
-    system_reserved: Mapping[str, str] = NOTHING
+    kube_reserved: Mapping[str, str] = EMPTY
+    system_reserved: Mapping[str, str] = EMPTY
     shutdown_grace_period: float = 0.0
     shutdown_grace_period_critical_pods: float = 0.0
     shutdown_grace_period_by_pod_priority: tuple[PriorityGrace, ...] = ()

@@ -1,6 +1,7 @@
 """Pure functions that build the Node object and its status, and compare two statuses.
 
-Upstream: pkg/kubelet/nodestatus/setters.go, and `initialNode` in pkg/kubelet/kubelet_node_status.go.
+Upstream: pkg/kubelet/nodestatus/setters.go, and `initialNode` in pkg/kubelet/kubelet_node_status.go. Of the capacity
+that other clients add, only extended resources become allocatable; upstream also copies others, such as huge pages.
 """
 
 from __future__ import annotations

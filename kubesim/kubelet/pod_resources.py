@@ -5,7 +5,8 @@ container without a limit of its own, and to all containers together.
 
 Upstream: `convertToAPIPodLevelResourcesStatus` in pkg/kubelet/kubelet_pods.go, `GetLimits` in pkg/kubelet/util, and
 pkg/apis/core/helper/qos. `status.resources` always has the values of a running Pod's cgroup; in other phases, upstream
-reports the sums for all resources.
+reports the sums for all resources. It changes when a resize is allocated instead of when it is applied. A container's
+limit of 0 hides the Pod-level limit, which upstream applies.
 """
 
 from __future__ import annotations

@@ -8,6 +8,7 @@ from typing import Any
 import msgspec
 import pytest
 
+from kubesim.api.resources import NODES, PODS
 from kubesim.api.scheduling import pod_requests
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, PodSpec
@@ -195,3 +196,18 @@ def test_sysctls_are_matched_exactly_with_dots_or_slashes(name: str, is_allowed:
     node = NodeConfig("node-1", configuration=KubeletConfiguration(allowed_unsafe_sysctls=("net/core/*",)))
     pod = pod_of({"securityContext": {"sysctls": [{"name": name, "value": "1"}]}})
     assert (Admission(node).admit(pod) is None) == is_allowed
+
+
+async def test_the_kubelet_reads_its_node_again_before_a_node_affinity_rejection(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    await world.run_until(2)
+    world.api.streams = [each for each in world.api.streams if each.request.resource is not NODES]
+    await world.client.patch(NODES, "node-1", {"metadata": {"labels": {"disk": "ssd"}}})
+    for name, disk in (("ssd", "ssd"), ("hdd", "hdd"), ("deleted", "ssd")):
+        world.bind(name, nodeSelector={"disk": disk})
+    world.api.remove(PODS, "default/deleted")
+    await world.run_until(5)
+    assert (world.status("ssd")["phase"], world.status("hdd")["reason"]) == ("Running", "NodeAffinity")
+    assert len(world.runtime.pods()) == 1

@@ -258,3 +258,24 @@ async def test_a_pod_level_limit_can_be_raised_during_a_crash_loop(sim: Simulati
     await world.client.patch(PODS, "web", patch, namespace="default")
     await world.run_until(30)
     assert "running" in world.container()["state"]
+
+
+async def test_a_resize_frees_resources_on_a_hollow_node(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim, "hollow")
+    world.bind("web", asking("1500m"))
+    await world.run_until(5)
+    resize(world, "web", asking("100m"))
+    world.bind("next", asking("1"))
+    await world.run_until(10)
+    assert (cpu(world, "web"), world.status("next")["phase"]) == ("100m", "Running")
+
+
+async def test_only_a_change_of_resources_repeats_the_deferred_event(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind("web", asking("500m"))
+    await world.run_until(5)
+    resize(world, "web", asking("3"))
+    world.patch(spec={"activeDeadlineSeconds": 600})
+    resize(world, "web", asking("4"))
+    await world.run_until(6)
+    assert world.reasons().count("ResizeDeferred") == 2

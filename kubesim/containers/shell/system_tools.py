@@ -434,10 +434,10 @@ def df(shell: Shell, words: Sequence[str]) -> Result:
         rows.append(
             ("tmpfs", MEMORY_KIB // 2, 0, place) if kind == "tmpfs" else ("/dev/vda1", DISK_KIB, DISK_USED_KIB, place)
         )
-    for path in paths:
-        at = shell.path(path)
+    if paths:
         rows = [
             max((row for row in rows if f"{at}/".startswith(f"{row[3].rstrip('/')}/")), key=lambda row: len(row[3]))
+            for at in map(shell.path, paths)
         ]
     human_ = "h" in letters
     head = "Filesystem                Size      Used Available Use% Mounted on\n" if human_ else (

@@ -58,6 +58,7 @@ def run(script: str, image: str = "busybox:1.36", files: Files | None = None) ->
         ("echo -n hi > /tmp/x; md5sum /tmp/x", "49f68a5c8493ec2c0bf489821c21fc3b  /tmp/x\n"),
         ("tac /data/names | head -1; nproc", "bob:2:red\n2\n"),
         ("df -h / | sed -n 2p | awk '{print $1, $2, $5}'", "overlay 58.4G 15%\n"),
+        ("df /dev/shm / | awk '{print $1}'", "Filesystem\nshm\noverlay\n"),
         ("free -m | awk 'NR==2 {print $2}'", "3934\n"),
         ("pgrep nginx", "1\n"),
         ("head -1 /etc/resolv.conf", "search default.svc.cluster.local svc.cluster.local cluster.local\n"),
