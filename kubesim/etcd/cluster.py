@@ -33,7 +33,7 @@ from kubesim.etcd.raft import (
 )
 from kubesim.etcd.replica import Replica
 from kubesim.etcd.replica_disk import ReplicaDisk
-from kubesim.etcd.snapshot import StoreState, state_of
+from kubesim.etcd.snapshot import StoreState, install, state_of
 from kubesim.etcd.state_machine import StateMachine
 from kubesim.etcd.storage import Storage
 from kubesim.etcd.store import MvccStore
@@ -97,6 +97,7 @@ class Cluster:
         self._names = dict(zip(numbers, self.names, strict=True))  # By Raft ID, including removed members.
         self.replicas: dict[str, Replica] = {}  # The running members.
         self._stopped_machine = empty_machine(sim)  # The most up-to-date state of a member that has stopped.
+        self._stopped_position = (0, 0)  # See `position_of`.
         self._storage: Storage | None = None
         self._survives_power_loss = False
         self.is_full = False
@@ -104,6 +105,7 @@ class Cluster:
         self._ticking: asyncio.TimerHandle | None = None
         self._traced = ("", 0, 0)  # The last trace record: leader, number of followers, number of running members.
         self._term = 0  # The term of the last election in the trace.
+        self._restores = 0  # A restore creates a new cluster, which rejects the messages of the old one.
         self._processes: dict[str, Process] = {}
         for number, name in self._names.items():
             host = sim.add_host(name, f"192.168.49.{FIRST_ADDRESS + number}")
@@ -132,8 +134,10 @@ class Cluster:
 
     @property
     def _latest_machine(self) -> StateMachine:
-        machines = [replica.machine for replica in self.replicas.values()]
-        return newest(*machines, self._stopped_machine)
+        latest = max(self.replicas.values(), key=position_of, default=None)
+        if latest is None or position_of(latest) < self._stopped_position:
+            return self._stopped_machine
+        return latest.machine
 
     # -- persistence, backup and restore ----------------------------------------------------------------
 
@@ -152,7 +156,11 @@ class Cluster:
 
     def bootstrap_from(self, state: StoreState) -> None:
         """Gives every member a new disk with this state, for its next start."""
-        self._stopped_machine = empty_machine(self._sim)
+        machine = self._stopped_machine = empty_machine(self._sim)  # `save` needs it if no member starts.
+        install(machine, state.revision, state.leases, state.kvs)
+        machine.auth = state.auth
+        machine.lessor.close()
+        self._stopped_position = (0, 0)
         numbers = tuple(disk.number for disk in self.disks.values())
         for name, number in zip(self.names, numbers, strict=True):
             disk = self.disks[name] = ReplicaDisk(number, numbers)
@@ -184,6 +192,7 @@ class Cluster:
         for name in self.names:
             self._sim.decisions.resolve(f"etcd/{name}", f"Member {name}", DISARMED())
         self._term = self._persisted_index = 0
+        self._restores += 1
         self._sim.trace.emit("etcd_restored", revision=state.revision, before=before, bump=bump)
         for process in self._processes.values():
             process.start()
@@ -320,12 +329,16 @@ class Cluster:
                 last = self.replicas[self.names[-1]]
                 last.raft.campaign()  # The cluster is new and complete, so skip the first election timeout.
                 last.process_ready()
+            if disk.number not in self._voters:  # The disk was wiped.
+                self._sim.loop.create_task(self._change_members(name), name=f"replace {name}", context=Context())
             self.wake()
             try:
                 await wait_forever()
             finally:
                 del self.replicas[name]
-                self._stopped_machine = newest(replica.machine, self._stopped_machine)
+                if position_of(replica) >= self._stopped_position:
+                    self._stopped_machine = replica.machine
+                    self._stopped_position = position_of(replica)
                 replica.crash()
                 if not is_refused:
                     self.decide(name, STOPPED(members=len(self.names), quorum=len(self.names) // 2 + 1))
@@ -344,7 +357,6 @@ class Cluster:
         self._names[number] = name
         self.disks[name] = ReplicaDisk(number, self._voters)
         self._sim.decisions.resolve(f"etcd/{name}", f"Member {name}", DISARMED())
-        self._sim.loop.create_task(self._change_members(name), name=f"replace {name}", context=Context())
 
     async def _change_members(self, name: str) -> None:
         """Does the equivalent of `etcdctl member remove` and `member add` as soon as there is a leader."""
@@ -374,7 +386,8 @@ class Cluster:
         self._sim.loop.create_task(self._send_over_network(source, name, message), context=Context())
 
     async def _send_over_network(self, source: str, name: str, message: Message) -> None:
-        if await self._network.cross(source, f"etcd/{name}"):
+        restores = self._restores
+        if await self._network.cross(source, f"etcd/{name}") and restores == self._restores:
             self._deliver(name, message)
 
     def _deliver(self, name: str, message: Message) -> None:
@@ -412,9 +425,9 @@ def empty_machine(sim: Simulation) -> StateMachine:
     return StateMachine(sim.loop, lambda: 0, lambda _: None)
 
 
-def newest(*machines: StateMachine) -> StateMachine:
-    """The first of the state machines with the highest revision."""
-    return max(machines, key=lambda machine: machine.store.revision)
+def position_of(replica: Replica) -> tuple[int, int]:
+    """How up to date a member is. Lease grants and changes to users advance only the applied index."""
+    return replica.store.revision, replica.raft.log.applied
 
 
 async def wait_forever() -> None:

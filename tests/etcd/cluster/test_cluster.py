@@ -281,6 +281,66 @@ async def test_a_restore_with_a_revision_bump_ends_every_watch(sim: Simulation) 
     assert (found.revision, found.kvs[0].value, found.kvs[0].mod_revision) == (1002, b"1", 2)
 
 
+@pytest.mark.parametrize("latency_seconds", [0, 0.3])
+async def test_a_restored_cluster_ignores_messages_of_the_old_cluster(sim: Simulation, latency_seconds: float) -> None:
+    etcd = started(sim)
+    await next_turn()
+    snapshot = etcd.cluster.take_snapshot()
+    sim.faults.crash("etcd-2")
+    await asyncio.sleep(3)
+    for value in (b"1", b"2", b"3"):
+        await etcd.put(PutRequest(b"a", value))
+    sim.faults.slow("etcd-0", "etcd-1", latency_seconds)
+    await asyncio.sleep(1)
+    await etcd.cluster.restore(snapshot)
+    await asyncio.sleep(10)
+    assert (await etcd.range(A)).count == 0
+
+
+@pytest.mark.parametrize("wiped", ["etcd-0", "etcd-1", "etcd-2"])
+async def test_watches_continue_when_the_disk_of_a_running_member_is_wiped(sim: Simulation, wiped: str) -> None:
+    etcd = started(sim)
+    await next_turn()
+    reader = sim.loop.create_task(etcd.watch(WatchRequest(b"a")).next())
+    sim.faults.wipe(wiped)
+    await asyncio.sleep(10)
+    await etcd.cluster.replicas[etcd.cluster.leader].put(PutRequest(b"a", b"1"))
+    await asyncio.sleep(1)
+    assert reader.done()
+    sim.faults.crash(wiped)
+    sim.faults.restart(wiped)
+    await asyncio.sleep(10)
+    replica = etcd.cluster.replicas[wiped]
+    assert (replica.raft.id, replica.store.revision) == (4, 2)
+
+
+@pytest.mark.parametrize("partitioned", ["etcd-0", "etcd-1"])
+async def test_a_snapshot_has_a_lease_that_a_partitioned_member_lacks(sim: Simulation, partitioned: str) -> None:
+    """Granting a lease does not change the revision."""
+    etcd = started(sim)
+    await next_turn()
+    sim.faults.partition(partitioned, "etcd-2")
+    await etcd.cluster.replicas["etcd-2"].lease_grant(100)
+    assert len(etcd.cluster.state().leases) == 1
+    for name in reversed(etcd.cluster.names):
+        await sim.faults.stop(name)
+    assert len(etcd.cluster.state().leases) == 1
+
+
+async def test_a_restore_is_persisted_while_all_machines_are_powered_off(sim: Simulation, tmp_path: Path) -> None:
+    etcd = started(sim)
+    await next_turn()
+    etcd.attach_storage(Storage(tmp_path))
+    await etcd.put(PutRequest(b"a", b"1"))
+    snapshot = etcd.cluster.take_snapshot()
+    for name in etcd.cluster.names:
+        sim.faults.crash(name)
+    await etcd.cluster.restore(snapshot)
+    again = started(Simulation(9))
+    again.attach_storage(Storage(tmp_path))
+    assert (await again.range(A)).count == 1
+
+
 async def test_all_watches_leave_a_member_that_has_no_leader(sim: Simulation) -> None:
     etcd = started(sim)
     await next_turn()
