@@ -55,7 +55,7 @@ class AuthState(msgspec.Struct, frozen=True, array_like=True):
             return True
         reached = key
         end = range_upper_bound(key, range_end)
-        for first, last in sorted(self._permitted_ranges(user, kind)):
+        for first, last in sorted(self._permitted_ranges(user, kind), key=lambda bounds: bounds[0]):
             if first <= reached and (last is None or reached < last):
                 if last is None or (end is not None and end <= last):
                     return True

@@ -276,8 +276,14 @@ class MemberWatch(Watch):
         self._timer: asyncio.TimerHandle | None = None
         self._loop = member._loop
         self._network = member._network
+        self.requires_leader = True  # A member that has lost its leader cancels such a watch.
         if request.progress_notify:
             self._schedule_tick()
+
+    @property
+    def is_caught_up(self) -> bool:
+        """Whether the reader has received all events up to the store's revision."""
+        return self._watcher.synced and not self._watcher.buffer and self._in_flight is None
 
     async def push_to(self, receive: Callable[[WatchResponse], None]) -> None:
         """Delivers responses to `receive` without waking a task, until the watch ends or the network has a fault."""

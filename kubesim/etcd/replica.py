@@ -146,7 +146,9 @@ class Replica(Member):
         self.process_ready()
         self._ticks_without_leader = 0 if self.raft.leader else self._ticks_without_leader + 1
         if self._ticks_without_leader == TIMEOUTS_WITHOUT_LEADER_MAX * self.raft.config.election_tick:
-            self.cancel_watches()
+            for watch in list(self._watches):
+                if watch.requires_leader:
+                    watch.cancel()
 
     def crash(self) -> None:
         """Crashes the process: watches are canceled, and pending requests fail with an unknown outcome."""

@@ -51,3 +51,10 @@ async def test_users_survive_a_restart_from_the_log_and_from_a_snapshot(sim, tmp
     third = Member(sim)
     third.attach_storage(Storage(tmp_path))
     assert third.machine.auth.users == {"u": User()}
+
+
+def test_a_bounded_and_an_unbounded_permission_can_start_at_the_same_key() -> None:
+    roles = {"low": (Permission(READ, b"b"), Permission(READ, b"b", b"\0"))}
+    state = AuthState(enabled=True, users=STATE.users, roles=roles)
+    assert state.permits("u", READ, b"z")
+    assert not state.permits("u", READ, b"a")

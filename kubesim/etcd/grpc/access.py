@@ -20,6 +20,7 @@ from kubesim.etcd.grpc.errors import (
     NO_PASSWORD_USER,
     PERMISSION,
     USER_EMPTY,
+    USER_NOT_FOUND,
 )
 from kubesim.etcd.grpc.grpc_protocol import CALLER
 from kubesim.etcd.member import Member
@@ -60,13 +61,17 @@ class Access:
         """Revokes the tokens of a user."""
         self._tokens = {token: user for token, user in self._tokens.items() if user != name}
 
+    def revoke_all_tokens(self) -> None:
+        """Revokes the tokens of all users."""
+        self._tokens.clear()
+
     def user(self) -> str:
         """The user of the current call."""
         caller = CALLER.get()
-        if caller.token:
-            if caller.token not in self._tokens:
+        if token := caller.token.removeprefix("Bearer "):
+            if token not in self._tokens:
                 raise INVALID_TOKEN
-            return self._tokens[caller.token]
+            return self._tokens[token]
         if not caller.common_name:
             raise USER_EMPTY
         return caller.common_name
@@ -74,7 +79,7 @@ class Access:
     def check_root(self) -> None:
         """Requires the root role."""
         if self._auth.enabled and not self._auth.is_root(self.user()):
-            raise PERMISSION
+            raise PERMISSION if self.user() in self._auth.users else USER_NOT_FOUND
 
     def check(self, request: Operation) -> None:
         """Requires the permissions for all keys of a request."""

@@ -10,7 +10,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from kubesim.etcd.auth import AuthChangedError, AuthState, Permission, User
+from kubesim.etcd.auth import READWRITE, ROOT, AuthChangedError, AuthState, Permission, User
 from kubesim.etcd.grpc.access import hash_of
 from kubesim.etcd.grpc.auth_changes import (
     add_role,
@@ -27,9 +27,10 @@ from kubesim.etcd.grpc.auth_changes import (
     revoke_role,
     user_of,
 )
-from kubesim.etcd.grpc.errors import PERMISSION_NOT_GIVEN
+from kubesim.etcd.grpc.errors import HASHED_PASSWORD, PERMISSION_NOT_GIVEN
 from kubesim.etcd.grpc.messages import pb
 from kubesim.etcd.grpc.served_member import ServedMember
+from kubesim.sim.chance import new_secret
 
 
 class Auth:
@@ -51,6 +52,7 @@ class Auth:
     async def auth_disable(self, _: Any) -> Any:
         """Disables authentication."""
         await self._change(disable)
+        self._access.revoke_all_tokens()
         return pb.AuthDisableResponse(header=self._served.header())
 
     async def auth_status(self, _: Any) -> Any:
@@ -91,7 +93,9 @@ class Auth:
 
     async def user_change_password(self, request: Any) -> Any:
         """Changes a user's password."""
-        password_hash = hash_of(request.password)
+        if request.hashedPassword and not request.password:
+            raise HASHED_PASSWORD
+        password_hash = hash_of(request.password or new_secret())  # After an empty password, no password matches.
         await self._change(lambda state: change_password(state, request.name, password_hash))
         self._access.revoke_tokens(request.name)
         return pb.AuthUserChangePasswordResponse(header=self._served.header())
@@ -119,6 +123,8 @@ class Auth:
             pb.Permission(permType=each.kind, key=each.key, range_end=each.range_end)
             for each in permissions_of(self._state, request.role)
         ]
+        if request.role == ROOT:
+            permissions = [pb.Permission(permType=READWRITE, range_end=b"\0")]
         return pb.AuthRoleGetResponse(header=self._served.header(), perm=permissions)
 
     async def role_list(self, _: Any) -> Any:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from kubesim.etcd.auth import ROOT, AuthState, Permission, User
+from kubesim.etcd.auth import ROOT, AuthState, Permission, User, range_upper_bound
 from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.grpc import errors
 
@@ -86,6 +86,9 @@ def delete_role(state: AuthState, name: str) -> AuthState:
 
 def grant_permission(state: AuthState, name: str, permission: Permission) -> AuthState:
     """Grants a role a permission on a key range."""
+    check(bool(permission.key), errors.INVALID_AUTH_MANAGEMENT)
+    end = range_upper_bound(permission.key, permission.range_end)
+    check(end is None or permission.key < end, errors.INVALID_AUTH_MANAGEMENT)
     others = without_range(permissions_of(state, name), permission.key, permission.range_end)
     return with_role(state, name, tuple(sorted((*others, permission), key=lambda each: each.key)))
 

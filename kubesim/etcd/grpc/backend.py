@@ -12,10 +12,8 @@ Upstream: server/storage/mvcc/{revision,hash}.go.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from itertools import chain
 from struct import Struct
 
-from kubesim.etcd.errors import CompactedError, FutureRevisionError
 from kubesim.etcd.grpc.convert import key_value
 from kubesim.etcd.messages import KeyValue, RangeRequest
 from kubesim.etcd.store import MvccStore
@@ -30,10 +28,10 @@ KEYS = b"key"  # The name of the bucket.
 Record = tuple[bytes, bytes]
 
 
-def records(store: MvccStore, revision: int = 0) -> Iterator[Record]:
-    """Yields a record for every retained change up to `revision`, or up to the latest revision if that is 0."""
+def records(kvs: Iterable[KeyValue]) -> Iterator[Record]:
+    """Yields a record for each change."""
     main = sub = 0
-    for kv in changes(store, revision):
+    for kv in kvs:
         sub = sub + 1 if kv.mod_revision == main else 0
         main = kv.mod_revision
         yield record_of(kv, sub)
@@ -44,21 +42,23 @@ def size_of(store: MvccStore) -> int:
     return sum(len(kv.key) + len(kv.value) for kv in changes(store))
 
 
-def changes(store: MvccStore, revision: int = 0) -> Iterator[KeyValue]:
-    """Yields every retained change up to `revision`, in order."""
+def changes(store: MvccStore) -> Iterator[KeyValue]:
+    """Yields every retained change in order, starting with the values that the last compaction left."""
+    compacted = store.compacted_revision
+    if compacted:
+        left = store.range(RangeRequest(*ALL, revision=compacted)).kvs
+        yield from sorted((kv for kv in left if kv.mod_revision <= compacted), key=lambda kv: kv.mod_revision)
+    yield from store.history(*ALL, compacted + 1)
+
+
+def hash_kv(store: MvccStore, revision: int = 0) -> int:
+    """Hashes the changes up to `revision`, or up to the latest revision if that is 0."""
     revision = revision or store.revision
-    if revision > store.revision:
-        raise FutureRevisionError
-    if revision < store.compacted_revision:
-        raise CompactedError
-    existing = store.range(RangeRequest(*ALL, revision=revision)).kvs
-    if not existing and store.compacted_revision:  # For an empty store, hash what the last compaction left.
-        existing = store.range(RangeRequest(*ALL, revision=store.compacted_revision)).kvs
-    old = sorted((kv for kv in existing if kv.mod_revision <= store.compacted_revision), key=lambda kv: kv.mod_revision)
-    for kv in chain(old, store.history(*ALL, store.compacted_revision + 1)):
-        if kv.mod_revision > revision:
-            return
-        yield kv
+    existing = {(kv.key, kv.mod_revision) for kv in store.range(RangeRequest(*ALL, revision=revision)).kvs}
+    kvs = [kv for kv in changes(store) if kv.mod_revision <= revision]
+    if existing:  # A value from before the compaction counts only if it is still current, or if no key exists.
+        kvs = [kv for kv in kvs if kv.mod_revision > store.compacted_revision or (kv.key, kv.mod_revision) in existing]
+    return hash_of(records(kvs))
 
 
 def record_of(kv: KeyValue, sub: int) -> Record:

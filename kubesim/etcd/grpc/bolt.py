@@ -76,21 +76,18 @@ class Pages:
 
     def _level(self, kind: int, elements: Iterable[tuple[bytes, bytes, bytes]]) -> list[tuple[bytes, int]]:
         """Writes one level of a tree. Returns the first key and the number of each page."""
-        pages: list[tuple[bytes, int]] = []
-        waiting: list[Element] = []
-        first = b""
-        size = HEADER.size
+        pages: list[tuple[bytes, list[Element]]] = []
+        size = 0
         for key, fixed, data in elements:
-            if waiting and size + len(fixed) + len(data) > PAGE_BYTES:
-                pages.append((first, self._page(kind, waiting)))
-                waiting = []
+            if not pages or size + len(fixed) + len(data) > PAGE_BYTES:
+                pages.append((key, []))
                 size = HEADER.size
-            first = first if waiting else key
-            waiting.append((fixed, data))
+            pages[-1][1].append((fixed, data))
             size += len(fixed) + len(data)
-        if waiting:
-            pages.append((first, self._page(kind, waiting)))
-        return pages
+        if kind == BRANCH and len(pages[-1][1]) == 1:  # bbolt requires at least two children per branch.
+            _, last = pages.pop()
+            pages[-1][1].extend(last)
+        return [(first, self._page(kind, content)) for first, content in pages]
 
     def _page(self, kind: int, elements: list[Element]) -> int:
         at = 4 if kind == LEAF else 0  # The position of the key offset within an element.
@@ -145,6 +142,8 @@ def records_of(content: bytes, page_bytes: int, page: int) -> Iterator[Record]:
     if kind == LEAF:
         yield from elements_of(content, start)
         return
+    if kind != BRANCH:
+        raise InvalidDatabaseError(f"page {page} has an invalid type")
     for number in range(count):
         *_, child = BRANCH_ELEMENT.unpack_from(content, start + HEADER.size + number * BRANCH_ELEMENT.size)
         yield from records_of(content, page_bytes, child)

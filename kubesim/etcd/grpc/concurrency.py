@@ -13,9 +13,8 @@ import asyncio
 from collections.abc import AsyncIterator
 from typing import Any, NamedTuple
 
-from kubesim.etcd.errors import LeaseNotFoundError
 from kubesim.etcd.grpc.convert import key_value
-from kubesim.etcd.grpc.errors import MISSING_LEADER, NO_LEADER, NOT_LEADER
+from kubesim.etcd.grpc.errors import MISSING_LEADER, NO_LEADER, NOT_LEADER, SESSION_EXPIRED
 from kubesim.etcd.grpc.grpc_protocol import Send
 from kubesim.etcd.grpc.messages import pb
 from kubesim.etcd.grpc.served_member import ServedMember
@@ -99,7 +98,7 @@ class WaitQueue:
         while (found := await self._member.range(earlier)).kvs:
             await self._wait_for_delete(found.kvs[0].key, found.revision)
         if not (await self._member.range(RangeRequest(waiter.key))).kvs:
-            raise LeaseNotFoundError
+            raise SESSION_EXPIRED
 
     async def _wait_for_delete(self, key: bytes, revision: int) -> None:
         watch = self._member.watch(WatchRequest(key, start_revision=revision + 1, filters=(EventType.PUT,)))
@@ -114,6 +113,14 @@ def created_at(key: bytes, revision: int) -> Compare:
     return Compare(key, CompareTarget.CREATE, CompareResult.EQUAL, revision)
 
 
+def check_join(served: ServedMember, name: bytes) -> None:
+    """Checks the permissions and alarms for a new waiter, which writes its key and reads those of the others."""
+    prefix = name + b"/"
+    served.access.check(PutRequest(prefix, b""))
+    served.access.check_read(prefix, prefix_end(prefix))
+    served.alarms.check_write(needs_space=True)
+
+
 class Lock:
     """The Lock service: a distributed mutex."""
 
@@ -122,7 +129,7 @@ class Lock:
 
     async def lock(self, request: Any) -> Any:
         """Acquires the lock. The caller holds it until it unlocks the key or its lease expires."""
-        self._served.access.check(PutRequest(request.name + b"/", b""))
+        check_join(self._served, request.name)
         lease_id = await self._served.session(request.lease)
         waiter = await WaitQueue(self._served.member, request.name).wait_for_turn(lease_id)
         return pb.LockResponse(header=self._served.header(), key=waiter.key)
@@ -131,6 +138,7 @@ class Lock:
         """Releases the lock."""
         deletion = DeleteRangeRequest(request.key)
         self._served.access.check(deletion)
+        self._served.alarms.check_write(needs_space=False)
         response = await self._served.member.delete_range(deletion)
         return pb.UnlockResponse(header=self._served.header(response.revision))
 
@@ -143,7 +151,7 @@ class Election:
 
     async def campaign(self, request: Any) -> Any:
         """Waits until the caller is the leader."""
-        self._served.access.check(PutRequest(request.name + b"/", b""))
+        check_join(self._served, request.name)
         lease_id = await self._served.session(request.lease)
         waiter = await self._queue(request.name).wait_for_turn(lease_id, request.value)
         leader = pb.LeaderKey(name=request.name, key=waiter.key, rev=waiter.revision, lease=lease_id)
@@ -152,6 +160,7 @@ class Election:
     async def proclaim(self, request: Any) -> Any:
         """Updates the leader's value."""
         waiter = self._waiter(request)
+        self._served.alarms.check_write(needs_space=True)
         queue = self._queue(request.leader.name)
         if not await queue.update_value(waiter, request.leader.lease, request.value):
             raise NOT_LEADER
@@ -160,6 +169,7 @@ class Election:
     async def resign(self, request: Any) -> Any:
         """Resigns, so that the next candidate becomes the leader."""
         waiter = self._waiter(request)
+        self._served.alarms.check_write(needs_space=False)
         await self._queue(request.leader.name).leave(waiter)
         return pb.ResignResponse(header=self._served.header())
 

@@ -12,9 +12,11 @@ from collections.abc import Iterable
 from hashlib import sha256
 from pathlib import Path
 from struct import Struct
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from kubesim.etcd.grpc.backend import KEYS, REVISION, SEPARATOR, TOMBSTONE, crc32c, records
+from google.protobuf.message import DecodeError
+
+from kubesim.etcd.grpc.backend import KEYS, REVISION, SEPARATOR, TOMBSTONE, changes, crc32c, records
 from kubesim.etcd.grpc.bolt import InvalidDatabaseError, Record, read, write
 from kubesim.etcd.grpc.client_convert import key_value
 from kubesim.etcd.grpc.messages import pb
@@ -60,7 +62,7 @@ def database_of(machine: StateMachine) -> bytes:
     compacted = REVISION.pack(store.compacted_revision, SEPARATOR, 0)
     meta = [(name, compacted) for name in COMPACTED] if store.compacted_revision else []
     buckets: dict[bytes, Iterable[Record]] = dict.fromkeys(EMPTY, ())
-    return write(buckets | {KEYS: records(store), LEASES: sorted(leases), META_BUCKET: meta})
+    return write(buckets | {KEYS: records(changes(store)), LEASES: sorted(leases), META_BUCKET: meta})
 
 
 def read_verified(content: bytes) -> dict[bytes, list[Record]]:
@@ -68,7 +70,18 @@ def read_verified(content: bytes) -> dict[bytes, list[Record]]:
     size = len(content) - len(content) % SECTOR_BYTES
     if content[size:] and sha256(content[:size]).digest() != content[size:]:
         raise InvalidDatabaseError("its checksum is wrong")
-    return read(content)
+    buckets = read(content)
+    if any(len(name) < REVISION.size for name, _ in buckets.get(KEYS, ())):
+        raise InvalidDatabaseError("it has a record without a revision")
+    return buckets
+
+
+def decode(message_class: Any, value: bytes) -> Any:
+    """Decodes a record. It may be corrupt, because a copy of a member's database file has no checksum."""
+    try:
+        return message_class.FromString(value)
+    except DecodeError:
+        raise InvalidDatabaseError("it has an unreadable record") from None
 
 
 def status_of(content: bytes) -> Status:
@@ -90,7 +103,7 @@ def content_of(content: bytes) -> Content:
     existing: dict[bytes, KeyValue] = {}
     revision = EMPTY_STORE_REVISION
     for name, value in buckets.get(KEYS, ()):
-        kv = key_value(pb.KeyValue.FromString(value))
+        kv = key_value(decode(pb.KeyValue, value))
         revision = REVISION.unpack_from(name)[0]
         if name.endswith(TOMBSTONE) and len(name) > REVISION.size:
             existing.pop(kv.key, None)
@@ -99,7 +112,7 @@ def content_of(content: bytes) -> Content:
     for name, value in buckets.get(META_BUCKET, ()):
         if name in COMPACTED:  # A compaction may have removed the last change, if that was a deletion.
             revision = max(revision, REVISION.unpack_from(value)[0])
-    leases = [pb.StoredLease.FromString(value) for _, value in buckets.get(LEASES, ())]
+    leases = [decode(pb.StoredLease, value) for _, value in buckets.get(LEASES, ())]
     return Content(
         revision,
         tuple([(lease.ID, lease.RemainingTTL or lease.TTL, lease.TTL) for lease in leases]),

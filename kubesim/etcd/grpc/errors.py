@@ -34,6 +34,7 @@ BAD_TRANSFEREE = error_class(FAILED_PRECONDITION, "bad leader transferee")
 TRANSFER_TIMED_OUT = error_class(UNKNOWN, "request timed out, leader transfer took too long")
 INVALID_SORT_OPTION = error_class(INVALID_ARGUMENT, "invalid sort option")
 INVALID_COMPARE = error_class(INVALID_ARGUMENT, "a comparison has an unknown target or result", prefix="kubesim: ")
+MEMBER_WITHOUT_LEADER = error_class(UNAVAILABLE, "no leader")
 CORRUPT = error_class(DATA_LOSS, "corrupt cluster")
 
 ROOT_USER_NOT_EXIST = error_class(FAILED_PRECONDITION, "root user does not exist")
@@ -55,7 +56,9 @@ NO_PASSWORD_USER = error_class(
 AUTH_NOT_ENABLED = error_class(FAILED_PRECONDITION, "authentication is not enabled")
 INVALID_TOKEN = error_class(UNAUTHENTICATED, "invalid auth token")
 INVALID_AUTH_MANAGEMENT = error_class(INVALID_ARGUMENT, "invalid auth management")
+HASHED_PASSWORD = error_class(UNIMPLEMENTED, "hashedPassword is not supported; send the password", prefix="kubesim: ")
 
+SESSION_EXPIRED = error_class(UNKNOWN, "session is expired", prefix="mutex: ")
 NO_LEADER = error_class(UNKNOWN, "no leader", prefix="election: ")
 NOT_LEADER = error_class(UNKNOWN, "not leader", prefix="election: ")
 MISSING_LEADER = error_class(UNKNOWN, '"leader" field must be provided', prefix="")

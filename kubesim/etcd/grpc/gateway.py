@@ -8,7 +8,6 @@ Upstream: api/etcdserverpb/gw, server/etcdserver/api/etcdhttp.
 
 from __future__ import annotations
 
-import asyncio
 import json
 import re
 from collections.abc import AsyncIterator, Callable, Mapping
@@ -27,7 +26,11 @@ from kubesim.etcd.grpc.metrics import CONTENT_TYPE, Metrics
 from kubesim.etcd.grpc.served_member import VERSION, WITHOUT_LEADER, ServedMember
 
 PREFIX = "/v3/"
-OLD_PREFIX = "/v3/kv/lease/"
+ALIASES = {"/v3beta/": PREFIX, "/v3/kv/lease/": "/v3/lease/", "/v3/maintenance/hashkv": "/v3/maintenance/hash"}
+CHECKS = {
+    "livez": ("serializable_read",),
+    "readyz": ("data_corruption", "linearizable_read", "non_learner", "serializable_read"),
+}
 NO_TIMEOUT_SECONDS = 1e9  # aiohttp measures timeouts in the loop's virtual time, which may run at any speed.
 ALLOWED_HOST = re.compile(r"localhost|[0-9.]+|[0-9a-f:]+")
 HTTP_CODES = {
@@ -62,6 +65,9 @@ class Gateway:
             "/version": self._version,
             "/metrics": self._metrics_page,
         }
+        for probe, checks in CHECKS.items():
+            for check in checks:
+                self._get_handlers[f"/{probe}/{check}"] = self._probe
 
     def server(self) -> web.Server:
         """Returns the protocol factory for HTTP/1 connections."""
@@ -80,33 +86,39 @@ class Gateway:
             return error_response(Status.UNAVAILABLE, StoppedError.message)
         if request.path in self._get_handlers:
             return self._get_handlers[request.path](request) if request.method == "GET" else web.Response(status=405)
-        path = request.path.replace(OLD_PREFIX, "/v3/lease/").removeprefix(PREFIX)
+        path = request.path
+        for alias, replacement in ALIASES.items():
+            path = path.replace(alias, replacement)
+        path = path.removeprefix(PREFIX)
         if path not in self._methods:
             return web.Response(status=404, text="404 page not found\n")
         if request.method != "POST":
             return web.Response(status=405, text="Method Not Allowed\n")
         method, function = self._methods[path]
         try:
-            message = json_format.Parse(await request.text() or "{}", method.request(), ignore_unknown_fields=True)
-        except (json_format.ParseError, UnicodeDecodeError) as error:
+            messages = parse_messages(await request.text(), method)
+        except (json_format.ParseError, ValueError, RecursionError) as error:
             return error_response(Status.INVALID_ARGUMENT, str(error))
         CALLER.set(Caller(request.headers.get("Authorization", "")))
-        return await call(request, method, function, message)
+        return await call(request, method, function, messages)
 
     def _health(self, request: web.BaseRequest) -> web.Response:
         """Serves /health. `?exclude=NOSPACE` ignores an alarm, and `?serializable=true` skips the leader check."""
-        reason = ",".join(f"ALARM {name}" for name in self._alarms() if name not in request.query.getall("exclude", ()))
+        alarms = [name for name in self._alarms() if name not in request.query.getall("exclude", ())]
+        reason = f"ALARM {alarms[0]}" if alarms else ""
         if not reason and not self._served.leader_id and request.query.get("serializable") != "true":
             reason = "RAFT NO LEADER"
         return as_json({"health": "false" if reason else "true", "reason": reason}, 503 if reason else 200)
 
     def _probe(self, request: web.BaseRequest) -> web.Response:
         """Serves kubeadm's probes, /livez and /readyz. A member without a leader is live but not ready."""
-        checks = {"serializable_read": ""}
-        if request.path == "/readyz":
-            checks["data_corruption"] = "alarm activated: CORRUPT" if "CORRUPT" in self._alarms() else ""
-            checks["linearizable_read"] = "" if self._served.leader_id else WITHOUT_LEADER
-        checks = {name: checks[name] for name in sorted(checks) if name not in request.query.getall("exclude", ())}
+        failures = {
+            "data_corruption": "alarm activated: CORRUPT" if "CORRUPT" in self._alarms() else "",
+            "linearizable_read": "" if self._served.leader_id else WITHOUT_LEADER,
+        }
+        _, probe, *selected = request.path.split("/")
+        names = selected or [name for name in CHECKS[probe] if name not in request.query.getall("exclude", ())]
+        checks = {name: failures.get(name, "") for name in names}
         lines = "".join(f"[-]{name} failed: {why}\n" if why else f"[+]{name} ok\n" for name, why in checks.items())
         if any(checks.values()):
             return web.Response(status=503, text=f"{lines}\n")
@@ -123,7 +135,7 @@ class Gateway:
 
 
 async def call(
-    request: web.BaseRequest, method: Method, function: Callable[..., Any], message: Any
+    request: web.BaseRequest, method: Method, function: Callable[..., Any], messages: list[Any]
 ) -> web.StreamResponse:
     """Calls a method and sends its response or its stream of responses."""
     stream = web.StreamResponse(headers={"Content-Type": "application/json"})
@@ -135,8 +147,8 @@ async def call(
 
     try:
         if not (method.client_streams or method.server_streams):
-            return as_json(fields_of(await function(message)))
-        await function(single_message(message, stay_open=method.name == "Watch"), send)
+            return as_json(fields_of(await function(messages[0])))
+        await function(as_stream(messages), send)
     except EtcdError as error:
         if not stream.prepared:
             return error_response(Status(error.code), error.message)
@@ -147,11 +159,21 @@ async def call(
     return stream
 
 
-async def single_message(message: Any, *, stay_open: bool) -> AsyncIterator[Any]:
-    """Yields one message. With `stay_open` the stream then stays open, because closing it would end a watch."""
-    yield message
-    if stay_open:
-        await asyncio.Event().wait()
+def parse_messages(body: str, method: Method) -> list[Any]:
+    """Parses the JSON objects of a request body. An empty body is one empty message."""
+    messages = []
+    rest = body.strip() or "{}"
+    while rest:
+        _, end = json.JSONDecoder().raw_decode(rest)
+        messages.append(json_format.Parse(rest[:end], method.request(), ignore_unknown_fields=True))
+        rest = rest[end:].lstrip()
+    return messages
+
+
+async def as_stream(messages: list[Any]) -> AsyncIterator[Any]:
+    """Yields the messages, as a gRPC stream does."""
+    for message in messages:
+        yield message
 
 
 def is_same_origin(request: web.BaseRequest) -> bool:

@@ -9,6 +9,7 @@ client's. A client resets the stream itself when its deadline expires.
 
 from __future__ import annotations
 
+import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from contextvars import ContextVar
@@ -23,6 +24,7 @@ from grpclib.exceptions import GRPCError
 from grpclib.protocol import H2Protocol
 from grpclib.server import Handler
 from h2.config import H2Configuration
+from h2.settings import SettingCodes
 
 from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.grpc.errors import UNIMPLEMENTED, error_class
@@ -30,6 +32,7 @@ from kubesim.etcd.grpc.messages import METHODS, Method
 
 NO_PINGS = Configuration(_keepalive_time=None).__for_server__()
 SERVER_SIDE = H2Configuration(client_side=False, header_encoding="ascii")
+STREAMS_MAX = 2**31 - 1
 CARDINALITIES = {kind.value: kind for kind in Cardinality}
 
 Functions = Mapping[str, Callable[..., Any]]  # By the route of their method.
@@ -41,6 +44,16 @@ class CallHandler(Handler):  # type: ignore[misc]  # grpclib may be missing duri
     def accept(self, stream: Any, headers: Any, release_stream: Any) -> None:
         """Starts a call, without its deadline."""
         super().accept(stream, [pair for pair in headers if pair[0] != "grpc-timeout"], release_stream)
+
+
+class ServerProtocol(H2Protocol):  # type: ignore[misc]  # grpclib may be missing during type checks.
+    """An HTTP/2 connection with any number of concurrent calls. The default of 100 is too low for watches and locks."""
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        """Sends the server's settings."""
+        super().connection_made(transport)
+        self.connection._connection.update_settings({SettingCodes.MAX_CONCURRENT_STREAMS: STREAMS_MAX})
+        self.connection.flush()
 
 
 class GrpcProtocols:
@@ -55,7 +68,7 @@ class GrpcProtocols:
     def __call__(self) -> H2Protocol:
         """Creates the protocol for a new connection."""
         calls = CallHandler(self._routes, self._codec, None, _DispatchServerEvents())
-        return H2Protocol(calls, NO_PINGS, SERVER_SIDE)
+        return ServerProtocol(calls, NO_PINGS, SERVER_SIDE)
 
 
 def unimplemented(method: Method) -> Callable[..., Any]:
@@ -87,10 +100,11 @@ def route(method: Method, function: Callable[..., Any]) -> Route:
 
 def caller_of(stream: Any) -> Caller:
     """The caller of a stream: its token and certificate name."""
-    token = (stream.metadata or {}).get("token", "")
+    metadata = stream.metadata or {}
+    token = metadata.get("token") or metadata.get("authorization", "")
     certificate = stream.peer.cert() or {}
     names = [value for part in certificate.get("subject", ()) for key, value in part if key == "commonName"]
-    return Caller(str(token), names[0] if names else "")
+    return Caller(str(token), names[0] if names else "", metadata.get("hasleader") == "true")
 
 
 Send = Callable[[Any], Awaitable[None]]
@@ -103,10 +117,17 @@ class Caller(NamedTuple):
 
     token: str = ""
     common_name: str = ""
+    requires_leader: bool = False  # The call is to fail if the member has no leader, instead of waiting for one.
 
 
 ANONYMOUS = Caller()
 CALLER: ContextVar[Caller] = ContextVar("caller", default=ANONYMOUS)
+
+
+def code_name(error: EtcdError) -> str:
+    """The gRPC code of an error in Go's spelling: InvalidArgument."""
+    name: str = Status(error.code).name
+    return name.title().replace("_", "")
 
 
 def function_name(method: str) -> str:

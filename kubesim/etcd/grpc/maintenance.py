@@ -13,7 +13,7 @@ from hashlib import sha256
 from typing import Any
 
 from kubesim.etcd.grpc.alarms import NAMES, Alarm
-from kubesim.etcd.grpc.backend import hash_of, records
+from kubesim.etcd.grpc.backend import hash_kv
 from kubesim.etcd.grpc.database import database_of
 from kubesim.etcd.grpc.errors import BAD_TRANSFEREE, NOT_LEADING, TRANSFER_TIMED_OUT
 from kubesim.etcd.grpc.grpc_protocol import Send
@@ -60,7 +60,8 @@ class Maintenance:
         ids = [peer.id for peer in self._served.peers]
         chosen = alarms.active(request.alarm)
         if request.action == ACTIVATE:
-            chosen = [(ids.index(request.memberID), request.alarm)] if request.alarm and request.memberID in ids else []
+            is_known = 0 < request.alarm < len(NAMES) and request.memberID in ids
+            chosen = [(ids.index(request.memberID), request.alarm)] if is_known else []
         elif request.action == DEACTIVATE:
             chosen = [alarm for alarm in chosen if request.alarm and ids[alarm[0]] == request.memberID]
         if request.action != GET:
@@ -80,7 +81,7 @@ class Maintenance:
         """Hashes the store up to a revision. Members with the same history have the same hash."""
         self._served.access.check_root()
         store = self._served.member.store
-        value = hash_of(records(store, request.revision))
+        value = hash_kv(store, request.revision)
         return pb.HashKVResponse(header=self._served.header(), hash=value, compact_revision=compact_revision_of(store))
 
     async def snapshot(self, _: AsyncIterator[Any], send: Send) -> None:

@@ -11,11 +11,11 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from typing import Any
 
-from grpclib.const import Status
 from prometheus_client import CollectorRegistry, Counter, ProcessCollector, generate_latest
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 
 from kubesim.etcd.errors import EtcdError
+from kubesim.etcd.grpc.grpc_protocol import code_name
 from kubesim.etcd.grpc.messages import Method
 from kubesim.etcd.grpc.served_member import VERSION, ServedMember
 from kubesim.etcd.messages import RangeRequest
@@ -59,7 +59,7 @@ class Metrics:
                 code = "OK"
                 return response
             except EtcdError as error:
-                code = Status(error.code).name.title().replace("_", "")  # Go's spelling: InvalidArgument.
+                code = code_name(error)
                 raise
             except asyncio.CancelledError:
                 code = "Canceled"

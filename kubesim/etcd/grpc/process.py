@@ -119,7 +119,8 @@ class EtcdProcess:
             return await server.start(LOOPBACK, self._port, context)
         except OSError as error:
             if error.errno != errno.EADDRINUSE:
-                raise
+                message = f"port {self._port} cannot be used ({error.strerror}); choose another with --port"
+                raise ServeError(message) from None
             raise ServeError(
                 f"port {self._port} is in use by another program; choose another with --port, or 0 for any free one"
             ) from None

@@ -17,6 +17,7 @@ from kubesim.etcd.errors import StoppedError
 from kubesim.etcd.grpc.access import Access
 from kubesim.etcd.grpc.alarms import Alarms
 from kubesim.etcd.grpc.backend import size_of
+from kubesim.etcd.grpc.errors import MEMBER_WITHOUT_LEADER
 from kubesim.etcd.grpc.messages import pb
 from kubesim.etcd.member import Member
 from kubesim.etcd.raft import Raft
@@ -27,7 +28,7 @@ VERSION = "3.5.1"  # The version of the API; etcdctl and apiservers check it bef
 DEFAULT_NAME = "default"
 DEFAULT_TOKEN = "etcd-cluster"
 DEFAULT_PEER_URL = "http://localhost:2380"
-WITHOUT_LEADER = "etcdserver: no leader"
+WITHOUT_LEADER = MEMBER_WITHOUT_LEADER.message
 SESSION_SECONDS = 60
 RAFT_TERM = 2  # The term that a new single-member etcd reports after its first election.
 
@@ -58,14 +59,14 @@ class MemberGroup:
         self.peers = peers or [Peer()]
         self.id = id_of(b"".join(sorted(peer.id.to_bytes(8, "big") for peer in self.peers)))
         self.alarms = Alarms(cluster)
-        self.access = Access(self._any_running_member)
+        self.access = Access(self._latest_member)
 
-    def _any_running_member(self) -> Member:
-        running = (self.find(number) for number in range(len(self.peers)))
-        found = next((member for member in running if member is not None), None)
-        if found is None:
+    def _latest_member(self) -> Member:
+        """The running member with the newest users and roles. A partitioned or wiped member lacks some."""
+        running = [member for number in range(len(self.peers)) if (member := self.find(number)) is not None]
+        if not running:
             raise StoppedError
-        return found
+        return max(running, key=lambda member: (member.machine.auth.serial, member.store.revision))
 
 
 class ServedMember:

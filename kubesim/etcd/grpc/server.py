@@ -10,12 +10,14 @@ from __future__ import annotations
 
 import asyncio
 import ssl
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from typing import Any
 
 from kubesim.etcd.grpc.auth import Auth
 from kubesim.etcd.grpc.concurrency import Election, Lock
+from kubesim.etcd.grpc.errors import MEMBER_WITHOUT_LEADER
 from kubesim.etcd.grpc.gateway import Gateway
-from kubesim.etcd.grpc.grpc_protocol import GrpcProtocols, function_name
+from kubesim.etcd.grpc.grpc_protocol import CALLER, GrpcProtocols, function_name
 from kubesim.etcd.grpc.kv import KV
 from kubesim.etcd.grpc.lease import Lease
 from kubesim.etcd.grpc.maintenance import Maintenance
@@ -46,7 +48,7 @@ class EtcdServer:
         metrics = Metrics(served)
         services = {name: make(served) for name, make in SERVICES.items()}
         self._functions = {
-            method.route: metrics.count_calls(method, function)
+            method.route: metrics.count_calls(method, with_leader_check(served, function))
             for method in METHODS
             if (function := getattr(services.get(method.service), function_name(method.name), None)) is not None
         }
@@ -72,6 +74,17 @@ class EtcdServer:
 
     def _connect(self) -> ProtocolSwitch:
         return ProtocolSwitch(self._grpc, self._gateway, self._connections)
+
+
+def with_leader_check(served: ServedMember, function: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:
+    """Wraps a service method, so that a call that requires a leader fails immediately without one."""
+
+    async def call(*arguments: Any) -> Any:
+        if CALLER.get().requires_leader and not served.leader_id:
+            raise MEMBER_WITHOUT_LEADER
+        return await function(*arguments)
+
+    return call
 
 
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"

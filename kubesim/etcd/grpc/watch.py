@@ -13,12 +13,13 @@ from collections.abc import AsyncIterator
 from contextlib import suppress
 from typing import Any
 
-from kubesim.etcd.errors import EtcdError, StoppedError
+from kubesim.etcd.cluster import wait_forever
+from kubesim.etcd.errors import CompactedError, EtcdError, StoppedError
 from kubesim.etcd.grpc import convert
-from kubesim.etcd.grpc.errors import PERMISSION, UNAVAILABLE, error_class
-from kubesim.etcd.grpc.grpc_protocol import Send
+from kubesim.etcd.grpc.errors import MEMBER_WITHOUT_LEADER
+from kubesim.etcd.grpc.grpc_protocol import CALLER, Send, code_name
 from kubesim.etcd.grpc.messages import pb
-from kubesim.etcd.grpc.served_member import WITHOUT_LEADER, ServedMember
+from kubesim.etcd.grpc.served_member import ServedMember
 from kubesim.etcd.member import MemberWatch
 from kubesim.etcd.messages import WatchResponse
 from kubesim.etcd.tree_index import FROM_KEY
@@ -26,7 +27,6 @@ from kubesim.etcd.txn import REQUEST_BYTES_MAX
 from kubesim.sim import SimLoop, Tasks
 
 NO_WATCH = -1
-NOT_PERMITTED = f"rpc error: code = PermissionDenied desc = {PERMISSION.message}"
 EMPTY_RANGE = "mvcc: watcher range is empty"
 DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream"
 
@@ -48,8 +48,11 @@ class Watch:
                 async with stream.deadline:
                     async for request in requests:
                         await stream.handle(request)
+                    await wait_forever()  # The watches continue after the client's last request.
             except TimeoutError:
-                raise error_class(UNAVAILABLE, WITHOUT_LEADER, prefix="") from None
+                if CALLER.get().requires_leader and not self._served.leader_id:
+                    raise MEMBER_WITHOUT_LEADER from None
+                raise StoppedError from None  # After this error, clients resume their watches on a new stream.
             finally:
                 allow_skips()
                 stream.close()
@@ -65,7 +68,8 @@ class WatchStream:
         self._sending = asyncio.Lock()  # Messages are sent in chunks, which must not interleave.
         self._watches: dict[int, MemberWatch] = {}
         self._next_id = 0
-        self.deadline = asyncio.timeout(None)  # Expires when the member loses its leader, which ends the stream.
+        self._is_progress_requested = False
+        self.deadline = asyncio.timeout(None)  # Expires when the member cancels a watch, which ends the stream.
 
     async def handle(self, request: Any) -> None:
         """Handles a create, cancel or progress request."""
@@ -75,7 +79,8 @@ class WatchStream:
         elif kind == "cancel_request":
             await self._cancel(request.cancel_request.watch_id)
         elif kind == "progress_request":
-            await self._respond(pb.WatchResponse(header=self._served.header(), watch_id=NO_WATCH))
+            self._is_progress_requested = True
+        await self._send_progress_if_synced()
 
     def close(self) -> None:
         """Cancels all watches of the stream."""
@@ -92,15 +97,18 @@ class WatchStream:
             return
         watch_id = request.watch_id or self._free_id()
         watch = self._watches[watch_id] = self._served.member.watch(convert.watch_request(request))
+        watch.requires_leader = CALLER.get().requires_leader
         await self._respond(pb.WatchResponse(header=header, watch_id=watch_id, created=True))
         self._tasks.spawn(self._send_responses(watch, watch_id, request.fragment), str(watch_id))
 
     def _rejection_reason(self, request: Any) -> str:
         """The reason to reject a watch, or "" if it is valid."""
+        if request.start_revision < 0:
+            return CompactedError.message
         try:
             self._served.access.check_read(request.key or FROM_KEY, request.range_end)
-        except EtcdError:
-            return NOT_PERMITTED
+        except EtcdError as error:
+            return f"rpc error: code = {code_name(error)} desc = {error.message}"
         if request.range_end not in (b"", FROM_KEY) and request.range_end <= request.key:
             return EMPTY_RANGE
         return DUPLICATE_ID if request.watch_id and request.watch_id in self._watches else ""
@@ -119,35 +127,42 @@ class WatchStream:
 
     async def _send_responses(self, watch: MemberWatch, watch_id: int, is_fragmented: bool) -> None:
         """Sends a watch's responses until it ends."""
-        while watch_id in self._watches:
+        while self._watches.get(watch_id) is watch:
             response = await watch.next()
-            if watch_id not in self._watches:
+            if self._watches.get(watch_id) is not watch:
                 return  # The client has canceled the watch, and the confirmation was already sent.
-            if response.canceled and not response.compact_revision and not self._served.leader_id:
+            if response.canceled and not response.compact_revision:
                 with suppress(RuntimeError):  # The stream is already ending.
                     self.deadline.reschedule(0)
                 return
-            message = self._message(response, watch_id)
-            for part in fragments(message) if is_fragmented else (message,):
-                await self._respond(part)
             if response.canceled:
-                self._watches.pop(watch_id, None)
+                del self._watches[watch_id]
+            message = self._message(response, watch_id)
+            parts = fragments(message) if is_fragmented else [message]
+            await self._respond(*parts)
+            await self._send_progress_if_synced()
+
+    async def _send_progress_if_synced(self) -> None:
+        """Responds to a progress request once all events are sent. A client resumes after the reported revision."""
+        if not (self._is_progress_requested and self._served.is_running):
+            return
+        if all(watch.is_caught_up for watch in self._watches.values()):
+            self._is_progress_requested = False
+            await self._respond(pb.WatchResponse(header=self._served.header(), watch_id=NO_WATCH))
 
     def _message(self, response: WatchResponse, watch_id: int) -> Any:
-        is_stopped = response.canceled and not response.compact_revision  # The member's process has ended.
-        reason = StoppedError.message if is_stopped else ""
         return pb.WatchResponse(
             header=self._served.header(response.revision),
             watch_id=watch_id,
             canceled=response.canceled,
             compact_revision=response.compact_revision,
-            cancel_reason=reason,
             events=[convert.event(event) for event in response.events],
         )
 
-    async def _respond(self, message: Any) -> None:
+    async def _respond(self, *messages: Any) -> None:
         async with self._sending:
-            await self._send(message)
+            for message in messages:
+                await self._send(message)
 
 
 def fragments(message: Any, bytes_max: int = REQUEST_BYTES_MAX) -> list[Any]:

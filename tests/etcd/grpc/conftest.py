@@ -38,3 +38,10 @@ async def serving(
 @pytest.fixture
 def serve() -> Serve:
     return serving
+
+
+@pytest.fixture
+def served(sim: Simulation) -> ServedMember:
+    """A member without a port, for tests that call a service in virtual time."""
+    member = Member(sim)
+    return ServedMember(MemberGroup(lambda _: member))

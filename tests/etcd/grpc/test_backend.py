@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from kubesim.etcd import DeleteRangeRequest, MvccStore, PutRequest
-from kubesim.etcd.grpc.backend import crc32c, hash_of, records, size_of
+from kubesim.etcd.cluster import empty_machine
+from kubesim.etcd.grpc.backend import crc32c, hash_kv, size_of
+from kubesim.etcd.grpc.database import database_of, read_verified
+from kubesim.etcd.grpc.messages import pb
 
 
 def test_the_checksum_is_crc32c() -> None:
@@ -15,7 +18,7 @@ def test_a_store_has_the_hash_of_a_real_member_with_the_same_history() -> None:
     store, seen = MvccStore(), []
 
     def look() -> None:
-        seen.append(hash_of(records(store)))
+        seen.append(hash_kv(store))
 
     look()
     store.put(PutRequest(b"a", b"1"))
@@ -42,3 +45,12 @@ def test_overwritten_values_use_space_until_they_are_compacted() -> None:
     sizes = [size_of(store)]
     store.compact(4)
     assert [*sizes, size_of(store)] == [14, 4]
+
+
+async def test_a_snapshot_has_the_values_at_the_compacted_revision(sim) -> None:
+    machine = empty_machine(sim)
+    for value in (b"1", b"2", b"3"):
+        machine.store.put(PutRequest(b"a", value))
+    machine.store.compact(3)
+    stored = read_verified(database_of(machine))[b"key"]
+    assert [pb.KeyValue.FromString(value).value for _, value in stored] == [b"2", b"3"]

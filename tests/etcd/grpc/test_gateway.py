@@ -76,3 +76,25 @@ async def test_a_full_member_is_alive_and_ready_but_not_healthy(serve, sim) -> N
         for path, code in (("/health", 503), ("/health?exclude=NOSPACE", 200), ("/livez", 200), ("/readyz", 200)):
             async with http.get(path) as answer:
                 assert answer.status == code, path
+
+
+async def test_the_body_of_a_stream_can_have_several_messages(serve, sim) -> None:
+    async with serve(sim) as client, ClientSession(f"http://{LOOPBACK}:{client.port}") as http:
+        answer = await http.post("/v3/lease/keepalive", data='{"ID": 1}\n{"ID": 2} {"ID": 3}\n')
+        assert [json.loads(line)["result"]["ID"] async for line in answer.content] == ["1", "2", "3"]
+
+
+async def test_the_paths_of_older_and_newer_clients_are_served(serve, sim) -> None:
+    async with serve(sim) as client, ClientSession(f"http://{LOOPBACK}:{client.port}") as http:
+        paths = ("/v3beta/maintenance/status", "/v3beta/kv/lease/leases", "/v3/maintenance/hashkv")
+        assert [(await http.post(path)).status for path in paths] == [200] * 3
+
+
+async def test_health_reports_one_alarm_and_each_check_has_a_path(serve, sim) -> None:
+    async with serve(sim) as client, ClientSession(f"http://{LOOPBACK}:{client.port}") as http:
+        member = (await client.call("Status", pb.StatusRequest())).header.member_id
+        for alarm in (1, 2, 7):
+            await client.call("Alarm", pb.AlarmRequest(action=1, memberID=member, alarm=alarm))
+        assert (await (await http.get("/health")).json())["reason"] == "ALARM NOSPACE"
+        paths = ("/readyz/data_corruption", "/readyz/non_learner", "/livez/serializable_read", "/livez/non_learner")
+        assert [(await http.get(path)).status for path in paths] == [503, 200, 200, 404]

@@ -6,7 +6,11 @@ import asyncio
 
 import pytest
 
+from kubesim.etcd.auth import READWRITE, WRITE, AuthState, Permission, User
 from kubesim.etcd.errors import EtcdError
+from kubesim.etcd.grpc.alarms import NO_SPACE
+from kubesim.etcd.grpc.concurrency import Election, Lock
+from kubesim.etcd.grpc.grpc_protocol import CALLER, Caller
 from kubesim.etcd.grpc.messages import pb
 
 
@@ -37,3 +41,40 @@ async def test_a_leader_proclaims_and_resigns(serve, sim) -> None:
         await client.call("Resign", pb.ResignRequest(leader=won.leader))
         with pytest.raises(EtcdError, match="election: not leader"):
             await client.call("Proclaim", pb.ProclaimRequest(leader=won.leader, value=b"3"))
+
+
+async def test_a_waiter_whose_lease_has_expired_does_not_get_the_lock(served) -> None:
+    service = Lock(served)
+    await service.lock(pb.LockRequest(name=b"m"))
+    with pytest.raises(EtcdError, match="mutex: session is expired"):
+        await service.lock(pb.LockRequest(name=b"m", lease=await served.member.lease_grant(10)))
+
+
+async def test_alarms_block_locks_and_elections(served) -> None:
+    election = Election(served)
+    leader = (await election.campaign(pb.CampaignRequest(name=b"e"))).leader
+    served.alarms.set((0, NO_SPACE), is_on=True)
+    for method, request in (
+        (Lock(served).lock, pb.LockRequest(name=b"m")),
+        (election.campaign, pb.CampaignRequest(name=b"f")),
+        (election.proclaim, pb.ProclaimRequest(leader=leader)),
+    ):
+        with pytest.raises(EtcdError, match="database space exceeded"):
+            await method(request)
+    await election.resign(pb.ResignRequest(leader=leader))
+
+
+async def test_a_lock_requires_read_permission_on_its_prefix(served) -> None:
+    roles = {"r": (Permission(WRITE, b"a/", b"a0"), Permission(READWRITE, b"b/", b"b0"))}
+    served.member.machine.auth = AuthState(enabled=True, users={"u": User(roles=("r",))}, roles=roles)
+    CALLER.set(Caller(common_name="u"))
+    await Lock(served).lock(pb.LockRequest(name=b"b"))
+    with pytest.raises(EtcdError, match="permission denied"):
+        await Lock(served).lock(pb.LockRequest(name=b"a"))
+
+
+async def test_more_than_a_hundred_calls_can_wait_on_one_connection(serve, sim) -> None:
+    """Otherwise the waiters of a lock would block the call that releases it."""
+    async with serve(sim) as client:
+        await client.lease_grant(1000)
+        assert client._channel._protocol.connection._connection.remote_settings.max_concurrent_streams > 10**6

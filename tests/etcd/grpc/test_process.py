@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import errno
 import ssl
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from aiohttp import ClientSession, TCPConnector
@@ -11,7 +13,7 @@ from aiohttp import ClientSession, TCPConnector
 from kubesim.etcd import PutRequest, RangeRequest
 from kubesim.etcd.errors import RequestTimedOutError
 from kubesim.etcd.grpc.client import GrpcClient
-from kubesim.etcd.grpc.process import ServeError, Tls, locked
+from kubesim.etcd.grpc.process import EtcdProcess, ServeError, Tls, locked
 from kubesim.etcd.grpc.server import LOOPBACK
 from kubesim.serve.profiles.certificates import ensure
 
@@ -42,3 +44,9 @@ def test_invalid_certificate_files_are_named_in_the_error(tmp_path: Path) -> Non
     file.write_text("no certificate")
     with pytest.raises(ServeError, match=r"server\.crt"):
         Tls(file, file).context()
+
+
+async def test_a_privileged_port_is_reported_without_a_traceback(tmp_path: Path) -> None:
+    server = Mock(start=Mock(side_effect=PermissionError(errno.EACCES, "Permission denied")))
+    with pytest.raises(ServeError, match="port 80 cannot be used"):
+        await EtcdProcess(tmp_path, 80, print)._listen(server, None)

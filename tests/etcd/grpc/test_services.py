@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import AsyncIterator
+from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -27,16 +30,21 @@ from kubesim.etcd import (
     WatchRequest,
     prefix_end,
 )
-from kubesim.etcd.cluster import Cluster
+from kubesim.etcd.auth import READ, AuthState, Permission, User
+from kubesim.etcd.cluster import Cluster, wait_forever
 from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.grpc import convert
+from kubesim.etcd.grpc.auth import Auth
+from kubesim.etcd.grpc.auth_changes import grant_permission
 from kubesim.etcd.grpc.database import content_of
+from kubesim.etcd.grpc.grpc_protocol import CALLER, Caller, caller_of
 from kubesim.etcd.grpc.maintenance import Maintenance
 from kubesim.etcd.grpc.messages import pb
 from kubesim.etcd.grpc.metrics import Metrics
 from kubesim.etcd.grpc.served_member import MemberGroup, Peer, ServedMember
-from kubesim.etcd.grpc.watch import fragments
-from kubesim.sim import Simulation
+from kubesim.etcd.grpc.server import EtcdServer
+from kubesim.etcd.grpc.watch import Watch, fragments
+from kubesim.sim import Simulation, Tasks
 from tests.etcd.cluster.trouble import started
 
 ALL = (b"\0", b"\0")
@@ -237,3 +245,179 @@ async def test_the_metrics_count_leader_changes(sim) -> None:
     await sim.faults.stop("etcd-2")
     await asyncio.sleep(10)
     assert b"\netcd_server_leader_changes_seen_total 2.0\n" in Metrics(members[0]).page()
+
+
+# -- watch streams --------------------------------------------------------------------------------------
+
+
+def create(**fields: Any) -> Any:
+    return pb.WatchRequest(create_request=pb.WatchCreateRequest(key=b"a", **fields))
+
+
+async def open_stream(served: ServedMember, *requests: Any, half_close: bool = False) -> list[Any]:
+    """Returns a list that receives the responses of a watch stream, and the error message that ends it."""
+    received = []
+
+    async def read() -> AsyncIterator[Any]:
+        for request in requests:
+            yield request
+        if not half_close:
+            await wait_forever()
+
+    async def send(response: Any) -> None:
+        received.append(response)
+
+    async def call() -> None:
+        try:
+            await Watch(served).watch(read(), send)
+        except EtcdError as error:
+            received.append(error.message)
+
+    Tasks("client").spawn(call(), "watch")
+    await asyncio.sleep(1)
+    return received
+
+
+def values_of(responses: list[Any]) -> list[bytes]:
+    return [event.kv.value for response in responses for event in response.events]
+
+
+@pytest.mark.parametrize("half_close", [False, True])
+async def test_a_watch_continues_after_the_last_request(served, half_close: bool) -> None:
+    received = await open_stream(served, create(), half_close=half_close)
+    await served.member.put(PutRequest(b"a", b"1"))
+    await asyncio.sleep(1)
+    assert values_of(received) == [b"1"]
+
+
+async def test_a_progress_notification_follows_the_events_that_it_covers(served) -> None:
+    await served.member.put(PutRequest(b"a", b"1"))
+    received = await open_stream(served, create(start_revision=2), pb.WatchRequest(progress_request={}))
+    assert [(each.watch_id, len(each.events), each.header.revision) for each in received[1:]] == [(0, 1, 2), (-1, 0, 2)]
+
+
+async def test_a_watch_id_can_be_reused_immediately(served) -> None:
+    cancel = pb.WatchRequest(cancel_request={"watch_id": 7})
+    received = await open_stream(served, create(watch_id=7), cancel, create(watch_id=7))
+    assert [each.canceled for each in received] == [False, True, False]
+
+
+async def test_a_rejected_watch_reports_the_reason(served) -> None:
+    served.member.machine.auth = WITH_ROOT
+    for caller, request, reason in (
+        (Caller(common_name="u"), create(), "rpc error: code = PermissionDenied desc = etcdserver: permission denied"),
+        (Caller("old"), create(), "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token"),
+        (Caller(), create(), "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"),
+        (Caller(), create(start_revision=-1), "etcdserver: mvcc: required revision has been compacted"),
+    ):
+        CALLER.set(caller)
+        assert (await open_stream(served, request))[0].cancel_reason == reason
+
+
+async def test_a_crash_ends_a_watch_stream_with_an_error_that_clients_retry(sim) -> None:
+    _, members = await three_members(sim)
+    received = await open_stream(members[0], create())
+    sim.faults.crash("etcd-0")
+    await asyncio.sleep(1)
+    assert received[1:] == ["etcdserver: server stopped"]
+
+
+async def test_a_watch_survives_the_loss_of_the_leader(sim) -> None:
+    _, members = await three_members(sim)
+    received = await open_stream(members[0], create())
+    await members[2].member.put(PutRequest(b"a", b"1"))
+    sim.faults.partition("etcd-0", "etcd-2")
+    await members[2].member.put(PutRequest(b"a", b"2"))
+    await asyncio.sleep(6)
+    sim.faults.repair("etcd-0", "etcd-2")
+    await asyncio.sleep(1)
+    assert values_of(received) == [b"1", b"2"]
+
+
+async def test_calls_that_require_a_leader_fail_without_one(sim) -> None:
+    _, members = await three_members(sim)
+    CALLER.set(caller_with(hasleader="true"))
+    received = await open_stream(members[0], create())
+    sim.faults.partition("etcd-0", "etcd-2")
+    await asyncio.sleep(6)
+    assert received[1:] == ["etcdserver: no leader"]
+    with pytest.raises(EtcdError, match="etcdserver: no leader"):
+        await EtcdServer(members[0])._functions["/etcdserverpb.KV/Range"](pb.RangeRequest(key=b"a"))
+
+
+# -- authentication -------------------------------------------------------------------------------------
+
+WITH_ROOT = AuthState(serial=1, enabled=True, users={"root": User(roles=("root",))}, roles={"root": ()})
+
+
+def caller_with(**metadata: str) -> Caller:
+    return caller_of(Mock(metadata=metadata, peer=Mock(cert=dict)))
+
+
+def as_root(served: ServedMember) -> Auth:
+    served.member.machine.auth = WITH_ROOT
+    CALLER.set(Caller(common_name="root"))
+    return Auth(served)
+
+
+@pytest.fixture
+def fast_hashes(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hashlib.scrypt", lambda password, **_: password)
+
+
+async def test_the_root_role_lists_a_permission_for_all_keys(served) -> None:
+    found = await as_root(served).role_get(pb.AuthRoleGetRequest(role="root"))
+    assert list(found.perm) == [pb.Permission(permType="READWRITE", range_end=b"\0")]
+
+
+def test_a_permission_needs_a_valid_range() -> None:
+    for range_end in (b"", b"\0", b"c"):
+        grant_permission(WITH_ROOT, "root", Permission(READ, b"b", range_end))
+    for key, range_end in ((b"", b""), (b"b", b"a"), (b"b", b"b")):
+        with pytest.raises(EtcdError, match="invalid auth management"):
+            grant_permission(WITH_ROOT, "root", Permission(READ, key, range_end))
+
+
+async def test_a_certificate_of_an_unknown_user_is_reported_as_such(served) -> None:
+    auth = as_root(served)
+    CALLER.set(Caller(common_name="u"))
+    with pytest.raises(EtcdError, match="user name not found"):
+        await auth.user_list(None)
+
+
+async def test_a_token_can_be_sent_as_an_authorization_header(served, fast_hashes) -> None:
+    await as_root(served).user_add(pb.AuthUserAddRequest(name="u", password="p"))
+    token = served.access.authenticate("u", "p")
+    for metadata in ({"token": token}, {"authorization": token}, {"authorization": f"Bearer {token}"}):
+        CALLER.set(caller_with(**metadata))
+        assert served.access.user() == "u"
+
+
+async def test_disabling_authentication_revokes_all_tokens(served, fast_hashes) -> None:
+    auth = as_root(served)
+    await auth.user_add(pb.AuthUserAddRequest(name="u", password="p"))
+    token = served.access.authenticate("u", "p")
+    await auth.auth_disable(None)
+    await auth.auth_enable(None)
+    CALLER.set(Caller(token))
+    with pytest.raises(EtcdError, match="invalid auth token"):
+        served.access.user()
+
+
+async def test_a_password_change_never_allows_an_empty_password(served, fast_hashes) -> None:
+    auth = as_root(served)
+    await auth.user_add(pb.AuthUserAddRequest(name="u", password="p"))
+    await auth.user_change_password(pb.AuthUserChangePasswordRequest(name="u"))
+    with pytest.raises(EtcdError, match="authentication failed"):
+        served.access.authenticate("u", "")
+    with pytest.raises(EtcdError, match="hashedPassword"):
+        await auth.user_change_password(pb.AuthUserChangePasswordRequest(name="u", hashedPassword="eA=="))
+
+
+@pytest.mark.parametrize("partitioned", ["etcd-0", "etcd-1"])
+async def test_authentication_is_enforced_while_another_member_is_partitioned(sim, partitioned: str) -> None:
+    _, (_, _, leader) = await three_members(sim)
+    sim.faults.partition(partitioned, "etcd-2")
+    await leader.member.change_auth(WITH_ROOT)
+    with pytest.raises(EtcdError, match="user name is empty"):
+        leader.access.check_read(b"a", b"")
