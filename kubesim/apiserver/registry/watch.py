@@ -171,14 +171,17 @@ async def _read_history(registry: Registry, version: int, until: int, etcd: Etcd
                 response = await etcd_watch.next()
                 if response.compact_revision or response.canceled:
                     raise ExpiredError(f"too old resource version: {version} ({response.compact_revision})")
-                changes += [_to_change(event) for event in response.events if event.kv.mod_revision <= until]
+                changes += [_to_change(event, version) for event in response.events if event.kv.mod_revision <= until]
                 reached = response.events[-1].kv.mod_revision if response.events else response.revision
     finally:
         etcd_watch.cancel()
     return changes
 
 
-def _to_change(event: Event) -> Change:
+def _to_change(event: Event, version: int) -> Change:
+    """Converts an event for a watch from `version`. Raises ExpiredError if its previous value has been compacted."""
+    if event.prev_kv is None and event.kv.create_revision != event.kv.mod_revision:
+        raise ExpiredError(f"too old resource version: {version} ({event.kv.mod_revision})")
     previous: Stored | None = decode(event.prev_kv) if event.prev_kv is not None else None
     if event.type is EventType.DELETE:
         assert previous is not None, "this watch asks for previous values"

@@ -173,6 +173,23 @@ async def test_after_compaction_an_old_revision_is_gone(sim: Simulation, boot: A
         assert list(await stream.next()) == []
 
 
+@pytest.mark.parametrize("verb", ["delete", "patch"])
+async def test_a_watch_expires_if_a_previous_value_is_compacted(sim: Simulation, boot: Any, verb: str) -> None:
+    etcd = Member(sim)
+    async with boot(sim, etcd) as api:
+        await api.pod("p")
+        if verb == "delete":
+            await api.delete(PODS, "p")
+        else:
+            await api.patch(PODS, "p", {"metadata": {"labels": {"a": "b"}}})
+        compacted = etcd.store.revision
+        await etcd.compact(compacted)
+    async with boot(sim, etcd) as api:
+        stream = await api.watch(PODS, resource_version=str(compacted - 1))
+        with pytest.raises(ExpiredError):
+            await stream.next()
+
+
 async def test_a_watch_from_a_future_revision_is_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         stream = await api.watch(PODS, resource_version="100000")
