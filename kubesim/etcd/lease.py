@@ -6,7 +6,7 @@ history. The API server attaches Events to one-hour leases. Kubernetes Lease obj
 keys.
 
 A real member checks for expired leases every 500 ms. Here a lease expires exactly on time. Left out: lease checkpoints.
-A lease that is replayed from the WAL gets its full TTL again, as it does after a leader change.
+After a crash or a leader change, every lease gets its full TTL again.
 
 Upstream: server/lease/lessor.go.
 """
@@ -131,7 +131,7 @@ class Lessor:
         lease = self._leases.get(lease_id)
         if lease is None:
             return LeaseTimeToLiveResponse(lease_id, -1)
-        left = (lease.expires_ns - self._timers.now_ns) // NANOSECONDS_PER_SECOND
+        left = max(lease.expires_ns - self._timers.now_ns, 0) // NANOSECONDS_PER_SECOND
         attached = tuple(sorted(self._store.leases[lease_id])) if keys else ()
         return LeaseTimeToLiveResponse(lease_id, left, lease.ttl_seconds, attached)
 

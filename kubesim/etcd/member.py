@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from kubesim.etcd.auth import AuthRequest, AuthState
 from kubesim.etcd.client import EtcdClient, Watch
 from kubesim.etcd.committer import Committer
-from kubesim.etcd.errors import EtcdError, RequestTimedOutError
+from kubesim.etcd.errors import EtcdError, LeaseNotFoundError, RequestTimedOutError
 from kubesim.etcd.messages import (
     CompactionRequest,
     DeleteRangeRequest,
@@ -224,6 +224,8 @@ class Member(EtcdClient):
 
     async def serve_keep_alive(self, lease_id: int) -> int:
         """Restarts the timer of a lease."""
+        if self.machine.lessor.is_expired(lease_id):  # Its revocation is waiting for the disk.
+            raise LeaseNotFoundError
         return self.machine.lessor.keep_alive(lease_id)
 
     async def serve_time_to_live(self, lease_id: int, keys: bool) -> LeaseTimeToLiveResponse:
@@ -319,7 +321,8 @@ class MemberWatch(Watch):
                 self._waiting = None
         if not self._network.is_free:
             self._in_flight = response
-            await self._member.transmit(self._member.name, self._client)
+            if not await self._member.transmit(self._member.name, self._client):  # The member has crashed.
+                response = WatchResponse(response.revision, canceled=True)
         self._in_flight = None
         if response.canceled:
             self._end()

@@ -24,7 +24,7 @@ import msgspec
 
 from kubesim.etcd import wal
 from kubesim.etcd.auth import AuthState
-from kubesim.etcd.errors import EtcdError, StoppedError
+from kubesim.etcd.errors import EtcdError, NoSpaceError, StoppedError
 from kubesim.etcd.messages import KeyValue, WriteRequest
 from kubesim.etcd.revision_log import EMPTY_STORE_REVISION
 from kubesim.etcd.snapshot import install, state_of
@@ -73,10 +73,12 @@ class Storage:
         self._header, self._keys = self._read_snapshot()
         self.index = self._header.index
         self._requests: list[bytes] = []
+        self._has_crashed = bool(list_files(folder, LOG, self.index))
         self._log = self._read_logs()
         self._first = self.index - len(self._requests)  # The index at which the current WAL file starts.
         self._encoder = msgspec.msgpack.Encoder()
         self._log_is_large = asyncio.Event()
+        self._saving = asyncio.Lock()  # Two snapshots at the same index would write to the same file.
 
     @property
     def is_new(self) -> bool:
@@ -107,6 +109,8 @@ class Storage:
             with suppress(EtcdError):
                 machine.apply(decode_entry(record).request)
         store.compacted_revision = max(store.compacted_revision, header.revision)
+        if self._has_crashed:  # Keep-alives after the snapshot may not be in the WAL.
+            machine.lessor.renew_all()
         self._keys = []
         self._requests = []
 
@@ -124,7 +128,7 @@ class Storage:
 
         Writes trigger the check and not a timer, because the virtual clock may be paused.
         """
-        for left in self.folder.glob(f"{'[0-9a-f]' * 16}{TEMPORARY}"):  # Left by a crash during `save`.
+        for left in list_files(self.folder, TEMPORARY):  # Left by a crash during `save`.
             left.unlink()
         while True:
             await self._log_is_large.wait()
@@ -142,15 +146,23 @@ class Storage:
         """Replaces the WAL with a snapshot of `machine`, which must have applied all of it. A failure loses no data."""
         state = state_of(machine)
         header = Header(FORMAT, self.index, unix_ns, state.revision, state.compacted_revision, state.leases, state.auth)
-        self._rotate_log()
+        try:
+            self._rotate_log()
+            async with self._saving:
+                await self._write_snapshot(header, state.kvs)
+        except OSError as error:
+            raise (NoSpaceError if error.errno in wal.FULL else StoppedError) from error
+
+    async def _write_snapshot(self, header: Header, kvs: tuple[KeyValue, ...]) -> None:
+        """Writes a snapshot and deletes the files that it replaces."""
         path = self.folder / f"{header.index:016x}{SNAPSHOT}"
         with atomic_file(path) as file:
             file.append(self._encoder.encode(header))
-            for start in range(0, len(state.kvs), KEYS_PER_RECORD):
-                file.append(self._encoder.encode(state.kvs[start : start + KEYS_PER_RECORD]))
+            for start in range(0, len(kvs), KEYS_PER_RECORD):
+                file.append(self._encoder.encode(kvs[start : start + KEYS_PER_RECORD]))
                 await next_turn()
-        for old in self.folder.iterdir():
-            if old.suffix in (SNAPSHOT, LOG) and old.stem < path.stem:
+        for old in list_files(self.folder, SNAPSHOT) + list_files(self.folder, LOG):
+            if old.stem < path.stem:
                 old.unlink()
 
     def close(self) -> None:
@@ -162,7 +174,7 @@ class Storage:
     # -- files ----------------------------------------------------------------------------------------
 
     def _read_snapshot(self) -> tuple[Header, list[bytes]]:
-        paths = sorted(self.folder.glob(f"*{SNAPSHOT}"))
+        paths = list_files(self.folder, SNAPSHOT)
         if not paths:
             return Header(FORMAT, 0), []
         contents = wal.read(paths[-1])
@@ -172,7 +184,7 @@ class Storage:
 
     def _read_logs(self) -> Log:
         """Reads the requests after the snapshot, and returns the WAL file to append to."""
-        paths = [path for path in sorted(self.folder.glob(f"*{LOG}")) if int(path.stem, 16) >= self.index]
+        paths = list_files(self.folder, LOG, self.index)
         size = 0
         for path in paths:
             contents = wal.read(path)
@@ -214,17 +226,28 @@ def discard_damaged(folder: Path) -> list[str]:
     A snapshot loses its unreadable keys. The WAL loses everything after the corruption, including later files. The
     originals are kept with the suffix `.damaged`. Raises DamagedError if a snapshot's header is unreadable.
     """
-    lost = [path.name for path in sorted(folder.glob(f"*{SNAPSHOT}")) if wal.repair(path, keeps_rest=True)]
-    is_broken = False
-    logs = sorted(folder.glob(f"*{LOG}"))
+    lost = []
+    index = 0
+    if snapshots := list_files(folder, SNAPSHOT):
+        index = int(snapshots[-1].stem, 16)
+        if wal.repair(snapshots[-1], keeps_rest=True):
+            lost.append(snapshots[-1].name)
+    logs = list_files(folder, LOG, index)
     for path in logs:
-        if is_broken:
+        if int(path.stem, 16) != index:  # Requests before this file are missing.
             path.replace(f"{path}{wal.DAMAGED}")
-        else:
-            is_broken = wal.repair(path, keeps_rest=False, may_be_torn=path == logs[-1])
-        if is_broken:
             lost.append(path.name)
+            continue
+        if wal.repair(path, keeps_rest=False, may_be_torn=path == logs[-1]):
+            lost.append(path.name)
+        index += len(wal.read(path).records[1:])
     return lost
+
+
+def list_files(folder: Path, suffix: str, first_index: int = 0) -> list[Path]:
+    """The member's files with this suffix from `first_index` on, oldest first. Other names are ignored."""
+    paths = folder.glob("[0-9a-f]" * 16 + suffix)
+    return sorted(path for path in paths if int(path.stem, 16) >= first_index)
 
 
 def decode_header(path: Path, record: bytes) -> Header:
@@ -244,9 +267,6 @@ def atomic_file(path: Path) -> Iterator[Log]:
             yield file
             file.sync()
         replace_file(temporary, path)
-        try:
-            wal.sync_directory(path.parent)  # Must precede the deletion of the files that this one replaces.
-        except OSError as error:
-            raise StoppedError from error
+        wal.sync_directory(path.parent)  # Must precede the deletion of the files that this one replaces.
     finally:
         temporary.unlink(missing_ok=True)

@@ -119,12 +119,16 @@ def read(path: Path) -> Contents:
         if not (length or complement) and is_all_zeros(content, position, end):
             break
         if length ^ complement != COMPLEMENT:
+            if is_in_unwritten_tail(content, position + FRAME.size - 1):
+                break
             raise DamagedError(path, position, "invalid record length")
         start = position + FRAME.size
         record = content[start : start + length]
         if len(record) < length:
             break
         if crc32(record) != checksum:
+            if is_in_unwritten_tail(content, start + length - 1):
+                break
             if start + length == end and has_zeroed_sector(content, start):
                 break
             raise DamagedError(path, position, f"checksum mismatch in a record of {length} bytes", start + length)
@@ -161,6 +165,12 @@ def find_damage(path: Path, *, needs_a_record: bool, may_be_torn: bool) -> Damag
     if (contents.torn and not may_be_torn) or (needs_a_record and not contents.records):
         return DamagedError(path, contents.size, "its end is missing")
     return None
+
+
+def is_in_unwritten_tail(content: bytes, position: int) -> bool:
+    """Whether the sector of `position` and all later ones are zeros. A power failure can lose several records."""
+    sector = position - position % SECTOR_BYTES
+    return len(content) - sector >= FRAME.size and is_all_zeros(content, sector, len(content))
 
 
 def has_zeroed_sector(content: bytes, start: int) -> bool:

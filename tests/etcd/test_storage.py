@@ -13,6 +13,7 @@ from kubesim.etcd import (
     CompareTarget,
     DeleteRangeRequest,
     EtcdError,
+    LeaseNotFoundError,
     Member,
     NoSpaceError,
     PutRequest,
@@ -115,6 +116,8 @@ async def test_a_full_disk_refuses_writes_and_recovers(
             await member.save()
         await asyncio.sleep(15)
         assert (await member.range(ALL)).count == 2, "the end of a lease is a write, too"
+        with pytest.raises(LeaseNotFoundError):
+            await member.lease_keep_alive(lease)
     await asyncio.sleep(1)
     assert (await member.range(ALL)).count == 1
     await member.put(PutRequest(b"a", b"3"))
@@ -219,3 +222,72 @@ async def test_directory_entries_are_synced_before_anything_depends_on_them(
     await member.save()
     assert (synced[-1], files(tmp_path)) == (sorted([LOG, LOG, SNAPSHOT]), sorted([LOG, SNAPSHOT]))
     await member.end()
+
+
+async def test_a_log_after_missing_requests_can_be_discarded(sim: Simulation, tmp_path: Path) -> None:
+    member = started(sim, tmp_path)
+    await member.put(PutRequest(b"a", b"1"))
+    log = tmp_path / f"{0:016x}.wal"
+    first = log.read_bytes()
+    await member.put(PutRequest(b"a", b"2"))
+    await member.save()
+    assert discard_damaged(tmp_path) == []
+    (tmp_path / f"{2:016x}.snap").unlink()
+    log.write_bytes(first)
+    assert discard_damaged(tmp_path) == [f"{2:016x}.wal"]
+    assert Storage(tmp_path).logged == 1
+
+
+@pytest.mark.parametrize("name", ["notes.txt", "backup.snap", "backup.wal", f"{0:016x}.wal", f"{0:016x}.snap"])
+async def test_unrelated_and_obsolete_files_are_ignored(sim: Simulation, tmp_path: Path, name: str) -> None:
+    member = started(sim, tmp_path)
+    await write_a_little(member)
+    await member.save()
+    await member.put(PutRequest(b"d", b"1"))
+    (tmp_path / name).write_bytes(b"this is not a record")
+    assert Storage(tmp_path).logged == 1
+    assert discard_damaged(tmp_path) == []
+
+
+async def test_a_snapshot_does_not_delete_a_backup_in_the_data_directory(sim: Simulation, tmp_path: Path) -> None:
+    member = started(sim, tmp_path)
+    backup = tmp_path / f"{0:016x} copy.snap"
+    backup.touch()
+    await write_a_little(member)
+    await member.save()
+    assert backup.exists()
+
+
+async def test_concurrent_snapshots_do_not_damage_each_other(sim: Simulation, tmp_path: Path) -> None:
+    member = started(sim, tmp_path)
+    for number in range(KEYS_PER_RECORD + 1):
+        await member.put(PutRequest(b"%d" % number, b""))
+    await asyncio.gather(member.save(), member.save())
+    assert await started(sim, tmp_path).range(ALL) == await member.range(ALL)
+
+
+async def test_a_snapshot_that_cannot_create_its_files_fails_with_an_etcd_error(
+    sim: Simulation, tmp_path: Path
+) -> None:
+    member = started(sim, tmp_path)
+    await write_a_little(member)
+    (tmp_path / f"{6:016x}.wal").mkdir()
+    with pytest.raises(EtcdError):
+        await member.save()
+    await member.put(PutRequest(b"d", b"1"))
+
+
+@pytest.mark.parametrize(("is_graceful", "ttl_seconds"), [(True, 55), (False, 60)])
+async def test_a_restart_does_not_undo_a_keep_alive(
+    sim: Simulation, tmp_path: Path, is_graceful: bool, ttl_seconds: int
+) -> None:
+    member = started(sim, tmp_path)
+    lease = await member.lease_grant(60)
+    await asyncio.sleep(50)
+    await member.save()
+    await member.lease_keep_alive(lease)
+    await asyncio.sleep(5)
+    if is_graceful:
+        await member.save()
+        await member.end()
+    assert (await started(sim, tmp_path).lease_time_to_live(lease)).ttl_seconds == ttl_seconds

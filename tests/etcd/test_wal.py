@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kubesim.etcd import NoSpaceError, StoppedError
-from kubesim.etcd.wal import SECTOR_BYTES, DamagedError, Log, read
+from kubesim.etcd.wal import FRAME, SECTOR_BYTES, DamagedError, Log, read
 
 RECORDS = [b"first", b"x" * 2000, b"", b"last"]
 
@@ -88,3 +88,15 @@ def test_a_log_rejects_writes_after_a_failed_fsync(tmp_path: Path, monkeypatch: 
     monkeypatch.undo()
     with pytest.raises(StoppedError):
         log.append(b"x")
+
+
+@pytest.mark.parametrize("bytes_before_boundary", [3, 10, 50, 110, 112])
+def test_unwritten_sectors_can_span_several_records(tmp_path: Path, bytes_before_boundary: int) -> None:
+    path = tmp_path / "log"
+    first = b"x" * (SECTOR_BYTES - FRAME.size - bytes_before_boundary)
+    content = written(path, [first, b"y" * 101, b"z" * 2000])
+    path.write_bytes(content[:SECTOR_BYTES].ljust(len(content), b"\0"))
+    assert read(path).records == [first]
+    path.write_bytes(content[:SECTOR_BYTES] + bytes(SECTOR_BYTES) + content[2 * SECTOR_BYTES :])
+    with pytest.raises(DamagedError):
+        read(path)
