@@ -15,6 +15,7 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from contextvars import Context
+from functools import partial
 from typing import Any
 
 from kubesim.etcd.member_tracer import MemberTracer
@@ -111,7 +112,8 @@ class Cluster:
             host = sim.add_host(name, f"192.168.49.{FIRST_ADDRESS + number}")
             host.disk = MachineDisk(self, name)
             host.add(f"disk/{name}", wait_forever)
-            self._processes[name] = host.add(f"etcd/{name}", self._process_main(name))
+            shutdown = partial(self._shut_down, name)
+            self._processes[name] = host.add(f"etcd/{name}", self._process_main(name), shutdown=shutdown)
         sim.network.subscribe(self.wake)
         self._tracer = MemberTracer(sim, self.disks, self.replicas, self.config.tick_seconds)
         sim.network.subscribe(self._tracer.on_change)
@@ -344,6 +346,10 @@ class Cluster:
                     self.decide(name, STOPPED(members=len(self.names), quorum=len(self.names) // 2 + 1))
 
         return main
+
+    async def _shut_down(self, name: str) -> None:
+        if (replica := self.replicas.get(name)) is not None:
+            replica.try_transfer_leadership_on_shutdown()
 
     # -- membership and messages ------------------------------------------------------------------------
 

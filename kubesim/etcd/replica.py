@@ -142,7 +142,10 @@ class Replica(Member):
 
     def tick(self) -> None:
         """Advances Raft by one tick. Cancels the member's watches after three election timeouts without a leader."""
+        transferee = self.raft.lead_transferee
         self.raft.tick()
+        if self.raft.lead_transferee != transferee:
+            self._wake_dropped_requests()
         self.process_ready()
         self._ticks_without_leader = 0 if self.raft.leader else self._ticks_without_leader + 1
         if self._ticks_without_leader == TIMEOUTS_WITHOUT_LEADER_MAX * self.raft.config.election_tick:
@@ -150,12 +153,24 @@ class Replica(Member):
                 if watch.requires_leader:
                     watch.cancel()
 
+    def try_transfer_leadership_on_shutdown(self) -> None:
+        """Transfers leadership to the most up-to-date reachable voter, so that writes do not wait for a timeout."""
+        reachable = [
+            voter
+            for voter in self.raft.conf_state.voters
+            if voter != self.raft.id and self._network.connects(self.name, f"etcd/{self._peers.name_of(voter)}")
+        ]
+        if self.is_leader and reachable:
+            self.raft.transfer_leader(max(reachable, key=lambda voter: self.raft.progress[voter].match))
+            self.process_ready()
+
     def crash(self) -> None:
         """Crashes the process: watches are canceled, and pending requests fail with an unknown outcome."""
         self.is_crashed = True
         for result in self._pending_requests.values():
             if not result.done():
                 result.set_exception(RequestTimedOutError())
+        self._wake_dropped_requests()
         self._tasks.cancel()
         self.close()
 
@@ -229,9 +244,13 @@ class Replica(Member):
             if ready.soft_state.leader not in (0, self._leader):
                 self._on_new_leader()
             self._leader = ready.soft_state.leader
-            self._leader_changed.set_result(None)
-            self._leader_changed = self._loop.create_future()
+            self._wake_dropped_requests()
             self._peers.wake()
+
+    def _wake_dropped_requests(self) -> None:
+        """Wakes the requests that wait for a leader or for the end of a leadership transfer."""
+        self._leader_changed.set_result(None)
+        self._leader_changed = self._loop.create_future()
 
     def _on_new_leader(self) -> None:
         self._elected_at = self._loop.time()
@@ -303,7 +322,7 @@ class Replica(Member):
         """Waits until an expired lease is revoked or renewed. Every member waits, but only the leader revokes it."""
         while self.machine.lessor.is_expired(lease_id):
             if self.is_leader and self._leader == self.raft.id:  # A new leader first renews the leases.
-                with suppress(LeaseNotFoundError, RequestTimedOutError):
+                with suppress(LeaseNotFoundError, NoSpaceError, RequestTimedOutError):
                     await self.serve_write(LeaseRevokeRequest(lease_id))
             await asyncio.sleep(RETRY_SECONDS)
 
@@ -324,6 +343,8 @@ class Replica(Member):
                     while not is_submitted or (idempotent and not await self._wait_for_read(result)):
                         if not is_submitted:
                             await asyncio.shield(self._leader_changed)
+                        if self.is_crashed:
+                            raise RequestTimedOutError
                         is_submitted = self._try_submit(submit, number)
                     await result
             return result.result()

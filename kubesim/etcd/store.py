@@ -113,6 +113,8 @@ class MvccStore:
 
     def compact(self, revision: int) -> None:
         """Discards all values that were overwritten at or before `revision`."""
+        if revision == self.compacted_revision == 0:  # There was no compaction yet, and nothing is this old.
+            return
         if revision <= self.compacted_revision:
             raise CompactedError
         if revision > self.revision:

@@ -163,7 +163,8 @@ class WatchableStore:
         store = self._store
         reached = watcher.next_revision - 1
         if not store.has_history(watcher.next_revision):
-            watcher.compacted_revision = max(store.compacted_revision, watcher.next_revision + 1)
+            # A negative revision fails even before the first compaction, when etcd reports -1.
+            watcher.compacted_revision = max(store.compacted_revision, watcher.next_revision + 1) or -1
             self._end(watcher)
             return
         for kv in store.history(watcher.key, watcher.range_end, watcher.next_revision):

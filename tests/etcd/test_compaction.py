@@ -104,3 +104,10 @@ def test_the_history_of_a_frequently_written_key_can_be_thinned_separately(store
     assert store.thin(b"a", 1, 8) == []  # It was deleted meanwhile, which a watch has to hear.
     store.compact(11)
     assert revisions(store, b"beat") == [11]
+
+
+def test_revision_zero_is_accepted_before_the_first_compaction(store: MvccStore) -> None:
+    with pytest.raises(CompactedError):
+        store.compact(-1)
+    store.compact(0)
+    assert state(store, 2) == {b"a": b"1"}

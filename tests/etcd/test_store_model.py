@@ -175,7 +175,7 @@ class Model:
             self.events.append(events)
 
     def compact(self, revision: int) -> None:
-        if revision <= self.compacted:
+        if revision <= (self.compacted or -1):
             raise CompactedError
         if revision > self.revision:
             raise FutureRevisionError

@@ -211,3 +211,9 @@ def test_a_reader_so_slow_that_history_is_gone_is_cancelled(store: MvccStore, wa
     store.compact(store.revision)
     assert len(read(watchable, watcher)) == EVENTS_MAX
     assert watchable.take(watcher) == WatchResponse(store.revision, (), store.revision, True)
+
+
+@pytest.mark.parametrize("revision", [-1, -2])
+def test_a_negative_start_revision_is_reported_as_compacted(watchable: WatchableStore, revision: int) -> None:
+    watcher = watchable.watch(WatchRequest(b"a", start_revision=revision))
+    assert watchable.take(watcher) == WatchResponse(5, compact_revision=-1, canceled=True)

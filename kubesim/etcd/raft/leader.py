@@ -123,8 +123,8 @@ def transfer(state: State, to: int) -> None:
     if to == state.lead_transferee:
         return
     state.lead_transferee = NONE if to == state.id else to
-    state.election_elapsed = 0
     if to != state.id:
+        state.election_elapsed = 0
         replication.send_append(state, to, state.progress[to])
         _complete_transfer(state)
 

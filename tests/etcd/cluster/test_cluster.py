@@ -410,3 +410,69 @@ async def test_a_restore_replaces_the_state_of_members_that_have_just_crashed(si
     await etcd.cluster.restore(snapshot)
     assert (await etcd.range(A)).kvs[0].value == b"1"
     assert etcd.store.range(A).kvs[0].value == b"1"
+
+
+@pytest.mark.parametrize("outage_seconds", [0, 5])
+async def test_a_pending_write_fails_as_soon_as_its_member_crashes(sim: Simulation, outage_seconds: int) -> None:
+    etcd = started(sim)
+    await next_turn()
+    for name in ("etcd-1", "etcd-2"):
+        sim.faults.crash(name)
+    await asyncio.sleep(outage_seconds)
+    sim.loop.call_later(1, sim.faults.crash, "etcd/etcd-0")
+    with pytest.raises(RequestTimedOutError):
+        await etcd.put(PutRequest(b"a", b"1"))
+    assert sim.clock.now() == outage_seconds + 1
+
+
+async def test_a_write_continues_when_a_leadership_transfer_is_aborted(sim: Simulation) -> None:
+    etcd = started(sim)
+    await next_turn()
+    sim.faults.crash("etcd-0")
+    leader = etcd.cluster.replicas["etcd-2"]
+    leader.raft.transfer_leader(1)
+    await leader.put(PutRequest(b"a", b"1"))
+    assert sim.clock.now() == 1
+
+
+async def test_a_lease_that_expires_on_a_full_disk_is_revoked_later(sim: Simulation) -> None:
+    etcd = started(sim)
+    await next_turn()
+    await etcd.put(PutRequest(b"a", b"1", lease=await etcd.lease_grant(2)))
+    etcd.cluster.is_full = True
+    await asyncio.sleep(5)
+    etcd.cluster.is_full = False
+    await asyncio.sleep(2)
+    assert etcd.store.range(A).count == 0
+
+
+async def test_a_lease_is_not_reported_as_missing_while_there_is_no_quorum(sim: Simulation) -> None:
+    etcd = started(sim)
+    await next_turn()
+    lease = await etcd.lease_grant(2)
+    for name in ("etcd-1", "etcd-2"):
+        sim.faults.crash(name)
+    await asyncio.sleep(3)
+    assert (await etcd.lease_time_to_live(lease)).ttl_seconds == 0
+
+
+async def test_a_crash_loses_the_events_that_a_partition_has_delayed(sim: Simulation) -> None:
+    etcd = started(sim)
+    await next_turn()
+    reader = sim.loop.create_task(etcd.watch(WatchRequest(b"a")).next())
+    sim.faults.partition("control-plane", "etcd-0")
+    await etcd.cluster.replicas["etcd-2"].put(PutRequest(b"a", b"1"))
+    await asyncio.sleep(2)
+    sim.faults.crash("etcd-0")
+    assert len((await reader).events) == 1
+    assert sim.clock.now() == 40
+
+
+@pytest.mark.parametrize("target", ["etcd-2", "etcd/etcd-2"])
+async def test_a_leader_transfers_leadership_before_a_graceful_stop(sim: Simulation, target: str) -> None:
+    etcd = started(sim)
+    await asyncio.sleep(1)
+    sim.faults.partition("etcd-0", "etcd-2")
+    await sim.faults.stop(target)
+    await etcd.put(PutRequest(b"a", b"1"))
+    assert (etcd.cluster.leader, sim.clock.now()) == ("etcd-1", 1)

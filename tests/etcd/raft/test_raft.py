@@ -251,3 +251,10 @@ def test_a_pre_candidate_ignores_a_delayed_leadership_transfer(cluster: Cluster)
     raft.campaign()
     raft.step(Message(MessageType.TIMEOUT_NOW, 2, 1, term))
     assert (raft.role, raft.term) == (Role.PRE_CANDIDATE, term)
+
+
+def test_a_transfer_to_the_leader_itself_does_not_delay_its_quorum_check(cluster):
+    for _ in range(2 * cluster[1].config.election_tick):
+        cluster[1].transfer_leader(1)
+        cluster[1].tick()
+    assert cluster[1].role is Role.FOLLOWER

@@ -80,13 +80,13 @@ def test_the_sentences_follow_a_cluster_of_five_members(tmp_path):
     assert [len(each.entries) for each in final_state(stops["Catching up"]).members] == [6] * 5
 
 
-@pytest.mark.parametrize(("stop", "target"), [("crash", "etcd-2"), ("stop", "etcd/etcd-2")])
-def test_a_fault_shows_at_once(tmp_path, stop, target):
+@pytest.mark.parametrize(("stop", "target", "term"), [("crash", "etcd-2", 1), ("stop", "etcd/etcd-2", 2)])
+def test_a_fault_shows_at_once(tmp_path, stop, target, term):
     stops = [stop_with("{running} members run.", see="fault")]
     steps = [{"at": at, "fault": {verb: target}, "stops": stops} for at, verb in (("10s", stop), ("15s", "restart"))]
     (stopped, started), _ = stops_of(rows_with(tmp_path, *steps))
     assert (stopped.words.say, started.words.say) == ("2 members run.", "3 members run.")
-    assert [roles(final_state(each))[2] for each in (stopped, started)] == [("stopped", 1), ("follower", 1)]
+    assert [roles(final_state(each))[2] for each in (stopped, started)] == [("stopped", 1), ("follower", term)]
     assert [each.due for each in final_state(stopped).members] == [11.6, 11.7, 0]
 
 
