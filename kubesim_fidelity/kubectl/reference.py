@@ -41,7 +41,6 @@ DIFFERENT = (
     ),
     Known("+No resources found", "our garbage collector has already deleted the Pod", "delete-basic"),
     Known("last-change-trigger-time", "the recorded kubelets report a Pod as Ready before its IP", "describe-svc"),
-    Known("(no change)", "the real server keeps the owner of a field that it then resets", "pod-resize"),
     Known("deleted context", "the kubeconfig has a different path", "config"),
     Known("Vim: Warning", "the recorded line was printed by Vim", "edit-deploy"),
 )  # fmt: skip

@@ -19,13 +19,12 @@ GOLDEN = Path(__file__).parent.parent / "golden" / "kubectl" / "transcripts.json
 DIFF = "the recorded build mounts one ConfigMap more, so the line numbers of the refused change differ"
 GARBAGE = "our garbage collector has already deleted the Pods of the deleted Deployment"
 TRIGGER = "the recorded kubelets report a Pod ready before they know its address"
-OWNER = "the real server keeps the owner of a field that it then resets"
 # Case → how the command begins → why.
 DIFFERENT: dict[str, dict[str, str]] = {
     "debug-ephemeral": {"kubectl patch pod p1 -p": DIFF},
     "delete-basic": {"kubectl delete pods --all": GARBAGE},
     "describe-svc": {"kubectl describe ep web": TRIGGER},
-    "pod-resize": {"kubectl patch pod p1 -p": DIFF, "kubectl patch pod p1 --subresource=resize": OWNER},
+    "pod-resize": {"kubectl patch pod p1 -p": DIFF},
     "s-pod-invalid-update": {"kubectl set env pod/p1 A=1": DIFF},
     "s-replace-force-pod": {"sed -i": DIFF},
 }
