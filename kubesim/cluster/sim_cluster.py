@@ -522,12 +522,13 @@ class SimCluster(ClusterReader):
         host.on_power_on.append(self._notify_machines_changed)
         host.on_shutdown.append(lambda: self._shut_down_node(host, endpoint))
         host.delays_shutdown = node.configuration.shuts_down_gracefully
-        PodPorts(sim, runtime, node.name, node.internal_ip())
+        ports = PodPorts(sim, runtime, node.name, node.internal_ip())
         if self._has_kubelet(node.name):
             connect = partial(self.client_for, endpoint, credential, is_built_in=True)
             reaches = partial(self._apiservers.is_reachable_from, endpoint)
             self._install(host, endpoint, lambda: Kubelet(sim, connect(), node, runtime=runtime, is_connected=reaches))
         proxy = self.pod_network.add_machine(sim, node.name, node.internal_ip(), node.pod_network())
+        self.pod_network.kernels[node.name].map_host_port = ports.map_host_port
         runtime.on_pod_cidr = partial(self.pod_network.routes.move_pods, node.name)
         if "proxy" not in self.without:
             self._install(host, f"kube-proxy/{node.name}", proxy)

@@ -28,6 +28,10 @@ class ProxyConfig(msgspec.Struct, frozen=True):
     service_cidr: str = SERVICE_CIDR
     min_sync_seconds: float = MIN_SYNC_SECONDS  # minSyncPeriod: changes within this period are batched.
 
+    def __post_init__(self) -> None:
+        if self.mode not in MODES:
+            raise ValueError(f'unknown proxy mode "{self.mode}"; use one of {", ".join(MODES)}')
+
 
 class ProxyNode(msgspec.Struct, frozen=True):
     """The properties of a node that its rules depend on."""

@@ -42,8 +42,8 @@ def endpoints_of(slices: Iterable[Object]) -> dict[PortKey, tuple[Endpoint, ...]
                     continue
                 endpoint = _endpoint(entry, port["port"])
                 by_address = found.setdefault((port.get("name") or "", port.get("protocol") or "TCP"), {})
-                known = by_address.get(endpoint.address)
-                if known is None or not known.ready:  # An endpoint may briefly be in two slices. Prefer the ready one.
+                # An address may occur twice: in two slices, or for a terminating Pod and a new one.
+                if endpoint.address not in by_address or not endpoint.terminating:
                     by_address[endpoint.address] = endpoint
     return {key: tuple(by_address[each] for each in sorted(by_address)) for key, by_address in found.items()}
 

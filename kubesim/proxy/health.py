@@ -3,7 +3,8 @@
 For a Service with externalTrafficPolicy Local, a load balancer polls the healthCheckNodePort of each node. It sends
 traffic only to the nodes that respond with 200, which are those with a local endpoint.
 
-Upstream: pkg/proxy/healthcheck/service_health.go, proxy_health.go. Left out: metrics.
+Upstream: pkg/proxy/healthcheck/service_health.go, proxy_health.go. Left out: metrics, and failing /healthz on a node
+that is being deleted.
 """
 
 from __future__ import annotations
@@ -33,8 +34,7 @@ def handle_health_check(rules: NodeRules, port: int, call: HttpCall, now: str) -
         return _proxy_health(call, now)
     for entry, each in rules.ports():
         if each.health_check_node_port == port:
-            local = [one for one in entry.endpoints(each) if one.ready and one.node == rules.node.name]
-            return _service_health(each.namespace, each.service, len(local))
+            return _service_health(each.namespace, each.service, entry.local_ready_endpoints(rules.node.name))
     return None
 
 
@@ -47,9 +47,15 @@ def handle_metrics(mode: str, call: HttpCall) -> HealthResponse:
 
 
 def _proxy_health(call: HttpCall, now: str) -> HealthResponse:
-    if call.path.partition("?")[0] not in ("/healthz", "/livez"):
+    path = call.path.partition("?")[0]
+    if path not in ("/healthz", "/livez"):
         return HealthResponse(404, {"Content-Type": "text/plain; charset=utf-8"}, b"404 page not found\n")
-    body = f'{{"lastUpdated": "{now}","currentTime": "{now}", "nodeEligible": true}}'
+    health: dict[str, object] = {"lastUpdated": now, "currentTime": now}
+    if path == "/healthz":
+        health["nodeEligible"] = True
+    health["healthy"] = True
+    health["status"] = {"IPv4": {"lastUpdated": now, "healthy": True}}
+    body = json.dumps(health, separators=(",", ":"))
     return HealthResponse(200, {"Content-Type": "application/json", "X-Content-Type-Options": "nosniff"}, body.encode())
 
 
@@ -64,4 +70,4 @@ def _service_health(namespace: str, name: str, count: int) -> HealthResponse:
         "X-Content-Type-Options": "nosniff",
         "X-Load-Balancing-Endpoint-Weight": str(count),
     }
-    return HealthResponse(200 if count else 503, headers, f"{json.dumps(body, indent=chr(9))}\n".encode())
+    return HealthResponse(200 if count else 503, headers, json.dumps(body, indent="\t").encode())

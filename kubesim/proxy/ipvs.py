@@ -67,14 +67,16 @@ class IpvsPort(msgspec.Struct, frozen=True):
     blocked: list[BlockedAddress]
 
 
-def ipvs_rules_for_port(port: ServicePort, categories: EndpointCategories, node: ProxyNode) -> IpvsPort:
+def ipvs_rules_for_port(
+    port: ServicePort, endpoints: Sequence[Endpoint], categories: EndpointCategories, node: ProxyNode
+) -> IpvsPort:
     """Generates the IPVS configuration for a Service port on `node`."""
     result = IpvsPort([], [], [])
     protocol = port.protocol.lower()
-    internal = _real_servers(port, categories, local=port.internal_local)
+    internal = _real_servers(categories, local=port.internal_local)
     _add_virtual_server(result, port, port.cluster_ip, port.port, internal)
     result.members.append(SetEntry(CLUSTER_IP, f"{port.cluster_ip},{protocol}:{port.port}"))
-    external = _real_servers(port, categories, local=port.external_local)
+    external = _real_servers(categories, local=port.external_local)
     for ip in port.external_ips:
         _add_virtual_server(result, port, ip, port.port, external)
         name = EXTERNAL_IP_LOCAL if port.external_local else EXTERNAL_IP
@@ -83,27 +85,28 @@ def ipvs_rules_for_port(port: ServicePort, categories: EndpointCategories, node:
         _add_virtual_server(result, port, ip, port.port, external)
         _add_load_balancer_entries(result, port, ip, node)
     if port.node_port:
-        _add_virtual_server(result, port, node.address, port.node_port, external, is_bound=False)
+        _add_virtual_server(result, port, node.address, port.node_port, external)
         name, entry = node_port_member(port.protocol, port.node_port, node.address)
         result.members.append(SetEntry(f"KUBE-NODE-PORT-{name}", entry))
         if port.external_local:
             result.members.append(SetEntry(f"KUBE-NODE-PORT-LOCAL-{name}", entry))
+    # Every address except the node's own is bound to kube-ipvs0.
+    result.members.extend(SetEntry(IPVS_IPS, each.address) for each in result.servers if each.address != node.address)
     if port.health_check_node_port:
         result.members.append(SetEntry(HEALTH_CHECK, str(port.health_check_node_port)))
-    for endpoint in categories.reachable:
+    for endpoint in endpoints:
         if endpoint.node == node.name:
             entry = f"{endpoint.ip},{protocol}:{endpoint.port},{endpoint.ip}"
             result.members.append(SetEntry(LOOP_BACK, entry))
     return result
 
 
-def _real_servers(port: ServicePort, categories: EndpointCategories, *, local: bool) -> Sequence[Endpoint]:
-    """The endpoints of a virtual server. Without local ones, only externalTrafficPolicy Local falls back to all."""
-    if not local:
-        return categories.cluster
-    if categories.local or port.internal_local:
-        return categories.local
-    return categories.cluster
+def _real_servers(categories: EndpointCategories, *, local: bool) -> Sequence[Endpoint]:
+    """The endpoints of a virtual server.
+
+    A Local policy without local endpoints falls back to `cluster`, which is empty if the port has only a cluster IP.
+    """
+    return categories.local if local and categories.local else categories.cluster
 
 
 def node_port_member(protocol: str, number: int, address: str) -> tuple[str, str]:
@@ -112,13 +115,11 @@ def node_port_member(protocol: str, number: int, address: str) -> tuple[str, str
 
 
 def _add_virtual_server(
-    result: IpvsPort, port: ServicePort, ip: str, number: int, endpoints: Sequence[Endpoint], *, is_bound: bool = True
+    result: IpvsPort, port: ServicePort, ip: str, number: int, endpoints: Sequence[Endpoint]
 ) -> None:
-    """Adds a virtual server. With `is_bound`, its address is bound to kube-ipvs0."""
+    """Adds a virtual server."""
     addresses = tuple(endpoint.address for endpoint in endpoints)
     result.servers.append(VirtualServer(ip, number, port.protocol, port.affinity_seconds, addresses, port.name))
-    if is_bound:
-        result.members.append(SetEntry(IPVS_IPS, ip))
 
 
 def _add_load_balancer_entries(result: IpvsPort, port: ServicePort, ip: str, node: ProxyNode) -> None:

@@ -95,7 +95,7 @@ class IpvsEvaluator:
         port = packet.port
         server = self._servers.get((address, port, packet.protocol))
         if server is None:
-            if is_service_ip:  # The address is bound to kube-ipvs0, but no virtual server has this port.
+            if is_service_ip and address != self._node:  # It is bound to kube-ipvs0, but not with this port.
                 self._hit(FILTER, UNKNOWN_PORT)
                 return Verdict(REJECT, address, port, hits=tuple(self._hits))
             return Verdict(ACCEPT, address, port)
@@ -193,7 +193,8 @@ def listing(ports: Iterable[IpvsPort], cidr: str) -> Iterator[str]:
     ports = list(ports)
     yield "# ipvsadm -Ln"
     yield from HEAD
-    for server in sorted((each for port in ports for each in port.servers), key=lambda each: each.name):
+    servers = {each.name: each for port in ports for each in port.servers}
+    for _, server in sorted(servers.items()):
         yield virtual_line(server)
         yield from (real_line(address) for address in server.servers)
     yield "# ipset save"

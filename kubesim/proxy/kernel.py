@@ -6,11 +6,13 @@ from other nodes. It evaluates its rules (`rules.py`), then delivers the connect
 to another node.
 
 As in Linux (tcp_syn_retries=6), a lost SYN is retransmitted after 1, 2, 4 … seconds, until the connection times out.
+Left out: retransmitting a SYN that a rule or a NetworkPolicy has dropped.
 """
 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from html import escape
 from typing import TYPE_CHECKING, Protocol
 
@@ -34,6 +36,8 @@ from kubesim.api.traffic import (
     NO_TLS,
     REFUSED,
     SITES_ADDRESS,
+    TCP,
+    UDP,
     UNREACHABLE,
     UNTRUSTED,
     Addresses,
@@ -61,7 +65,7 @@ from kubesim.sim import Network, Simulation
 if TYPE_CHECKING:
     from kubesim.proxy.rules import NodeRules
 
-SYN_RETRIES_SECONDS = (1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0)
+SYN_TIMEOUTS_SECONDS = (1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0)  # For the first SYN and each retransmission.
 SHORTEST_TIMEOUT_NS = 500_000_000  # A connection that is canceled earlier ended with its process.
 APISERVER = "apiserver"
 TIMED_OUT = "timed out"
@@ -102,6 +106,8 @@ class Kernel:
         self.has_kube_proxy = False  # Whether the kube-proxy process is running.
         # When kube-proxy stopped updating the rules, or None if they are current.
         self.frozen_seconds: float | None = None
+        # Redirects a connection to a hostPort to its Pod. Only the container runtime knows these ports.
+        self.map_host_port: Callable[[Connection], Connection] = lambda connection: connection
         self._sim = sim
         self._random = sim.chance.stream(f"kernel/{name}")
         self._tracing = sim.chance.stream(f"kernel/{name}/tracing")
@@ -183,12 +189,13 @@ class Kernel:
     async def connect(self, connection: Connection, *, sender: str = "") -> Reply:
         """Routes a connection and returns the outcome. With `sender`, the client's node, a failure is recorded."""
         if connection.translated:  # The previous node has already chosen the endpoint.
-            return await self._deliver(connection, ())
+            return await self._deliver(connection, connection.source, ())
         if connection.destination.startswith("127.") and self._is_localhost_node_port(connection):
             connection = msgspec.structs.replace(connection, source=self.address, destination=self.address)
         verdict = self.evaluate(connection)
+        service = verdict.service.partition(":")[0]
         is_request = connection.trace or not connection.probing
-        is_counted = is_request and not connection.hidden and self._shared.traffic_reporter.wants(verdict.service)
+        is_counted = is_request and not connection.hidden and self._shared.traffic_reporter.wants(service)
         began_ns = self._sim.clock.now_ns()
         try:
             reply = await (self._apply_and_count if is_counted else self._apply)(connection, verdict)
@@ -197,7 +204,6 @@ class Kernel:
                 reply = self._timed_out(connection, verdict)
                 self._shared.attempts.note_connection(sender, connection, reply, entry=self.name)
             raise
-        service = verdict.service.partition(":")[0]
         if service and not reply.service and is_failure(reply):
             reply = msgspec.structs.replace(reply, service=service)
         if sender:
@@ -214,15 +220,13 @@ class Kernel:
 
     def _is_localhost_node_port(self, connection: Connection) -> bool:
         """Only in iptables mode does a node serve its node ports on 127.0.0.1 too."""
-        return self.config.mode == IPTABLES and any(
-            port.node_port == connection.port for _, port in self.rules().ports()
-        )
+        return self.config.mode == IPTABLES and bool(self.table.at("", connection.port, connection.protocol))
 
     async def _apply_and_count(self, connection: Connection, verdict: Verdict) -> Reply:
         service = verdict.service.partition(":")[0]
         entry = self.table.get(service)
         endpoint = entry.endpoint_at(verdict.address) if entry is not None else None
-        sender = "outside" if connection.arrived else self.name
+        sender = (self.routes.node_of(connection.source) or "outside") if connection.arrived else self.name
         pod = endpoint.pod if endpoint else ""
         node = endpoint.node if endpoint else ""
         path = Path(sender, service, pod, node, TIMED_OUT)
@@ -241,7 +245,7 @@ class Kernel:
         hops = self._rules_hop(connection, verdict) if connection.trace else ()
         if verdict.action in (REJECT, DROP):
             outcome = REFUSED if verdict.action == REJECT else LOST
-            return self._failed(connection, outcome, AT_SERVICE, _failure_reason(verdict), hops)
+            return self._failed(connection, outcome, AT_SERVICE, self._failure_reason(verdict), hops)
         if not connection.arrived:
             to = (verdict.address, verdict.port, connection.protocol)
             if why := self._shared.policies.denial_reason(EGRESS, connection.source, *to):
@@ -254,7 +258,7 @@ class Kernel:
             source=self.address if self._masquerades(connection, verdict) else connection.source,
             translated=verdict.was_translated,
         )
-        return await self._deliver(forwarded, hops)
+        return await self._deliver(forwarded, connection.source, hops)
 
     def _masquerades(self, connection: Connection, verdict: Verdict) -> bool:
         """Whether the source becomes this node's address. The CNI plugin does that for Pod traffic to another node."""
@@ -273,8 +277,12 @@ class Kernel:
             self.memory.commit(verdict, packet.source, now)
         return verdict
 
-    async def _deliver(self, connection: Connection, hops: tuple[Hop, ...]) -> Reply:
-        """Delivers a connection locally, or forwards it to the node that has its destination."""
+    async def _deliver(self, connection: Connection, client: str, hops: tuple[Hop, ...]) -> Reply:
+        """Delivers a connection locally, or forwards it to the node that has its destination.
+
+        `client` is the source before this node has masqueraded it. Local Pods' NetworkPolicies see that address,
+        because the kernel filters a packet before SNAT.
+        """
         if (connection.destination, connection.port) == self.routes.apiserver:
             return with_hops(await self._to_apiserver(connection), hops)
         if connection.destination == SITES_ADDRESS and connection.port in (80, 443):
@@ -283,8 +291,11 @@ class Kernel:
         if not node:
             return self._failed(connection, LOST, AT_ROUTE, f"no route leads to {connection.destination}", hops)
         if node == self.name:
-            if why := self._ingress_denial(connection):
-                return self._failed(connection, LOST, AT_INGRESS_POLICY, why, hops)
+            if connection.destination == self.address:
+                connection = self.map_host_port(connection)
+            if why := self._ingress_denial(connection, client):
+                denied = msgspec.structs.replace(connection, source=client)
+                return self._failed(denied, LOST, AT_INGRESS_POLICY, why, hops)
             if (response := self._health_check_reply(connection)) is not None:
                 return with_hops(response, hops)
             handler = self._sim.network.handler(containers_on(node))
@@ -297,7 +308,8 @@ class Kernel:
     def _health_check_reply(self, connection: Connection) -> Reply | None:
         """kube-proxy's response on one of its health check ports, or None if it does not listen on that port."""
         is_loopback = connection.destination.startswith("127.")
-        if not (is_loopback or connection.destination == self.address) or not self.has_kube_proxy:
+        is_local = is_loopback or connection.destination == self.address
+        if not is_local or connection.protocol != TCP or not self.has_kube_proxy:
             return None
         from kubesim.proxy import health
 
@@ -307,6 +319,10 @@ class Kernel:
             response = health.handle_metrics(self.config.mode, call)
         if response is None:
             return None
+        if connection.data is None:
+            return Reply(
+                CONNECTED, source=connection.source, address=self.address, port=connection.port, node=self.name
+            )
         hops = (Hop("answer", self.name, f"kube-proxy: HTTP {response.code}"),) if connection.trace else ()
         return Reply(
             NO_TLS if call.tls else ANSWERED,
@@ -320,24 +336,24 @@ class Kernel:
             hops=hops,
         )
 
-    def _ingress_denial(self, connection: Connection) -> str:
+    def _ingress_denial(self, connection: Connection, client: str) -> str:
         """Why NetworkPolicies deny this ingress connection, or "". A node can always reach its own Pods."""
-        if connection.source == self.address:
+        if client == self.address:
             return ""
         to = (connection.destination, connection.port, connection.protocol)
-        return self._shared.policies.denial_reason(INGRESS, connection.source, *to)
+        return self._shared.policies.denial_reason(INGRESS, client, *to)
 
     async def _forward(self, connection: Connection, node: str) -> Reply:
         network = self._sim.network
         here = kernel_of(self.name)
         there = kernel_of(node)
-        if not await cross(network, here, there, retransmit=not connection.probing):
+        if not await cross(network, here, there, connection):
             return self._failed(connection, LOST, AT_NETWORK, f"{node} is unreachable from {self.name}", ())
         handler = network.handler(there)
         if handler is None:
             return self._failed(connection, UNREACHABLE, AT_NETWORK, f"{node} is not a node of this cluster", ())
         reply: Reply = await handler(connection)
-        if not await cross(network, there, here, retransmit=not connection.probing):
+        if not await cross(network, there, here, connection):
             return self._failed(
                 connection, LOST, AT_NETWORK, f"the reply from {node} cannot reach {self.name}", reply.hops
             )
@@ -349,9 +365,8 @@ class Kernel:
         apiserver = self._shared.apiserver
         if apiserver is None or network.refuses(here, APISERVER):
             return self._failed(connection, REFUSED, AT_API_SERVER, "the API server is not listening", ())
-        retransmit = not connection.probing
         for way in ((here, APISERVER), (APISERVER, here)):
-            if not await cross(network, *way, retransmit=retransmit):
+            if not await cross(network, *way, connection):
                 return self._failed(connection, LOST, AT_API_SERVER, f"{way[1]} is unreachable from {way[0]}", ())
         hops = (Hop("node", APISERVER, "the API server"),) if connection.trace else ()
         reply = Reply(
@@ -393,6 +408,15 @@ class Kernel:
             hop=hop,
         )
 
+    def _failure_reason(self, verdict: Verdict) -> str:
+        last = verdict.hits[-1].rule if verdict.hits else ""
+        lacks_endpoints = verdict.action == REJECT or "has no local endpoints" in last or "@no-endpoint" in last
+        if not (verdict.service and lacks_endpoints):
+            return f"{verdict.action} by {last}"
+        if self.rules().has_endpoints(verdict.service):
+            return f"{verdict.service} has no endpoints on this node, and its policy is Local"
+        return f"{verdict.service} has no endpoints"
+
     def _rules_hop(self, connection: Connection, verdict: Verdict) -> tuple[Hop, ...]:
         """The matching rules of this node as a hop; none if no rule matched."""
         if not verdict.hits:
@@ -411,16 +435,16 @@ class Kernel:
         return (Hop("rules", self.name, text, details, facts),)
 
 
-async def cross(network: Network, source: str, target: str, *, retransmit: bool) -> bool:
-    """Sends a packet between two nodes and returns whether it arrived. With `retransmit`, a lost one is retried."""
-    if not retransmit and network.is_cut(source, target):
+async def cross(network: Network, source: str, target: str, connection: Connection) -> bool:
+    """Sends a packet of a connection between two nodes, and returns whether it arrived."""
+    if connection.probing and network.is_cut(source, target):
         return False  # A trace must not wait until a held link is released.
-    if await network.cross(source, target):
-        return True
-    for pause in SYN_RETRIES_SECONDS if retransmit else ():
-        await asyncio.sleep(pause)
+    if connection.probing or connection.protocol == UDP:  # Neither is retransmitted.
+        return await network.cross(source, target)
+    for timeout_seconds in SYN_TIMEOUTS_SECONDS:
         if await network.cross(source, target):
             return True
+        await asyncio.sleep(timeout_seconds)
     return False
 
 
@@ -446,12 +470,3 @@ def site_reply(connection: Connection) -> Reply:
 def with_hops(reply: Reply, hops: tuple[Hop, ...]) -> Reply:
     """Prepends hops to a reply's trace."""
     return msgspec.structs.replace(reply, hops=(*hops, *reply.hops)) if hops else reply
-
-
-def _failure_reason(verdict: Verdict) -> str:
-    last = verdict.hits[-1].rule if verdict.hits else ""
-    if "has no endpoints" in last or "no-endpoint" in last or (verdict.action == REJECT and verdict.service):
-        return f"{verdict.service} has no endpoints"
-    if "has no local endpoints" in last:
-        return f"{verdict.service} has no endpoints on this node, and its policy is Local"
-    return f"{verdict.action} by {last}"

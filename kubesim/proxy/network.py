@@ -79,6 +79,7 @@ class PodNetwork:
         """Removes a node permanently."""
         self.routes.remove(name)
         self.kernels.pop(name).detach()
+        self.rules_reporter.remove_node(name)
 
     def proxy_process(self, name: str) -> Process | None:
         """The kube-proxy process of a node, or None."""

@@ -2,7 +2,8 @@
 
 By default a Pod allows all traffic. Once a policy selects it for a direction, it is isolated in that direction: a
 connection is allowed only if a rule of one of the selecting policies allows it. Both ends are checked, egress at the
-source and ingress at the destination. Reply traffic is always allowed.
+source and ingress at the destination. Reply traffic is always allowed, and so are connections to a Pod from itself
+(`policy_agent.py`) and from its node (`kernel.py`).
 
 Upstream: the specification in k8s.io/api/networking/v1/types.go. In a real cluster the CNI plugin enforces it.
 """
@@ -104,9 +105,11 @@ def _named_ports(target: ConnectionEnd, name: str, protocol: str) -> list[int]:
     """The numbers of the destination Pod's container ports with this name."""
     if target.pod is None:
         return []
+    spec = target.pod["spec"]
+    sidecars = [each for each in spec.get("initContainers") or () if each.get("restartPolicy") == "Always"]
     return [
         port["containerPort"]
-        for container in target.pod["spec"].get("containers") or ()
+        for container in (*spec.get("containers", ()), *sidecars)
         for port in container.get("ports") or ()
         if port.get("name") == name and (port.get("protocol") or "TCP") == protocol
     ]

@@ -162,7 +162,7 @@ def _add_elements(
         if not has_external:
             add(NO_ENDPOINT_SERVICES, (ip, protocol, number), no_endpoints_verdict, port.name)
         if port.source_ranges and ip in port.load_balancer_ips:
-            add(FIREWALL_IPS, (ip, protocol, number), f"goto firewall-{base}", port.name)
+            add(FIREWALL_IPS, (ip, protocol, number), f"goto firewall-{base}")
     if port.node_port:
         key = (protocol, str(port.node_port))
         if categories.exist:

@@ -239,17 +239,17 @@ def _blocks(
     ports: Sequence[NftPort], node: ProxyNode, config: ProxyConfig, cluster_ips: Iterable[str]
 ) -> Iterator[Iterator[str]]:
     """Yields the lines of each set, map and chain."""
-    elements: dict[str, list[Element]] = {}
+    elements: dict[str, dict[tuple[str, ...], Element]] = {name: {} for name in MAPS}
     for port in ports:
         for element in port.elements:
-            elements.setdefault(element.map, []).append(element)
-    hairpins = sorted((connection for port in ports for connection in port.hairpins(node.name)), key=_order)
+            elements[element.map][element.key] = element
+    hairpins = sorted({connection for port in ports for connection in port.hairpins(node.name)}, key=_order)
     connection = "type ipv4_addr . ipv4_addr . inet_proto . inet_service"
     yield _set("hairpin-connections", connection, "service hairpin connections", hairpins)
     yield _set("cluster-ips", "type ipv4_addr", "Active ClusterIPs", cluster_ips, in_line=2)
     yield _set("nodeport-ips", "type ipv4_addr", "IPs that accept NodePort traffic", [node.address])
     for name, (type_, comment) in MAPS.items():
-        entries = sorted(elements.get(name, ()), key=lambda each: _order(" . ".join(each.key)))
+        entries = sorted(elements[name].values(), key=lambda each: _order(" . ".join(each.key)))
         yield _set(name, type_, comment, (each.text() for each in entries), kind="map")
     for port in ports:
         for name, seconds in port.affinity.items():

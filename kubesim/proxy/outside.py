@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
-from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -17,9 +16,6 @@ from kubesim.proxy.attempt_log import AttemptLog
 from kubesim.proxy.kernel import Kernel, cross, with_hops
 from kubesim.proxy.routes import OUTSIDE_ADDRESS, Routes
 from kubesim.sim import Network
-
-if TYPE_CHECKING:
-    from kubesim.proxy.rules import NodeRules
 
 OUTSIDE = "outside"
 
@@ -43,15 +39,15 @@ class Outside:
         here = kernel_of(OUTSIDE)
         there = kernel_of(node)
         arriving = msgspec.structs.replace(connection, arrived=True, source=connection.source or OUTSIDE_ADDRESS)
-        down = f"{node} does not respond: the node is down"
         try:
-            has_arrived = await cross(self._network, here, there, retransmit=not connection.probing)
+            is_open = await cross(self._network, here, there, connection)
+            is_open = is_open and await cross(self._network, there, here, connection)
         except asyncio.CancelledError:  # The client has stopped waiting.
-            if self._network.is_down(node):
-                self._failed(connection, AT_NETWORK, down)
+            if not self._network.connects(here, there):
+                self._unreachable(connection, node)
             raise
-        if not has_arrived:
-            return with_hops(self._failed(connection, AT_NETWORK, down), hops)
+        if not is_open or node not in self._kernels:  # The node may have been removed in the meantime.
+            return with_hops(self._unreachable(connection, node), hops)
         reply: Reply = await self._kernels[node].connect(arriving, sender=OUTSIDE)
         return with_hops(reply, hops)
 
@@ -65,17 +61,19 @@ class Outside:
         for node, kernel in self._kernels.items():
             if self._network.is_down(node):
                 continue
-            rules = kernel.rules()
             owned = [
                 (entry, port)
-                for entry, port in rules.table.at(address, connection.port, connection.protocol)
+                for entry, port in kernel.table.at(address, connection.port, connection.protocol)
                 if address in (*port.external_ips, *port.load_balancer_ips)
             ]
-            if owned and all(
-                not port.external_local or _has_local_endpoint(rules, node, port.name) for _, port in owned
-            ):
+            if owned and all(not port.external_local or entry.local_ready_endpoints(node) for entry, port in owned):
                 return node, f"is {owned[0][1].name}'s address, announced by {node}"
         return "", f"no route leads from outside to {address}"
+
+    def _unreachable(self, connection: Connection, node: str) -> Reply:
+        if self._network.is_down(node):
+            return self._failed(connection, AT_NETWORK, f"{node} does not respond: the node is down")
+        return self._failed(connection, AT_NETWORK, f"{node} is unreachable from outside")
 
     def _failed(self, connection: Connection, hop: str, reason: str) -> Reply:
         """Records that a connection was lost before it reached a node, and returns that outcome."""
@@ -92,13 +90,3 @@ class Outside:
         )
         self._attempts.note_connection(OUTSIDE, connection, reply)
         return reply
-
-
-def _has_local_endpoint(rules: NodeRules, node: str, name: str) -> bool:
-    """Whether the node has a ready local endpoint, which is what the health check node port reports."""
-    return any(
-        endpoint.ready and endpoint.node == node
-        for entry, port in rules.ports()
-        if port.name == name
-        for endpoint in entry.endpoints(port)
-    )

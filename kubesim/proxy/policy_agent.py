@@ -46,6 +46,8 @@ class PolicyAgent:
         """Why a connection is denied at the source (Egress) or the destination (Ingress), or "" if it is allowed."""
         if not len(self._policies) or self._pods is None:
             return ""
+        if source == target:  # A Pod cannot block access to itself.
+            return ""
         attempt = ConnectionAttempt(self._connection_end(source), self._connection_end(target), port, protocol)
         own = attempt.target if direction == INGRESS else attempt.source
         policies = sorted(self._policies.list(own.namespace), key=lambda stored: stored.name) if own.namespace else []

@@ -82,6 +82,11 @@ class RulesReporter:
             for key in was_stale:
                 self._sim.trace.emit(PROXY_CURRENT, **service_fields(key), by=f"kube-proxy/{node}", node=node)
 
+    def remove_node(self, node: str) -> None:
+        """Stops comparing the table of a node that has left the cluster."""
+        self._own.pop(node, None)
+        self._stale.pop(node, None)
+
     def _report_stale(self, changed: Object) -> None:
         """Reports the running nodes that have missed a change of a Service for the first time."""
         for node, own in self._own.items():
@@ -175,7 +180,7 @@ class TrafficReporter:
         self._timer: asyncio.TimerHandle | None = None
 
     def wants(self, service: str) -> bool:
-        """Whether requests to this Service are counted."""
+        """Whether requests to the Service "namespace/name" are counted."""
         details = self._sim.trace.details
         return bool(service) and (SERVICE_TRAFFIC in details or PACKET in details) and is_users_service(service)
 
@@ -187,7 +192,7 @@ class TrafficReporter:
             PACKET,
             **service_fields(path.service),
             node=node,
-            source="outside" if connection.arrived else connection.source,
+            source=path.sender if connection.arrived else connection.source,
             destination=connection.destination,
             endpoint=endpoint,
             endpoint_pod=path.pod,

@@ -68,7 +68,7 @@ class NodeRules:
         ports = list(self._ports(service))
         config = self.config
         if config.mode == IPTABLES:
-            count = sum(len(entry.endpoints(port)) for entry, port in ports)
+            count = sum(len(entry.endpoints(port)) for entry, port in self.ports())
             rules = (self._iptables(*each) for each in ports)
             return iptables_table.save(rules, comments=count <= LARGE_CLUSTER_ENDPOINTS)
         if config.mode == IPVS:
@@ -82,6 +82,13 @@ class NodeRules:
         return self._cached(
             "categories", entry, port, lambda: categorize_endpoints(entry.endpoints(port), port, self.node)
         )
+
+    def has_endpoints(self, name: str) -> bool:
+        """Whether the port "namespace/name:port" has a usable endpoint on any node."""
+        entry = self.table.get(name.partition(":")[0])
+        if entry is None:
+            return False
+        return any(self.categories(entry, port).exist for port in entry.ports if port.name == name)
 
     def ports(self) -> Iterable[EntryPort]:
         """Every port of every Service, sorted by name."""
@@ -116,7 +123,7 @@ class NodeRules:
             "ipvs",
             entry,
             port,
-            lambda: ipvs_rules_for_port(port, self.categories(entry, port), self.node),
+            lambda: ipvs_rules_for_port(port, entry.endpoints(port), self.categories(entry, port), self.node),
             is_per_node=True,
         )
 

@@ -51,6 +51,11 @@ class Entry:
         found: Endpoint | None = self.cache["by ip"].get(ip)
         return found
 
+    def local_ready_endpoints(self, node: str) -> int:
+        """The number of ready addresses on a node, on any port. The health check node port reports it."""
+        endpoints = (each for port in self.ports for each in self.endpoints(port))
+        return len({each.ip for each in endpoints if each.ready and each.node == node})
+
     def addresses(self) -> Iterator[tuple[Address, ServicePort]]:
         """Yields every address at which the Service receives traffic."""
         for port in self.ports:

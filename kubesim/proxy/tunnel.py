@@ -8,12 +8,13 @@ chosen at random, as a client chooses among the DNS records.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 
 import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.api.traffic import REFUSED, TCP, Connection, Reply
+from kubesim.proxy.endpoint import endpoints_of
 from kubesim.proxy.kernel import Kernel
 from kubesim.proxy.network import PodNetwork
 from kubesim.proxy.routes import OUTSIDE_ADDRESS
@@ -40,7 +41,8 @@ class ServiceTunnel:
             return Reply(REFUSED, reason="no node is running")
         cluster_ip = spec.get("clusterIP", "None")
         if cluster_ip == "None":
-            endpoints = list(ready_endpoints(slices, ports[0].get("name", "")))
+            found = endpoints_of(slices).get((ports[0].get("name", ""), TCP), ())
+            endpoints = [(each.ip, each.port) for each in found if each.ready]
             if not endpoints:
                 return Reply(REFUSED, reason=f"{name} has no endpoints")
             return await connect_from(kernels[0], connection, *self._random.choice(endpoints))
@@ -56,7 +58,7 @@ class ServiceTunnel:
 
 
 def entry_rank(kernel: Kernel, cluster_ip: str, port: int) -> tuple[bool, bool, bool]:
-    """Ranks a node: it has rules for the port, they are up to date, and a Local traffic policy finds an endpoint."""
+    """Ranks a node: it has rules for the port, a Local traffic policy finds an endpoint, and they are up to date."""
     rules = kernel.rules()
     found = rules.table.at(cluster_ip, port, TCP)
     if not found:
@@ -64,17 +66,7 @@ def entry_rank(kernel: Kernel, cluster_ip: str, port: int) -> tuple[bool, bool, 
     entry, service_port = found[0]
     is_local = service_port.external_local if service_port.node_port else service_port.internal_local
     satisfies_policy = not is_local or bool(rules.categories(entry, service_port).local)
-    return True, kernel.frozen_seconds is None, satisfies_policy
-
-
-def ready_endpoints(slices: Iterable[Object], port_name: str) -> Iterator[tuple[str, int]]:
-    """The address and target port of each ready endpoint in these EndpointSlices."""
-    for endpoint_slice in slices:
-        numbers = {port.get("name", ""): port.get("port") for port in endpoint_slice.get("ports") or ()}
-        number = numbers.get(port_name)
-        for endpoint in endpoint_slice.get("endpoints") or ():
-            if number and (endpoint.get("conditions") or {}).get("ready", True):
-                yield endpoint["addresses"][0], number
+    return True, satisfies_policy, kernel.is_current
 
 
 async def connect_from(kernel: Kernel, connection: Connection, address: str, port: int) -> Reply:

@@ -70,7 +70,7 @@ class PodPorts:
         if connection.destination == LOOPBACK:
             connection = msgspec.structs.replace(connection, loopback=True)
         if connection.destination in (self._address, LOOPBACK):
-            connection = self._by_host_port(connection)
+            connection = self.map_host_port(connection)
         uids = self._pods_at(connection.destination)
         if not uids and connection.destination != self._address:
             return self._without(connection, LOST, f"no Pod on {self._node} has the address {connection.destination}")
@@ -107,7 +107,7 @@ class PodPorts:
             return reply
         return self._without(connection, RESET, EXITED_FIRST)
 
-    def _by_host_port(self, connection: Connection) -> Connection:
+    def map_host_port(self, connection: Connection) -> Connection:
         """Redirects a connection to a `hostPort` to the Pod that declares it, like the CNI plugin portmap."""
         for uid in self._runtime.pods():
             status = self._runtime.pod_status(uid)

@@ -122,7 +122,7 @@ async def trace_packet(
     connection = Connection(
         sender.address, address, wanted.port, data=request, trace=True, probing=True, hidden=hidden, paths=paths
     )
-    reply = await send(cluster, sender, connection)
+    reply = await send(cluster, sender, with_loopback(sender, connection))
     taken = [_with_age(cluster, hop) for hop in reply.hops]
     hops = (*hops, *taken[:-1], *describe_certificate(cluster, reply, wanted.host), *taken[-1:])
     why = "" if reply.outcome in (ANSWERED, CONNECTED) else await explain_failure(cluster, reply)
@@ -162,6 +162,15 @@ async def look_up(
         )
     found: Addresses = await _kernel(cluster, sender.node).handle(question)  # type: ignore[assignment]
     return question, found
+
+
+def with_loopback(sender: Sender, connection: Connection) -> Connection:
+    """Addresses a connection to localhost to the sender itself. Any other is unchanged."""
+    if not connection.destination.startswith("127.") or sender.node == OUTSIDE:
+        return connection
+    has_own_network = sender.pod is not None and not _is_host(sender.pod)
+    address = sender.address if has_own_network else connection.destination
+    return msgspec.structs.replace(connection, source=address, destination=address, loopback=True)
 
 
 async def send(cluster: ObservedCluster, sender: Sender, connection: Connection) -> Reply:

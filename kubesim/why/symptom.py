@@ -24,7 +24,7 @@ from kubesim.why.attempts import Case, allowed_connection, describe_attempt, des
 from kubesim.why.attempts.connections import running_since
 from kubesim.why.attempts.explanation import DEFAULT_PORTS
 from kubesim.why.overload import current_overloads, describe_overload
-from kubesim.why.packet import Sender, Target, TraceError, describe_certificate, look_up, send, sender_of
+from kubesim.why.packet import Sender, Target, TraceError, describe_certificate, look_up, send, sender_of, with_loopback
 from kubesim.why.past import History
 from kubesim.why.statement import Statement
 
@@ -41,6 +41,7 @@ class Trial(NamedTuple):
     reply: Reply | None = None  # Of a connection that was accepted.
     is_rejected: bool = False  # Whether the server accepted the connection, but not the request.
     pods: tuple[str, ...] = ()  # The keys of the Pods that responded to a request.
+    policy_source: str = ""
 
 
 def parse_target(text: str) -> Target:
@@ -106,7 +107,15 @@ async def _try_connection(cluster: ObservedCluster, sender: Sender, text: str, t
     outcome = _describe_outcome(describe_sender(sender.node, pod), text, target, replies)
     is_rejected = first.code >= 400 or (bool(target.path) and first.outcome != ANSWERED)
     pods = dict.fromkeys(f"{each.namespace}/{each.pod}" for each in replies if each.pod and target.path)
-    return Trial(text, outcome=outcome, notes=tuple(notes), reply=first, is_rejected=is_rejected, pods=tuple(pods))
+    return Trial(
+        text,
+        outcome=outcome,
+        notes=tuple(notes),
+        reply=first,
+        is_rejected=is_rejected,
+        pods=tuple(pods),
+        policy_source=_policy_source(cluster, sender, first),
+    )
 
 
 def _running_sender(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
@@ -155,13 +164,15 @@ def _connection(sender: Sender, target: Target, address: str) -> Connection:
     is_default_port = target.port == DEFAULT_PORTS["https" if target.tls else "http"]
     headers = {"host": target.host if is_default_port else f"{target.host}:{target.port}", "accept": "*/*"}
     call = HttpCall(path=target.path, headers=headers, tls=target.tls, server_name=target.host) if target.path else None
-    is_loopback = address.startswith("127.") and sender.node != OUTSIDE
-    source = sender.address
-    if is_loopback and sender.pod is not None and not field(sender.pod.object, "spec.hostNetwork"):
-        address = source  # The Pod connects to itself.
-    elif is_loopback:
-        source = address
-    return Connection(source, address, target.port, data=call, loopback=is_loopback, probing=True, hidden=True)
+    return with_loopback(sender, Connection(sender.address, address, target.port, data=call, probing=True, hidden=True))
+
+
+def _policy_source(cluster: ObservedCluster, sender: Sender, reply: Reply) -> str:
+    """The client's address as NetworkPolicies saw it, which is before the server's node masqueraded it."""
+    routes = cluster.pod_network.routes
+    if reply.source != routes.address_of(reply.node):
+        return reply.source
+    return sender.address if sender.node in (OUTSIDE, reply.node) else routes.address_of(sender.node)
 
 
 def _describe_outcome(sender: str, text: str, target: Target, replies: list[Reply]) -> str:
@@ -190,7 +201,7 @@ def explain_trial(past: History, trial: Trial) -> Answer:
         reasons, _ = explain_attempt(past, Case(trial.attempt, past.now_ns), partial(blockers_of, past))
     elif trial.reply is not None:
         reasons = list(
-            map(Statement, allowed_connection(past, trial.reply.source, trial.reply.address, trial.reply.port))
+            map(Statement, allowed_connection(past, trial.policy_source, trial.reply.address, trial.reply.port))
         )
     if overload := describe_overload(past, _reached_pods(past, trial)):  # The trial has bypassed the request queue.
         now = f"A request to {trial.target} reaches a Pod, but may be slow or fail."

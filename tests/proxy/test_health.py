@@ -11,7 +11,10 @@ from kubesim.api.stored import Object
 from kubesim.api.traffic import Connection, HttpCall, Reply, kernel_of
 from kubesim.cluster import SimCluster
 from kubesim.proxy import ProxyConfig
-from kubesim.proxy.health import HEALTHZ_PORT
+from kubesim.proxy.health import HEALTHZ_PORT, handle_health_check
+from kubesim.proxy.table import Table
+
+from .conftest import rules, service, slice_of
 
 WEB: Object = {
     "apiVersion": "v1",
@@ -64,3 +67,31 @@ async def test_kube_proxy_is_healthy_while_it_runs(cluster: SimCluster) -> None:
     cluster.faults.crash("kube-proxy/node-1")
     await cluster.run_for(1)
     assert (await ask(cluster, "node-1", HEALTHZ_PORT, "/healthz")).outcome == "refused"
+
+
+def test_the_health_check_counts_the_endpoints_of_all_ports() -> None:
+    table = Table()
+    ports = [{"name": "unused", "port": 81}, {"name": "p80", "port": 80}]
+    web = service("a/web", "172.30.0.1", ports=ports, healthCheckNodePort=30000)
+    table.put("a/web", web, slice_of(("10.180.0.1", {"nodeName": "n1"})))
+    response = handle_health_check(rules(table), 30000, HttpCall(), "NOW")
+    assert response is not None
+    assert (response.code, response.body[-1:]) == (200, b"}")
+
+
+@pytest.mark.parametrize(("path", "eligible"), [("/healthz", '"nodeEligible":true,'), ("/livez", "")])
+def test_kube_proxy_reports_the_health_of_each_ip_family(path: str, eligible: str) -> None:
+    response = handle_health_check(rules(Table()), HEALTHZ_PORT, HttpCall(path=path), "NOW")
+    assert response is not None
+    assert response.body.decode() == (
+        f'{{"lastUpdated":"NOW","currentTime":"NOW",{eligible}"healthy":true,'
+        '"status":{"IPv4":{"lastUpdated":"NOW","healthy":true}}}'
+    )
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_health_port_accepts_a_tcp_connection_without_a_request(cluster: SimCluster) -> None:
+    kernel = cluster.pod_network.kernels["node-1"]
+    for protocol, outcome in (("TCP", "connected"), ("UDP", "refused")):
+        reply = await kernel.connect(Connection(kernel.address, kernel.address, HEALTHZ_PORT, protocol))
+        assert reply.outcome == outcome

@@ -10,6 +10,8 @@ from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, LOST, Connection, HttpCall, Reply, kernel_of
 from kubesim.cluster import SimCluster
+from kubesim.proxy.network_policy import ConnectionAttempt, ConnectionEnd, is_port_allowed
+from kubesim.why.packet import trace_packet
 
 pytestmark = pytest.mark.cluster(nodes=2)
 
@@ -131,3 +133,31 @@ async def test_policies_are_additive_and_deleting_them_ends_the_isolation(cluste
     await cluster.kubectl.run("delete networkpolicy deny allow-web")
     await cluster.settle()
     assert await outcomes(cluster) == {"default/web": ANSWERED, "other/guest": ANSWERED}
+
+
+async def test_a_pod_can_always_reach_itself(cluster: SimCluster) -> None:
+    await with_pods(cluster, policy("deny", policyTypes=["Ingress", "Egress"]))
+    for host in ("localhost", address(cluster, "default/db")):
+        assert "<title>Welcome to nginx!</title>" in await cluster.kubectl.run(f"exec db -- curl -sm 2 {host}")
+        assert (await trace_packet(cluster, "db", host)).pod == "default/db"
+
+
+@pytest.mark.parametrize("port", [30080, 8080])
+async def test_a_node_port_or_host_port_does_not_bypass_a_policy(cluster: SimCluster, port: int) -> None:
+    db = pod("db", "node-1", app="db")
+    db["spec"]["containers"][0]["ports"][0]["hostPort"] = 8080
+    await cluster.apply(db)
+    await cluster.kubectl.run("create service nodeport db --tcp=80 --node-port=30080")
+    for cidr, outcome in (("203.0.113.0/24", ANSWERED), ("198.51.100.0/24", LOST)):
+        await cluster.apply(policy("db", ingress=[{"from": [{"ipBlock": {"cidr": cidr}}], "ports": [{"port": 80}]}]))
+        await cluster.run_for(15)
+        assert (await trace_packet(cluster, "outside", f"node-1:{port}")).outcome == outcome
+        assert (await trace_packet(cluster, "node-1", f"node-1:{port}")).outcome == ANSWERED
+
+
+def test_a_named_port_can_belong_to_a_sidecar() -> None:
+    for restart_policy, is_allowed in (("Always", True), (None, False)):
+        container = {"restartPolicy": restart_policy, "ports": [{"name": "http", "containerPort": 80}]}
+        target = ConnectionEnd("10.244.1.2", {"spec": {"initContainers": [container]}})
+        attempt = ConnectionAttempt(ConnectionEnd("10.244.1.3"), target, 80, "TCP")
+        assert is_port_allowed({"ports": [{"port": "http"}]}, attempt) is is_allowed

@@ -89,3 +89,25 @@ def test_ipvs_applies_load_balancer_source_ranges_to_the_node_itself(send: Send)
     refused = send(node, NODE, "1.2.3.5")
     assert (refused.action, refused.hits[-1].chain) == (DROP, "KUBE-IPVS-OUT-FILTER")
     assert refused.hits[-1].rule in list(node.text())
+
+
+def test_services_that_share_a_pod_or_an_address_add_no_duplicate_entries() -> None:
+    table = Table()
+    for key, ip in (("a/one", "172.30.0.1"), ("a/two", "172.30.0.2")):
+        table.put(key, service(key, ip, externalIPs=["1.2.3.4"]), slice_of(("10.180.0.1", HERE)))
+    text = "\n".join([*rules(table, "nftables").text(), *rules(table, "ipvs").text()])
+    assert [text.count(each) for each in ("10.180.0.1 . 10.180.0.1", "1.2.3.4 . tcp", "1.2.3.4:80 rr")] == [1, 1, 1]
+
+
+def test_the_elements_of_the_firewall_map_have_no_comment() -> None:
+    table = Table()
+    table.put("a/web", service("a/web", "172.30.0.1", balancer="1.2.3.4", loadBalancerSourceRanges=["5.0.0.0/8"]), {})
+    assert "1.2.3.4 . tcp . 80 : goto firewall-" in "\n".join(rules(table, "nftables").text())
+
+
+def test_the_ipvs_hairpin_set_includes_endpoints_that_are_not_ready() -> None:
+    table = Table()
+    table.put(
+        "a/web", service("a/web", "172.30.0.1"), slice_of(("10.180.0.1", HERE | {"conditions": {"ready": False}}))
+    )
+    assert "add KUBE-LOOP-BACK 10.180.0.1,tcp:80,10.180.0.1" in rules(table, "ipvs").text()

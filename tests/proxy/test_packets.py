@@ -212,3 +212,41 @@ def test_an_endpoint_without_the_serving_condition_is_serving(send: Send) -> Non
     terminating = ("10.180.0.1", {"conditions": {"ready": False, "terminating": True}})
     table.put("a/web", service("a/web", "172.30.0.1"), slice_of(terminating))
     assert send(rules(table), POD, "172.30.0.1").address == "10.180.0.1"
+
+
+def test_a_duplicate_endpoint_that_is_terminating_is_ignored(send: Send) -> None:
+    """A new Pod can get the address of a terminating one."""
+    new = ("10.180.0.1", {"conditions": {"ready": False, "serving": False}})
+    old = ("10.180.0.1", {"conditions": {"ready": False, "serving": True, "terminating": True}})
+    for endpoints in ((old, new), (new, old)):
+        table = Table()
+        table.put("a/web", service("a/web", "172.30.0.1"), slice_of(*endpoints))
+        assert send(rules(table), POD, "172.30.0.1").action == REJECT
+
+
+@in_every_mode
+def test_a_node_address_as_external_ip_leaves_its_other_ports_open(mode: str, send: Send) -> None:
+    table = Table()
+    table.put("a/web", service("a/web", "172.30.0.1", externalIPs=[NODE]), slice_of("10.180.0.1"))
+    assert send(rules(table, mode), OUTSIDE, NODE).address == "10.180.0.1"
+    assert send(rules(table, mode), OUTSIDE, NODE, 10256).action == ACCEPT
+    assert f"add KUBE-IPVS-IPS {NODE}" not in rules(table, mode).text()
+
+
+def test_ipvs_falls_back_to_all_endpoints_if_a_service_has_a_node_port(send: Send) -> None:
+    table = Table()
+    local = service("a/web", "172.30.0.1", node_port=30080, internalTrafficPolicy="Local")
+    table.put("a/web", local, slice_of(("10.180.0.2", THERE)))
+    assert send(rules(table, "ipvs"), POD, "172.30.0.1").address == "10.180.0.2"
+
+
+def test_the_rules_of_one_service_in_a_large_cluster_have_no_endpoint_comments() -> None:
+    table = balanced()
+    assert any(" -> " in line for line in rules(table).text("a/web"))
+    table.put("a/db", service("a/db", "172.30.0.9"), slice_of(*(f"10.9.{n // 100}.{n % 100}" for n in range(999))))
+    assert not any(" -> " in line for line in rules(table).text("a/web"))
+
+
+def test_an_unknown_proxy_mode_is_rejected() -> None:
+    with pytest.raises(ValueError, match="iptables, ipvs, nftables"):
+        rules(Table(), "IPVS")

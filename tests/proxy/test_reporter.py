@@ -5,7 +5,7 @@ from collections import Counter
 
 import pytest
 
-from kubesim.api.traffic import PROXY_RULES, SERVICE_TRAFFIC
+from kubesim.api.traffic import PROXY_RULES, PROXY_STALE, SERVICE_TRAFFIC
 from kubesim.proxy.reporter import PATHS_MAX, Path, bounded_paths
 from kubesim.why.packet import trace_packet
 from tests.proxy.test_stale_proxies import ask, serve
@@ -80,3 +80,28 @@ async def test_a_hidden_packet_is_not_counted(cluster):
 def test_too_many_paths_are_merged_without_losing_requests():
     counts = Counter({Path("outside", "default/web", f"web-{n}", f"node-{n}", ""): 2 for n in range(PATHS_MAX + 1)})
     assert bounded_paths(counts) == [["", "default/web", "", "", "", 2 * (PATHS_MAX + 1)]]
+
+
+async def test_requests_to_the_api_server_are_not_counted(cluster):
+    cluster.sim.trace.enable_details([SERVICE_TRAFFIC])
+    await ask(cluster, "node-1", "10.96.0.1", 443)
+    await cluster.run_for(1)
+    assert reported(cluster, SERVICE_TRAFFIC) == []
+
+
+async def test_a_request_from_another_node_to_a_node_port_is_not_external(cluster):
+    await cluster.kubectl.run("create service nodeport web --tcp=80 --node-port=30080")
+    await cluster.run_for(2)
+    cluster.sim.trace.enable_details([SERVICE_TRAFFIC])
+    for sender in ("node-1", "outside"):
+        await trace_packet(cluster, sender, "node-2:30080")
+    await cluster.run_for(1)
+    assert [path[0] for path in reported(cluster, SERVICE_TRAFFIC)[-1]["paths"]] == ["node-1", "outside"]
+
+
+async def test_a_removed_node_is_not_reported_as_stale(cluster):
+    cluster.sim.trace.enable_details([PROXY_RULES, PROXY_STALE])
+    cluster.faults.crash("kube-proxy/node-2")
+    await cluster.remove_node("node-3")
+    await serve(cluster, replicas=0)
+    assert [each["node"] for each in reported(cluster, PROXY_STALE)] == ["node-2"]

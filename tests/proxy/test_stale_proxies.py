@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 
-from kubesim.api.resources import PODS
+from kubesim.api.resources import PODS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, LOST, REFUSED, Connection, HttpCall, Reply, kernel_of
 from kubesim.cluster import SimCluster
+from kubesim.proxy import MODES, ProxyConfig
+from kubesim.proxy.tunnel import ServiceTunnel
+from kubesim.why.packet import trace_packet
 
 WEB: Object = {
     "apiVersion": "v1",
@@ -17,10 +22,10 @@ WEB: Object = {
 }
 
 
-async def serve(cluster: SimCluster, replicas: int = 2) -> None:
+async def serve(cluster: SimCluster, replicas: int = 2, **spec: str) -> None:
     """A Deployment of web servers behind a Service, known to all nodes."""
     await cluster.kubectl.run(f"create deployment web --image=nginx --replicas={replicas}")
-    await cluster.apply(WEB)
+    await cluster.apply(WEB | {"spec": WEB["spec"] | spec})
     await cluster.run_for(15)
 
 
@@ -134,6 +139,53 @@ async def test_removing_a_node_removes_its_routes(cluster: SimCluster) -> None:
     await cluster.remove_node("node-3")
     assert cluster.pod_network.routes.node_of("10.244.3.5") == ""
     assert (await ask(cluster, "node-1", "10.244.3.5")).outcome == LOST
+
+
+@pytest.mark.parametrize(
+    "mode", [pytest.param(mode, marks=pytest.mark.cluster(nodes=2, proxy=ProxyConfig(mode))) for mode in MODES]
+)
+async def test_a_failure_names_the_local_traffic_policy(cluster: SimCluster, mode: str) -> None:
+    await serve(cluster, replicas=1, internalTrafficPolicy="Local")
+    reasons = {(await ask(cluster, node)).reason for node in ("node-1", "node-2")}
+    assert reasons == {"", "default/web has no endpoints on this node, and its policy is Local"}, mode
+
+
+async def test_a_tunnel_enters_at_a_stale_node_if_only_that_has_a_local_endpoint(cluster: SimCluster) -> None:
+    await serve(cluster, replicas=1, internalTrafficPolicy="Local")
+    cluster.faults.crash(f"kube-proxy/{cluster.all(PODS)[0].object['spec']['nodeName']}")
+    await cluster.run_for(1)
+    service = await cluster.client.get(SERVICES, "web", "default")
+    tunnel = ServiceTunnel(cluster.sim, cluster.pod_network)
+    assert (await tunnel.connect(service.object, [], Connection("", "", 80, data=HttpCall()))).outcome == ANSWERED
+
+
+@pytest.mark.parametrize("link", [("outside", "node-1"), ("node-1", "outside")])
+async def test_an_external_client_needs_both_directions_of_a_link(cluster: SimCluster, link: tuple[str, str]) -> None:
+    assert (await trace_packet(cluster, "outside", "node-1:10256")).arrived
+    cluster.sim.network.link(*link).partitioned = True
+    trace = await trace_packet(cluster, "outside", "node-1:10256")
+    assert trace.verdict == "no response: node-1 is unreachable from outside"
+
+
+async def test_an_external_connection_to_a_node_that_is_removed_is_lost(cluster: SimCluster) -> None:
+    connection = Connection("", cluster.pod_network.kernels["node-3"].address, 80)
+    cluster.faults.crash("node-3")
+    waiting = asyncio.create_task(cluster.pod_network.outside.connect(connection))
+    await cluster.run_for(2)
+    await cluster.remove_node("node-3")
+    assert (await waiting).outcome == LOST
+
+
+@pytest.mark.parametrize(
+    ("protocol", "seconds", "outcome"), [("TCP", 62, REFUSED), ("TCP", 64, LOST), ("UDP", 2, LOST)]
+)
+async def test_a_syn_is_retransmitted_six_times_and_a_datagram_never(
+    cluster: SimCluster, protocol: str, seconds: int, outcome: str
+) -> None:
+    here, there, _ = cluster.pod_network.kernels.values()
+    cluster.faults.partition(here.name, there.name)
+    cluster.sim.loop.call_later(seconds, cluster.faults.repair, here.name, there.name)
+    assert (await here.connect(Connection(here.address, there.address, 81, protocol))).outcome == outcome
 
 
 def named(name: str) -> Object:

@@ -369,3 +369,12 @@ async def test_a_memory_limit_in_thousandths_is_blamed_instead_of_the_node(clust
     answer = await explain_object(cluster, {"object": "web"})
     stated(answer, "kubelet.pod.sandbox-oom-killed")
     assert answer["summary"]["remedies"][0].startswith("Raise resources.limits.memory")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_request_to_a_node_port_or_to_localhost_is_not_explained_as_traffic_from_the_node(cluster):
+    spec = {"podSelector": {}, "ingress": [{"from": [{"ipBlock": {"cidr": "203.0.113.0/24"}}]}]}
+    expose = "create service nodeport web --tcp=80 --node-port=30080"
+    await prepare(cluster, {"NetworkPolicy/open": spec}, "delete service web", expose, addons=())
+    assert "NetworkPolicy open allows" in str(await try_symptom(cluster, "http://192.168.49.2:30080/", "outside"))
+    assert "to itself" in str(await try_symptom(cluster, "http://localhost/", "bystander"))

@@ -23,6 +23,7 @@ from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message, M
 from kubesim.presentation.picture.entries import app_of, by_number, has_terminated, is_of_system, short, slice_of
 from kubesim.presentation.picture.pods import OTHER_WORKLOAD
 from kubesim.presentation.picture.services import service_entry
+from kubesim.proxy.packet import number_of
 from kubesim.sim import Record
 
 ENDPOINTS_MAX = 4
@@ -356,7 +357,7 @@ class ServiceFigure(Figure):
             is_sender = ip_of(pod) == source if source else key not in backends and ip_of(pod)
             if is_sender and node_of(pod) == f"Node {node}" and not has_terminated(pod):
                 return replace(self.cluster.pod_view(key), colour=OTHER_WORKLOAD), app_of(pod)[0]
-        return None, "outside" if source == "outside" else source and "local client"
+        return None, "local client" if number_of(source) >= 0 else source  # Another node, or "outside".
 
     def _proxy_state(self, node: str) -> str:
         cluster = self.cluster

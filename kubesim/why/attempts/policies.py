@@ -100,6 +100,9 @@ def allowed_connection(past: History, source: str, address: str, port: int) -> I
             union = " Policies only add to what is allowed, so no other one can deny it." * (len(policies) > 1)
             name = allowing[0]["metadata"]["name"]
             yield f"NetworkPolicy {name} allows this {direction.lower()} traffic of {_describe_end(own)}.{union}"
+        elif policies and source == address:
+            yield f"NetworkPolicies do not block traffic from {_describe_end(own)} to itself."
+            return
         elif policies:
             yield f"NetworkPolicies do not block traffic from the node of {_describe_end(own)}."
         elif any(direction in each.object["spec"].get("policyTypes", ()) for each in existing):
