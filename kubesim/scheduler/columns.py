@@ -139,10 +139,8 @@ def _is_cacheable(plugin: Plugin) -> bool:
     """Whether columns can hold the plugin's results. The fast path fills no cycle state for other extension points."""
     if is_built_in(plugin):
         return plugin.node_local
-    if (
-        isinstance(plugin, ScorePlugin)
-        and plugin.scale is not Scale.OWN
-        and type(plugin).normalize is not ScorePlugin.normalize
-    ):
+    if not plugin.node_local or isinstance(plugin, OTHER_POINTS):
         return False
-    return plugin.node_local and not isinstance(plugin, OTHER_POINTS)
+    if isinstance(plugin, ScorePlugin) and plugin.scale is not Scale.OWN:  # The columns would not call `normalize`.
+        return type(plugin).normalize is ScorePlugin.normalize
+    return True

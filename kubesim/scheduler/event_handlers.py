@@ -116,8 +116,11 @@ class EventHandlers:
         """Handles an update of a Pod, which may have become assigned or terminal."""
         if is_assigned(new):
             self._update_assigned_pod_in_cache(new, was_assigned=is_assigned(old))
-        elif is_assigned(old) or not self._responsible_for_pod(new):
+        elif not self._responsible_for_pod(new):
             self.pod_deleted(old)
+        elif is_assigned(old):  # An etcd restore has undone the binding. A real scheduler exits and is restarted.
+            self.pod_deleted(old)
+            self.pod_added(new)
         else:
             self._update_pod_in_scheduling_queue(old, new)
 

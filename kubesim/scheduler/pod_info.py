@@ -104,7 +104,7 @@ class PodInfo:
 
     @property
     def nominated_node_name(self) -> str:
-        """The Pod's `status.nominatedNodeName`: the node on which it preempted other Pods, or ""."""
+        """The Pod's `status.nominatedNodeName`: where it has preempted Pods or waits to be bound, or ""."""
         status = self.stored.object.get("status")
         if not status:
             return ""

@@ -65,3 +65,4 @@ def test_only_label_and_request_changes_of_an_assigned_pod_are_events(info: Call
 
 def test_uncordoning_counts_as_a_taint_change(node: Callable[..., Stored]) -> None:
     assert node_changes(node("n", unschedulable=True).view(Node), node("n").view(Node)) == [ClusterEvent.NODE_TAINT]
+    assert node_changes(node("n").view(Node), node("n", unschedulable=True).view(Node)) == []

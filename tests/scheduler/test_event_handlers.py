@@ -138,3 +138,13 @@ async def test_a_resized_pod_keeps_its_resources_until_the_kubelet_releases_them
         parts.handlers.pod_updated(old, new)
         assert parts.cache.nodes["n1"].requested == {"cpu": counted}
         old = new
+
+
+async def test_a_pod_that_loses_its_node_in_an_etcd_restore_is_queued_again(
+    sim: Simulation, make_parts: Any, pod: Callable[..., Stored]
+) -> None:
+    parts = make_parts(sim)
+    bound = pod(node="n1", revision=2)
+    parts.handlers.pod_added(bound)
+    parts.handlers.pod_updated(bound, pod())
+    assert parts.state == (True, "")

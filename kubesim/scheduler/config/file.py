@@ -57,7 +57,7 @@ def read_configuration(path: Path, consent: Consent = TRUSTED) -> SchedulerConfi
     except UnicodeDecodeError as error:
         raise ConfigurationError([f"{path} cannot be read: {error}"]) from None
     try:
-        document = go_yaml.load(text, go_yaml.StrictLoader)
+        document = next(go_yaml.load_all(text, go_yaml.StrictLoader), None)  # Later documents are ignored.
     except (yaml.YAMLError, ValueError) as error:
         raise ConfigurationError([f"{path} is not valid YAML: {' '.join(str(error).split())}"]) from None
     try:

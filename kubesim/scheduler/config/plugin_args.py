@@ -3,6 +3,9 @@
 `bindTimeoutSeconds` becomes `bind_timeout_seconds`. A custom plugin accepts the arguments for which its constructor has
 parameters.
 
+Unlike upstream, arguments for a built-in plugin that takes none are an error, and those for a removed plugin such as
+EBSLimits are ignored.
+
 Upstream: pkg/scheduler/apis/config/types_pluginargs.go and validation/validation_pluginargs.go.
 """
 

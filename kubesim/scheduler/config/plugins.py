@@ -186,7 +186,11 @@ def choose_plugins(problems: Problems, path: str, given: Any, finder: PluginFind
         chosen = _at_point(kind, sets[point], multi)
         points[point] = tuple(each.name for each in chosen)
         for each in chosen:
-            makers[each.name] = each.make
+            known = makers.get(each.name, each.make)  # One instance serves all points, so a subclass replaces its base.
+            if issubclass(each.make, known):
+                makers[each.name] = each.make
+            elif not issubclass(known, each.make):
+                problems.invalid(join(path, point), each.name, "two plugins have this name")
             if point == "score":
                 weights[each.name] = each.weight or 1
     for point, what in (("queueSort", "queue sort"), ("bind", "bind")):

@@ -319,7 +319,6 @@ ERROR_TEMPLATES = {
     f"it should in the range of [{SCORE_MIN}, {SCORE_MAX}] after normalizing",
     "AddPod": 'running AddPod on PreFilter plugin "{plugin}": {why}',
     "RemovePod": 'running RemovePod on PreFilter plugin "{plugin}": {why}',
-    "Wait": "waiting on permit for pod: {why}",
 }
 
 

@@ -18,7 +18,7 @@ from functools import partial
 from typing import Any
 
 from kubesim.scheduler.extenders.extender import NAME as EXTENDER
-from kubesim.scheduler.framework.cluster_event import ClusterEvent, Hint, build_queueing_hint_map, was_edited
+from kubesim.scheduler.framework.cluster_event import ClusterEvent, Hint, all_events, build_queueing_hint_map
 from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.framework.status import SUCCESS, Status, unresolvable
 from kubesim.scheduler.plugins.pod_volumes import OWN_CLAIM_HINTS
@@ -63,6 +63,10 @@ class SchedulingQueue:
         self.nominator = Nominator() if nominator is None else nominator
         self._frameworks = frameworks
         self._registered = {profile: framework.hints() for profile, framework in frameworks.items()}
+        if has_extenders:  # Any event may change an extender's result.
+            for hints in self._registered.values():
+                for each in all_events():
+                    hints.setdefault(each.event, {})[EXTENDER] = [each.hint]
         self._hints = {profile: build_queueing_hint_map(hints) for profile, hints in self._registered.items()}
         self._listeners: dict[ClusterEvent, list[dict[str, list[Hint]]]] = {
             event: listeners
@@ -74,7 +78,6 @@ class SchedulingQueue:
         self._backoff = BackoffQueue(
             sim.clock.unix_ns, self._sort_key, initial_ns=initial_backoff_ns, max_ns=max_backoff_ns
         )
-        self._has_extenders = has_extenders  # Any event may change an extender's result.
         self._unschedulable = UnschedulablePods()
         self._in_flight = InFlight()
         self._waiter: asyncio.Future[None] | None = None
@@ -213,7 +216,7 @@ class SchedulingQueue:
 
     def _may_affect_any_pod(self, event: ClusterEvent, rejection: Rejection) -> bool:
         """Whether the event may requeue Pods with this rejection, apart from the users of a PVC that has changed."""
-        if not rejection.plugins or EXTENDER in rejection.plugins:
+        if not rejection.plugins:
             return True
         plugins = self._hints[rejection.profile].get(event, {})
         hints = [hint for rejector in rejection.plugins for hint in plugins.get(rejector, ())]
@@ -221,8 +224,6 @@ class SchedulingQueue:
 
     def _is_pod_worth_requeuing(self, queued: QueuedPod, event: ClusterEvent, old: Any, new: Any) -> bool:
         """Whether a queueing hint of a plugin that rejected the Pod asks for a retry."""
-        if self._has_extenders and EXTENDER in queued.unschedulable_plugins:
-            return event is not ClusterEvent.POD_UPDATE or was_edited(queued.info, old, new)
         if not queued.was_rejected:
             return True
         return self._run_hints(queued, (*queued.unschedulable_plugins, *queued.pending_plugins), event, old, new)

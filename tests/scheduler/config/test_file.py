@@ -284,3 +284,20 @@ def test_the_defaults_of_a_real_scheduler_are_accepted_and_equal_ours() -> None:
     for each in (written, profile(json.dumps(by_point))):
         assert each.points == default.points
         assert [row.weight for row in each.plugins] == [row.weight for row in default.plugins]
+
+
+def test_only_the_first_yaml_document_is_read(tmp_path: Path) -> None:
+    (tmp_path / "config.yaml").write_text(f"{HEAD}podMaxBackoffSeconds: 20\n---\n")
+    assert read_configuration(tmp_path / "config.yaml").pod_max_backoff_seconds == 20
+
+
+def test_a_subclass_replaces_a_default_plugin_at_all_extension_points(tmp_path: Path) -> None:
+    source = "from kubesim.scheduler.plugins.node_affinity import NodeAffinity\nclass Strict(NodeAffinity): pass"
+    made = custom(tmp_path, "plugins: {filter: {enabled: [{name: 'own.py:Strict'}]}}", source)
+    assert type(made.filters[0]).__name__ == "Strict"
+
+
+def test_two_unrelated_plugins_cannot_have_the_same_name(tmp_path: Path) -> None:
+    source = OWN + "class Other(FewestPods):\n  name = 'NodePorts'"
+    with pytest.raises(ConfigurationError, match='score: Invalid value: "NodePorts": two plugins have this name'):
+        custom(tmp_path, "plugins: {score: {enabled: [{name: 'own.py:Other'}]}}", source)

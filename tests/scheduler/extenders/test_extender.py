@@ -11,7 +11,7 @@ import pytest
 from aiohttp import web
 from msgspec.structs import replace
 
-from kubesim.api.resources import EVENTS, PODS
+from kubesim.api.resources import EVENTS, NODES, PODS
 from kubesim.cluster import SimCluster
 from kubesim.scheduler import ConfigurationError, SchedulerConfiguration
 from kubesim.scheduler.config.file import parse_configuration
@@ -342,3 +342,14 @@ async def test_the_annotations_of_an_attempt_do_not_retry_a_pod_that_an_extender
         await cluster.apply(pod())
         await cluster.run_for(1)
         assert len(answers.asked) == 1
+
+
+async def test_a_node_annotation_retries_a_pod_that_an_extender_rejected() -> None:
+    answers = Answers(filter=keep())
+    async with SimCluster(1, scheduler=config(answers)) as cluster:
+        await cluster.apply(pod())
+        await cluster.run_for(1)
+        answers.answers["filter"] = keep("node-1")
+        await cluster.client.merge_patch(NODES, "node-1", {"metadata": {"annotations": {"free-gpus": "1"}}})
+        await cluster.run_for(1)
+        assert node_of(cluster) == "node-1"
