@@ -17,7 +17,12 @@ from kubesim.sim import DecisionRecord, Effect, subject_name
 API_CLIENTS = ("kubesim.controllers", "kubesim.scheduler", "kubesim.addons", "kubesim.apiserver")
 KUBELET_WRITES = ("kubelet.static.recreate-mirror",)
 # In these tables, an entry matches the start of a rule's identifier.
-MAY_WRITE_NOTHING = ("cluster-autoscaler.scale-", "namespace.content.", "node.no-execute.re")
+MAY_WRITE_NOTHING = (
+    "cluster-autoscaler.scale-",
+    "namespace.content.",
+    "node.no-execute.re",
+    "preemption.victim.requeued",
+)
 RECORDED_AFTER_WRITE = ("deployment.replica-set.",)
 # These take several writes, such as a condition and then the deletion. Only the last one counts.
 POD_DELETIONS = ("taint-eviction.", "preemption.victim.", "pod-gc.", "eviction.", "cluster-autoscaler.drain.")

@@ -39,6 +39,7 @@ SPREAD = [
     {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {"matchLabels": APP}}
 ]
 DISK = [{"name": "data", "gcePersistentDisk": {"pdName": "disk"}}]
+EPHEMERAL = [{"name": "tmp", "ephemeral": {"volumeClaimTemplate": {}}}]
 CLAIM = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
 
 
@@ -71,6 +72,7 @@ def diagnose(sim, world, pod):
         ("scheduler.volume", {}, {"volumes": DISK}, {"volumes": DISK}, "two Pods cannot share"),
         ("scheduler.no-such-node", {}, {}, {"affinity": named_node("gone")}, "NodeAffinity"),
         ("scheduler.pvc-missing", {}, {}, {"volumes": CLAIM}, "data"),
+        ("scheduler.pre-filter", {}, {}, {"volumes": EPHEMERAL}, "web-tmp"),
     ],
 )
 async def test_each_kind_of_rejection_has_its_rule(sim, rule, node, running, pending, words):

@@ -15,6 +15,8 @@ from kubesim.scheduler.framework.interface import PermitPlugin
 from kubesim.scheduler.framework.status import SUCCESS, WAIT, Status
 from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
 from kubesim.sim import Simulation, Tasks
+from kubesim.why import ClusterHistory, why
+from tests.decided import deciding
 from tests.scheduler.conftest import make_node, make_pod
 from tests.scheduler.extenders.test_extender import Answers, config, keep
 from tests.scheduler.test_scheduler import bench
@@ -108,6 +110,8 @@ async def assert_low_is_preempted_in_memory(cluster: SimCluster, error: str) -> 
     ((_, message),) = seen(cluster, "Preempted")
     assert message.endswith("on node node-1 (in kube-scheduler memory).")
     assert ("low", error) in seen(cluster, "FailedScheduling")
+    deciding(cluster.sim, "Pod default/low", "preemption.victim.requeued", preemptor="high")
+    assert "tried to delete" not in " ".join(why(ClusterHistory(cluster), PODS, "default/low").said)
 
 
 @pytest.mark.cluster(nodes=1, seed=1)
@@ -173,3 +177,24 @@ async def test_a_preemption_that_a_lost_lease_interrupted_is_retried(sim: Simula
         connected.set()
         await asyncio.sleep(20)
         assert await cluster.nodes_of("high") == ["n1"]
+
+
+@pytest.mark.cluster(nodes=1, seed=1)
+async def test_a_victim_that_cannot_be_deleted_does_not_stop_the_clock(cluster: SimCluster) -> None:
+    head = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": "keep"}}
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["DELETE"], "resources": ["pods"]}
+    policy = {"matchConstraints": {"resourceRules": [rule]}, "validations": [{"expression": "false"}]}
+    binding = {"policyName": "keep", "validationActions": ["Deny"]}
+    await fill(
+        cluster,
+        pod("low", "1500m", "low"),
+        head | {"kind": "ValidatingAdmissionPolicy", "spec": policy},
+        head | {"kind": "ValidatingAdmissionPolicyBinding", "spec": binding},
+    )
+    await cluster.apply(pod("high", "1500m", "high"))
+    await cluster.run_for(2.5)
+    assert sum(record.event == "preemption_failed" for record in cluster.sim.trace.records) == 3
+    assert "failed expression" in " ".join(why(ClusterHistory(cluster), PODS, "default/high").said)
+    await cluster.kubectl.run("delete validatingadmissionpolicybinding keep")
+    await cluster.run_for(5)
+    assert [(each.name, each.object["spec"]["nodeName"]) for each in cluster.all(PODS)] == [("high", "node-1")]

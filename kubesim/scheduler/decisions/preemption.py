@@ -143,6 +143,14 @@ VICTIM_DESPITE_PDB = Rule(
     remedy="A PDB cannot prevent this. Give the Pod a priority of at least {preemptor_priority}, or add capacity.",
     controlled_by="spec.priorityClassName",
 )
+VICTIM_REQUEUED = Rule(
+    "preemption.victim.requeued",
+    Effect.ACTS,
+    brief="preempted by {preemptor} before its binding, and requeued",
+    text="The scheduler cancelled the binding of Pod {name} (priority {priority}) to make room on {node} for Pod "
+    "{preemptor} (priority {preemptor_priority}). Preemption requeues a victim that is not bound yet.",
+    controlled_by="spec.priorityClassName",
+)
 VICTIM_OF_PLUGIN = Rule(
     "preemption.victim.custom",
     Effect.ACTS,

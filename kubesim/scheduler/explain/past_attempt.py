@@ -29,6 +29,7 @@ from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Diagnosis, Handle
 from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.framework.status import SUCCESS
+from kubesim.scheduler.plugins.volume_binding import VolumeBinding
 from kubesim.scheduler.pod_info import PodInfo, PodShapes, profile_of
 from kubesim.scheduler.preemption.candidates import DryRun
 from kubesim.scheduler.queue.nominator import Nominator
@@ -80,11 +81,11 @@ class PastAttempt:
     def fill(self, listed: Mapping[Resource, Sequence[Stored]], earlier: Sequence[Record]) -> None:
         """Fills the cache. The `earlier` attempts provide what was only in the scheduler's memory.
 
-        That is the order of the nodes, assumed Pods, nominations that were not stored yet, and the order of each node's
-        Pods, which matters when preemption chooses between otherwise equal Pods.
+        That is the order of the nodes, assumed Pods and volumes, nominations that were not stored yet, and the order of
+        each node's Pods, which matters when preemption chooses between otherwise equal Pods.
         """
         last = {record.fields["uid"]: record for record in earlier}
-        nominations = {uid: record for uid, record in last.items() if "nominated" in record.fields}
+        nominations = {uid: record for uid, record in last.items() if _sets_nomination(record)}
         placed = _selected_nodes(earlier)
         for resource, items in listed.items():
             if resource in self._informers:
@@ -100,10 +101,12 @@ class PastAttempt:
             if place:
                 self._cache.add_pod(pod, place)
             elif (attempt := nominations.get(pod.uid)) is not None and attempt.after >= stored.revision:
-                self._nominator.nominate(pod, attempt.fields["nominated"])
+                self._nominator.nominate(pod, attempt.fields.get("nominated", ""))
             else:
                 self._nominator.add_from_status(pod)
         self._cache.update_snapshot(self._snapshot)
+        for uid, node_name in placed.items():
+            self._assume_volumes(uid, node_name)
 
     def table(self, listed: Mapping[Resource, Sequence[Stored]]) -> dict[str, Any] | None:
         """The attempt's table, or None if the Pod or its profile did not exist at that time."""
@@ -123,6 +126,19 @@ class PastAttempt:
         explanation = explain(framework, self._snapshot, pod, evaluated_nodes)
         dry_run = None if attempt.get("chosen") else self._dry_run(framework, pod)
         return table_with_preemption(explanation, dry_run, attempt.get("nominated", ""))
+
+    def _assume_volumes(self, uid: str, node_name: str) -> None:
+        """Repeats VolumeBinding's Reserve, if the Pod was assumed but not bound yet."""
+        pod = self._cache.pod(uid)
+        node = self._snapshot.get(node_name)
+        if pod is None or node is None or pod.pod.spec.node_name:
+            return
+        framework = self._frameworks.get(profile_of(pod.pod))
+        for plugin in framework.reserves if framework else ():
+            state = CycleState()
+            if isinstance(plugin, VolumeBinding) and plugin.pre_filter(state, pod, self._snapshot)[1] is SUCCESS:
+                plugin.filter(state, pod, node)
+                plugin.reserve(state, pod, node_name)
 
     def _in_search_order(self, nodes: Sequence[Stored], earlier: Sequence[Record]) -> list[Stored]:
         """Sorts nodes by the last recorded order, or by name if the trace no longer has one."""
@@ -150,6 +166,11 @@ class PastAttempt:
         if informer is None:
             informer = self._informers[resource] = Informer(resource)
         return informer
+
+
+def _sets_nomination(attempt: Record) -> bool:
+    """Whether an attempt nominated a node, or cleared the nomination after an error or a dry run without candidates."""
+    return any(field in attempt.fields for field in ("nominated", "error", "offset"))
 
 
 def _selected_nodes(attempts: Iterable[Record]) -> dict[str, str]:

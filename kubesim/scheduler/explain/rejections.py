@@ -15,6 +15,7 @@ from kubesim.api.quantity import BINARY_SI, format_quantity
 from kubesim.api.resources import PERSISTENT_VOLUMES
 from kubesim.api.scheduling import compile_term, holds
 from kubesim.api.selectors import Selector
+from kubesim.api.services import SELECTED_NODE
 from kubesim.api.stored import Stored
 from kubesim.api.views import NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume
 from kubesim.client.available_volumes import reaches
@@ -31,6 +32,7 @@ from kubesim.scheduler.plugins import volume_binding as binding
 from kubesim.scheduler.plugins import volume_restrictions as restrictions
 from kubesim.scheduler.plugins import volume_zone as zones
 from kubesim.scheduler.plugins.node_affinity import ENFORCED
+from kubesim.scheduler.plugins.node_ports import ports_conflict
 from kubesim.scheduler.plugins.node_resources_fit import NodeResourcesFit
 from kubesim.scheduler.plugins.node_volume_limits import NodeVolumeLimits
 from kubesim.scheduler.plugins.pod_volumes import disk_of
@@ -38,7 +40,7 @@ from kubesim.scheduler.plugins.registry import is_built_in
 from kubesim.scheduler.plugins.spread_constraints import HOSTNAME, Constraint
 from kubesim.scheduler.plugins.taints import is_hard_effect, tolerates_any
 from kubesim.scheduler.pod_group import AffinityTerm, PodGroup
-from kubesim.scheduler.pod_info import ANY_IP, CPU, EPHEMERAL_STORAGE, HUGE_PAGES, MEMORY, HostPort, PodInfo
+from kubesim.scheduler.pod_info import CPU, EPHEMERAL_STORAGE, HUGE_PAGES, MEMORY, PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
 KIB = 1024
@@ -155,11 +157,6 @@ def node_ports(rejection: Rejection) -> str:
     return f"the Pod needs host port {ports}, which is used by {join_names(holders)}"
 
 
-def ports_conflict(one: HostPort, other: HostPort) -> bool:
-    """Whether two host ports conflict on one node."""
-    return one[1:] == other[1:] and (one[0] == other[0] or ANY_IP in (one[0], other[0]))
-
-
 def unschedulable(_: Rejection) -> str:
     """Explains that the node is cordoned."""
     return "it is cordoned (spec.unschedulable), and the Pod does not tolerate that"
@@ -245,6 +242,11 @@ def volume_binding(rejection: Rejection) -> str:
                 f"the PVC {claim.name} is bound to the volume {name}, which is accessible only from nodes with "
                 f"{_volume_node_affinity(volume)}{'' if is_reachable else ', and the cluster has no such node'}"
             )
+    for claim, _ in data.waiting:
+        selected = claim.metadata.annotations.get(SELECTED_NODE)
+        if selected and selected != rejection.node.name:
+            waits = f"the PVC {claim.name} waits for a volume on the node {selected} (annotation {SELECTED_NODE})"
+            return "; ".join([*problems, waits])
     noun = "the PVC" if len(data.waiting) == 1 else "at least one of the PVCs"
     unbound = f"{noun} {join_names(claim.name for claim, _ in data.waiting)}"
     if binding.BIND_CONFLICT in rejection.status.reasons:
@@ -296,7 +298,7 @@ def volume_limits(rejection: Rejection) -> str:
 
 def volume_zone(rejection: Rejection) -> str:
     """Compares the zone or region of the Pod's volumes with the node's."""
-    places: zones.Topologies = rejection.state.read(zones.VolumeZone.name)
+    places: zones.Topologies = rejection.state.read(zones.VolumeZone.name) or []
     for key, values in places:
         value = zones.node_topology(rejection.node.known.metadata.labels, key)
         if value not in values:
@@ -352,7 +354,7 @@ def inter_pod_affinity(rejection: Rejection) -> str:
             if count and len(terms.anti_required) > 1:  # The plugin's count combines all terms with this topologyKey.
                 others = rejection.other_pods(term.topology_key)
                 count = sum(term.matches(other.group, plugin.namespace_labels) for other in others)
-            if count > 0:
+            if count > 0 and term.topology_key in labels:
                 near = _domain_name(term.topology_key, labels[term.topology_key])
                 pods = pluralize(count, "such Pod")
                 return f"the Pod has anti-affinity to {_selected_pods(term.selector)}, and {near} has {pods}"

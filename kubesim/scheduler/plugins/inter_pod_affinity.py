@@ -10,7 +10,8 @@ required affinity to the incoming Pod adds `hardPodAffinityWeight` (1 by default
 Each node's result depends on all Pods in its domain, so PreFilter and PreScore count them once per attempt.
 `kubesim.scheduler.wide_columns` has the fast path.
 
-Upstream: pkg/scheduler/framework/plugins/interpodaffinity.
+Upstream: pkg/scheduler/framework/plugins/interpodaffinity. Its queueing hints miss a few cases that are retried here,
+such as a term with a `namespaceSelector`.
 """
 
 from __future__ import annotations

@@ -13,7 +13,7 @@ from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import ALL_NODES, FilterPlugin, PreFilterPlugin, PreFilterResult
 from kubesim.scheduler.framework.status import SKIP, SUCCESS, Status, unschedulable
 from kubesim.scheduler.node_info import NodeInfo
-from kubesim.scheduler.pod_info import ANY_IP, PodInfo
+from kubesim.scheduler.pod_info import ANY_IP, HostPort, PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
 NO_FREE_PORTS = unschedulable("node(s) didn't have free ports for the requested pod ports")
@@ -44,8 +44,9 @@ class NodePorts(PreFilterPlugin, FilterPlugin):
     def is_schedulable_after_pod_deleted(self, pod: PodInfo, old: Any, new: Any) -> bool:
         """Retries if the deleted Pod used one of this Pod's host ports."""
         assert isinstance(old, PodInfo)
-        return any(
-            freed[1:] == wanted[1:] and (freed[0] == wanted[0] or ANY_IP in (freed[0], wanted[0]))
-            for freed in old.shape.host_ports
-            for wanted in pod.shape.host_ports
-        )
+        return any(ports_conflict(freed, wanted) for freed in old.shape.host_ports for wanted in pod.shape.host_ports)
+
+
+def ports_conflict(one: HostPort, other: HostPort) -> bool:
+    """Whether two host ports conflict on one node."""
+    return one[1:] == other[1:] and (one[0] == other[0] or ANY_IP in (one[0], other[0]))

@@ -7,7 +7,8 @@ By default, Score prefers the node with the most unrequested CPU and memory (Lea
 `kubesim.scheduler.plugins.resource_strategies`. For scoring, containers without requests count with small defaults, so
 that their Pods are spread too.
 
-Upstream: pkg/scheduler/framework/plugins/noderesources/fit.go.
+Upstream: pkg/scheduler/framework/plugins/noderesources/fit.go. It lists a node's reasons in a fixed order, not in that
+of the requests, and its Score ignores the incoming Pod's Pod-level requests.
 """
 
 from __future__ import annotations

@@ -3,7 +3,8 @@
 An inline disk (GCE, EBS, iSCSI, RBD) can be used once per node. Except for EBS, Pods can share it if all mount it
 read-only. A ReadWriteOncePod PVC can be used by only one Pod in the cluster.
 
-Upstream: pkg/scheduler/framework/plugins/volumerestrictions.
+Upstream: pkg/scheduler/framework/plugins/volumerestrictions. It does not count a generic ephemeral volume as a user of
+its PVC. This plugin does, because kubesim's kubelet does not enforce ReadWriteOncePod.
 """
 
 from __future__ import annotations

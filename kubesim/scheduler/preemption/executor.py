@@ -17,7 +17,7 @@ from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.resources import PODS
 from kubesim.client.client import Client
 from kubesim.client.events import NORMAL, EventRecorder
-from kubesim.scheduler.decisions.preemption import victim_decisions
+from kubesim.scheduler.decisions.preemption import VICTIM_REQUEUED, victim_decisions
 from kubesim.scheduler.framework.interface import Preemption
 from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.pod_condition import disruption_patch
@@ -26,6 +26,9 @@ from kubesim.scheduler.preemption.candidates import DryRun
 from kubesim.scheduler.preemption.preempting import Preempting
 from kubesim.scheduler.queue.nominator import Nominator
 from kubesim.sim import Decision, Simulation, Tasks
+
+# Upstream retries at once, and only its rate limit slows it down. In virtual time, that would stop the clock.
+RETRY_SECONDS = 1
 
 
 class Victim(NamedTuple):
@@ -77,7 +80,7 @@ class PreemptionExecutor:
             succeeded = False
         self._preempting.end(pod.uid)
         if not succeeded:
-            self._activate(pod.uid)
+            self._sim.loop.call_later(RETRY_SECONDS, self._activate, pod.uid)
 
     async def _clear_nominated_node_names(self, pod: PodInfo, node: str) -> bool:
         """Clears nominations of lower priority to the node: those Pods may no longer fit there."""
@@ -94,8 +97,10 @@ class PreemptionExecutor:
             return all([await each for each in evictions])
 
     async def _preempt_pod(self, pod: PodInfo, node: str, victim: Victim) -> bool:
-        with self._sim.decisions.record(self._client.name, victim.pod.stored, victim.decision):
-            if any(each.preempt_binding(victim.pod.uid) for each in self._frameworks):
+        is_requeued = any(each.preempt_binding(victim.pod.uid) for each in self._frameworks)
+        decision = VICTIM_REQUEUED(**victim.decision.values) if is_requeued else victim.decision
+        with self._sim.decisions.record(self._client.name, victim.pod.stored, decision):
+            if is_requeued:
                 self._record_event(pod, node, victim.pod, " (in kube-scheduler memory).")
                 return True
             return await self._delete_victim(pod, node, victim.pod)

@@ -29,7 +29,7 @@ def more_important_pod(pod: PodInfo, other: PodInfo) -> bool:
 
 
 def sort_by_importance(pods: Iterable[PodInfo]) -> list[PodInfo]:
-    """Sorts the most important Pod first. Ties are ordered as Go's sort orders them."""
+    """Sorts the most important Pod first. In a short list, ties are ordered as Go's sort orders them."""
     ordered = list(pods)
     if len(ordered) > INSERTION_MAX:
         ordered.reverse()

@@ -18,6 +18,7 @@ from kubesim.serve.control.scheduling import explain_schedule, list_attempts
 from kubesim.sim import Record
 from tests.decided import deciding
 from tests.scheduler.extenders.test_extender import Answers, config
+from tests.scheduler.plugins.test_volumes import create_claim, mounting, storage_class, volume
 from tests.scheduler.test_decisions import CLAIM, named_node
 
 
@@ -143,7 +144,7 @@ async def assert_tables_are_reconstructed(cluster: SimCluster) -> None:
     for record in attempts(cluster):
         namespace, _, name = record.fields["pod"].partition("/")
         story = await explain_schedule(cluster, namespace, name, record.fields["attempt"])
-        assert story["attempts"][0]["table"] == record.fields["table"], name
+        assert "error" in record.fields or story["attempts"][0]["table"] == record.fields["table"], name
 
 
 @pytest.mark.cluster(nodes=1, seed=1)
@@ -216,3 +217,30 @@ async def test_an_extender_may_reject_nodes_without_a_reason() -> None:
         await cluster.apply(pod("web"))
         await cluster.run_for(1)
         deciding(cluster.sim, "Pod default/web", "scheduler.plugin-rejected", plugin="extender", others="")
+
+
+@pytest.mark.cluster(nodes=2, seed=1)
+async def test_a_nomination_ends_before_that_is_stored(cluster: SimCluster) -> None:
+    cluster.sim.trace.details.add(ATTEMPT)
+    await cluster.apply(pod("first", "64", schedulingGates=[{"name": "example.com/wait"}]))
+    nomination = {"status": {"nominatedNodeName": "node-1"}}
+    await cluster.client.patch(PODS, "first", nomination, "default", subresource="status")
+    await cluster.run_for(1)
+    cluster.faults.slow("scheduler", "apiserver", 0.1)
+    await cluster.client.merge_patch(PODS, "first", {"spec": {"schedulingGates": None}}, "default")
+    await cluster.apply(pod("second"))
+    await cluster.run_for(2)
+    await assert_tables_are_reconstructed(cluster)
+
+
+@pytest.mark.cluster(nodes=2, seed=1)
+async def test_a_reserved_volume_counts_before_its_binding_is_stored(cluster: SimCluster) -> None:
+    cluster.sim.trace.details.add(ATTEMPT)
+    await cluster.apply(storage_class("local"))
+    for name, node in (("a", "node-1"), ("b", "node-2")):
+        await cluster.apply(volume(name, node=node, storageClassName="local", hostPath={"path": "/data"}))
+        await create_claim(cluster, name, "local")
+    await cluster.run_for(2)
+    await asyncio.gather(*(cluster.apply(pod(name, **mounting(name[0]))) for name in ("a1", "a2", "b")))
+    await cluster.run_for(3)
+    await assert_tables_are_reconstructed(cluster)

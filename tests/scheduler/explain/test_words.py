@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.services import SELECTED_NODE
 from kubesim.api.stored import Stored
 from kubesim.api.views.core_affinity import TopologySpreadConstraint
 from kubesim.scheduler.explain import explain
@@ -15,6 +16,7 @@ from kubesim.scheduler.explain.rejections import format_amount, format_amount_pa
 from kubesim.scheduler.framework.interface import FilterPlugin
 from kubesim.scheduler.framework.status import unschedulable
 from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
+from tests.scheduler.plugins import test_volumes as storage
 
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 Make = Callable[..., Stored]
@@ -317,3 +319,36 @@ def test_a_failing_custom_explanation_falls_back_to_the_reason(world: Any, node:
 
     one = world([node("a")], plugins=[*DEFAULT_PLUGINS, Registration("Broken", Broken)])
     assert words(one, pod()) == {"a": "Broken reports: no licence (its explain_rejection raised KeyError('rack'))"}
+
+
+def test_a_pvc_that_has_selected_another_node_is_named(world: Any, node: Make, pod: Make) -> None:
+    one = world([node("n1")])
+    pinned = storage.claim("data", storageClassName="cloud")
+    pinned["metadata"]["annotations"] = {SELECTED_NODE: "gone"}
+    one.know(storage.storage_class("cloud", "csi.example.com"), pinned)
+    assert words(one, pod(**storage.mounting("data"))) == {
+        "n1": f"the PVC data waits for a volume on the node gone (annotation {SELECTED_NODE})"
+    }
+
+
+def test_a_shortage_of_volumes_names_the_pvcs_and_the_capacity(world: Any, node: Make, pod: Make) -> None:
+    one = world([node("n1")])
+    driver = {"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": "csi.example.com"}}
+    one.know(storage.storage_class("cloud", "csi.example.com"), driver | {"spec": {"storageCapacity": True}})
+    one.know(*(storage.claim(name, storageClassName="cloud") for name in "ab"))
+    assert words(one, pod(**storage.mounting("a", "b"))) == {
+        "n1": "no CSIStorageCapacity for this node has room for at least one of the PVCs a and b"
+    }
+
+
+def test_a_missing_topology_label_differs_from_an_empty_one(world: Any, node: Make, pod: Make) -> None:
+    running = [pod(name, node=name, labels={"app": "web"}) for name in ("n1", "n2")]
+    one = world([node("n1", labels={"role": ""}), node("n2")], running)
+    terms = near("app=web", "role")[REQUIRED] + near("app=web")[REQUIRED]
+    assert words(one, pod(affinity={"podAntiAffinity": {REQUIRED: terms}}))["n2"].endswith("it has 1 such Pod")
+
+
+def test_volume_zone_is_quoted_if_it_finds_no_pvc_without_its_pre_filter(world: Any, node: Make, pod: Make) -> None:
+    one = world([node("n1")], plugins=[each for each in DEFAULT_PLUGINS if each.name in ("PrioritySort", "VolumeZone")])
+    one.framework.pre_filters = []
+    assert words(one, pod(**storage.mounting("a"))) == {"n1": 'VolumeZone reports: persistentvolumeclaim "a" not found'}
