@@ -5,13 +5,12 @@ Replies and the kubelet's decisions record these facts for `kubesim why`. Upstre
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Sequence
 
 from kubesim.api.traffic import TCP
 from kubesim.containers.container import Container
 from kubesim.containers.listening import declared_ports, listener_of, listens_at, numbers_in
-from kubesim.containers.prediction import COMMON
+from kubesim.containers.prediction import COMMON, POD_DETAILS
 from kubesim.containers.running_container import ANY, RunningContainer
 
 ON_LOOPBACK = " (only at 127.0.0.1)"
@@ -19,7 +18,6 @@ TAIL_LINES = 12
 LINE_LENGTH_MAX = 240
 FILES_MAX = 4
 SECRET_LENGTH_MIN = 4
-POD_DETAILS = re.compile(r"/etc/hosts|/etc/resolv\.conf|/run/secrets|\$\{?\w+_SERVICE_")
 # Files in these directories are not expected to last.
 SCRATCH = ("/dev/", "/etc/", "/proc/", "/run/", "/sys/", "/tmp/", "/usr/bin/", "/var/cache/", "/var/log/", "/var/run/")
 

@@ -7,6 +7,7 @@ as virtual time passes (`runtime/live_programs.py`).
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from types import MappingProxyType
@@ -32,6 +33,8 @@ from kubesim.containers.program import (
 
 EFFECTS_MAX = 400
 TOKEN_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount"
+# What only the kubelet can provide, apart from volumes.
+POD_DETAILS = re.compile(r"/etc/hosts|/etc/resolv\.conf|/run/secrets|_SERVICE_(?:HOST|PORT)|hostname +--?[df]")
 
 
 class Prediction(NamedTuple):
@@ -65,6 +68,7 @@ class StartContext(NamedTuple):
     pod_uid: str = ""
     # The kubelet's volume plugin for each volume that has a directory.
     plugins: Mapping[str, str] = MappingProxyType({})
+    hostname: str = ""
 
 
 EMPTY_CONTEXT = StartContext()
@@ -83,16 +87,18 @@ def predict_exit(
     )  # fmt: skip
     names_token = any("/run/secrets" in each for each in (text, *dict(named).values()))
     folders = tuple(mount.rstrip("/") for mount in context.mounts if names_token or mount != TOKEN_FOLDER)
-    return _predict(
+    hostname = context.hostname if "hostname" in text or "uname" in text else ""  # Other replicas share the result.
+    prediction = _predict(
         tuple(words), known, named, folders, context.how, context.is_read_only, context.user, context.capabilities,
-        context.working_dir,
+        context.working_dir, hostname,
     )  # fmt: skip
+    return LIVE if prediction.code and POD_DETAILS.search(text) else prediction  # It may succeed in its Pod.
 
 
 @lru_cache(maxsize=4096)
 def _predict(
     words: tuple[str, ...], known: KnownImage | None, variables: tuple[tuple[str, str], ...], mounts: tuple[str, ...],
-    how: str, is_read_only: bool, user: int, capabilities: frozenset[str], working_dir: str,
+    how: str, is_read_only: bool, user: int, capabilities: frozenset[str], working_dir: str, hostname: str,
 ) -> Prediction:  # fmt: skip
     if uses_network(words):
         return LIVE
@@ -103,7 +109,7 @@ def _predict(
     read_only = ("/",) if is_read_only else ()
     environment = ContainerEnvironment(
         variables=dict(variables), mounts=mounts, row=known, working_dir=working_dir, read_only=read_only, user_id=user,
-        capabilities=capabilities,
+        capabilities=capabilities, hostname=hostname,
     )  # fmt: skip
     return _run_ahead(words, environment, how)
 
@@ -133,5 +139,6 @@ def _run_ahead(words: tuple[str, ...], environment: ContainerEnvironment, how: s
                     return LIVE if files.saw_volume else Prediction(None, cores=cores)
                 seconds += effect.seconds
     except StopIteration as end:
-        return LIVE if files.saw_volume or cores else Prediction(seconds, int(end.value))
+        may_get_file = seconds and end.value and files.misses  # A hook or a user may create it in the meantime.
+        return LIVE if files.saw_volume or cores or may_get_file else Prediction(seconds, int(end.value))
     return LIVE

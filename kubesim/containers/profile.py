@@ -34,7 +34,7 @@ from kubesim.containers.known_images import KnownImage, known_image
 from kubesim.containers.listening import configures_nginx, listener_of
 from kubesim.containers.prediction import EMPTY_CONTEXT, StartContext, predict_exit
 from kubesim.containers.program import ENDS, MOMENT_SECONDS
-from kubesim.containers.sigterm import with_sigterm_handling
+from kubesim.containers.sigterm import inline_mounted_script, with_sigterm_handling
 from kubesim.containers.start_errors import start_error, unmet_requirement
 from kubesim.containers.workload import Workload
 from kubesim.flags.command_line import PROGRAMS, flag_error
@@ -104,7 +104,8 @@ class Profile(msgspec.Struct, frozen=True):
         own = msgspec.structs.replace(
             own, run_seconds=prediction.seconds, exit_code=prediction.code, cpu_milli=cpu_milli
         )
-        return with_sigterm_handling(words, with_keygen(name, words, with_stress(name, words, own)), is_base=is_base)
+        own = with_keygen(name, words, with_stress(name, words, own))
+        return with_sigterm_handling(inline_mounted_script(words, context.mounted), own, is_base=is_base)
 
     def told(self, image: str) -> Behaviour | type[Workload] | None:
         """The behaviour or Workload class that the scenario or Python code configures for an image."""

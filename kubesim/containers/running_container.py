@@ -11,9 +11,7 @@ from hashlib import sha256
 from typing import TYPE_CHECKING, Protocol
 
 from kubesim.api.traffic import TCP
-from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.bind_addresses import binds_to_loopback, is_loopback
-from kubesim.containers.capabilities import capabilities_of
 from kubesim.containers.cgroup import cgroup_files
 from kubesim.containers.container import Container
 from kubesim.containers.entrypoint import (
@@ -117,7 +115,13 @@ class RunningContainer:
     """The state inside `container`, which started at `started_unix_ns`."""
 
     def __init__(
-        self, runtime: RuntimeCallbacks, clock: Clock, container: Container, profile: Profile, started_unix_ns: int
+        self,
+        runtime: RuntimeCallbacks,
+        clock: Clock,
+        container: Container,
+        profile: Profile,
+        started_unix_ns: int,
+        bare: ContainerEnvironment,
     ) -> None:
         self._runtime = runtime
         self._clock = clock
@@ -131,7 +135,8 @@ class RunningContainer:
         self.target_ports: tuple[int, ...] = ()  # Its Services' target ports, if its ports are otherwise unknown.
         self.forwarded_ports: set[int] = set()  # The ports of an unknown program that `kubectl port-forward` used.
         self.refreshed_ns = -(10**18)  # When the content of volumes was last read.
-        self.bare = bare_environment(container)
+        self.files.write_log = self._write_log
+        self.bare = bare  # The environment without what only the kubelet can provide.
         self.files.show(self.bare)
         self._nginx: Nginx | None = None
         self.environment: ContainerEnvironment | None = None  # The full environment, once it has been loaded.
@@ -150,7 +155,7 @@ class RunningContainer:
 
     def log(self, environment: ContainerEnvironment) -> ContainerLog:
         """The log up to now, or up to the container's exit. Callers that need all of it wait while it `is_behind`."""
-        if not environment.hostname:
+        if environment is self.bare or not environment.hostname:
             environment = self.environment or self.bare
         if self._log is None:
             self._log = ContainerLog(self._source(environment), self._started_unix_ns)
@@ -230,6 +235,10 @@ class RunningContainer:
             self.files.write(f"{LOG_DIRECTORY}/access.log", line, append=True)
         else:
             self.log(self.bare).append(self._clock.unix_ns(), OUT, line)
+
+    def _write_log(self, stream: int, data: bytes) -> None:
+        if self._log is not None and data:
+            self._log.append(self._clock.unix_ns(), stream, data)
 
     def log_notice(self, line: str) -> None:
         """Writes a `kubesim:` notice to the log, unless it is already there."""
@@ -525,7 +534,7 @@ class RunningContainer:
     ) -> Interpreter:
         from kubesim.containers.shell import Interpreter
 
-        if environment.hostname:
+        if environment is not self.bare:
             self.environment = environment
         if self.container.spec is not None:
             environment.main_command = main_command(self.container.main, self.container.image)
@@ -570,20 +579,6 @@ class RunningContainer:
         if "/" in word and self.files.exists(word):
             why = "is a directory" if self.files.is_directory(word) else "permission denied"
         return self._runtime.exec_error(word, why, number)
-
-
-def bare_environment(container: Container) -> ContainerEnvironment:
-    """The environment of process 1 without the Pod's details and the content of volumes."""
-    spec = container.spec or ContainerSpec(image=container.image)
-    known = container.main.known
-    context = spec.security_context or {}
-    return ContainerEnvironment(
-        variables=dict(container.environment or {}), image=spec.image, row=known,
-        working_dir=spec.working_dir or (known.working_dir if known is not None else "/"),
-        user_id=context.get("runAsUser", known.user_id if known is not None else 0),
-        capabilities=capabilities_of(context),
-        read_only=("/",) if context.get("readOnlyRootFilesystem") else (),
-    )  # fmt: skip
 
 
 def _reply(known: KnownImage, data: bytes, _client: str) -> Generator[Effect, bytes | None, bytes]:

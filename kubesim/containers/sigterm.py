@@ -12,12 +12,13 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import msgspec
 
 from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.commands import SHELLS, simple_commands, simple_words, sleep_seconds
+from kubesim.containers.environment import File
 
 Words = tuple[str, ...]
 
@@ -49,6 +50,16 @@ def with_sigterm_handling(words: Words, behaviour: Behaviour, *, is_base: bool) 
     return _ignoring(behaviour) if is_base or WITHOUT_HANDLER.fullmatch(name) else behaviour
 
 
+def inline_mounted_script(words: Words, mounted: Mapping[str, File]) -> Words:
+    """Rewrites a command as `sh -c SCRIPT` if it runs a mounted script that has a SIGTERM trap."""
+    paths = (word for word in words if not word.startswith("-") and word.rpartition("/")[2] not in SHELLS)
+    file = mounted.get(next(paths, ""))
+    if file is None:
+        return words
+    script = re.sub(r"(?m)^[ \t]*#.*", "", file.data.decode(errors="replace"))
+    return ("sh", "-c", script) if re.search(r"(?m)^[ \t]*trap .*(?:TERM| 15)\b", script) else words
+
+
 def _of_script(script: str, behaviour: Behaviour, *, is_base: bool) -> Behaviour:
     """The SIGTERM handling of a shell script, or of the program that it execs."""
     texts = [text for _, text in simple_commands(script) if text]
@@ -56,7 +67,7 @@ def _of_script(script: str, behaviour: Behaviour, *, is_base: bool) -> Behaviour
     handlers = [words[1] for words in traps if len(words) > 2 and any(name in TERM for name in words[2:])]
     if handlers:
         return _trapped(script, handlers[-1], behaviour)
-    if traps or not texts or LOOP.search(script):
+    if not texts or ((traps or LOOP.search(script)) and not texts[-1].startswith("exec ")):
         return _ignoring(behaviour)
     last = simple_words(texts[-1])
     return _ignoring(behaviour) if last[0] in SHELLS else with_sigterm_handling(last, behaviour, is_base=is_base)

@@ -173,7 +173,8 @@ class ContainerEnvironments:
         volumes = {each["name"]: each for each in pod.object["spec"].get("volumes") or () if is_kubelet_managed(each)}
         for mount in spec.volume_mounts:
             if mount.name in volumes and not mount.name.startswith(TOKEN_VOLUME):
-                is_read = mount.sub_path or "".join(spec.command[:1]).startswith((mount.mount_path, "."))
+                words = (*spec.command, *spec.args)[:3]  # Up to the script in `sh -c /scripts/run`.
+                is_read = mount.sub_path or any(word.startswith((mount.mount_path, ".")) for word in words)
                 content = await self._volumes.files_of(pod, status, volumes[mount.name]) if is_read else {"/": File()}
                 found |= files_at_mount(mount, content)
         return found

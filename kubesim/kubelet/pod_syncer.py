@@ -24,6 +24,7 @@ from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.images import StartError
 from kubesim.kubelet.pod_actions import PodActions, compute_pod_actions, is_sidecar
 from kubesim.kubelet.pod_events import PodEvents
+from kubesim.kubelet.pod_names import hostname_of
 from kubesim.kubelet.pod_resources import cgroup_memory_bytes, pod_level_limits
 from kubesim.kubelet.pod_state import PodState, Stage
 from kubesim.kubelet.pod_status import (
@@ -315,6 +316,7 @@ class PodSyncer:
                 bool(pod.spec.share_process_namespace),
                 pod.spec.service_account_name not in ("", "default"),
                 cgroup_memory_bytes(pod.spec),
+                hostname_of(pod.stored.object, pod.spec.node_name),
             )
             sandbox = await self._runtime.run_pod_sandbox(config)
             self.publish(pod)

@@ -59,6 +59,7 @@ class SandboxConfig(msgspec.Struct, frozen=True):
     shares_processes: bool = False
     has_own_account: bool = False  # Whether the Pod uses a ServiceAccount other than `default`.
     memory_bytes: int = 0  # The memory limit of the Pod's cgroup; 0 means no limit.
+    hostname: str = ""
 
 
 class Image(msgspec.Struct, frozen=True):
@@ -149,6 +150,7 @@ class Sandbox(msgspec.Struct):
     created_ns: int = 0  # In virtual time.
     shares_processes: bool = False
     has_own_account: bool = False
+    hostname: str = ""  # If it is empty, the Pod's name is used.
 
 
 # The data of `subPath` mounts: by Pod UID and container, and then by the Pod UID, kind and name of their source.

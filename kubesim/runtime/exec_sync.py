@@ -8,19 +8,16 @@ If it has to wait for another program, the rest of it runs as virtual time passe
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from functools import partial
-
-from msgspec.structs import replace
 
 from kubesim.api.traffic import ANSWERED, CONNECTED, Addresses, HttpCall, Reply
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.container import Container
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
-from kubesim.containers.prediction import TOKEN_FOLDER
+from kubesim.containers.prediction import POD_DETAILS, TOKEN_FOLDER
 from kubesim.containers.program import (
     ERR,
     KEPT_BYTES,
@@ -39,17 +36,16 @@ from kubesim.containers.program import (
     Write,
     run_immediately,
 )
-from kubesim.containers.running_container import ExecError, RunningContainer, bare_environment
+from kubesim.containers.running_container import ExecError, RunningContainer
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.terminal import Runner
-from kubesim.runtime.cri import Deferred, ExecProbeResult, ExecResult, Sandbox
+from kubesim.runtime.cri import Deferred, ExecProbeResult, ExecResult
 from kubesim.runtime.http_handler import page_for
 
 STEPS_MAX = 10_000
 SLEEPS_MAX = 500  # A probe that sleeps more often is in an endless loop, or is running out of memory.
 OUTPUT_MAX = 10 << 10
 NEVER_SECONDS = 1e9
-TOKEN_OR_SERVICE = re.compile(r"/run/secrets|_SERVICE_(?:HOST|PORT)")
 
 
 async def exec_sync(
@@ -82,7 +78,7 @@ async def _run(program: Program, sockets: Sockets, control: Callable[[Control], 
 
 
 def run_exec_probe(
-    inside: RunningContainer, container: Container, sandbox: Sandbox, words: Sequence[str], sockets: Sockets
+    inside: RunningContainer, container: Container, words: Sequence[str], sockets: Sockets
 ) -> ExecProbeResult | Deferred[ExecProbeResult] | None:
     """Runs a probe's command until it ends or has to wait; None if its result cannot be computed."""
     spec = container.spec
@@ -92,7 +88,7 @@ def run_exec_probe(
     if environment is None:
         if is_probed_with_volumes(spec):
             return ExecProbeResult(1, "", 0.0, is_waiting=True)
-        environment = environment_in(container, sandbox)
+        environment = inside.bare
     if inside.log(environment).is_behind:
         return ExecProbeResult(1, "", 0.0, is_waiting=True)
     try:
@@ -118,18 +114,13 @@ def run_exec_probe(
 
 
 def is_probed_with_volumes(spec: ContainerSpec) -> bool:
-    """Whether a probe runs a program in a container that mounts volumes, or reads the token or Service variables."""
+    """Whether a probe runs a program in a container that mounts volumes, or reads `POD_DETAILS`."""
     probes = (spec.startup_probe, spec.readiness_probe, spec.liveness_probe)
     words = [word for probe in probes if probe is not None and probe.exec is not None for word in probe.exec.command]
     if not words:
         return False
     has_volumes = any(mount.mount_path != TOKEN_FOLDER for mount in spec.volume_mounts)
-    return has_volumes or any(map(TOKEN_OR_SERVICE.search, words))
-
-
-def environment_in(container: Container, sandbox: Sandbox) -> ContainerEnvironment:
-    """The environment of a process in a container, without volumes and Service variables."""
-    return replace(bare_environment(container), hostname=sandbox.name, pod_ip=sandbox.ip, namespace=sandbox.namespace)
+    return has_volumes or any(map(POD_DETAILS.search, words))
 
 
 def _played(

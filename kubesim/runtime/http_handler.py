@@ -24,8 +24,7 @@ def page_for(page: Page, *, tls: bool) -> Page | None:
 
 def begin_response(runtime: RuntimeService, container: Container, page: Page, request: HttpRequest) -> Response:
     """Passes a request to a server. If the result is not a response yet, `finish_response` waits for it."""
-    sandbox = runtime.pod_status(container.pod_uid).sandbox()
-    return page.answer(request, sandbox.name if sandbox is not None else "")
+    return page.answer(request, runtime.running_container(container).bare.hostname)
 
 
 async def finish_response(

@@ -28,8 +28,7 @@ from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import Result, Tool, flags_of, number_of, options_of, plain
 from kubesim.containers.shell.work import SLICE_STEPS
-from kubesim.runtime.cri import CriError, RuntimePod
-from kubesim.runtime.exec_sync import environment_in
+from kubesim.runtime.cri import CriError
 from kubesim.runtime.journal import KUBELET_PID, UNIT, Journal
 from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock
@@ -95,6 +94,8 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
         verb = given.words[0] if given.words else ""
         if verb not in HEADS:
             raise NotSimulatedError(f"the command {verb}" if verb else "this usage", CRICTL_ONLY)
+        if len(given.words) > 1:
+            raise NotSimulatedError(f"an argument of {verb}", "Filter the output with `grep`.")
         if not runtime.is_up:
             return Result("", f"FATA[0000] {runtime.unavailable()}\n", 1)
         now_ns = clock.now_ns()
@@ -189,7 +190,7 @@ def _find_log(runtime: RuntimeService, id_prefix: str) -> ContainerLog | None:
     for pod in map(runtime.pod_status, runtime.pods()):
         for container in pod.containers:
             if container.id.startswith(id_prefix):
-                return log_of(runtime, pod, container)
+                return log_of(runtime, container)
     return None
 
 
@@ -316,20 +317,18 @@ def log_files(runtime: RuntimeService) -> dict[str, File]:
             continue
         for container in pod.containers:
             path = f"{FOLDER}/{sandbox.namespace}_{sandbox.name}_{uid}/{container.name}/{container.attempt}.log"
-            found[path] = generated_file(partial(_file, runtime, pod, container))
+            found[path] = generated_file(partial(_file, runtime, container))
     return found
 
 
-def log_of(runtime: RuntimeService, pod: RuntimePod, container: Container) -> ContainerLog:
+def log_of(runtime: RuntimeService, container: Container) -> ContainerLog:
     """A container's log up to the current time."""
     inside = runtime.running_container(container)
-    sandbox = pod.sandbox()
-    assert sandbox is not None, "a container is in one"
-    return inside.log(inside.environment or environment_in(container, sandbox))
+    return inside.log(inside.bare)
 
 
-def _file(runtime: RuntimeService, pod: RuntimePod, container: Container) -> bytes:
-    log = log_of(runtime, pod, container)
+def _file(runtime: RuntimeService, container: Container) -> bytes:
+    log = log_of(runtime, container)
     lines = b"".join(map(_line, log.entries))
     if not log.is_behind:
         return lines

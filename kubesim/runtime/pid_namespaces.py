@@ -1,6 +1,7 @@
 """Which containers share a PID namespace: with `shareProcessNamespace`, or with `kubectl debug --target`.
 
 Upstream: pid_namespaces(7), and validateTargetContainer in containerd's internal/cri/server.
+Simplified: a container's PIDs can change when another container in the namespace restarts.
 """
 
 from __future__ import annotations

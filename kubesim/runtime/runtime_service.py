@@ -39,6 +39,7 @@ from kubesim.containers.profile import (
 from kubesim.containers.program import ENDS, MOMENT_SECONDS, SERVES, Control, Exit, ResourceUse, Signal
 from kubesim.containers.running_container import ExecError, RunningContainer
 from kubesim.containers.start_errors import RUNC_BYTES, app_armor_profiles, missing_profile
+from kubesim.runtime.bare_environment import bare_environment
 from kubesim.runtime.catch_up import CatchUp
 from kubesim.runtime.cri import (
     NOTHING,
@@ -157,7 +158,7 @@ class RuntimeService(ImageService):
         sandbox = Sandbox(
             sandbox_id, config.pod_uid, config.attempt, ip, namespace=config.namespace, name=config.name,
             limits=config.limits, created_ns=self._sim.clock.now_ns(), shares_processes=config.shares_processes,
-            has_own_account=config.has_own_account,
+            has_own_account=config.has_own_account, hostname=config.hostname,
         )  # fmt: skip
         self._pods.setdefault(config.pod_uid, RuntimePod()).sandboxes.append(sandbox)
         return sandbox
@@ -264,6 +265,7 @@ class RuntimeService(ImageService):
             message = [path] if (path := spec.termination_message_path) not in ("", TERMINATION_LOG) else []
             context = context._replace(
                 mounts=(*message, *(mount.mount_path for mount in spec.volume_mounts)),
+                hostname=sandbox.hostname or sandbox.name,
                 is_read_only=bool(security.get("readOnlyRootFilesystem")),
                 user=security.get("runAsUser", known.user_id if known is not None else 0),
                 capabilities=capabilities_of(security),
@@ -415,9 +417,11 @@ class RuntimeService(ImageService):
         return found
 
     def _new_running_container(self, container: Container) -> RunningContainer:
+        """A new instance. Unless it is stored, process 1 can run in it without an effect on `kubectl logs`."""
         clock = self._sim.clock
         started_unix_ns = clock.unix_ns() - clock.now_ns() + container.started_ns
-        return RunningContainer(self, clock, container, self._profile, started_unix_ns)
+        bare = bare_environment(container, self.pod_status(container.pod_uid).sandbox())
+        return RunningContainer(self, clock, container, self._profile, started_unix_ns, bare)
 
     def mounts(self, container: Container) -> list[Mount]:
         """The container's volume mounts, each with the file store that backs it."""
@@ -560,15 +564,7 @@ class RuntimeService(ImageService):
         if inside is not None and inside.has_log:
             is_written = inside.files.read(spec.termination_message_path or TERMINATION_LOG)
             return inside if is_written or has_termination_message(spec) else None
-        return self._temporary_instance(container) if has_termination_message(spec) else None
-
-    def _temporary_instance(self, container: Container) -> RunningContainer:
-        """An instance in which process 1 can run without an effect on `kubectl logs`."""
-        inside = self._new_running_container(container)
-        if (sandbox := self.pod_status(container.pod_uid).sandbox()) is not None:
-            inside.bare.hostname = inside.bare.variables.get("HOSTNAME", sandbox.name)
-            inside.bare.pod_ip = sandbox.ip
-        return inside
+        return self._new_running_container(container) if has_termination_message(spec) else None
 
     def _tell(self, container: Container) -> None:
         if container.state is ContainerState.EXITED:

@@ -112,12 +112,11 @@ class SimulatedRuntime(RuntimeService):
         self, container: Container, words: Sequence[str]
     ) -> ExecProbeResult | Deferred[ExecProbeResult] | None:
         """The result of an exec probe; None if its command cannot be simulated."""
-        sandbox = self.pod_status(container.pod_uid).sandbox()
-        if sandbox is None:
+        if container.pod_uid not in self._pods:
             return None
         inside = self.running_container(container)
         inside.files.saw_volume = False
-        played = run_exec_probe(inside, container, sandbox, words, self._sockets)
+        played = run_exec_probe(inside, container, words, self._sockets)
         if inside.files.saw_volume:  # Refresh the volumes, so that the next probe sees changes.
             self._sim.loop.create_task(self.refresh(container.pod_uid), name=f"volumes/{container.name}")
         return played
@@ -267,11 +266,20 @@ class SimulatedRuntime(RuntimeService):
         """Runs a terminated container's program in a temporary instance; None if the result could differ."""
         if self.is_hollow or needs_pod_details(container):
             return None
-        inside = self._temporary_instance(container)
+        inside = self._new_running_container(container)
         inside.log(inside.bare)
         return inside
 
     # -- the node -------------------------------------------------------------------------------------
+
+    def power_off(self) -> None:
+        """Powers the node off, which also clears the volumes in its memory."""
+        for inside in self._running_containers.values():
+            file_systems = (inside.environment or inside.bare).file_systems
+            for path, folder, _ in self.mounts(inside.container):
+                if file_systems.get(path) == "tmpfs" and folder is not self.written_files:
+                    folder.clear()
+        super().power_off()
 
     def machine_programs(self) -> Programs:
         """The programs that exist only on the node, by path."""

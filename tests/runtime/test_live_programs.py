@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
@@ -133,3 +135,76 @@ async def test_a_slow_server_sends_its_last_response_before_it_exits(cluster: Si
     await start_web(cluster, '{"answerTime": "2s", "exitAfterRequests": 1}')
     assert (await cluster.client.execute("client", ["wget", "-qO-", "web"])).code == 0
     assert (await cluster.client.execute("client", ["wget", "-qO-", "web"])).code == 1
+
+
+async def test_a_script_that_a_request_starts_knows_its_pod(cluster: SimCluster) -> None:
+    script = "echo $(hostname) $(hostname -i) $(id -g) > /usr/share/nginx/html/index.html; nginx -g 'daemon off;'"
+    containers = [
+        {"name": "a", "image": "nginx", "command": ["sh", "-c", script], "securityContext": {"runAsGroup": 6}},
+        {"name": "b", "image": "gcr.io/google-samples/hello-app:1.0"},
+    ]
+    await cluster.apply(pod("", containers=containers, hostname="custom"))
+    await cluster.run_for(10)
+    address = await cluster.kubectl("get pod client -o jsonpath={.status.podIP}")
+    get = "get --raw /api/v1/namespaces/default/pods/client:{}/proxy/"
+    assert f"custom {address} 6" in str(await cluster.kubectl(get.format(80)))
+    assert "Hostname: custom" in str(await cluster.kubectl(get.format(8080)))
+
+
+@pytest.mark.parametrize(
+    "script", ["test $(hostname) = client", "grep client /etc/hosts", "sleep 5; cat /tmp/from-hook"]
+)
+async def test_the_exit_code_of_a_script_depends_on_its_pod(cluster: SimCluster, script: str) -> None:
+    manifest = pod(script)
+    if "hook" in script:
+        hook = {"exec": {"command": ["touch", "/tmp/from-hook"]}}
+        manifest["spec"]["containers"][0]["lifecycle"] = {"postStart": hook}
+    await cluster.apply(manifest)
+    await cluster.run_for(15)
+    assert phase(cluster) == "Succeeded"
+
+
+async def test_a_hook_writes_to_the_log_through_process_1(cluster: SimCluster) -> None:
+    manifest = pod("echo main > /proc/1/fd/1; sleep 99")
+    hook = {"exec": {"command": ["sh", "-c", "echo one > /proc/1/fd/1; echo two | tee /proc/1/fd/2; echo lost"]}}
+    manifest["spec"]["containers"][0]["lifecycle"] = {"postStart": hook}
+    await cluster.apply(manifest)
+    await cluster.run_for(5)
+    assert await cluster.client.logs("client") == "main\none\ntwo\n"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        ["sh", "/scripts/run"],
+        ["/scripts/run"],
+        ["sh", "-c", "/scripts/run"],
+        ["sh", "-c", "run=true; trap 'run=false' TERM; while $run; do sleep 1; done; echo bye"],
+        ["sh", "-c", "for i in 1; do echo bye; done; exec nginx -g 'daemon off;'"],
+    ],
+)
+async def test_a_script_shuts_down_gracefully(cluster: SimCluster, command: list[str]) -> None:
+    data = {"run": "#!/bin/sh\n# Don't exit early.\ntrap 'echo bye; exit 0' TERM\nwhile true; do sleep 1; done\n"}
+    await cluster.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "scripts"}, "data": data})
+    mounts = [{"name": "v", "mountPath": "/scripts"}]
+    containers = [{"name": "c", "image": "nginx", "command": command, "volumeMounts": mounts}]
+    volumes = [{"name": "v", "configMap": {"name": "scripts", "defaultMode": 0o755}}]
+    await cluster.apply(pod("", containers=containers, volumes=volumes))
+    await cluster.run_for(5)
+    await cluster.client.execute("client", ["sh", "-c", "kill 1"])
+    await cluster.run_for(5)
+    assert phase(cluster) == "Succeeded"
+    assert (await cluster.client.logs("client")).startswith("bye\n")
+
+
+async def test_a_reboot_clears_only_an_empty_dir_in_memory(cluster: SimCluster) -> None:
+    volumes = [{"name": "a", "emptyDir": {"medium": "Memory"}}, {"name": "b", "emptyDir": {}}]
+    script = "echo a >> /a/f; echo b >> /b/f; cat /a/f /b/f; sleep 999"
+    manifest = pod(script, volumes=volumes, restartPolicy="Always", nodeName="node-1")
+    manifest["spec"]["containers"][0]["volumeMounts"] = [{"name": name, "mountPath": f"/{name}"} for name in "ab"]
+    await cluster.apply(manifest)
+    await cluster.run_for(5)
+    cluster.faults.crash("node-1")
+    cluster.faults.restart("node-1")
+    await cluster.run_for(30)
+    assert await cluster.client.logs("client") == "a\nb\nb\n"

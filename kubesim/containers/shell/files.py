@@ -24,8 +24,9 @@ from kubesim.containers.environment import (
 )  # fmt: skip
 from kubesim.containers.image_files import files_of, with_directories
 from kubesim.containers.name_files import hosts, resolver
-from kubesim.containers.program import KEPT_BYTES
+from kubesim.containers.program import ERR, KEPT_BYTES, OUT
 
+LOG_STREAMS = {"/proc/1/fd/1": OUT, "/proc/1/fd/2": ERR}  # The output of process 1 is the container's log.
 FIRST_PID = 7  # The shell of an exec session.
 KERNEL = ("/proc", "/sys")
 LIMITS = (
@@ -145,6 +146,7 @@ class Files:
         self._volumes = sorted(volumes, key=lambda volume: -len(volume.mount))
         self.saw_volume = False  # Whether a mounted volume was read …
         self.misses = 0  # … and how often a file was not found.
+        self.write_log: Callable[[int, bytes], None] = lambda _stream, _data: None  # For `LOG_STREAMS`.
         self.has_unknown_writer = False  # Whether a program that is not simulated has run.
         self._blocks = 0  # How many blocks were read from devices.
         self._streams = 0  # How many descriptors `stream` has created.
@@ -350,6 +352,9 @@ class Files:
 
         `mode` applies to a new file. If `size` is given, it is the total size, and `data` is only the beginning.
         """
+        if path in LOG_STREAMS:
+            self.write_log(LOG_STREAMS[path], data)
+            return ""
         if path == "/dev/null":
             return ""
         path = self.real(path)

@@ -6,10 +6,11 @@ from collections.abc import Sequence
 
 from kubesim.containers.program import ERR, OUT, Program
 from kubesim.containers.shell.expand import Variables, text_of
+from kubesim.containers.shell.files import LOG_STREAMS
 from kubesim.containers.shell.parse import Redirect
 from kubesim.containers.shell.processes import OutputFile, Pipe
 
-STREAMS = {"/dev/stdin": 0, "/dev/stdout": OUT, "/dev/stderr": ERR, "/proc/1/fd/1": OUT, "/proc/1/fd/2": ERR}
+STREAMS = {"/dev/stdin": 0, "/dev/stdout": OUT, "/dev/stderr": ERR, **LOG_STREAMS}
 
 
 def redirected(shell: Variables, program: Program, redirects: Sequence[Redirect]) -> Program:
@@ -43,7 +44,7 @@ def redirect(shell: Variables, redirects: Sequence[Redirect]) -> Program:
         if shell.is_bash and path.startswith(("/dev/tcp/", "/dev/udp/")):
             shell.notice(f"{shell.name}: a connection through {path[:8]}", "use `nc` or `curl`")
             return 1
-        if path in STREAMS:
+        if path in STREAMS and (shell.pid == 1 or path not in LOG_STREAMS):
             shell.streams[number] = shell.streams.get(STREAMS[path], STREAMS[path])
         elif sign == "<":
             data, problem = shell.files.open(path)

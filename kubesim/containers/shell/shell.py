@@ -117,6 +117,7 @@ class Shell(Variables):
         self.jobs: list[Job] = []
         self.history: list[str] = []  # The command history of an interactive shell.
         self.is_last = False  # Whether the program that is started is the last one of the script.
+        self._successor: Shell | None = None  # The shell that its last command has started in its place.
         self._depth = 0
         self._tails: tuple[Simple, ...] = ()  # The commands that may run last in the script.
         self._tested = 0  # `set -e` does not apply inside conditions.
@@ -136,10 +137,11 @@ class Shell(Variables):
 
     def trapped(self, signal: str, number: int) -> Program:
         """Runs the trap for a signal, concurrently with the script."""
-        handler, child = (
-            self.traps.get(signal) or self.traps.get(f"SIG{signal}") or self.traps.get(str(number), ""),
-            self._child(),
-        )
+        handler = self.traps.get(signal) or self.traps.get(f"SIG{signal}") or self.traps.get(str(number), "")
+        if not handler and self._successor is not None:
+            return self._successor.trapped(signal, number)
+        child = self._child()
+        child.variables = self.variables  # The script's loop may test a flag that the trap sets.
         child.processes, child.streams, child.unknown = self._new_session(), {}, SUCCEEDS
         return child.processes.run(child.script(handler), child.streams)
 
@@ -513,6 +515,9 @@ class Shell(Variables):
         child.name, child.functions, child.aliases, child.arrays, child.options = name, {}, {}, {}, {}
         child.variables, child.code, child.script_name = self.environment_variables(), 0, ""
         child.constants, child.is_in_function = frozenset(), False
+        if self.is_last:
+            child._successor = None
+            self._successor = child
         return child.shell(words)
 
     def _call(self, function: Command, arguments: Sequence[str]) -> Program:

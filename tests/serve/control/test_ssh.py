@@ -187,3 +187,4 @@ async def test_crictl_lists_an_image_without_a_tag(cluster: SimCluster) -> None:
     cluster.runtimes["node-1"].images.add_unseen(f"localhost:5000/app@{digest}")
     assert (await ssh(cluster, "crictl images | grep localhost")).split()[:2] == ["localhost:5000/app", "<none>"]
     assert digest in (await ssh(cluster, "crictl images -q")).split()
+    assert "localhost" not in await ssh(cluster, "crictl images nginx || true")
