@@ -1,7 +1,8 @@
 """The `Object{…}` and `JSONPatch{…}` values of a mutating policy: their CEL types, and how an `Object` is merged.
 
 As in server-side apply, maps and objects merge by field, lists of type `map` by key, and lists of type `set` by value.
-Atomic fields may not be set, since that would replace their other content.
+Atomic fields may not be set, since that would replace their other content. Unlike upstream, a value can be null,
+a Scale can be merged, and an invalid quantity fails the request under any failurePolicy.
 
 Upstream: sigs.k8s.io/structured-merge-diff/typed, k8s.io/apiserver/pkg/admission/plugin/policy/mutating/patch/smd.go.
 """
@@ -86,6 +87,8 @@ def as_json(value: Any) -> Any:
         return timestamp_text(value)
     if isinstance(value, timedelta):
         return duration_text(value)
+    if isinstance(value, float) and value.is_integer():  # Go writes 60.0 as 60.
+        return int(value)
     if value is None or isinstance(value, str | int | float):
         return value
     raise EvaluationError("JSONPath valueExpression evaluated to a type that could not marshal to JSON")

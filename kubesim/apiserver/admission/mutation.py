@@ -52,6 +52,8 @@ def apply_operations(obj: Object, operations: list[Object]) -> Object:
 def _operation_error(obj: Object, operation: Object, reason: str) -> PatchError:
     name = str(operation.get("op"))
     path = str(operation.get("path"))
+    if name not in (*_MISSING_PARENT, "copy", "move"):
+        return PatchError(f"Unexpected kind: {name}")
     tokens = [token.replace("~1", "/").replace("~0", "~") for token in path.split("/")[1:]]
     parent: Any = obj if tokens else None
     for token in tokens[:-1]:
@@ -64,6 +66,8 @@ def _operation_error(obj: Object, operation: Object, reason: str) -> PatchError:
         return PatchTestError(f"testing value {path} failed: test failed")
     if name == "remove" and isinstance(parent, dict):
         reason = f"Unable to remove nonexistent key: {tokens[-1]}: missing value"
+    if isinstance(parent, list) and tokens[-1].isdigit():
+        reason = f"Unable to access invalid index: {tokens[-1]}: invalid index referenced"
     return PatchError(f"error in {name} for path: '{path}': {reason}")
 
 

@@ -1,6 +1,7 @@
 """The expressions of a policy: their variables, their compilation, and their evaluation for a request.
 
-A variable is evaluated lazily, at most once per request.
+A variable is evaluated lazily, at most once per request. Unlike upstream, a variable can call the authorizer even when
+a messageExpression uses it.
 
 Upstream: k8s.io/apiserver/pkg/admission/plugin/cel/{compile,composition,condition}.go.
 """
@@ -139,8 +140,10 @@ class Compiler:
         except ValueError:
             self._stored[name] = DYN
             raise
-        # As upstream, a variable whose value is an object has no static type.
-        self._stored[name] = program.result_type if program.result_type.fields is None else DYN
+        # As upstream, a variable whose value is an object, an optional or of a library type has no static type.
+        result = program.result_type
+        is_untyped = result.fields is not None or result.name.startswith(("optional_type", "kubernetes.", "net."))
+        self._stored[name] = DYN if is_untyped else result
         return program
 
     def store_all(self, spec: Object) -> dict[str, Compiled]:

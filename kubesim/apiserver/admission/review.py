@@ -2,6 +2,9 @@
 
 For the `scale` subresource they receive a Scale, not the workload.
 
+Left out: the default grace period in DeleteOptions, and the managedFields of a Scale or an object that is not stored.
+Unlike upstream, mutating admission does not see the client's status in a create, and sees the stored system fields in
+an update that omits them.
 Upstream: k8s.io/apiserver/pkg/admission/plugin/{cel/condition.go,webhook/request/admissionreview.go}.
 """
 
@@ -64,8 +67,10 @@ def _group_version_resource(resource: Resource) -> Object:
 async def webhook_request(attributes: Attributes, resource: Resource) -> Object:
     """Like `admission_request`, but also calls the conversion webhook of a custom resource."""
     request = admission_request(attributes, resource)
+    if not resource.custom or attributes.context.scale is not None:
+        return request
     for name, obj in (("object", attributes.new), ("oldObject", attributes.old)):
-        if obj is not None and attributes.context.scale is None:
+        if obj is not None:
             request[name] = await in_version(attributes, obj, resource.api_version)
     return request
 
@@ -113,5 +118,9 @@ def _options(attributes: Attributes) -> Object:
 
 def request_view(attributes: Attributes, obj: Object) -> Object:
     """Returns an object as the request addresses it: a Scale for the `scale` subresource."""
+    if unstored := UNSTORED_KINDS.get(attributes.context.request.subresource):  # Clients may omit these fields.
+        group, version, kind = unstored
+        metadata = {**(obj.get("metadata") or {}), "namespace": attributes.namespace}
+        return {**obj, "kind": kind, "apiVersion": f"{group}/{version}".removeprefix("/"), "metadata": metadata}
     scale = attributes.context.scale
     return obj if scale is None else scale.to_scale(obj)

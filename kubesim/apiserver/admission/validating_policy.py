@@ -35,7 +35,7 @@ REASONS: dict[str, type[ApiError]] = {
     "Forbidden": ForbiddenError,
     "Invalid": InvalidError,
     "RequestEntityTooLarge": RequestEntityTooLargeError,
-    "Unauthorized": UnauthorizedError,
+    "Unauthorized": UnauthorizedError,  # Only in policies that an earlier release stored.
 }
 
 

@@ -6,6 +6,8 @@ host of the URL, unless `Network.host_call_refusal` blocks that. A Service refer
 A Pod's certificate must be signed by a CA in the caBundle and be valid for that host. If the simulation does not know
 which certificate a container uses, any caBundle is accepted.
 
+Left out: following redirects, removing a trailing slash from the path, and Go's exact message for an empty body, an
+error in JSON, or a patch that is not a string.
 Upstream: k8s.io/apiserver/pkg/util/webhook, pkg/admission/plugin/webhook/request.
 """
 

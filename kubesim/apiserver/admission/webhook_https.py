@@ -80,13 +80,15 @@ def _post(url: str, body: bytes, ca_bundle: str | None, deadline: float) -> byte
 
 
 def _tls_context(ca_bundle: str | None) -> ssl.SSLContext:
-    if not ca_bundle:
-        return ssl.create_default_context()
     try:
-        return ssl.create_default_context(cadata=base64.b64decode(ca_bundle).decode("ascii"))
+        context = ssl.create_default_context(cadata=base64.b64decode(ca_bundle or "").decode("ascii") or None)
     except (ssl.SSLError, ValueError):
         message = "could not get REST client: unable to load root certificates: unable to parse bytes as PEM block"
         raise ClientError(message, is_transport=False) from None
+    # As in Go, every certificate of the bundle is trusted, a CA needs no key usage, and the Common Name is ignored.
+    context.verify_flags = ssl.VERIFY_X509_TRUSTED_FIRST | ssl.VERIFY_X509_PARTIAL_CHAIN
+    context.hostname_checks_common_name = False
+    return context
 
 
 def _seconds_left(deadline: float) -> float:

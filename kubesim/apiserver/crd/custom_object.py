@@ -284,7 +284,7 @@ def custom_kind(registry: Registry, resource: Resource) -> Kind:
     schema = served.strategy.version.schema
 
     def prune_and_default(obj: Object) -> Object:
-        result: Object = default(prune(obj, schema, [], is_resource=True), schema)
+        result: Object = default(prune(obj, schema, [], is_resource=True), schema, keep_nulls=True)
         return result
 
     return Kind(prune_and_default)

@@ -26,6 +26,7 @@ from kubesim.api.resources import (
 )
 from kubesim.api.stored import Object
 from kubesim.api.wire import BearerToken, Request
+from kubesim.apiserver.kinds.admissionregistration.policy_binding import VALIDATING_POLICY_BINDING
 from kubesim.sim import Simulation
 from tests.apiserver.admission.test_webhooks import add, configure, hook, listen
 
@@ -199,6 +200,10 @@ INVALID: list[tuple[Object, str]] = [
         "undeclared reference to 'params' (in container '')",
     ),
     ({"validations": [{"expression": "true", "reason": "Bad"}]}, 'supported values: "Forbidden", "Invalid"'),
+    ({"validations": [{"expression": "true", "reason": "Unauthorized"}]}, 'Unsupported value: "Unauthorized"'),
+    ({"validations": [{"expression": "true", "message": "a\nb"}]}, ": must not contain line breaks"),
+    ({"paramKind": {"apiVersion": "v1", "kind": "K" * 64}}, "may have mixed case, but should otherwise match"),
+    ({"variables": [{"name": "a", "expression": "variables.z"}]}, "undefined field 'z'"),
     ({}, "spec.validations: Required value: validations or auditAnnotations must contain at least one item"),
     (
         {"validations": [{"expression": "true"}], "variables": [{"name": "a-b", "expression": "1"}]},
@@ -233,6 +238,9 @@ async def test_an_invalid_binding_is_rejected(sim: Simulation, boot: Any) -> Non
         assert "must not contain both Deny and Warn" in error.message
         error = await refusal(bind(api, "p", paramRef={"name": "x", "selector": {}}))
         assert "name and selector are mutually exclusive" in error.message
+        spec = {"policyName": "m", "matchResources": {"resourceRules": [{**MAP_RULE, "operations": ["DELETE"]}]}}
+        error = await refusal(api.create(MUTATING_POLICY_BINDINGS, {"metadata": {"name": "b"}, "spec": spec}))
+        assert 'Unsupported value: "DELETE"' in error.message
 
 
 async def test_a_policy_gets_its_defaults(sim: Simulation, boot: Any) -> None:
@@ -301,6 +309,7 @@ async def test_a_mutation_that_cannot_be_applied_denies_the_request(sim: Simulat
         assert isinstance(error, ForbiddenError)
         assert error.message.startswith("policy 'm' with binding 'm-b' denied request: error applying patch: ")
         assert ".spec: field not declared in schema" in error.message
+        assert error.reason == "Invalid"
 
 
 async def test_reinvocation_if_needed_lets_a_policy_see_later_mutations(sim: Simulation, boot: Any) -> None:
@@ -316,6 +325,10 @@ async def test_a_mutating_policy_must_give_an_object_or_patches(sim: Simulation,
     async with boot(sim) as api:
         error = await refusal(mutation(api, "m", apply("{'a': 'b'}")))
         assert "must evaluate to Object but got map(string, string)" in error.message
+        error = await refusal(
+            mutation(api, "m", apply("Object{}"), variables=[{"name": "a", "expression": "Object{}"}])
+        )
+        assert "undeclared reference to 'Object'" in error.message
         error = await refusal(mutation(api, "m", {"patchType": "JSONPatch"}))
         assert (
             "spec.mutations[0].jsonPatch: Required value: must be specified when patchType is JSONPatch"
@@ -380,6 +393,8 @@ async def test_the_result_of_a_mutation_is_decoded(sim: Simulation, boot: Any) -
             'strict decoding error: unknown field "extra"',
         ),
         (json_patch("[JSONPatch{op: 'test', path: '/x/a', value: 1}]"), "JSON Patch: test operation does not apply"),
+        (json_patch("[JSONPatch{op: 'add', path: '/data/a', value: quantity('1')}]"), "could not marshal to JSON"),
+        (json_patch("[JSONPatch{op: 'add', path: '/a', value: Object.a{b: Object.c{}}}]"), "unexpected type name"),
         (apply("Object{data: {'a': 1}}"), ".data.a: expected string"),
     ]
     async with boot(sim) as api:
@@ -430,6 +445,15 @@ async def test_policies_use_the_versions_schema_and_scale_of_a_custom_resource(s
         await api.patch(vases, "x", {"spec": {"replicas": 4}}, subresource="scale")
         error = await refusal(api.patch(vases, "x", {"spec": {"replicas": 5}}, subresource="scale"))
         assert "failed expression" in error.message
+        validations = [{"expression": "params.apiVersion == 'a.io/v2'"}]
+        await api.patch(
+            VALIDATING_POLICIES,
+            "p",
+            {"spec": {"paramKind": {"apiVersion": "a.io/v2", "kind": "Vase"}, "validations": validations}},
+        )
+        ref = {"name": "x", "parameterNotFoundAction": "Deny"}
+        await api.patch(VALIDATING_POLICY_BINDINGS, "p-binding", {"spec": {"paramRef": ref}})
+        await api.patch(vases, "x", {"spec": {"replicas": 5}}, subresource="scale")
 
 
 async def test_a_policy_can_check_webhook_configurations_and_non_resource_urls(sim: Simulation, boot: Any) -> None:
@@ -439,3 +463,78 @@ async def test_a_policy_can_check_webhook_configurations_and_non_resource_urls(s
         await bind(api, "p")
         await api.create(CONFIG_MAPS, config("jwks"))
         assert "failed expression" in (await refusal(configure(api, MUTATING_WEBHOOKS))).message
+
+
+def named(**expressions: str) -> list[Object]:
+    return [{"name": name, "expression": expression} for name, expression in expressions.items()]
+
+
+async def test_a_denial_reports_what_failed(sim: Simulation, boot: Any) -> None:
+    check = "authorizer.serviceAccount('a', 'b').path('/version').check('get')"
+    rows: list[tuple[str, Object, str]] = [
+        ("true", {"paramKind": {"apiVersion": "v1", "kind": "Vase"}}, "paramKind: '/v1, Kind=Vase'"),
+        ("true", {"matchConditions": named(a="object.a == 1", b="object.b == 1")}, "no such key: b]"),
+        ("true", {"auditAnnotations": [{"key": "a", "valueExpression": "string(object.a)"}]}, "request: expression '"),
+        ("false", {"matchConditions": named(a="namespaceObject == null")}, "failed expression"),
+        ("variables.a.b == 1", {"variables": named(a="request.userInfo")}, "no such key: b"),
+        ("variables.a == 'b'", {"variables": named(a="object.?a")}, "failed expression"),
+        ("variables.a > 1", {"variables": named(a="quantity('1')")}, "no such overload"),
+        (f"!{check}.reason().startsWith('RBAC: allowed by')", {}, "failed expression"),
+    ]
+    async with boot(sim) as api:
+        await bind(api, "p")
+        for expression, spec, text in rows:
+            await rule(api, {"expression": expression}, **spec)
+            assert text in (await refusal(api.create(CONFIG_MAPS, config("x")))).message
+            await api.delete(VALIDATING_POLICIES, "p")
+
+
+async def test_the_validations_of_a_policy_share_a_budget_of_ten_million(sim: Simulation, boot: Any) -> None:
+    """An authorization check costs 350,000."""
+    validation = {"expression": "authorizer.path('/').check('get').allowed()"}
+    async with boot(sim) as api:
+        await rule(api, *[validation] * 28)
+        await bind(api, "p")
+        await api.create(CONFIG_MAPS, config("x"))
+        await api.patch(VALIDATING_POLICIES, "p", {"spec": {"validations": [validation] * 29}})
+        assert "cost" in (await refusal(api.create(CONFIG_MAPS, config("y")))).message
+
+
+async def test_a_policy_for_a_namespace_reads_parameters_in_that_namespace(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(CONFIG_MAPS, config("limits", a="b"))
+        rules = [{**MAP_RULE, "resources": ["namespaces"]}]
+        kind = {"apiVersion": "v1", "kind": "ConfigMap"}
+        await rule(api, {"expression": "params.data.a != 'b'"}, rules=rules, paramKind=kind)
+        await bind(api, "p", paramRef={"name": "limits", "parameterNotFoundAction": "Deny"})
+        assert "failed expression" in (await refusal(api.patch(NAMESPACES, "default", {}))).message
+
+
+async def test_mutating_webhooks_run_before_validating_policies_on_delete(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(CONFIG_MAPS, config("x"))
+        await rule(api, {"expression": "false"})
+        await bind(api, "p")
+        listen(sim, "a.b.c", lambda _: {"allowed": False})
+        await configure(api, MUTATING_WEBHOOKS, hook("a.b.c"))
+        assert (await refusal(api.delete(CONFIG_MAPS, "x"))).message.startswith("admission webhook")
+
+
+async def test_a_policy_that_did_not_match_is_not_reinvoked(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        conditions = named(a="has(object.data.b)")
+        await mutation(api, "a", apply("Object{data: {'a': ''}}"), policy="IfNeeded", matchConditions=conditions)
+        await mutation(api, "b", apply("Object{data: {'b': ''}}"))
+        assert (await api.create(CONFIG_MAPS, config("x", k=""))).object["data"] == {"k": "", "b": ""}
+
+
+async def test_a_whole_double_can_be_patched_into_an_integer_field(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        change = json_patch("[JSONPatch{op: 'add', path: '/spec/replicas', value: 1.5 * 4.0}]")
+        await mutation(api, "m", change, matchConstraints={"resourceRules": [DEPLOYMENT_RULE]})
+        assert (await api.deployment()).object["spec"]["replicas"] == 6
+
+
+@pytest.mark.parametrize(("ref", "text"), [({"name": "a"}, "*/a"), ({"selector": {}}, "&LabelSelector{")])
+def test_the_table_of_bindings_shows_the_parameter_reference(ref, text):
+    assert VALIDATING_POLICY_BINDING.printer.own_cells({"spec": {"paramRef": ref}}, None)[1].startswith(text)

@@ -4,26 +4,35 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import ssl
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from kubesim.api import json_codec
+from kubesim.api.certificates import make_certificate
 from kubesim.api.errors import ApiError, BadRequestError, InternalError, TooManyRequestsError
 from kubesim.api.resources import (
     CONFIG_MAPS,
     CUSTOM_RESOURCE_DEFINITIONS,
+    DEPLOYMENTS,
+    HORIZONTAL_POD_AUTOSCALERS,
     MUTATING_WEBHOOKS,
+    NAMESPACES,
     PODS,
     SERVICES,
     VALIDATING_WEBHOOKS,
 )
 from kubesim.api.stored import Object
 from kubesim.api.wire import Request
-from kubesim.apiserver.admission.webhook_errors import CallError, status_message
-from kubesim.apiserver.admission.webhook_https import _tls_context
+from kubesim.apiserver.admission.webhook_errors import SUCCESS_CODES, CallError, status_message
+from kubesim.apiserver.admission.webhook_https import _post, _tls_context
 from kubesim.sim import Simulation
+from kubesim.sim.wall_timers import wall_time
 
 RULE = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["*"], "resources": ["configmaps"]}
 Answer = Callable[[Object], Object | Awaitable[Object]]
@@ -195,6 +204,12 @@ INVALID: list[tuple[Object, str]] = [
     ({"timeoutSeconds": 31}, "Invalid value: 31: the timeout value must be between 1 and 30 seconds"),
     ({"failurePolicy": ""}, 'failurePolicy: Unsupported value: ""'),
     ({"clientConfig": {"url": "https://a.b:port"}}, 'invalid port ":port" after host'),
+    ({"matchPolicy": ""}, 'matchPolicy: Unsupported value: ""'),
+    ({"rules": [{**RULE, "scope": ""}]}, 'scope: Unsupported value: ""'),
+    ({"clientConfig": {"url": "https://{host}"}}, 'invalid character "{" in host name'),
+    ({"clientConfig": {"service": {"name": "a"}}}, "service.name: Required value"),
+    ({"clientConfig": {"service": {"name": "a", "namespace": "b", "path": "/a//b"}}}, "segment[1] may not be empty"),
+    ({"admissionReviewVersions": ["v1", "v1"]}, '[1]: Invalid value: "v1": duplicate version'),
     ({"clientConfig": {}}, "clientConfig: Required value: exactly one of url or service is required"),
     (
         {"clientConfig": {"url": "http://a.b"}},
@@ -232,7 +247,7 @@ async def test_a_webhook_can_deny_attach(sim: Simulation, boot: Any) -> None:
         assert (heard[0]["operation"], heard[0]["kind"]["kind"]) == ("CONNECT", "PodAttachOptions")
 
 
-async def test_what_a_webhook_adds_to_a_custom_object_is_pruned(sim: Simulation, boot: Any) -> None:
+async def test_what_a_webhook_adds_to_a_custom_object_is_pruned_and_validated(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         schema = {"type": "object", "properties": {"known": {"type": "string"}}}
         version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
@@ -247,6 +262,13 @@ async def test_what_a_webhook_adds_to_a_custom_object_is_pruned(sim: Simulation,
         await configure(api, MUTATING_WEBHOOKS, hook("a.b.c", rules=[rule]))
         made = await api.create(api.server.catalogue.find("example.com/v1", "vases"), {"metadata": {"name": "a"}})
         assert {name for name in made.object if name.endswith("known")} == {"known"}
+        vases = api.server.catalogue.find("example.com/v1", "vases")
+        for path, value, text in (
+            ("/known", None, 'must be of type string: "null"'),
+            ("/metadata/labels", {"a": 1}, "cannot unmarshal number"),
+        ):
+            additions[:] = [{"op": "add", "path": path, "value": value}]
+            assert text in (await refusal(api.create(vases, {"metadata": {"name": "b"}}))).message
 
 
 async def test_a_mutating_webhook_changes_the_options_of_exec(sim: Simulation, boot: Any) -> None:
@@ -269,6 +291,8 @@ async def test_a_webhook_receives_an_eviction_once(sim: Simulation, boot: Any) -
             )
         )
         assert [(each["operation"], each["kind"]["kind"]) for each in heard] == [("CREATE", "Eviction")]
+        metadata = {"name": "web", "namespace": "default"}
+        assert heard[0]["object"] == {"kind": "Eviction", "apiVersion": "policy/v1", "metadata": metadata}
 
 
 async def test_a_mutating_webhook_changes_the_delete_options_of_an_eviction(sim: Simulation, boot: Any) -> None:
@@ -297,6 +321,12 @@ async def test_an_unusable_response_fails_the_request_with_its_cause(sim: Simula
         ({"patchType": "JSONPatch", "patch": "e30="}, "cannot unmarshal object into Go value of type jsonpatch.Patch"),
         (add("/metadata/labels/a", "b"), 'add operation does not apply: doc is missing path: "/metadata/labels/a"'),
         (add("/metadata/labels", {"a": "b c"}), 'metadata.labels: Invalid value: "b c"'),
+        ({"warnings": "careful"}, "response.warnings of type []string"),
+        ({"status": {"code": "403"}}, "response.status.code of type int32"),
+        ({"allowed": False, "uid": "other"}, "expected response.uid="),
+        ({"allowed": False, "patchType": "JSONPatch"}, "returned response.patchType but not response.patch"),
+        (patch({"op": "Add", "path": "/data/a", "value": "b"}), "Unexpected kind: Add"),
+        (add("/metadata/managedFields/5", {}), "Unable to access invalid index: 5"),
         (add("/metadata/namespace", "other"), "does not match the namespace sent on the request"),
     ]
     async with boot(sim) as api:
@@ -346,6 +376,8 @@ async def test_a_webhook_receives_the_options_of_the_operation_and_can_warn_on_d
         assert response.warnings == ("careful",)
         assert heard[-1]["dryRun"]
         assert heard[-1]["options"]["gracePeriodSeconds"] == 0
+        await api.call("deletecollection", CONFIG_MAPS)
+        assert "name" not in heard[-1]
 
 
 def test_a_ca_bundle_without_a_certificate_is_a_call_error() -> None:
@@ -354,5 +386,92 @@ def test_a_ca_bundle_without_a_certificate_is_a_call_error() -> None:
 
 
 def test_an_http_error_has_the_message_of_client_go() -> None:
+    assert 201 in SUCCESS_CODES
+    assert status_message(403, b"denied\n") == "denied"
     assert status_message(503, b"") == "the server is currently unable to handle the request"
     assert status_message(500, b"it's bad").startswith("""an error on the server ("it's bad")""")
+
+
+def test_a_serving_certificate_is_verified_as_in_go(tmp_path: Path) -> None:
+    issued = datetime(2020, 1, 1, tzinfo=UTC)
+    authority = make_certificate("s", "ca", now=issued, days=36500, is_authority=True)  # It has no key usage.
+    serving = make_certificate("s", "localhost", ["127.0.0.1"], now=issued, days=36500, issuer=authority)
+    (tmp_path / "tls.pem").write_text(serving.certificate + serving.key, encoding="ascii")
+    server_context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    server_context.load_cert_chain(tmp_path / "tls.pem")
+
+    def handshake(bundle: str, host: str) -> None:
+        to_server, to_client = ssl.MemoryBIO(), ssl.MemoryBIO()
+        context = _tls_context(base64.b64encode(bundle.encode()).decode())
+        client = context.wrap_bio(to_client, to_server, server_hostname=host)
+        for side in (client, server_context.wrap_bio(to_server, to_client, server_side=True)):
+            with suppress(ssl.SSLWantReadError):
+                side.do_handshake()
+        client.do_handshake()
+
+    handshake(authority.certificate, "127.0.0.1")
+    handshake(serving.certificate, "127.0.0.1")
+    with pytest.raises(ssl.SSLCertVerificationError, match="mismatch"):
+        handshake(authority.certificate, "localhost")
+    with pytest.raises(ssl.SSLCertVerificationError, match="issuer"):
+        handshake(make_certificate("s", "other", now=issued, is_authority=True).certificate, "127.0.0.1")
+
+
+def test_a_server_without_tls_gives_the_error_of_go(monkeypatch: pytest.MonkeyPatch) -> None:
+    def connect(_connection: object) -> None:
+        error = ssl.SSLError()
+        error.reason = "WRONG_VERSION_NUMBER"
+        raise error
+
+    monkeypatch.setattr("http.client.HTTPSConnection.connect", connect)
+    with pytest.raises(CallError, match="server gave HTTP response to HTTPS client"):
+        _post("https://a.invalid/", b"", None, wall_time() + 300)
+
+
+async def test_a_v1beta1_response_needs_no_kind_uid_or_patch_type(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        review = {"response": {"allowed": True, "patch": add("/data", {"a": "b"})["patch"]}}
+        sim.network.attach("webhook/a.b.c", "elsewhere", lambda _: asyncio.sleep(0, review))
+        await configure(api, MUTATING_WEBHOOKS, hook("a.b.c", admissionReviewVersions=["v1beta1"]))
+        assert (await api.create(CONFIG_MAPS, config())).object["data"] == {"a": "b"}
+
+
+async def test_a_webhook_for_scale_matches_and_patches_the_scale(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.deployment("web")
+        await api.patch(DEPLOYMENTS, "web", {"metadata": {"labels": {"a": "b"}}})
+        requests = listen(sim, "a.b.c", lambda _: add("/spec", {"replicas": 7}))
+        rules = [{**RULE, "apiGroups": ["apps"], "resources": ["*/scale"]}]
+        unmatched = hook("none.b.c", rules=rules, objectSelector={"matchLabels": {"a": "b"}})
+        await configure(api, MUTATING_WEBHOOKS, unmatched, hook("a.b.c", rules=rules))
+        await api.patch(DEPLOYMENTS, "web", {"spec": {"replicas": 1}}, subresource="scale")
+        assert (await api.get(DEPLOYMENTS, "web")).object["spec"]["replicas"] == 7
+        assert requests[0]["object"]["status"]["selector"]
+
+
+async def test_a_rule_matches_an_equivalent_built_in_version(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        listen(sim, "a.b.c", lambda _: {"allowed": False})
+        rules = [{**RULE, "apiGroups": ["autoscaling"], "resources": ["pods", "*"]}]
+        await configure(
+            api, MUTATING_WEBHOOKS, hook("none.b.c", rules=rules, matchPolicy="Exact"), hook("a.b.c", rules=rules)
+        )
+        error = await refusal(api.create(HORIZONTAL_POD_AUTOSCALERS, {"metadata": {"name": "x"}}))
+        assert '"a.b.c" denied' in error.message
+
+
+async def test_a_namespace_selector_applies_to_the_status_of_a_namespace(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        requests = listen(sim, "a.b.c", lambda _: {})
+        rules = [{**RULE, "resources": ["namespaces/status"]}]
+        selector = {"matchLabels": {"kubernetes.io/metadata.name": "default"}}
+        await configure(api, VALIDATING_WEBHOOKS, hook("a.b.c", rules=rules, namespaceSelector=selector))
+        for name in ("default", "kube-system"):
+            await api.patch(NAMESPACES, name, {}, subresource="status")
+        assert [each["name"] for each in requests] == ["default"]
+
+
+async def test_a_name_that_is_reserved_for_static_manifests_gets_a_warning(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        response = await api.call("create", VALIDATING_WEBHOOKS, "", {"metadata": {"name": "a.static.k8s.io"}})
+        assert "reserved for static manifest-based configurations" in response.warnings[0]
