@@ -237,3 +237,11 @@ ERRORS_BY_REASON: dict[str, type[ApiError]] = {kind.reason: kind for kind in Api
 def _details(resource: Resource, name: str) -> dict[str, Any]:
     details = {"name": name, "group": resource.group, "kind": resource.plural}
     return {key: value for key, value in details.items() if value}
+
+
+def is_namespace_terminating(error: Exception) -> bool:
+    """Whether a create request failed because the namespace is being deleted, so that a retry is pointless."""
+    if not isinstance(error, ApiError):
+        return False
+    causes = (error.details or {}).get("causes") or ()
+    return any(cause.get("reason") == "NamespaceTerminating" for cause in causes)

@@ -16,7 +16,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 
 from kubesim.api.cron import CronError, Schedule, parse_schedule, time_zone
-from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
+from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError, is_namespace_terminating
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import CRON_JOBS, JOBS
 from kubesim.api.stored import Object, Stored
@@ -38,7 +38,7 @@ from kubesim.controllers.cron_job_schedule import (
     parse_time,
 )
 from kubesim.controllers.job.conditions import COMPLETE, finished_condition
-from kubesim.controllers.ownership import is_controlled_by, is_namespace_terminating, resolve_controller_ref
+from kubesim.controllers.ownership import is_controlled_by, resolve_controller_ref
 from kubesim.controllers.workload_decisions import BLOCKERS_MAX
 from kubesim.sim import Decision
 

@@ -220,11 +220,3 @@ RELEASED = Rule(
     remedy="Restore the labels, and {owner} adopts the {kind} again.",
     controlled_by="metadata.labels, the owner's spec.selector",
 )
-
-
-def is_namespace_terminating(error: Exception) -> bool:
-    """Whether a create request failed because the namespace is being deleted, so that a retry is pointless."""
-    if not isinstance(error, ApiError):
-        return False
-    causes = (error.details or {}).get("causes") or ()
-    return any(cause.get("reason") == "NamespaceTerminating" for cause in causes)

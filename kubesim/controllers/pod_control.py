@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.errors import ApiError, NotFoundError, TransportError, is_namespace_terminating
 from kubesim.api.meta import owner_reference
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object, Stored
@@ -19,7 +19,7 @@ from kubesim.client.informer import Informer
 from kubesim.controllers.consistency import ConsistencyStore
 from kubesim.controllers.controller import RetryLaterError
 from kubesim.controllers.expectations import Expectations
-from kubesim.controllers.ownership import SYNC_ERRORS, is_namespace_terminating
+from kubesim.controllers.ownership import SYNC_ERRORS
 from kubesim.controllers.workload_decisions import Decide, Victim
 
 SLOW_START_INITIAL_BATCH = 1

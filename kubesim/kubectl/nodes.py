@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from kubesim.api.durations import go_duration
-from kubesim.api.errors import ApiError, NotFoundError, TooManyRequestsError, TransportError
+from kubesim.api.errors import ApiError, NotFoundError, TooManyRequestsError, TransportError, is_namespace_terminating
 from kubesim.api.meta import controller_of, field, with_fields
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
@@ -275,6 +275,15 @@ async def _ask_to_leave(session: Session, pod: Stored, doing: str) -> None:
         except TooManyRequestsError as error:
             session.err(f"error when {doing} (will retry after 5s): {error}\n")
             await asyncio.sleep(RETRY_SECONDS)
+        except ApiError as error:
+            if not is_namespace_terminating(error):
+                raise
+            if pod.metadata.deletion_timestamp:  # The namespace controller has already deleted the Pod.
+                return
+            target = f'pod "{pod.name}" from terminating namespace "{pod.namespace}"'
+            session.err(f"error when evicting {target} (will retry after 5s): {error}\n")
+            await asyncio.sleep(RETRY_SECONDS)
+            pod = await session.client.get(PODS, pod.name, pod.namespace)
 
 
 async def _until_gone(session: Session, pod: Stored) -> None:

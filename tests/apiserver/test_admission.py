@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 import pytest
@@ -9,6 +10,7 @@ import pytest
 from kubesim.api.errors import ApiError, ForbiddenError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import (
+    CLUSTER_ROLE_BINDINGS,
     CONFIG_MAPS,
     CSI_NODES,
     LEASES,
@@ -61,6 +63,16 @@ async def test_system_namespaces_cannot_be_deleted(sim: Simulation, boot: Any, n
         with pytest.raises(ForbiddenError) as refusal:
             await api.delete(NAMESPACES, name)
         assert str(refusal.value) == f'namespaces "{name}" is forbidden: this namespace may not be deleted'
+
+
+async def test_a_drain_waits_for_pods_in_a_terminating_namespace(cluster: Any) -> None:
+    """NamespaceLifecycle rejects their evictions."""
+    await cluster.kubectl("create namespace shop")
+    await cluster.kubectl("run web -n shop --image=busybox -- sleep 3600")
+    await cluster.run_for(seconds=10)
+    node = (await cluster.client.get(PODS, "web", "shop")).object["spec"]["nodeName"]
+    await cluster.kubectl("delete namespace shop --wait=false")
+    assert (await cluster.kubectl(f"drain {node} --force")).endswith(f"pod/web evicted\nnode/{node} drained\n")
 
 
 # -- ServiceAccount -----------------------------------------------------------------------------------------
@@ -368,6 +380,22 @@ async def test_a_kubelet_can_evict_only_pods_that_are_bound_to_it(sim: Simulatio
         await evict_from("n1")
         with pytest.raises(ForbiddenError, match="node n1 can only evict pods with spec"):
             await evict_from("n2")
+
+
+async def test_more_rbac_permissions_do_not_lift_the_node_restriction(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        role = {"kind": "ClusterRole", "name": "cluster-admin"}
+        subjects = [{"kind": "Group", "name": "system:nodes"}]
+        await api.create(CLUSTER_ROLE_BINDINGS, {"metadata": {"name": "b"}, "roleRef": role, "subjects": subjects})
+        await asyncio.sleep(0.01)  # The authorizer reads the watch cache.
+        await api.pod("web", node="n1")
+        await api.create(NODES, {"metadata": {"name": "n2"}})
+        with pytest.raises(ForbiddenError, match='unexpected operation "UPDATE"'):
+            await api.patch(PODS, "web", {}, credential=N1)
+        with pytest.raises(ForbiddenError, match='unexpected pod subresource "binding"'):
+            await api.call("create", PODS, "web", {"metadata": {"name": "web"}}, subresource="binding", credential=N1)
+        with pytest.raises(ForbiddenError, match='not allowed to modify node "n2"'):
+            await api.delete(NODES, "n2", credential=N1)
 
 
 async def test_a_kubelet_creates_only_its_own_csi_node(sim: Simulation, boot: Any) -> None:

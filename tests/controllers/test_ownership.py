@@ -6,13 +6,13 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from kubesim.api.errors import ForbiddenError
+from kubesim.api.errors import ForbiddenError, is_namespace_terminating
 from kubesim.api.resources import REPLICA_SETS
 from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Stored
 from kubesim.api.views import OwnerReference
 from kubesim.client.informer import Informer
-from kubesim.controllers.ownership import is_namespace_terminating, plan_claims, resolve_controller_ref
+from kubesim.controllers.ownership import plan_claims, resolve_controller_ref
 
 WEB = equality_selector({"app": "web"})
 

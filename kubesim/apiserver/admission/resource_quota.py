@@ -5,7 +5,7 @@ is stored only if that succeeds. Requests are evaluated one at a time, so two ca
 After a conflict with another writer, the quota is checked again. A dry run does not write. If the object is then not
 stored, the quota controller corrects the usage. A quota is enforced once that controller has written its status.
 Upstream: k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go. Left out: limiting by configuration,
-batches of requests, and PVC status updates, which only the controller counts.
+batches of requests, a managedFields entry for the usage, and PVC status updates, which only the controller counts.
 """
 
 from __future__ import annotations

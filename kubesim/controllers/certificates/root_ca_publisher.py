@@ -6,12 +6,11 @@ Upstream: pkg/controller/certificates/rootcacertpublisher.
 
 from __future__ import annotations
 
-from kubesim.api.errors import AlreadyExistsError, ApiError
+from kubesim.api.errors import AlreadyExistsError, ApiError, is_namespace_terminating
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import CONFIG_MAPS, NAMESPACES
 from kubesim.api.stored import Object, Stored
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.ownership import is_namespace_terminating
 from kubesim.controllers.service_account.controller import is_namespace_active
 from kubesim.sim import Effect, Rule
 

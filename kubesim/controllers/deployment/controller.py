@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from kubesim.api.errors import ApiError
+from kubesim.api.errors import ApiError, is_namespace_terminating
 from kubesim.api.resources import DEPLOYMENTS, PODS, REPLICA_SETS
 from kubesim.api.selectors import Selector, label_selector
 from kubesim.api.stored import Stored
@@ -30,7 +30,6 @@ from kubesim.controllers.ownership import (
     get_controlled,
     get_orphans,
     index_by_controller,
-    is_namespace_terminating,
     is_same_controller,
     plan_claims,
     resolve_controller_ref,

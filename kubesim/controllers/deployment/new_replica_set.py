@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from kubesim.api.errors import AlreadyExistsError, ApiError, TransportError
+from kubesim.api.errors import AlreadyExistsError, ApiError, TransportError, is_namespace_terminating
 from kubesim.api.meta import owner_reference, with_fields
 from kubesim.api.resources import REPLICA_SETS
 from kubesim.api.services import DEPLOYMENT_REVISION
@@ -18,7 +18,7 @@ from kubesim.api.views import ReplicaSet
 from kubesim.controllers.deployment import plan, revision, rules
 from kubesim.controllers.deployment import status as progress
 from kubesim.controllers.deployment.rollout import Rollout
-from kubesim.controllers.ownership import is_controlled_by, is_namespace_terminating
+from kubesim.controllers.ownership import is_controlled_by
 
 NAME_MAX = 253
 

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import partial
 
-from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.errors import ApiError, NotFoundError, TransportError, is_namespace_terminating
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import ENDPOINT_SLICES, NODES
 from kubesim.api.services import LAST_CHANGE_TRIGGER_TIME
@@ -37,7 +37,6 @@ from kubesim.controllers.endpoints.selected_pods import UnmatchedSelector
 from kubesim.controllers.endpoints.service_endpoints import ServiceEndpoints
 from kubesim.controllers.endpoints.service_pods import ServicePodsController
 from kubesim.controllers.endpoints.topology_cache import TopologyCache
-from kubesim.controllers.ownership import is_namespace_terminating
 from kubesim.controllers.pods import NODE_INDEX, node_name, pods_by_node
 from kubesim.controllers.taints import is_node_ready
 from kubesim.sim import Decision

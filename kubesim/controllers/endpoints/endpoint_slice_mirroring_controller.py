@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubesim.api.errors import ApiError, NotFoundError
+from kubesim.api.errors import ApiError, NotFoundError, is_namespace_terminating
 from kubesim.api.resources import ENDPOINT_SLICES, ENDPOINTS, SERVICES
 from kubesim.api.stored import Stored
 from kubesim.api.views import Service
@@ -24,7 +24,6 @@ from kubesim.controllers.endpoints.mirroring_plan import (
     plan_mirror,
     should_mirror,
 )
-from kubesim.controllers.ownership import is_namespace_terminating
 
 MIRROR_INDEX = "endpointslicemirroring/service"
 

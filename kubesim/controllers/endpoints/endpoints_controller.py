@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.errors import ApiError, NotFoundError, TransportError, is_namespace_terminating
 from kubesim.api.resources import ENDPOINTS
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod, Service
@@ -17,7 +17,6 @@ from kubesim.controllers.controller import ControllerContext
 from kubesim.controllers.endpoints.endpoints_plan import desired_subsets, plan_endpoints
 from kubesim.controllers.endpoints.mirroring_plan import LEADER
 from kubesim.controllers.endpoints.service_pods import ServicePodsController
-from kubesim.controllers.ownership import is_namespace_terminating
 from kubesim.controllers.pods import get_pod_ready_condition
 from kubesim.sim import Tasks
 

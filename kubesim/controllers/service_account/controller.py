@@ -5,12 +5,11 @@ Upstream: pkg/controller/serviceaccount.
 
 from __future__ import annotations
 
-from kubesim.api.errors import AlreadyExistsError, ApiError
+from kubesim.api.errors import AlreadyExistsError, ApiError, is_namespace_terminating
 from kubesim.api.resources import NAMESPACES, SERVICE_ACCOUNTS
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Namespace
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.ownership import is_namespace_terminating
 from kubesim.sim import Effect, Rule
 
 DEFAULT = "default"

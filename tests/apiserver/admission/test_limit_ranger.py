@@ -93,3 +93,12 @@ async def test_pod_overhead_does_not_count_against_a_limit_range(sim: Simulation
         await api.create(RUNTIME_CLASSES, {"metadata": {"name": "vm"}, "handler": "runc", "overhead": overhead})
         await limit(api, {"type": "Pod", "max": {"cpu": "1"}})
         await api.create(PODS, pod({"limits": {"cpu": "1"}}, runtimeClassName="vm"))
+
+
+async def test_resizing_a_terminating_pod_sets_no_defaults(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.pod("p", node="n1")
+        await api.delete(PODS, "p")
+        await limit(api, {"type": "Container", "default": {"cpu": "1"}})
+        resized = await api.patch(PODS, "p", {}, subresource="resize")
+        assert not resized.object["spec"]["containers"][0]["resources"]

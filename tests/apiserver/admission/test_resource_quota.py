@@ -245,3 +245,13 @@ async def test_one_unlisted_attributes_class_satisfies_not_in(sim: Simulation, b
         await api.patch(PERSISTENT_VOLUME_CLAIMS, "c", {"status": status}, subresource="status")
         with pytest.raises(ForbiddenError, match="exceeded quota"):
             await api.patch(PERSISTENT_VOLUME_CLAIMS, "c", {"spec": {"volumeAttributesClassName": "fast"}})
+
+
+async def test_an_empty_storage_class_annotation_overrides_the_field(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        hard = {"gold.storageclass.storage.k8s.io/requests.storage": "0"}
+        await quota(api, hard)
+        body = claim("1Gi", storageClassName="gold")
+        body["metadata"]["annotations"] = {"volume.beta.kubernetes.io/storage-class": ""}
+        await api.create(PERSISTENT_VOLUME_CLAIMS, body)
+        assert await used(api) == hard
