@@ -16,6 +16,8 @@ from collections.abc import Awaitable, Callable, Container, Mapping
 from typing import TypeVar
 
 from kubesim.api.errors import TransportError
+from kubesim.api.resources import LEASES
+from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.session import Session
 from kubesim.api.wire import Request, Response, WatchStream
 from kubesim.client.gate import WRITES, Gate
@@ -57,15 +59,15 @@ class BalancedTransport:
         """Sends a request with any verb except watch."""
         if request.verb in WRITES:
             await self._gate.enter(request)
-        return await self._call_with_failover(lambda transport: transport.request(request))
+        return await self._call_with_failover(request, lambda transport: transport.request(request))
 
     async def watch(self, request: Request) -> WatchStream:
         """Starts a watch."""
-        return await self._call_with_failover(lambda transport: transport.watch(request))
+        return await self._call_with_failover(request, lambda transport: transport.watch(request))
 
     async def connect(self, request: Request) -> Session:
         """Connects to a process behind the server."""
-        return await self._call_with_failover(lambda transport: transport.connect(request))
+        return await self._call_with_failover(request, lambda transport: transport.connect(request))
 
     def leave_unready_server(self) -> None:
         """Moves the connection to a ready server. If the current one is unreachable, only a timeout ends it."""
@@ -74,7 +76,9 @@ class BalancedTransport:
         if any(name not in self._unready for name in self._alternatives(self.server)):
             self._fail_over(self.server)
 
-    async def _call_with_failover(self, call: Callable[[InProcessTransport], Awaitable[Result]]) -> Result:
+    async def _call_with_failover(
+        self, request: Request, call: Callable[[InProcessTransport], Awaitable[Result]]
+    ) -> Result:
         for _ in self._transports:
             server = self.server
             sent_at = self._clock.now()
@@ -85,6 +89,8 @@ class BalancedTransport:
                 if not self._fail_over(server) or not error.definite:
                     break
             except asyncio.CancelledError:  # The caller timed out, for example a leader that cannot renew its Lease.
+                if is_leader_renewal(request):
+                    raise  # The leader retries on the same connection until its renew deadline.
                 is_slow = self._clock.now() - sent_at >= SLOW_REQUEST_SECONDS
                 if self._is_cut(server) or (is_slow and self._network.is_degraded(self._source, server)):
                     self._fail_over(server)
@@ -113,3 +119,8 @@ class BalancedTransport:
             self._trace.emit(MOVED, client=self._source, old=server, new=self.server)
             self._transports[server].give_up()
         return server != self.server
+
+
+def is_leader_renewal(request: Request) -> bool:
+    """Whether a request updates the Lease of a leader election."""
+    return request.verb == "update" and request.resource is LEASES and request.namespace != NODE_LEASE_NAMESPACE

@@ -15,6 +15,7 @@ import msgspec
 
 from kubesim.api import json_codec
 from kubesim.api.connection import ConnectionFactory, Login
+from kubesim.api.http_answers import stored_of
 from kubesim.api.resources import PODS, Resource
 from kubesim.api.session import ERROR, STDERR, STDIN, STDOUT, Session
 from kubesim.api.stored import Object, Stored
@@ -93,7 +94,9 @@ class Client:
         """Creates an object. With `subresource`, posts `obj` to that subresource of the object `name`."""
         namespace = namespace or obj.get("metadata", {}).get("namespace", "")
         response = await self.request("create", resource, namespace, name, subresource, obj, options=options)
-        return _object(response)
+        if response.stored is None:  # A review or a Status, which has no name.
+            return stored_of(response.status or {}, resource)
+        return response.stored
 
     async def update(
         self, resource: Resource, obj: Object, *, subresource: str = "", options: Options = NO_OPTIONS
@@ -199,6 +202,8 @@ class Client:
     ) -> Request:  # fmt: skip
         if options is NO_OPTIONS:
             options = self._default_options
+        elif self.field_manager and not options.field_manager:
+            options = msgspec.structs.replace(options, field_manager=self.field_manager)
         return Request(
             verb, resource, namespace, name, subresource, body, patch_type, options,
             self.credential, self.name, CAUSES.get(), self.is_built_in, USER_COMMAND.get(),
@@ -208,6 +213,8 @@ class Client:
 def still_exists(deleted: Object) -> bool:
     """Whether the object that a delete request returned still exists because of a grace period or finalizers."""
     metadata = deleted["metadata"]
+    if deleted.get("kind") == "Namespace" and deleted.get("spec", {}).get("finalizers"):
+        return True
     is_pending = bool(metadata.get("finalizers") or metadata.get("deletionGracePeriodSeconds"))
     return "deletionTimestamp" in metadata and is_pending
 

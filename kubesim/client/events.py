@@ -36,8 +36,7 @@ QUEUED_EVENTS_MAX = 1000
 TRIES_MAX = 12
 RETRY_SECONDS = 10
 NAME_JITTER_NS = 1_000_000
-
-
+NAME_LENGTH_MAX = 253
 FINISH_SECONDS = 360
 REFRESH_SECONDS = 1800
 
@@ -130,7 +129,8 @@ class EventRecorder:
         self._idle.clear()
 
     def _generate_name(self, about: str) -> str:
-        return f"{about}.{self._sim.clock.unix_ns() + self._random.randrange(NAME_JITTER_NS):x}"
+        name = f"{about}.{self._sim.clock.unix_ns() + self._random.randrange(NAME_JITTER_NS):x}"
+        return name if len(name) <= NAME_LENGTH_MAX else self._sim.chance.uid()
 
     def _core_event(self, regarding: Object, type_: str, reason: str, message: str, action: str) -> Object:
         source = {"component": self._component}
@@ -297,4 +297,5 @@ class EventSeriesCorrelator:
 def key_of(event: Object) -> Hashable:
     """The key of an event's series. It ignores time and message, but includes the object's resourceVersion."""
     about = tuple(sorted(event["involvedObject"].items()))
-    return (event["type"], event["action"], event["reason"], event["reportingComponent"], about)
+    related = tuple(sorted(event["related"].items())) if "related" in event else ()
+    return (event["type"], event["action"], event["reason"], event["reportingComponent"], about, related)

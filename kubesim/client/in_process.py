@@ -12,7 +12,7 @@ import asyncio
 from collections.abc import Coroutine
 from typing import Any, Protocol, TypeVar
 
-from kubesim.api.errors import TransportError
+from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.session import Session
 from kubesim.api.wire import Request, Response, WatchStream
 from kubesim.client.connection import Connection
@@ -87,8 +87,8 @@ class InProcessTransport:
     async def connect(self, request: Request) -> Session:
         """Connects to a process behind the server. Network faults do not affect the session afterwards."""
         await next_turn()
-        if not self._network.is_open(self._source, self._target):
-            await self._with_deadline(self._cross(self._source, self._target))
+        if self._network.has_rules or not self._network.is_open(self._source, self._target):
+            await self._with_deadline(self._handshake())
         return await self._server.connect(request)
 
     def give_up(self) -> None:
@@ -96,14 +96,21 @@ class InProcessTransport:
         self._connection.give_up()
 
     async def _open_watch(self, request: Request) -> WatchStream:
+        await self._handshake()
+        return self._connection.carry(await self._server.watch(request))
+
+    async def _handshake(self) -> None:
         await self._cross(self._source, self._target)
         if self._network.is_cut(self._target, self._source):  # The handshake needs both directions.
             await self._cross(self._target, self._source)
-        return self._connection.carry(await self._server.watch(request))
 
     async def _exchange(self, request: Request) -> Response:
         await self._cross(self._source, self._target)
-        response = await self._server.handle(request)
+        try:
+            response = await self._server.handle(request)
+        except ApiError:
+            await self._cross(self._target, self._source)  # An error is a response too.
+            raise
         await self._cross(self._target, self._source)
         return response
 

@@ -253,6 +253,16 @@ class Informers:
             if (task := self._running.pop(selection, None)) is not None:
                 task.cancel()
 
+    def change_version(self, old: Resource, new: Resource) -> None:
+        """Moves the informers of a resource to another of its versions, with their caches and handlers."""
+        moved = {key._replace(resource=new): informer for key, informer in self.all() if key.resource == old}
+        self.forget(old)
+        for selection, informer in moved.items():
+            informer.resource = new
+            self._informers[selection] = informer
+            if self._tasks is not None:
+                self._start(selection, informer, self._tasks)
+
     async def run(self) -> None:
         """Runs all informers, including those created later, until cancelled."""
         assert self._tasks is None, "these informers are already running"

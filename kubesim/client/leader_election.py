@@ -13,6 +13,7 @@ Upstream: k8s.io/client-go/tools/leaderelection. A real component exits when it 
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
@@ -25,6 +26,8 @@ from kubesim.flags.configuration import JITTER_FACTOR, LeaderElectionConfigurati
 from kubesim.sim import Decision, Effect, Rule, Simulation, Tasks, as_heartbeat
 
 DEFAULTS = LeaderElectionConfiguration()
+REQUEST_TIMEOUT_SECONDS_MIN = 1.0
+REQUEST_ERRORS = (ApiError, TransportError, TimeoutError)
 
 
 class LeaderElector:
@@ -82,7 +85,9 @@ class LeaderElector:
                     await self._renew()
             except asyncio.CancelledError:
                 if self._releases:
-                    await self._release()
+                    with suppress(*REQUEST_ERRORS):  # Then the Lease expires instead.
+                        async with asyncio.timeout(self._renew_deadline_seconds):
+                            await self._release()
                 raise
             self._decide(LOST(identity=self.identity, seconds=self._renew_deadline_seconds, part=self.identity))
             self._record_event("stopped leading")
@@ -95,37 +100,39 @@ class LeaderElector:
 
     async def _renew(self) -> None:
         """Renews the Lease every `retry_seconds`. Returns when a renewal misses its deadline."""
-        try:
-            while True:
-                async with asyncio.timeout(self._renew_deadline_seconds):
-                    with as_heartbeat():
-                        await self._retry_renewal()
-                await self._loop.sleep_period(self._retry_seconds, lambda: self._client.is_built_in)
-        except TimeoutError:
-            return
+        while await self._renew_before(self._loop.time() + self._renew_deadline_seconds):
+            await self._loop.sleep_period(self._retry_seconds, lambda: self._client.is_built_in)
 
-    async def _retry_renewal(self) -> None:
-        while True:
-            if await self._try_acquire_or_renew():
-                return
-            await asyncio.sleep(self._retry_seconds)
+    async def _renew_before(self, deadline: float) -> bool:
+        with as_heartbeat():
+            while not await self._try_acquire_or_renew(deadline):
+                remaining_seconds = deadline - self._loop.time()
+                await asyncio.sleep(min(self._retry_seconds, remaining_seconds))
+                if remaining_seconds <= self._retry_seconds:
+                    return False
+        return True
 
-    async def _try_acquire_or_renew(self) -> bool:
-        try:
-            if self.is_leader and not self._is_expired():
-                try:
-                    # Only the holder writes while the Lease is valid, so it need not be read first.
+    async def _try_acquire_or_renew(self, deadline: float = math.inf) -> bool:
+        if self.is_leader and not self._is_expired():
+            # Only the holder writes while the Lease is valid, so it need not be read first.
+            with suppress(*REQUEST_ERRORS):
+                async with self._request_timeout(deadline):
                     await self._write_lease()
-                except ApiError:
-                    pass
-                else:
-                    return True
-            if not await self._read_lease():
-                return False
-            await self._write_lease()
-        except (ApiError, TransportError):
+                return True
+        try:
+            async with self._request_timeout(deadline):
+                if not await self._read_lease():
+                    return False
+            async with self._request_timeout(deadline):
+                await self._write_lease()
+        except REQUEST_ERRORS:
             return False
         return True
+
+    def _request_timeout(self, deadline: float) -> asyncio.Timeout:
+        """Limits a request to half of the renew deadline, so that one lost request does not end the leadership."""
+        seconds = max(self._renew_deadline_seconds / 2, REQUEST_TIMEOUT_SECONDS_MIN)
+        return asyncio.timeout_at(min(self._loop.time() + seconds, deadline))
 
     async def _read_lease(self) -> bool:
         """Reads the Lease, and returns whether this candidate may acquire or renew it."""
@@ -134,8 +141,9 @@ class LeaderElector:
         except NotFoundError:
             self._lease = None
             return True
-        if self._lease is None or self._lease.revision != lease.revision:
-            self._set_observed_record(lease)
+        if spec_of(self._lease) != spec_of(lease):
+            self._observed_at_seconds = self._clock.now()
+        self._lease = lease
         return self.is_leader or not self.holder or self._is_expired()
 
     async def _write_lease(self) -> None:
@@ -148,7 +156,7 @@ class LeaderElector:
         spec: Object = {
             "holderIdentity": self.identity,
             "leaseDurationSeconds": self._lease_seconds,
-            "acquireTime": old["acquireTime"] if self.is_leader else now,
+            "acquireTime": old.get("acquireTime", now) if self.is_leader else now,
             "renewTime": now,
             "leaseTransitions": transitions,
         }
@@ -161,14 +169,14 @@ class LeaderElector:
 
     async def _release(self) -> None:
         """Releases the Lease: no holder and a duration of one second, as upstream's ReleaseOnCancel."""
+        await self._read_lease()  # A cancelled renewal may have changed it.
         if self._lease is None or not self.is_leader:
             return
         now = self._clock.micro_timestamp()
         transitions = spec_of(self._lease).get("leaseTransitions", 0)
         spec: Object = {"holderIdentity": "", "leaseDurationSeconds": 1, "acquireTime": now, "renewTime": now,
                         "leaseTransitions": transitions}  # fmt: skip
-        with suppress(ApiError, TransportError):  # It expires by itself.
-            await self._client.update(LEASES, {**self._lease.object, "spec": spec})
+        await self._client.update(LEASES, {**self._lease.object, "spec": spec})
 
     def _set_observed_record(self, lease: Stored) -> None:
         self._lease = lease

@@ -84,6 +84,7 @@ class Observer:
         self.seen: dict[int, int] = {}  # revision -> how often it arrived; the initial lists are not counted.
         self.deleted: dict[int, int] = {}  # revision -> number of deletions; an etcd lease can delete many keys.
         self.latest: dict[str, dict[str, Stored]] = {}  # kind -> key -> object, as far as published
+        self.shared_kinds: set[str] = set()  # Kinds of several groups, whose objects are mixed in `latest`.
         self._listeners: list[Listener] = []
         self._pending: list[Change] = []
         self._flush_is_due = False
@@ -166,6 +167,8 @@ class Observer:
 
     def follow(self, resource: Resource) -> None:
         """Starts watching one more resource. Its existing objects are published as added."""
+        if resource.custom and kind_name(resource) in map(kind_name, self.resources):
+            self.shared_kinds.add(kind_name(resource))
         self.resources += (resource,)
         self._followed.add((resource.group, resource.plural))
         self.informers.of(resource).add_handler(
@@ -181,7 +184,13 @@ class Observer:
         self.resources = tuple(known for known in self.resources if known != resource)
         self._followed.discard((resource.group, resource.plural))
         self.informers.forget(resource)
-        self.latest.pop(kind_name(resource), None)
+        if kind_name(resource) not in self.shared_kinds:
+            self.latest.pop(kind_name(resource), None)
+
+    def change_version(self, old: Resource, new: Resource) -> None:
+        """Watches a resource in another version. An object keeps the old version until it changes."""
+        self.resources = tuple(new if known == old else known for known in self.resources)
+        self.informers.change_version(old, new)
 
     def _add(self, verb: str, resource: Resource, old: Stored | None, new: Stored) -> None:
         if self._began:
@@ -194,32 +203,41 @@ class Observer:
 
 
 def is_heartbeat(change: Change) -> bool:
-    """Whether a Node update is only a heartbeat: its spec and the status and reason of its conditions are unchanged."""
+    """Whether a Node update is only a heartbeat: its labels, annotations, spec and conditions are unchanged."""
     if change.kind != "Node" or change.old is None or change.verb != "MODIFIED":
         return False
     old = change.old.object
     new = change.new.object
+    if any(old["metadata"].get(field) != new["metadata"].get(field) for field in ("labels", "annotations")):
+        return False
     return old.get("spec") == new.get("spec") and [
         (entry["type"], entry["status"], entry.get("reason")) for entry in old["status"].get("conditions", ())
     ] == [(entry["type"], entry["status"], entry.get("reason")) for entry in new["status"].get("conditions", ())]
 
 
 def follow_custom_kinds(observer: Observer, informers: Informers) -> None:
-    """Watches each custom resource in one version, until its CustomResourceDefinition is deleted.
+    """Watches each custom resource in one served version, until its CustomResourceDefinition is deleted.
 
     `informers` watch the definitions. They are separate from the observer's informers, which share one random stream,
     so that the timing of a cluster without custom resources is not affected.
     """
 
+    def followed(definition: Stored) -> Resource | None:
+        return next((row for row in observer.resources if row.custom and row.qualified == definition.name), None)
+
     def see(definition: Stored) -> None:
-        for row in observed_versions(definition.object)[:1]:
-            if not observer.follows(row):
-                observer.follow(row)
+        served = observed_versions(definition.object)
+        if not served:
+            return
+        current = followed(definition)
+        if not observer.follows(served[0]):
+            observer.follow(served[0])
+        elif current is not None and all(row.version != current.version for row in served):
+            observer.change_version(current, served[0])
 
     def forget(definition: Stored) -> None:
-        for row in observed_versions(definition.object)[:1]:
-            if observer.follows(row):
-                observer.unfollow(row)
+        if (current := followed(definition)) is not None:
+            observer.unfollow(current)
 
     informers.of(CUSTOM_RESOURCE_DEFINITIONS).add_handler(
         on_add=see, on_update=lambda _, new: see(new), on_delete=forget

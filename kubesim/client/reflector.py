@@ -5,6 +5,8 @@ the last resourceVersion seen. If the server has compacted that version (410 Gon
 are retried with exponential backoff. Start reading at `Reflector.run`.
 
 Upstream: k8s.io/client-go/tools/cache/reflector.go. Left out: streaming lists (sendInitialEvents), pagination.
+Upstream also lists again after a connection times out or a watch ends immediately. After 410 Gone, its list accepts
+any state that is not older than the cache.
 """
 
 from __future__ import annotations
@@ -14,7 +16,7 @@ from collections.abc import Sequence
 from random import Random
 from typing import Protocol
 
-from kubesim.api.errors import ApiError, ExpiredError, TransportError
+from kubesim.api.errors import ApiError, ExpiredError, TooManyRequestsError, TransportError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Options, WatchEvent, as_pushing
@@ -46,21 +48,21 @@ class Cache(Protocol):
 class BackOff:
     """Exponential backoff as in client-go: 0.8 s, doubling up to 30 s, with up to 100% jitter.
 
-    It resets after two minutes without use.
+    It resets every two minutes, even while the failures continue.
     """
 
     def __init__(self, sim: Simulation, random: Random) -> None:
         self._clock = sim.clock
         self._random = random
         self._delay_seconds = BACKOFF_SECONDS
-        self._last_seconds = 0.0
+        self._reset_at_seconds = sim.clock.now()
 
     def next(self) -> float:
         """Returns the next delay in seconds."""
         now = self._clock.now()
-        if now - self._last_seconds > BACKOFF_RESET_SECONDS:
+        if now - self._reset_at_seconds > BACKOFF_RESET_SECONDS:
             self._delay_seconds = BACKOFF_SECONDS
-        self._last_seconds = now
+            self._reset_at_seconds = now
         delay_seconds = self._delay_seconds
         self._delay_seconds = min(2 * delay_seconds, BACKOFF_SECONDS_MAX)
         return delay_seconds * (1 + self._random.random())
@@ -140,7 +142,7 @@ class Reflector:
             try:
                 await self._handle_watch()
                 is_short = self._clock.now() - started < SHORT_WATCH_SECONDS and self._cache.revision == revision
-            except TransportError:
+            except (TransportError, TooManyRequestsError):
                 is_short = True
             if is_short:  # Do not reconnect in a hot loop while the server is failing.
                 await asyncio.sleep(self._back_off.next())

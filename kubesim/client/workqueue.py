@@ -67,7 +67,7 @@ class WorkQueue(Generic[Key]):
         self.is_shut_down = False
         # Metrics.
         self.adds = 0
-        self.retries = 0
+        self.retries = 0  # As upstream, every delayed add counts.
         self.waits = Durations()  # How long keys stay in the queue.
         self.works = Durations()  # How long workers take to process them.
         self._loop = sim.loop
@@ -90,6 +90,7 @@ class WorkQueue(Generic[Key]):
 
         A key that is being processed always waits briefly, because an immediate requeue loop would stop virtual time.
         """
+        self.retries += 1
         if delay_seconds * NANOSECONDS_PER_SECOND < 1:
             if key not in self._processing:
                 self.add(key)
@@ -111,15 +112,14 @@ class WorkQueue(Generic[Key]):
 
     def add_rate_limited(self, key: Key) -> None:
         """Adds `key` after the rate limiter's backoff. Call it when processing the key has failed."""
-        self.retries += 1
         self.add_after(key, self._rate_limiter.when(key))
 
     def poll_after(self, key: Key, period_seconds: float, is_idle: Callable[[], bool]) -> None:
         """Like `add_rate_limited` with a fixed delay. The simulation may skip polls while `is_idle()` is true."""
-        self.retries += 1
         if self.is_shut_down or key in self._delayed:
             self.add_after(key, period_seconds)
             return
+        self.retries += 1
         period_ns = round(period_seconds * NANOSECONDS_PER_SECOND)
 
         def on_skip(last_poll_ns: int) -> None:
@@ -166,8 +166,9 @@ class WorkQueue(Generic[Key]):
 
     def done(self, key: Key) -> None:
         """Marks `key` as processed, successfully or not. If it was added in the meantime, it is queued again."""
-        if (since_ns := self._processing.pop(key, None)) is not None:
-            self.works.observe(self._loop.now_ns - since_ns)
+        if (since_ns := self._processing.pop(key, None)) is None:
+            return
+        self.works.observe(self._loop.now_ns - since_ns)
         if key in self._dirty:
             self._push(key)
 

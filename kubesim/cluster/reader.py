@@ -46,13 +46,13 @@ class ClusterReader:
             resource: The kind, such as `PODS` from `kubesim.api.resources`.
             key: "namespace/name", or "name" for a cluster-scoped object.
         """
-        if self.observer.follows(resource):
+        if self.observer.follows(resource) and resource.kind not in self.observer.shared_kinds:
             return self.observer.latest.get(kind_name(resource), {}).get(key)
         return next((stored for stored in self._served(resource) if stored.key == key), None)
 
     def all(self, resource: Resource) -> list[Stored]:
         """All objects of `resource`, sorted by key. Raises UnknownKindError if the cluster does not serve it."""
-        if self.observer.follows(resource):
+        if self.observer.follows(resource) and resource.kind not in self.observer.shared_kinds:
             return [stored for _, stored in sorted(self.observer.latest.get(kind_name(resource), {}).items())]
         return sorted(self._served(resource), key=lambda stored: stored.key)
 

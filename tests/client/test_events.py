@@ -351,3 +351,25 @@ async def test_the_correlator_drops_old_entries_and_keeps_counting_recurring_eve
         assert count_of("web") == hour + 1
         await asyncio.sleep(3600)
     assert (count_of("job-0-0"), count_of("job-10-0")) == (1, 2)
+
+
+@pytest.mark.parametrize(("length", "expected"), [(236, 253), (237, 36)])
+async def test_an_event_is_named_with_a_uuid_if_its_name_would_be_too_long(
+    sim: Simulation, stage: Any, length: int, expected: int
+) -> None:
+    made = stage(sim)
+    async with Tasks("test") as tasks:
+        tasks.spawn(made.recorder.run(), "events")
+        made.say("Scaled", about={"kind": "Deployment", "name": "a" * length})
+        await made.recorder.flush()
+    assert [len(event["metadata"]["name"]) for event in made.events] == [expected]
+
+
+async def test_events_with_different_related_objects_are_separate_series(sim: Simulation, stage: Any) -> None:
+    made = stage(sim, style="events")
+    async with Tasks("test") as tasks:
+        tasks.spawn(made.recorder.run(), "events")
+        for name in "aab":
+            made.recorder.event(DEPLOYMENT, "Normal", "Preempted", "", related={"kind": "Pod", "name": name})
+        await made.recorder.flush()
+    assert [event["related"]["name"] for event in made.events] == ["a", "b"]

@@ -286,3 +286,21 @@ async def test_a_closed_or_ended_watch_returns_no_more_events(
     server.close_watches()
     assert list(await theirs.next()) == []
     assert server.streams == {}
+
+
+async def test_network_faults_also_affect_an_error_response(sim: Simulation, connect: Any) -> None:
+    client = connect(sim)
+    sim.faults.slow("node-1", "control-plane", 0.1)
+    with pytest.raises(NotFoundError):
+        await client.get(PODS, "a", "default")
+    assert sim.clock.now() == 0.2
+    sim.faults.partition("control-plane", "node-1", one_way=True)
+    with pytest.raises(TransportError):
+        await client.get(PODS, "a", "default")
+
+
+async def test_a_session_needs_both_directions(sim: Simulation, connect: Any) -> None:
+    client = connect(sim)
+    sim.faults.partition("control-plane", "node-1", one_way=True)
+    with pytest.raises(TransportError):
+        await client.logs("a")

@@ -163,3 +163,47 @@ async def test_a_lease_expires_after_the_duration_set_by_its_holder(sim: Simulat
         assert candidate.elector.holder == "other"
         await asyncio.sleep(6)
         assert candidate.elector.is_leader
+
+
+async def test_a_leader_keeps_the_lease_after_a_short_partition(sim: Simulation, server: Any) -> None:
+    for name in ("a", "apiserver"):
+        sim.add_host(name, "10.0.0.1").start()
+    first = Candidate(sim, server, "a")
+    async with Tasks("test") as tasks:
+        tasks.spawn(first.run(), "a")
+        await asyncio.sleep(5)
+        sim.faults.partition("a", "apiserver")
+        await asyncio.sleep(2)
+        sim.faults.repair("a", "apiserver")
+        await asyncio.sleep(30)
+        assert first.leads == []
+
+
+async def test_a_leader_renews_a_lease_without_an_acquire_time(sim: Simulation, server: Any) -> None:
+    server.put(LEASES, {"metadata": {"name": "manager", "namespace": "kube-system"}, "spec": {"holderIdentity": "a"}})
+    async with Tasks("test") as tasks:
+        tasks.spawn(Candidate(sim, server, "a").run(), "a")
+        await asyncio.sleep(1)
+    assert "renewTime" in spec(server)
+
+
+async def test_labelling_a_lease_does_not_extend_it(sim: Simulation, server: Any) -> None:
+    metadata = {"name": "manager", "namespace": "kube-system"}
+    other = {"holderIdentity": "other", "leaseDurationSeconds": 15}
+    server.put(LEASES, {"metadata": metadata, "spec": other})
+    async with Tasks("test") as tasks:
+        tasks.spawn(Candidate(sim, server, "a").run(), "a")
+        await asyncio.sleep(10)
+        server.put(LEASES, {"metadata": {**metadata, "labels": {"a": "b"}}, "spec": other})
+        await asyncio.sleep(10)
+    assert spec(server)["holderIdentity"] == "a"
+
+
+async def test_a_lease_that_has_changed_since_the_last_renewal_is_released(sim: Simulation, server: Any) -> None:
+    async with Tasks("test") as tasks:
+        leading = tasks.spawn(Candidate(sim, server, "a", releases=True).run(), "a")
+        await asyncio.sleep(1)
+        server.put(LEASES, server.of(LEASES)["kube-system/manager"].object)
+        leading.cancel()
+        await asyncio.sleep(1)
+    assert spec(server)["holderIdentity"] == ""

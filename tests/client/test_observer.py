@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import io
+from typing import Any
 
 import pytest
 
-from kubesim.api.resources import CONFIG_MAPS, NODES, PODS
+from kubesim.api.custom_resources import rows_of
+from kubesim.api.resources import CONFIG_MAPS, CUSTOM_RESOURCE_DEFINITIONS, NODES, PODS, Resource
+from kubesim.api.stored import Stored
+from kubesim.client.observer import is_heartbeat
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change, RecordingWriter, decode_lines
 
@@ -80,3 +84,70 @@ async def test_a_recording_names_writer_and_cause_and_summarizes_heartbeats(clus
     assert last["node"] == gap["node"] == "node-2"
     assert gap["seconds"] > 70
     assert cluster.all(PODS)
+
+
+def version(name: str, *, is_current: bool = True) -> dict[str, Any]:
+    schema = {"openAPIV3Schema": {"type": "object"}}
+    return {"name": name, "served": is_current, "storage": is_current, "schema": schema}
+
+
+async def define_gateways(cluster: SimCluster, group: str) -> Resource:
+    names = {"kind": "Gateway", "plural": "gateways"}
+    spec = {"group": group, "scope": "Cluster", "names": names, "versions": [version("v1")]}
+    await cluster.client.create(CUSTOM_RESOURCE_DEFINITIONS, {"metadata": {"name": f"gateways.{group}"}, "spec": spec})
+    return await patch_definition(cluster, f"gateways.{group}", {})
+
+
+async def patch_definition(cluster: SimCluster, name: str, spec: dict[str, Any]) -> Resource:
+    await cluster.client.merge_patch(CUSTOM_RESOURCE_DEFINITIONS, name, {"spec": spec})
+    await cluster.run_for(5)
+    return rows_of((await cluster.client.get(CUSTOM_RESOURCE_DEFINITIONS, name)).object)[0]
+
+
+async def create(cluster: SimCluster, resource: Resource, name: str) -> None:
+    obj = {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": {"name": name}}
+    await cluster.client.create(resource, obj)
+    await cluster.run_for(10)
+
+
+@pytest.mark.cluster(nodes=0)
+@pytest.mark.parametrize("spec", [{}, {"names": {"shortNames": ["gw"]}}])
+async def test_a_recreated_custom_resource_is_observed_once(cluster: SimCluster, spec: dict[str, Any]) -> None:
+    await create(cluster, await define_gateways(cluster, "a.io"), "old")
+    await patch_definition(cluster, "gateways.a.io", spec)
+    changes: list[Change] = []
+    cluster.observer.listen(changes.append)
+    await cluster.client.delete(CUSTOM_RESOURCE_DEFINITIONS, "gateways.a.io")
+    await cluster.run_for(1)
+    await create(cluster, await define_gateways(cluster, "a.io"), "new")
+    assert [change.verb for change in changes if change.kind == "Gateway"] == ["DELETED", "ADDED"]
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_a_custom_resource_is_observed_after_its_first_version_is_retired(cluster: SimCluster) -> None:
+    await create(cluster, await define_gateways(cluster, "a.io"), "a")
+    versions = [version("v1", is_current=False), version("v2")]
+    gateways = await patch_definition(cluster, "gateways.a.io", {"versions": versions})
+    await create(cluster, gateways, "b")
+    assert [each.name for each in cluster.all(gateways)] == ["a", "b"]
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_custom_resources_of_the_same_kind_in_two_groups_are_read_separately(cluster: SimCluster) -> None:
+    first = await define_gateways(cluster, "a.io")
+    second = await define_gateways(cluster, "b.io")
+    await create(cluster, first, "web")
+    await create(cluster, second, "web")
+    assert [each.object["apiVersion"] for each in cluster.all(first)] == ["a.io/v1"]
+    await cluster.client.delete(CUSTOM_RESOURCE_DEFINITIONS, "gateways.b.io")
+    await cluster.run_for(1)
+    assert [each.object["apiVersion"] for each in cluster.all(first)] == ["a.io/v1"]
+
+
+@pytest.mark.parametrize(
+    ("metadata", "expected"), [({}, True), ({"labels": {"a": "b"}}, False), ({"annotations": {"a": "b"}}, False)]
+)
+def test_labelling_or_annotating_a_node_is_not_a_heartbeat(metadata: dict[str, Any], expected: bool) -> None:
+    old = Stored(1, {"metadata": {"name": "a"}, "status": {}})
+    new = Stored(2, {"metadata": {"name": "a", **metadata}, "status": {}})
+    assert is_heartbeat(Change(0, "MODIFIED", NODES, old, new)) == expected

@@ -178,3 +178,20 @@ async def test_lists_watches_and_events_are_traced_only_on_request(sim: Simulati
     assert (event.event, ended.event, resumed.event) == (WATCH_EVENT, WATCH_ENDED, WATCH)
     assert (event.fields["by"], event.fields["type"], event.fields["name"]) == ("manager", "ADDED", "b")
     assert resumed.fields["revision"] == event.fields["revision"]
+
+
+async def test_the_backoff_resets_every_two_minutes_during_an_outage(sim: Simulation) -> None:
+    back_off = BackOff(sim, sim.chance.stream("test"))
+    while sim.clock.now() <= 120:  # noqa: ASYNC110 - this is the retry loop under test
+        await asyncio.sleep(back_off.next())
+    assert back_off.next() < 1.6
+
+
+async def test_a_watch_that_gets_429_is_retried_without_a_list(sim: Simulation, server: Any) -> None:
+    transport, factory = faulty(sim, server)
+    transport.add(Rule(effect=Effect.ERROR, verbs=("watch",), times=1, reason="TooManyRequests"))
+    factory.of(PODS)
+    async with Tasks("test") as tasks:
+        tasks.spawn(factory.run(), "informers")
+        await asyncio.sleep(2)
+    assert [request.verb for request in server.requests] == ["list", "watch"]

@@ -209,3 +209,19 @@ async def test_the_queue_records_metrics_for_adds_retries_and_durations(sim: Sim
     assert (queue.adds, queue.retries) == (1, 1)
     assert (queue.waits.total_seconds, queue.works.total_seconds) == (2, 0.5)
     assert queue.waits.counts == [0] * 9 + [1, 0], "more than a second, at most ten"
+
+
+async def test_calling_done_twice_does_not_queue_a_key_twice(sim: Simulation) -> None:
+    queue: WorkQueue[str] = WorkQueue(sim, "test")
+    queue.add("a")
+    queue.add(await queue.get())
+    queue.done("a")
+    queue.done("a")
+    assert [await get_now(queue), await get_now(queue)] == ["a", None]
+
+
+async def test_every_delayed_add_counts_as_a_retry(sim: Simulation) -> None:
+    queue: WorkQueue[str] = WorkQueue(sim, "test")
+    queue.add_after("a", 1)
+    queue.add_rate_limited("b")
+    assert queue.retries == 2

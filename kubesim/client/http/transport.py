@@ -4,13 +4,14 @@ A 429 or 5xx response with Retry-After is retried up to ten times. Every connect
 which says whether the request may have taken effect; no aiohttp exception escapes. Connections use real time: run the
 transport on a paced loop, and set `patience` to the loop's speed.
 
-Left out: HTTP/2 and its pings, protobuf.
+Left out: HTTP/2 and its pings, protobuf, redirects.
 """
 
 from __future__ import annotations
 
 import asyncio
 import os
+import re
 from collections.abc import Callable
 from contextlib import suppress
 from urllib.parse import urlsplit
@@ -132,7 +133,7 @@ class HttpTransport:
         refreshed_credentials = False
         for attempt in range(RETRIES_MAX + 1):
             response = await self._exchange(http, seconds)
-            if response.status < 400:
+            if response.status < 300:
                 return response
             try:
                 body = await response.read()
@@ -234,10 +235,11 @@ def describe_error(error: Exception, access: Access) -> str:
         return f"no TLS connection to {where} ({getattr(error.os_error, 'reason', None) or error.os_error})"
     if isinstance(error, aiohttp.ClientConnectorDNSError):
         return f"dial {where}: lookup {urlsplit(access.server).hostname}: no such host"
+    proxy = re.sub("//.*@", "//", access.proxy_url) or "from the environment"  # Without user name and password.
     if isinstance(error, aiohttp.ClientProxyConnectionError):
-        return f"the proxy {access.proxy_url or 'from the environment'} cannot be reached"
+        return f"the proxy {proxy} cannot be reached"
     if isinstance(error, aiohttp.ClientHttpProxyError):
-        return f"the proxy {access.proxy_url or 'from the environment'} refused with code {error.status}"
+        return f"the proxy {proxy} refused with code {error.status}"
     if isinstance(error, aiohttp.ClientConnectorError):
         number = error.os_error.errno
         why = os.strerror(number).lower() if number else str(error.os_error)

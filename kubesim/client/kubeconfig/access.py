@@ -10,7 +10,6 @@ Left out: compression. Upstream: k8s.io/client-go/tools/clientcmd/{client_config
 from __future__ import annotations
 
 import base64
-import binascii
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -119,8 +118,8 @@ def cluster_fields(entry: Entry, name: str) -> Fields:
     """The fields of `Access` that come from a cluster."""
     fields, file = entry
     server = text(fields, "server", file)
-    parts = urlsplit(server if "://" in server else f"http://{server}")
-    if not server or parts.scheme not in ("http", "https") or not parts.hostname:
+    url = server if "://" in server else f"http://{server}"
+    if not is_http_url(url):
         raise KubeconfigError(f'cluster "{name}" in {file}: server {server!r} is not a valid API server URL')
     authority = content(entry, "certificate-authority", f'cluster "{name}"')
     insecure = text(fields, "insecure-skip-tls-verify", file).lower() in go_yaml.TRUE
@@ -129,16 +128,27 @@ def cluster_fields(entry: Entry, name: str) -> Fields:
             f'cluster "{name}" in {file}: specifying a root certificates file with the insecure flag is not allowed'
         )
     proxy = text(fields, "proxy-url", file)
-    if proxy and urlsplit(proxy).scheme not in ("http", "https"):
-        raise KubeconfigError(f'cluster "{name}" in {file}: proxy-url {proxy!r} must begin with http:// or https://')
+    if proxy and not is_http_url(proxy):
+        raise KubeconfigError(
+            f'cluster "{name}" in {file}: proxy-url {proxy!r} must begin with http:// or https://, followed by a host'
+        )
     return {
-        "server": parts.geturl().rstrip("/"),
+        "server": urlsplit(url).geturl().rstrip("/"),
         "authority": authority,
         "insecure": insecure,
         "tls_server_name": text(fields, "tls-server-name", file),
         "proxy_url": proxy,
         "plugin_config": plugin_config(entry, name),
     }
+
+
+def is_http_url(url: str) -> bool:
+    """Whether this is an HTTP or HTTPS URL with a host and, if it has one, a valid port."""
+    try:
+        parts = urlsplit(url)
+        return parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
+    except ValueError:
+        return False
 
 
 def user_fields(entry: Entry, name: str, *, is_secure: bool) -> Fields:
@@ -157,8 +167,8 @@ def user_fields(entry: Entry, name: str, *, is_secure: bool) -> Fields:
         raise KubeconfigError(f"{what} in {file}: authProvider cannot be provided in combination with an exec plugin")
     plugin = plugin_of(fields["exec"], what, file) if fields.get("exec") else None
     certificate = content(entry, "client-certificate", what)
-    key = content(entry, "client-key", what)
-    if bool(certificate) != bool(key):
+    key = content(entry, "client-key", what) if certificate else b""
+    if certificate and not key:
         raise KubeconfigError(f"{what} in {file}: a client certificate and its key must both be given")
     acts_as = impersonation(fields, what, file)
     if not is_secure:
@@ -169,7 +179,7 @@ def user_fields(entry: Entry, name: str, *, is_secure: bool) -> Fields:
     return {
         "certificate": certificate,
         "key": key,
-        "token": "" if token_file else token,  # The file takes precedence, because it may be newer.
+        "token": token,
         "token_file": resolve_path(file, token_file) if token_file else None,
         "username": username,
         "password": password,
@@ -184,7 +194,7 @@ def content(entry: Entry, key: str, what: str) -> bytes:
     if data := text(fields, f"{key}-data", file):
         try:
             return base64.b64decode("".join(data.splitlines()), validate=True)
-        except binascii.Error:
+        except ValueError:
             raise KubeconfigError(f"{what} in {file}: {key}-data is not base64") from None
     path = text(fields, key, file)
     if not path:
@@ -219,7 +229,7 @@ def plugin_of(plugin: object, what: str, file: Path) -> ExecConfig:
     return ExecConfig(
         api_version=version,
         command=command,
-        args=tuple(map(str, plugin.get("args") or ())),
+        args=texts(plugin, "args", file),
         env=tuple((text(item, "name", file), text(item, "value", file)) for item in variables),
         install_hint=text(plugin, "installHint", file),
         provide_cluster_info=text(plugin, "provideClusterInfo", file).lower() in go_yaml.TRUE,
@@ -241,7 +251,7 @@ def impersonation(fields: Fields, what: str, file: Path) -> Impersonation | None
     """Parses the fields as, as-groups, as-uid and as-user-extra."""
     user = text(fields, "as", file)
     uid = text(fields, "as-uid", file)
-    groups = fields.get("as-groups") or ()
+    groups = texts(fields, "as-groups", file)
     extra = fields.get("as-user-extra") or {}
     if not user:
         if groups or uid or extra:
@@ -251,8 +261,16 @@ def impersonation(fields: Fields, what: str, file: Path) -> Impersonation | None
         return None
     if not isinstance(extra, dict):
         raise KubeconfigError(f"{what} in {file}: as-user-extra must be a mapping")
-    pairs = tuple((key, tuple(map(str, values))) for key, values in extra.items())
-    return Impersonation(user, tuple(map(str, groups)), uid, pairs)
+    pairs = tuple((key, texts(extra, key, file)) for key in extra)
+    return Impersonation(user, groups, uid, pairs)
+
+
+def texts(fields: Fields, key: str, file: Path) -> tuple[str, ...]:
+    """A field's list of strings; empty if it is not given."""
+    values = fields.get(key) or ()
+    if not isinstance(values, list | tuple):
+        raise KubeconfigError(f"{file}: {key} must be a list")
+    return tuple(map(str, values))
 
 
 def extension_of(fields: Fields, key: str) -> str:

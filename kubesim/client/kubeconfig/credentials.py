@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import base64
 from datetime import datetime, timedelta
+from pathlib import Path
 from urllib.parse import quote
 
 from kubesim.api.http_requests import Query
@@ -30,7 +31,7 @@ class Credentials:
         self._access = access
         self._plugin = ExecPlugin(access.exec, access) if access.exec is not None else None
         self._issued: Issued | None = None  # The credential of the last request.
-        self._token = ""
+        self._token = access.token
         self._token_until: datetime = UNIX_EPOCH
 
     async def headers(self) -> list[tuple[str, str]]:
@@ -42,6 +43,8 @@ class Credentials:
             pair = f"{self._access.username}:{self._access.password}".encode()
             return [("Authorization", f"Basic {base64.b64encode(pair).decode()}"), *headers]
         token = await self._bearer()
+        if not token.isprintable():
+            raise KubeconfigError('net/http: invalid header field value for "Authorization"')
         return [("Authorization", f"Bearer {token}"), *headers] if token else headers
 
     async def certificate(self) -> Pair:
@@ -64,18 +67,20 @@ class Credentials:
             self._issued = await self._plugin.credential()
             return self._issued.token
         file = self._access.token_file
-        if file is None:
-            return self._access.token
-        if wall_now() >= self._token_until:
-            try:
-                self._token = file.read_text(encoding="utf-8").strip()
-            except OSError as error:
-                if not self._token:
-                    raise KubeconfigError(
-                        f'user "{self._access.user}": the token file {file} cannot be read ({error.strerror})'
-                    ) from None
+        if file is not None and wall_now() >= self._token_until:
+            self._read_token(file)
             self._token_until = wall_now() + timedelta(seconds=TOKEN_FILE_SECONDS)
         return self._token
+
+    def _read_token(self, file: Path) -> None:
+        """Reads the token file. If it is empty or unreadable, the previous token stays in use."""
+        problem = "is empty"
+        try:
+            self._token = file.read_text(encoding="utf-8", errors="replace").strip() or self._token
+        except OSError as error:
+            problem = f"cannot be read ({error.strerror})"
+        if not self._token:
+            raise KubeconfigError(f'user "{self._access.user}": the token file {file} {problem}')
 
 
 def impersonation_headers(who: Impersonation | None) -> Query:

@@ -72,3 +72,15 @@ def test_an_invalid_certificate_or_a_mismatched_key_is_refused() -> None:
 def test_insecure_skip_tls_verify_disables_verification() -> None:
     context = tls_context(Access("main", "c", "u", "https://a", insecure=True), b"", b"")
     assert (context.check_hostname, context.verify_mode) == (False, ssl.CERT_NONE)
+
+
+def test_a_ca_bundle_can_have_comments_that_are_not_ascii() -> None:
+    certificate, _ = pair(-HOUR, HOUR)
+    access = Access("main", "c", "u", "https://a", authority="# Universität\n".encode() + certificate)
+    assert tls_context(access, b"", b"").cert_store_stats()["x509"] == 1
+
+
+def test_an_intermediate_ca_is_trusted_without_its_root() -> None:
+    certificate, _ = pair(-HOUR, HOUR)
+    access = Access("main", "c", "u", "https://a", authority=certificate)
+    assert tls_context(access, b"", b"").verify_flags & ssl.VERIFY_X509_PARTIAL_CHAIN

@@ -14,6 +14,7 @@ from aiohttp import web
 from kubesim.api import json_codec
 from kubesim.api.errors import (
     AlreadyExistsError,
+    ApiError,
     BadRequestError,
     ConflictError,
     ExpiredError,
@@ -435,5 +436,32 @@ def test_an_error_has_the_warnings_of_its_response(answered: Served) -> None:
         with pytest.raises(NotFoundError) as caught:
             await client.list(PODS)
         assert caught.value.warnings == ("deprecated",)
+
+    answered(answer, test)
+
+
+def test_a_redirect_is_an_error(answered: Served) -> None:
+    async def answer(_: web.BaseRequest) -> web.StreamResponse:
+        return web.Response(status=302, headers={"Location": "/login"})
+
+    async def test(client: Client) -> None:
+        with pytest.raises(ApiError, match="status code 302"):
+            await client.watch(PODS)
+
+    answered(answer, test)
+
+
+def test_an_error_does_not_show_the_password_of_a_proxy(answered: Served) -> None:
+    async def answer(_: web.BaseRequest) -> web.StreamResponse:
+        return web.Response(status=407)
+
+    async def test(client: Client) -> None:
+        assert isinstance(client.transport, HttpTransport)
+        address = client.transport.access.address
+        through = HttpTransport(Access("main", "c", "u", f"https://{address}", proxy_url=f"http://me:secret@{address}"))
+        with pytest.raises(TransportError) as caught:
+            await through.read("/version")
+        await through.close()
+        assert str(caught.value) == f"the proxy http://{address} refused with code 407"
 
     answered(answer, test)

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from kubesim.client.kubeconfig import Access, ExecConfig, Impersonation, KubeconfigError, access_of, load
+from kubesim.client.kubeconfig.credentials import Credentials
 from tests.client.kubeconfig.conftest import Write
 
 
@@ -38,10 +39,14 @@ def test_a_value_that_looks_like_a_number_stays_a_string(write: Write) -> None:
     assert (access.username, access.password) == ("yes", "0123")
 
 
-def test_a_token_file_takes_precedence_over_a_token(write: Write, tmp_path: Path) -> None:
+async def test_a_usable_token_file_takes_precedence_over_a_token(write: Write, tmp_path: Path) -> None:
     """The token in a file can be rotated, so the file is read later, and repeatedly."""
     access = access_of(load(write(user={"token": "old", "tokenFile": "token"})))
-    assert (access.token, access.token_file) == ("", tmp_path / "token")
+    assert await Credentials(access).headers() == [("Authorization", "Bearer old")]
+    (tmp_path / "token").write_text("")
+    assert await Credentials(access).headers() == [("Authorization", "Bearer old")]
+    (tmp_path / "token").write_text("new")
+    assert await Credentials(access).headers() == [("Authorization", "Bearer new")]
 
 
 def test_an_exec_plugin_configuration_is_parsed(write: Write, tmp_path: Path) -> None:
@@ -137,6 +142,13 @@ def test_the_exec_extension_of_a_cluster_keeps_its_value_types(write: Write) -> 
         ({}, {"exec": {"apiVersion": "v1", "command": "a"}}, "exec.apiVersion 'v1' must be client.authentication"),
         ({}, {"exec": {"apiVersion": V1, "command": "a"}}, "exec.interactiveMode must be Never, IfAvailable, Always"),
         ({}, {"exec": {"apiVersion": V1}}, "exec.command must be given"),
+        ({"server": "https://a:PORT"}, {}, "is not a valid API server URL"),
+        ({"server": "https://[::1"}, {}, "is not a valid API server URL"),
+        ({"proxy-url": "http://[proxy"}, {}, "proxy-url .* must begin with http:// or https://, followed by a host"),
+        ({"certificate-authority-data": "LS0t…"}, {}, "certificate-authority-data is not base64"),
+        ({}, {"as": "jane", "as-groups": "admins"}, "as-groups must be a list"),
+        ({}, {"as": "jane", "as-user-extra": {"scopes": "view"}}, "scopes must be a list"),
+        ({}, {"exec": {**PLUGIN, "args": "get-token"}}, "args must be a list"),
         ({}, {"exec": [1]}, "exec must be a mapping"),
     ],
 )
@@ -165,3 +177,16 @@ def test_yes_is_a_boolean(write: Write) -> None:
 
 def test_a_null_auth_provider_is_ignored(write: Write) -> None:
     assert access_of(load(write(user={"auth-provider": None, "exec": PLUGIN}))).exec is not None
+
+
+def test_a_key_without_a_certificate_is_ignored(write: Write) -> None:
+    assert access_of(load(write(user={"token": "t", "client-key": "gone.key"}))).token == "t"
+
+
+@pytest.mark.parametrize(
+    ("content", "words"), [(b"\n", "is empty"), ("abc".encode("utf-16"), "invalid header"), (b"a\nb", "invalid header")]
+)
+async def test_an_unusable_token_file_is_reported(content: bytes, words: str, write: Write, tmp_path: Path) -> None:
+    (tmp_path / "token").write_bytes(content)
+    with pytest.raises(KubeconfigError, match=words):
+        await Credentials(access_of(load(write(user={"tokenFile": "token"})))).headers()
