@@ -63,7 +63,7 @@ class RevisionsRise:
 
     def see(self, change: Change) -> str | None:
         """Compares with the last revision of the same object."""
-        key = (change.kind, change.new.key)
+        key = (change.resource.qualified, change.new.key)
         before = self._seen.get(key, 0)
         if change.old is not None and change.verb == MODIFIED:  # Changes of one instant are published in order.
             before = max(before, change.old.revision)
@@ -98,7 +98,7 @@ class UidStays:
 
     def see(self, change: Change) -> str | None:
         """Compares with the last uid under the same name."""
-        key = (change.kind, change.new.key)
+        key = (change.resource.qualified, change.new.key)
         before = self._uids.pop(key, change.new.uid)
         if change.verb != DELETED:
             self._uids[key] = change.new.uid
