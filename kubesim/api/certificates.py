@@ -6,8 +6,7 @@ are real, and `openssl x509` can read them. Those created here have Ed25519 keys
 reproducible.
 
 Upstream: crypto/x509/x509_vfy.c of OpenSSL, crypto/x509/verify.go of Go. Left out: certificates that are not yet valid
-(the clock of a paused cluster is behind), revocation, name constraints, key usages, and the hints that follow Go's
-"unknown authority".
+(the clock of a paused cluster is behind), revocation, name constraints, and key usages.
 """
 
 from __future__ import annotations
@@ -196,7 +195,25 @@ def go_problem(chain: str, authorities: str, host: str, now: datetime) -> str:
         if not valid:
             return f"x509: certificate is not valid for any names, but wanted to match {host}"
         return f"x509: certificate is valid for {valid}, not {host}"
-    return "x509: certificate signed by unknown authority" if openssl_problem(chain, authorities, now) else ""
+    if not openssl_problem(chain, authorities, now):
+        return ""
+    return "x509: certificate signed by unknown authority" + _go_authority_hint(certificate, authorities)
+
+
+def _go_authority_hint(certificate: x509.Certificate, authorities: str) -> str:
+    """What Go adds if a trusted CA has the issuer's name but another key, as with an outdated `caBundle`."""
+    from cryptography.hazmat.primitives.asymmetric import ec, rsa
+
+    for authority in loaded(authorities):
+        if authority.subject == certificate.issuer and not _has_signed(authority, certificate):
+            error = "x509: Ed25519 verification failure"
+            if isinstance(authority.public_key(), rsa.RSAPublicKey):
+                error = "crypto/rsa: verification error"
+            elif isinstance(authority.public_key(), ec.EllipticCurvePublicKey):
+                error = "x509: ECDSA verification failure"
+            name = names_of(authority).common_name
+            return f' (possibly because of "{error}" while trying to verify candidate authority certificate "{name}")'
+    return ""
 
 
 # -- making them ------------------------------------------------------------------------------------------

@@ -5,11 +5,8 @@ Upstream: X509KeyPair in crypto/tls of Go.
 
 from __future__ import annotations
 
-import re
+from kubesim.api.pem import pem_blocks
 
-PEM_BLOCK = re.compile(
-    rb"^-----BEGIN ([A-Z0-9 ]+)-----\s(?:.*:.*\n|\n)*+[A-Za-z0-9+/=\s]*^-----END \1-----", re.MULTILINE
-)
 CERTIFICATE = "CERTIFICATE"
 PRIVATE_KEY = "PRIVATE KEY"
 SKIPPED = "after skipping PEM blocks of the following types"
@@ -29,7 +26,7 @@ def key_pair_error(certificate: bytes, key: bytes) -> str:
 
 
 def _block_types(pem: bytes) -> list[str]:
-    return [match[1].decode() for match in PEM_BLOCK.finditer(pem)]
+    return [block.type for block in pem_blocks(pem)]
 
 
 def _certificate_file_error(types: list[str]) -> str:

@@ -85,7 +85,7 @@ class Authenticator:
         """Implements TokenReview: returns the token's user and the audiences for which the token is valid."""
         if self._service_accounts is None or token.token in self._tokens:
             return self.authenticate(token), audiences
-        user, valid_audiences = self._service_accounts.authenticate(token.token, audiences)
+        user, valid_audiences = self._service_accounts.authenticate(token.token.rstrip(), audiences)
         return with_standard_groups(user), valid_audiences
 
     def _identify(self, credential: Credential) -> User:

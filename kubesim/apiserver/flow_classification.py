@@ -2,7 +2,7 @@
 
 A request belongs to the matching FlowSchema with the lowest `matchingPrecedence`, which names its priority level.
 
-Left out: queuing and rejecting requests, and borrowing between levels.
+Left out: queuing and rejecting requests, borrowing between levels, and /debug/api_priority_and_fairness.
 Upstream: k8s.io/apiserver/pkg/util/flowcontrol/{rule,apf_controller}.go.
 """
 

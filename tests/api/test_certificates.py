@@ -62,3 +62,11 @@ def test_a_certificate_is_valid_only_for_its_host_names(pem: str, host: str, cur
 def test_only_a_ca_certificate_can_sign_another_one() -> None:
     chain = make_certificate("7", "other", now=NOW, issuer=SHOP).certificate + SHOP.certificate
     assert openssl_problem(chain, AUTHORITY.certificate, NOW) == "invalid CA certificate"
+
+
+def test_go_names_a_ca_that_has_the_right_name_but_another_key() -> None:
+    regenerated = make_certificate("8", "authority", now=NOW, is_authority=True)
+    assert go_problem(SHOP.certificate, regenerated.certificate, "10.0.0.1", NOW) == (
+        'x509: certificate signed by unknown authority (possibly because of "x509: Ed25519 verification failure" '
+        'while trying to verify candidate authority certificate "authority")'
+    )

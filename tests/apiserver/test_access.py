@@ -10,8 +10,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from multidict import CIMultiDict, CIMultiDictProxy
 
-from kubesim.api.errors import ForbiddenError, UnauthorizedError
+from kubesim.api.errors import BadRequestError, ForbiddenError, UnauthorizedError
 from kubesim.api.resources import (
     ACCESS_REVIEWS,
     BY_PLURAL,
@@ -34,7 +35,7 @@ from kubesim.apiserver.access import Authenticator, Authorizer
 from kubesim.apiserver.auth.attributes import Attributes, name_of
 from kubesim.apiserver.auth.users import ANONYMOUS, AUTHENTICATED, User, node_name, service_account_user
 from kubesim.apiserver.http.api import to_storage_version
-from kubesim.apiserver.http.credentials import impersonation_of
+from kubesim.apiserver.http.credentials import impersonation_of, impersonations
 from kubesim.sim import Simulation
 
 JOE = User("joe", (AUTHENTICATED,))
@@ -225,6 +226,11 @@ def test_a_field_selector_does_not_name_the_object_of_a_deletecollection() -> No
 def test_an_invalid_service_account_name_is_impersonated_as_a_user() -> None:
     identity, checks = impersonation_of("system:serviceaccount::robot", (), "", ())
     assert (identity.groups, checks[0].resource) == ((AUTHENTICATED,), "users")
+
+
+def test_impersonating_a_group_without_a_user_is_a_bad_request() -> None:
+    with pytest.raises(BadRequestError, match="without impersonating a user name"):
+        impersonations(CIMultiDictProxy(CIMultiDict({"Impersonate-Group": "devs"})))
 
 
 def test_an_event_is_authorized_for_the_group_in_the_url() -> None:

@@ -3,6 +3,7 @@
 A user can grant only permissions that they already have, unless they have the verb `escalate` (roles) or `bind`
 (bindings). A CertificateSigningRequest records its requesting user; approving or signing it needs permission for its
 signer.
+Left out: the check of a PUT that only omits fields which the server sets, such as the UID.
 Upstream: policybased storage in pkg/registry/rbac, ConfirmNoEscalation in pkg/registry/rbac/validation,
 plugin/pkg/admission/certificates, the strategy in pkg/registry/certificates.
 """
@@ -14,6 +15,7 @@ from base64 import b64decode
 
 from kubesim.api.errors import ApiError, forbidden, not_found
 from kubesim.api.meta import with_fields
+from kubesim.api.pem import pem_blocks
 from kubesim.api.resources import CERTIFICATE_SIGNING_REQUESTS, CLUSTER_ROLES, ROLES
 from kubesim.api.stored import Object
 from kubesim.apiserver.access import Authorizer
@@ -177,12 +179,8 @@ class CertificateSigning(CertificateApproval):
 
 
 def requests_masters_group(request: str) -> bool:
-    """Whether a PKCS#10 request has the organization system:masters."""
-    try:
-        body = "".join(line for line in b64decode(request).decode().splitlines() if not line.startswith("-----"))
-        return MASTERS_ORGANIZATION.search(b64decode(body)) is not None
-    except ValueError:
-        return False
+    """Whether a validated PKCS#10 request has the organization system:masters."""
+    return any(MASTERS_ORGANIZATION.search(block.content) for block in pem_blocks(b64decode(request)))
 
 
 def authorizing_plugins(context: PluginContext, authorizer: Authorizer) -> list[AdmissionPlugin]:

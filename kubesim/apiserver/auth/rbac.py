@@ -14,6 +14,7 @@ import msgspec
 from kubesim.api.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BINDINGS, ROLES, Resource
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.attributes import Attributes, Decision
+from kubesim.apiserver.auth.policy import AGGREGATED, LABEL
 from kubesim.apiserver.auth.policy_rule import (
     PolicyRule,
     rules_of,
@@ -86,6 +87,9 @@ class RbacIndex:
             return
         self.generation += 1
         self._rules.pop(key, None)
+        if key[0] == CLUSTER_ROLES.plural:
+            for name in AGGREGATED:
+                self._rules.pop((CLUSTER_ROLES.plural, name), None)
         if key[0] in BINDINGS and before is not None:
             for subject in bound_subjects(before):
                 self._bindings[subject].pop(key, None)
@@ -98,8 +102,18 @@ class RbacIndex:
     def _rules_of(self, key: Key) -> tuple[PolicyRule, ...] | None:
         rules = self._rules.get(key)
         if rules is None and (role := self._objects.get(key)) is not None:
-            rules = self._rules[key] = rules_of(role)
+            needs_aggregation = key[1] in AGGREGATED and role is self._defaults.get(key)
+            rules = self._rules[key] = self._aggregated_rules(key[1]) if needs_aggregation else rules_of(role)
         return rules
+
+    def _aggregated_rules(self, name: str) -> tuple[PolicyRule, ...]:
+        """The rules of view, edit or admin. The aggregation controller cannot update a role that is not stored."""
+        rules: list[PolicyRule] = []
+        for role in sorted(self.keys(CLUSTER_ROLES)):
+            key = (CLUSTER_ROLES.plural, role)
+            if (self._objects[key]["metadata"].get("labels") or {}).get(LABEL + name) == "true":
+                rules += self._rules_of(key) or ()
+        return tuple(dict.fromkeys(rules))
 
     def _grant(self, binding: Object, subjects: list[Subject]) -> Grant:
         subject = next(each for each in bound_subjects(binding) if each in subjects)

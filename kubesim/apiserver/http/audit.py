@@ -3,8 +3,8 @@
 The level is Metadata, so request and response bodies are not logged. The user and the authorization decision are
 computed separately for the log, so that a server without an audit log has no overhead.
 
-Left out: audit policies, other levels, and the stages RequestReceived and ResponseStarted (a watch is logged when it
-ends).
+Left out: audit policies, other levels, the stages RequestReceived and ResponseStarted (a watch is logged when it
+ends), the Status of a successful delete, and the API version of an unknown resource.
 Upstream: k8s.io/apiserver/pkg/audit, k8s.io/apiserver/pkg/endpoints/filters/audit.go.
 """
 
@@ -23,7 +23,7 @@ from kubesim.api.wire import Options, Request
 from kubesim.apiserver.auth.attributes import Attributes, attributes_of
 from kubesim.apiserver.auth.users import user_info
 from kubesim.apiserver.http.credentials import CredentialSource, check_allowed, impersonations
-from kubesim.apiserver.http.paths import RequestInfo, parse_path, verb_of
+from kubesim.apiserver.http.paths import RequestInfo, parse_path, unrouted_attributes, verb_of
 from kubesim.apiserver.server import ApiServer
 
 Sink = Callable[[bytes], Any]
@@ -54,8 +54,8 @@ class AuditLog:
             "userAgent": request.headers.get("User-Agent", ""),
             "requestReceivedTimestamp": self._server.sim.clock.micro_timestamp(),
         }
-        if target is not None:
-            event["objectRef"] = object_reference(attributes, target.resource.version)
+        if attributes.resource:
+            event["objectRef"] = object_reference(attributes, "" if target is None else target.resource.version)
         with suppress(ApiError):  # The request does not reach authorization.
             self._add_access(event, request, attributes)
         return event
@@ -94,7 +94,7 @@ def log_request_object(event: Object, request: Request) -> None:
 def request_attributes(request: web.BaseRequest, target: RequestInfo | None) -> Attributes:
     """Returns the authorization attributes of a request."""
     if target is None:
-        return Attributes({"HEAD": "get"}.get(request.method, request.method.lower()), path=request.path)
+        return unrouted_attributes(request.method, request.rel_url.raw_path, request.query)
     try:
         verb = verb_of(request.method, target, dict(request.rel_url.query))
     except ApiError:

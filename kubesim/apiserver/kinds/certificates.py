@@ -9,7 +9,6 @@ Left out: parsing the contents of PEM blocks. The signer parses the request.
 
 from __future__ import annotations
 
-import re
 from base64 import b64decode
 from collections.abc import Callable, Mapping
 from typing import Any, ClassVar
@@ -17,6 +16,7 @@ from typing import Any, ClassVar
 from kubesim.api.durations import duration
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import with_fields
+from kubesim.api.pem import pem_blocks
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import (
     Problems,
@@ -34,7 +34,6 @@ from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Moment, Pri
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import ClockedStrategy, reset_field
 
-PEM = re.compile(rb"-----BEGIN ([A-Z ]+)-----\s.*?-----END \1-----", re.DOTALL)
 SECONDS_MIN = 600
 DOMAIN_LENGTH_MAX = 253
 SIGNER_LENGTH_MAX = 571
@@ -164,20 +163,20 @@ def validate_conditions(conditions: list[Object]) -> list[FieldError]:
 
 def validate_certificate(certificate: str) -> Problems:
     """Validates that an issued certificate consists of PEM blocks of the right type."""
-    blocks = PEM.findall(b64decode(certificate))
+    blocks = pem_blocks(b64decode(certificate))
     for block in blocks:
-        if block != b"CERTIFICATE":
-            return (f'only CERTIFICATE PEM blocks are allowed, found "{block.decode()}"',)
+        if block.type != "CERTIFICATE":
+            return (f'only CERTIFICATE PEM blocks are allowed, found "{block.type}"',)
     return () if blocks else ("must contain at least one CERTIFICATE PEM block",)
 
 
 def validate_csr(request: str) -> list[FieldError]:
     """Validates that the request is a PEM block of the right type."""
     try:
-        found = PEM.search(b64decode(request))
+        blocks = pem_blocks(b64decode(request))
     except ValueError:
-        found = None
-    if found is None or found.group(1) != b"CERTIFICATE REQUEST":
+        blocks = []
+    if not blocks or blocks[0].type != "CERTIFICATE REQUEST":
         return [invalid("spec.request", request, "PEM block type must be CERTIFICATE REQUEST")]
     return []
 

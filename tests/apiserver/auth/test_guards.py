@@ -95,8 +95,8 @@ async def test_a_user_cannot_bind_a_role_with_permissions_that_they_do_not_have(
         await api.create(ROLE_BINDINGS, binding("ClusterRole", "edit", "ann"), credential=JOE)
 
 
-def request(text: str = "CERTIFICATE REQUEST", **spec: Any) -> Object:
-    pem = f"-----BEGIN {text}-----\nMIIB\n-----END {text}-----\n"
+def request(text: str = "CERTIFICATE REQUEST", body: str = "\nMIIB\n", preamble: str = "", **spec: Any) -> Object:
+    pem = f"{preamble}-----BEGIN {text}-----{body}-----END {text}-----\n"
     wanted = {
         "request": b64encode(pem.encode()).decode(),
         "signerName": "kubernetes.io/kube-apiserver-client",
@@ -120,6 +120,8 @@ async def test_a_csr_records_the_authenticated_requester(sim: Simulation, boot: 
     ("obj", "message"),
     [
         (request("CERTIFICATE"), "PEM block type must be CERTIFICATE REQUEST"),
+        (request(body=" MIIB "), "PEM block type must be CERTIFICATE REQUEST"),
+        (request(body="\nMIIBA\n"), "PEM block type must be CERTIFICATE REQUEST"),
         (request(usages=[]), "spec.usages: Required value"),
         (request(expirationSeconds=60), "may not specify a duration less than 600 seconds"),
         (request(usages=["any", "any"]), "spec.usages[1]: Duplicate value"),
@@ -184,8 +186,29 @@ async def test_approval_writes_the_decision_and_status_writes_the_certificate_on
             await write("status", certificate=None)
 
 
-def test_system_masters_is_restricted_only_as_an_organization() -> None:
+@pytest.mark.parametrize("preamble", ["", "Certificate Request:\n"])
+def test_system_masters_is_restricted_only_as_an_organization(preamble: str) -> None:
+    """`openssl req -text` prints a description before the PEM block."""
+
+    def encoded(der: bytes) -> Any:
+        return request(body=f"\n{b64encode(der).decode()}\n", preamble=preamble)["spec"]["request"]
+
     organization = b"\x06\x03\x55\x04\x0a\x0c\x0esystem:masters"
     common_name = b"\x06\x03\x55\x04\x03\x0c\x0esystem:masters"
-    assert requests_masters_group(b64encode(b64encode(organization)).decode())
-    assert not requests_masters_group(b64encode(b64encode(common_name)).decode())
+    assert requests_masters_group(encoded(organization))
+    assert not requests_masters_group(encoded(common_name))
+
+
+async def test_a_labeled_role_is_aggregated_into_default_roles_that_are_not_stored(sim: Simulation, boot: Any) -> None:
+    labels = {"rbac.authorization.k8s.io/aggregate-to-view": "true"}
+    rule = {"verbs": ["list"], "apiGroups": ["certificates.k8s.io"], "resources": ["*"]}
+    async with boot(sim) as api:
+        await api.create(CLUSTER_ROLE_BINDINGS, {**binding("ClusterRole", "admin"), "metadata": {"name": "b"}})
+        await api.create(CLUSTER_ROLES, {"metadata": {"name": "reader", "labels": labels}, "rules": [rule]})
+        await asyncio.sleep(0.001)
+        await api.list(CERTIFICATE_SIGNING_REQUESTS, credential=JOE)
+        await api.delete(CLUSTER_ROLES, "reader")
+        await asyncio.sleep(0.001)
+        await api.list(ROLES, credential=JOE)
+        with pytest.raises(ForbiddenError):
+            await api.list(CERTIFICATE_SIGNING_REQUESTS, credential=JOE)

@@ -89,6 +89,7 @@ async def test_a_token_of_another_audience_or_key_is_refused(sim: Simulation, bo
             who(api, answer)
         text = answer["status"]["token"]
         assert api.server.review_token(BearerToken(text), ("vault", "other"))[1] == ("vault",)
+        assert api.server.review_token(BearerToken(f"{text}\n"), ("vault",))[1] == ("vault",)
         parsed = parse_token(text)
         assert parsed is not None
         forged = make_token(KeyedSigner(b"guess"), {**parsed.claims, "aud": [ISSUER]})

@@ -44,10 +44,14 @@ async def test_every_request_logs_the_user_the_outcome_and_the_authorization_rea
             for path in ("pods?fieldSelector=spec.nodeName=n1", "nodes?fieldSelector=metadata.name=n1"):
                 async with session.get(f"{url}/api/v1/{path}") as answer:
                     assert answer.status == 200
+            async with session.get(f"{url}/apis/example.com/v1/cats") as answer:
+                assert answer.status == 403
     finally:
         await http_server.stop()
         await server.stop()
-    first, second, third, denied_impersonation, created, *selected = lines
+    first, second, third, denied_impersonation, created, *selected, unknown = lines
+    assert (unknown["verb"], unknown["annotations"]["authorization.k8s.io/decision"]) == ("list", "forbid")
+    assert unknown["objectRef"]["resource"] == "cats"
     assert not {"impersonatedUser", "annotations"} & denied_impersonation.keys()
     assert created["objectRef"]["name"] == "new"
     assert [event["annotations"]["authorization.k8s.io/decision"] for event in selected] == ["allow", "allow"]

@@ -175,7 +175,7 @@ async def test_only_the_owner_can_use_the_control_endpoint(cluster: SimCluster, 
         for access, flags in (
             (agent, ""),
             (agent, "--as=kubernetes-admin --as-group=system:masters"),
-            (agent, f"--token={token}"),
+            (replace(agent, certificate=b"", key=b"", token=token), ""),
             (replace(owner, is_sandboxed=True), ""),
         ):
             assert "(Forbidden)" in await kubectl(access, f"get --raw /kubesim/v1/{path} {flags}")
