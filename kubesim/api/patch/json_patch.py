@@ -4,7 +4,7 @@ Each operation copies only the containers on its path. The real server does not 
 (`REFUSED`); here the reason is the error's cause. Upstream's library deviates from the RFC: negative list indexes
 count from the end, and a missing member of an object can be replaced, copied or tested, where it counts as null.
 
-Left out: upstream accepts the body `null` as an empty patch.
+Left out: upstream accepts the body `null` as an empty patch, and has another error for an empty body.
 Upstream: gopkg.in/evanphx/json-patch and k8s.io/apiserver/pkg/endpoints/handlers/patch.go.
 """
 

@@ -4,6 +4,7 @@ Besides plain values, a patch may contain directives: `$patch: replace | delete`
 `$retainKeys`, `$deleteFromPrimitiveList/FIELD` and `$setElementOrder/FIELD`. Unchanged objects are shared with the
 original. Clients compute such patches; see `kubesim.kubectl.patches`.
 
+Left out: the type check of the items in `$deleteFromPrimitiveList`.
 Upstream: k8s.io/apimachinery/pkg/util/strategicpatch/patch.go.
 """
 

@@ -5,6 +5,7 @@ empty optional fields are removed, and quantities, times and bytes become canoni
 Go's decoding error. Values that pass the fast checks are shared, not copied.
 
 Left out: every map of quantities is rounded to 1m, where upstream skips a few, such as the overhead of a RuntimeClass.
+A float field keeps 1.0 instead of 1. The errors for an invalid time zone and for strings in a schema's `items` differ.
 Upstream: sigs.k8s.io/json, and k8s.io/apimachinery/pkg/runtime/converter.go.
 """
 

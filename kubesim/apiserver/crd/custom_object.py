@@ -4,6 +4,9 @@ A custom resource stays unstructured JSON, and only its metadata is typed. The s
 fields are pruned and which defaults are set. Each served version has a registry with a separate decoder and strategy.
 All versions share the storage and the watch cache, and `conversion.py` converts between them.
 
+Left out: upstream prunes the result of an apply only when it is stored, so applying a pruned field again raises the
+generation. Except in an apply, it also rejects 3.0 as the replicas of the scale subresource.
+The errors for null replicas and for a wrong type in the metadata differ slightly.
 Upstream: schemaCoercingDecoder and getOrCreateServingInfoFor in pkg/apiserver/customresource_handler.go and
 pkg/registry/customresource in k8s.io/apiextensions-apiserver.
 """
@@ -23,7 +26,7 @@ from kubesim.api.errors import (
 )
 from kubesim.api.go_text import go_text, go_type
 from kubesim.api.resources import Resource
-from kubesim.api.schema import IGNORE, STRICT, WARN, DecodeError, Node, Schema, is_fine
+from kubesim.api.schema import STRICT, WARN, DecodeError, Node, Schema, is_fine
 from kubesim.api.schema.schema import cannot_be_handled
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid
@@ -44,7 +47,7 @@ from kubesim.apiserver.crd.structural import (
     validate_at,
 )
 from kubesim.apiserver.crd.version import CustomVersion, versions_of
-from kubesim.apiserver.decoding import Decoder
+from kubesim.apiserver.decoding import Decoder, decode_error
 from kubesim.apiserver.host import ServerInterface
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.managed_fields.custom_types import custom_type
@@ -88,13 +91,19 @@ class CustomDecoder(Decoder):
         if not isinstance(body, dict):
             raise BadRequestError(f"the object provided is unrecognized (must be of type {self.resource.kind})")
         self._check_version(body)
-        return self._prune_and_default(body, context)
+        try:
+            return self._prune_and_default(body, context)
+        except DecodeError as error:
+            raise cannot_be_handled(self.resource, error) from None
 
     def decode_update(self, wanted: Object, old: Object, context: RequestContext) -> Object:
         """Decodes the result of an update or patch."""
         if wanted is not old:
             self._check_version(wanted)
-        return self._prune_and_default(wanted, context)
+        try:
+            return self._prune_and_default(wanted, context)
+        except DecodeError as error:
+            raise decode_error(self.resource, context.request, wanted, old, error) from None
 
     def decode_status(self, wanted: Object, old: Object, context: RequestContext) -> Object:
         """Decodes a status update. The strategy reverts changes outside the status later."""
@@ -109,31 +118,29 @@ class CustomDecoder(Decoder):
     def _prune_and_default(self, body: Object, context: RequestContext) -> Object:
         mode = context.request.options.field_validation or WARN
         unknown: list[str] = []
-        body = self._with_metadata(body, "", mode, unknown)
+        body = self._with_metadata(body, "", unknown)
         schema = self._version.schema
         if self._has_embedded:
-            body = map_embedded(body, schema, "", lambda part, path: self._with_metadata(part, path, mode, unknown))
-        is_applied = context.request.patch_type == APPLY_PATCH  # The nulls of an apply remain, and fail validation.
+            body = map_embedded(body, schema, "", lambda part, path: self._with_metadata(part, path, unknown))
+        # Upstream does not decode the result of an apply: its nulls are validated, and pruned fields are not reported.
+        is_applied = context.request.patch_type == APPLY_PATCH
         obj: Object = default(prune(body, schema, unknown, is_resource=True), schema, keep_nulls=is_applied)
-        messages = [f'unknown field "{path}"' for path in sorted(unknown)]
+        messages = [] if is_applied else [f'unknown field "{path}"' for path in sorted(unknown)]
         messages += context.request.options.duplicate_fields
         if messages and mode == STRICT:
-            raise cannot_be_handled(self.resource, DecodeError(f"strict decoding error: {', '.join(messages)}"))
+            raise DecodeError(f"strict decoding error: {', '.join(messages)}")
         if mode == WARN:
             context.warnings.extend(messages)
         kind = body.get("kind", self.resource.kind)
         rest = {name: value for name, value in obj.items() if name not in ("kind", "apiVersion")}
         return {"kind": kind, "apiVersion": self.api_version, **rest}
 
-    def _with_metadata(self, body: Object, path: str, mode: str, unknown: list[str]) -> Object:
+    def _with_metadata(self, body: Object, path: str, unknown: list[str]) -> Object:
         """The resource at `path` with canonical metadata."""
         metadata = body.get("metadata")
         if metadata is None or is_fine(self._metadata, metadata):
             return body
-        try:
-            decoded = self.schema.decode(*TYPED_METADATA, {"metadata": metadata}, WARN if mode != IGNORE else IGNORE)
-        except DecodeError as error:
-            raise cannot_be_handled(self.resource, error) from None
+        decoded = self.schema.decode(*TYPED_METADATA, {"metadata": metadata}, WARN)
         fields = [warning.removeprefix('unknown field "').removesuffix('"') for warning in decoded.warnings]
         unknown += [f"{path}.{field}" if path else field for field in fields]
         result = decoded.object["metadata"]

@@ -2,6 +2,7 @@
 
 The schema must be structural (`structural_rules.py`), which makes pruning and defaulting possible. Its defaults must be
 valid, and each list type must be atomic, set, or map with valid keys.
+Left out: upstream accepts an int-or-string default of any type, and then rejects the objects that get it.
 Upstream: pkg/apis/apiextensions/validation and pkg/apiserver/schema in k8s.io/apiextensions-apiserver.
 """
 

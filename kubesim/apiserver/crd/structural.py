@@ -6,7 +6,8 @@ upstream's validator does. A value that an update does not change is accepted ev
 (ratcheting).
 
 Upstream: pkg/apiserver/{schema,validation} in k8s.io/apiextensions-apiserver, k8s.io/kube-openapi/pkg/validation.
-Left out: patternProperties, dependencies and references, which a structural schema cannot have.
+Left out: patternProperties, dependencies and references, which a structural schema cannot have. Outside integer fields,
+3.0 is not stored as 3. A few messages differ in their plurals, quotes or exponents.
 """
 
 from __future__ import annotations
@@ -56,9 +57,11 @@ def prune(value: Any, schema: Object, unknown: list[str], path: str = "", *, is_
             items = {**items, PRESERVE: True}
         result = [prune(item, items, unknown, f"{path}[{index}]") for index, item in enumerate(value)]
         return result if any(new is not old for new, old in zip(result, value, strict=True)) else value
-    if type(value) is not dict:
-        return value
-    return _prune_fields(value, schema, unknown, path, is_resource or bool(schema.get(EMBEDDED)))
+    if type(value) is dict:
+        return _prune_fields(value, schema, unknown, path, is_resource or bool(schema.get(EMBEDDED)))
+    if type(value) is float and value.is_integer() and (schema.get("type") == "integer" or schema.get(INT_OR_STRING)):
+        return int(value) if _is_whole(value) else value  # Upstream stores 3.0 as 3, which a Go client requires.
+    return value
 
 
 def _prune_fields(value: Object, schema: Object, unknown: list[str], path: str, is_resource: bool) -> Object:

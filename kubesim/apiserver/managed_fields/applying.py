@@ -7,7 +7,7 @@
 
 If the object does not change, only the entries are updated, without a new timestamp. Two managers that apply the same
 value share the field.
-Left out: API versions with different fields.
+Left out: API versions with different fields, and the exact error for a live list whose items have no keys.
 Upstream: FieldManager.Apply in k8s.io/apimachinery/pkg/util/managedfields, Updater.Apply in
 sigs.k8s.io/structured-merge-diff/v6/merge.
 """
@@ -171,13 +171,13 @@ def _prune(node: TypeNode, desired: Object, last: FieldSet, owned: FieldSet) -> 
     """Removes the fields that were applied last time and have no owner now. `owned` includes the current apply."""
     everything = ensure_named_fields_are_members(node, to_field_set(node, desired))
     named_last = ensure_named_fields_are_members(node, last)
-    pruned = remove_items(node, desired, named_last) or {}
+    pruned = remove_items(node, desired, named_last)
     remaining = ensure_named_fields_are_members(node, to_field_set(node, pruned))
     kept = union(remaining, ensure_named_fields_are_members(node, owned))
-    pruned = remove_items(node, desired, difference(everything, kept)) or {}
+    pruned = remove_items(node, desired, difference(everything, kept))
     remaining = ensure_named_fields_are_members(node, to_field_set(node, pruned))
     dangling = intersection(difference(everything, remaining), named_last)
-    return remove_items(node, desired, dangling) or {} if dangling else desired
+    return remove_items(node, desired, dangling) if dangling else desired
 
 
 def _encode_entries(tracker: FieldTracker, entries: Entries, kept: Owners, applier: Identity, now: str) -> Entries:

@@ -4,6 +4,7 @@ A field whose live value matches the annotation already belonged to kubectl, so 
 annotation exists, the API server keeps it up to date, so that users can return to client-side apply. Both rules apply
 only to the manager "kubectl".
 
+Left out: upstream records an annotation whose value is null as "".
 Upstream: lastappliedmanager.go and lastappliedupdater.go in k8s.io/apimachinery/pkg/util/managedfields/internal.
 """
 

@@ -7,6 +7,7 @@ For server-side apply, the managedFields entries that own the replica count are 
 back. As upstream, the entry of a new manager has no timestamp.
 
 Left out: upstream leaves the replica count without an owner after an update to 0, which a Scale omits.
+It also records no owner if the replica count had none before.
 Upstream: ScaleREST in pkg/registry/{apps,core}/KIND/storage, and in pkg/registry/customresource/etcd.go of
 k8s.io/apiextensions-apiserver; scalehandler.go in k8s.io/apimachinery/pkg/util/managedfields.
 """

@@ -80,3 +80,28 @@ async def test_an_update_that_cannot_be_tracked_removes_managed_fields(sim: Simu
         widgets = await define(api, {"type": "array", "items": items, "x-kubernetes-list-type": "set"})
         await api.create(widgets, {"metadata": {"name": "a"}, "spec": []})
         assert "managedFields" not in (await api.patch(widgets, "a", {"spec": [{}]})).object["metadata"]
+
+
+@pytest.mark.parametrize("emptied", [{}, None])
+async def test_a_map_that_loses_its_last_applied_item_becomes_empty(sim: Simulation, boot: Any, emptied: Any) -> None:
+    async with boot(sim) as api:
+        widgets = await define(api, {"type": "object", "additionalProperties": STRINGS})
+        await apply(api, widgets, {"spec": {"a": ["b"]}})
+        assert (await apply(api, widgets, {"spec": emptied})).object["spec"] == {}
+
+
+async def test_a_strict_apply_prunes_an_object_without_properties_but_a_patch_fails(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        widgets = await define(api, {"type": "object"})
+        assert (await apply(api, widgets, {"spec": {"a": 1}}, field_validation="Strict")).object["spec"] == {}
+        with pytest.raises(InvalidError, match=r'patch: Invalid value: .* unknown field "spec\.a"'):
+            await api.patch(widgets, "a", {"spec": {"a": 1}}, field_validation="Strict")
+
+
+async def test_a_float_without_a_fraction_is_returned_as_an_integer(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        widgets = await define(api, {"type": "number"})
+        await apply(api, widgets, {"spec": 3.0})
+        await define(api, {"type": "integer"})
+        assert type((await api.get(widgets, "a")).object["spec"]) is int
+        assert type((await apply(api, widgets, {"spec": 4.0})).object["spec"]) is int

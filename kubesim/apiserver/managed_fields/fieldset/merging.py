@@ -1,6 +1,6 @@
 """Merges an applied configuration into an object, and removes fields that are no longer applied.
 
-A map or list that loses its last item becomes null. Kubernetes v1.36.2 keeps it empty, which upstream has reverted.
+A map or list that loses its last item becomes empty, as in Kubernetes v1.36.2. In v1.34, it becomes null.
 
 Upstream: sigs.k8s.io/structured-merge-diff/v6/typed, merge.go and remove.go.
 """
@@ -36,15 +36,13 @@ def merge(node: TypeNode, live: Any, config: Any) -> Any:
 
 
 def remove_items(node: TypeNode, value: Any, fields: FieldSet) -> Any:
-    """Returns the value without the members of a set. An atomic value with members below it is removed entirely."""
+    """Returns the value without the members of a set. An atomic value with members below it becomes empty."""
     if type(value) is list:
         if node is None or not is_associative_list(node):
-            return None
+            return []
         return _remove_from_list(node, value, fields)
     if type(value) is dict:
-        if not value or not is_granular_map(node):
-            return None
-        return _remove_from_map(node, value, fields)
+        return _remove_from_map(node, value, fields) if is_granular_map(node) else {}
     return value
 
 
@@ -107,7 +105,7 @@ def _merge_lists(node: Node, live: list[Any], config: list[Any]) -> list[Any]:
     return live if len(result) == len(live) and all(map(is_, result, live)) else result
 
 
-def _remove_from_list(node: Node, items: list[Any], fields: FieldSet) -> list[Any] | None:
+def _remove_from_list(node: Node, items: list[Any], fields: FieldSet) -> list[Any]:
     result: list[Any] = []
     item_type = item_of(node)
     for index, item in enumerate(items):
@@ -116,10 +114,10 @@ def _remove_from_list(node: Node, items: list[Any], fields: FieldSet) -> list[An
             result.append(item)
         elif not is_member(below):
             result.append(remove_items(item_type, item, below))
-    return result or None
+    return result
 
 
-def _remove_from_map(node: TypeNode, value: dict[str, Any], fields: FieldSet) -> dict[str, Any] | None:
+def _remove_from_map(node: TypeNode, value: dict[str, Any], fields: FieldSet) -> dict[str, Any]:
     result: dict[str, Any] = {}
     for name, part in value.items():
         below = fields.get(field_element(name))
@@ -127,4 +125,4 @@ def _remove_from_map(node: TypeNode, value: dict[str, Any], fields: FieldSet) ->
             result[name] = part
         elif not is_member(below):
             result[name] = remove_items(child_of(node, name), part, below)
-    return result or None
+    return result

@@ -129,5 +129,5 @@ def test_an_untyped_merge_contains_the_whole_configuration_and_is_idempotent(
     made = merge(None, live, config) if live else config
     assert merge(None, made, config) == made or not made
     assert compare(None, made, made).is_same
-    assert remove_items(None, live, EMPTY) == (live or None)
+    assert remove_items(None, live, EMPTY) == live
     assert sorted_set(to_field_set(None, config)) == sorted_set(compare(None, {}, config).taken)
