@@ -73,7 +73,8 @@ class ClusterReader:
 
         An object is ready if its Ready, Available or Complete condition is True. Without such a condition,
         `status.readyReplicas` must equal `spec.replicas`, and a DaemonSet needs all its Pods to be ready.
-        `status.observedGeneration`, if set, must be current.
+        Pods, Nodes and Jobs need the condition. Any other object is ready unless its phase is Pending or Failed, or it
+        is a custom resource without a status. `status.observedGeneration`, if set, must be current.
         """
         found = self.all(resource)
         return bool(found) and all(is_ready(stored.object) for stored in found)
@@ -122,7 +123,9 @@ def is_ready(obj: Object) -> bool:
         return "True" in statuses
     if "desiredNumberScheduled" in status:
         return "observedGeneration" in status and status.get("numberReady") == status["desiredNumberScheduled"]
-    if (replicas := (obj.get("spec") or {}).get("replicas")) is not None:
+    replicas = (obj.get("spec") or {}).get("replicas")
+    if replicas is not None or "readyReplicas" in status:
         return bool(status.get("readyReplicas", 0) == replicas)
-    needs_condition = obj.get("kind") in ("Pod", "Node", "Job") or obj.get("kind") not in BUILT_IN_KINDS
-    return not needs_condition and status.get("phase") != "Pending"
+    if obj.get("kind") in ("Pod", "Node", "Job") or status.get("phase") in ("Pending", "Failed"):
+        return False
+    return bool(status) or obj.get("kind") in BUILT_IN_KINDS

@@ -298,7 +298,9 @@ class SimCluster(ClusterReader):
         await self._waiter.run_until(holds, what=what, needs_heartbeats=needs_heartbeats, **limits)
 
     async def settle(self, quiet_seconds: float = 30, *, timeout_seconds: float = 3600) -> None:
-        """Runs the cluster until it is idle.
+        """Runs the cluster until it is idle. A fault is not a write, so use `run_for` to wait for its effects.
+
+        Writes of Secrets, RBAC objects and other kinds that recordings omit count only if they precede the call.
 
         Args:
             quiet_seconds: How long there must be no write other than heartbeats, in virtual time.
@@ -363,10 +365,10 @@ class SimCluster(ClusterReader):
             name: The process name, by which `faults` can crash, isolate and restart it.
             make: Builds a new instance from an administrator's client at every start. The informer caches of the
                 instance are checked like those of the built-in components.
-            host: The host to run on: the control plane or a node's name.
+            host: The host to run on: the control plane or a node's name. To move a component, `remove` it first.
         """
         if name in self._components and self.running(name) is not None:
-            raise ValueError(f'a component named "{name}" is already running; choose another name')
+            warnings.warn(f'"{name}" is already running, and faults cannot tell the two apart', stacklevel=2)
         machine = self.faults.hosts[host]
         self._install(machine, name, lambda: make(self.client_for(name, ADMIN)))
         machine.processes[name].start()

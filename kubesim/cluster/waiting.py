@@ -82,7 +82,9 @@ class Waiter:
         clock = self.sim.clock
         quiet_ns = nanoseconds(quiet_seconds)
         deadline_ns = clock.now_ns() + nanoseconds(timeout_seconds)
-        while (rest_ns := self._quiet_since_ns(clock.now_ns() - quiet_ns) + quiet_ns - clock.now_ns()) > 0:
+        # Unobserved kinds count only up to now, so a cluster also settles while a controller rotates a Secret.
+        written_ns = self._quiet_since_ns(clock.now_ns() - quiet_ns)
+        while (rest_ns := max(written_ns, self._last_change_ns) + quiet_ns - clock.now_ns()) > 0:
             if clock.now_ns() >= deadline_ns:
                 raise NotReachedError(f"the cluster was never quiet for {quiet_seconds:g} seconds")
             await asyncio.sleep(min(rest_ns, deadline_ns - clock.now_ns()) / 1e9)

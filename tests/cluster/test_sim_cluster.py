@@ -12,9 +12,10 @@ from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, JOBS, LEASES, NODES,
 from kubesim.api.stored import Object
 from kubesim.client.informer import Informers
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.cluster.reader import is_ready
 from kubesim.kubelet import NodeConfig
 from kubesim.scheduler import SchedulerConfiguration
-from kubesim.sim import Simulation, StalledError, UnknownTargetError, run
+from kubesim.sim import Simulation, StalledError, Tasks, UnknownTargetError, run
 
 WEB = "create deployment web --image=nginx --replicas=3"
 POD: Object = {
@@ -222,9 +223,11 @@ async def test_two_removals_of_a_node_can_overlap() -> None:
         assert not cluster.nodes
 
 
-async def test_a_component_cannot_take_the_name_of_a_running_one(cluster: SimCluster) -> None:
-    with pytest.raises(ValueError, match='"scheduler" is already running'):
-        cluster.add("scheduler", idle_component(cluster))
+async def test_a_component_with_the_name_of_a_running_one_starts_with_a_warning(cluster: SimCluster) -> None:
+    cluster.add("agent", idle_component(cluster), host="node-1")
+    with pytest.warns(UserWarning, match='"agent" is already running'):
+        cluster.add("agent", idle_component(cluster), host="node-2")
+    assert cluster.faults.hosts["node-2"].processes["agent"].is_running
 
 
 @pytest.mark.parametrize("name", ["a", "control-plane"])
@@ -261,6 +264,19 @@ async def test_workloads_are_not_ready_before_their_pods_are_scheduled() -> None
     await cluster.stop()
 
 
+def test_a_custom_resource_can_be_ready_without_a_condition() -> None:
+    for status, expected in (
+        ({"phase": "Ready"}, True),
+        ({"observedGeneration": 2}, True),
+        ({"observedGeneration": 1}, False),
+        ({"phase": "Pending"}, False),
+        ({"phase": "Failed"}, False),
+        ({"readyReplicas": 0}, False),
+        (None, False),
+    ):
+        assert is_ready({"kind": "Database", "metadata": {"generation": 2}, "status": status}) is expected, status
+
+
 async def test_owners_can_be_cluster_scoped_and_form_a_cycle() -> None:
     def owned_by(owner) -> Object:
         reference = {"apiVersion": "v1", "kind": "Node", "name": owner.name, "uid": owner.uid}
@@ -283,6 +299,17 @@ async def test_settle_counts_writes_of_every_kind(cluster: SimCluster) -> None:
         await cluster.kubectl.run(command)
         await cluster.settle(5)
         assert cluster.sim.clock.now_ns() - began_ns == 5 * 10**9, command
+
+
+async def test_a_cluster_settles_while_a_secret_is_rotated(cluster: SimCluster) -> None:
+    async def rotate() -> None:
+        for number in range(100):
+            await cluster.kubectl.run(f"create secret generic token-{number}")
+            await asyncio.sleep(4)
+
+    async with Tasks("test") as tasks:
+        tasks.spawn(rotate(), "rotate")
+        await cluster.settle(5, timeout_seconds=30)
 
 
 async def test_a_wait_can_have_an_infinite_timeout(cluster: SimCluster) -> None:
