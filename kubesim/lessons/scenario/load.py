@@ -338,6 +338,7 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool, needs_stops: boo
     yield partial(_check_name, loaded)
     if runs_code:
         yield partial(_check_scheduler, loaded)
+    yield partial(_check_node_names, loaded)
     yield partial(_check_static_pods, loaded)
     figure = ""
     for index, step in enumerate(loaded.scenario.spec.steps):
@@ -397,6 +398,12 @@ def _check_stop(loaded: Loaded, index: int, place: int, stop: Stop, figure: str,
         if is_needed:
             raise ScenarioError(message)
         loaded.consent.warn(message)
+
+
+def _check_node_names(loaded: Loaded) -> None:
+    if "control-plane" in node_names(loaded.scenario):
+        where = loaded.locate("spec", "cluster", "nodes")
+        raise ScenarioError(f'{where}: "control-plane" is reserved for the host of the control plane; rename this node')
 
 
 def _check_static_pods(loaded: Loaded) -> None:

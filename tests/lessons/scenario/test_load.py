@@ -90,6 +90,11 @@ def test_invalid_yaml_is_reported_with_its_line(tmp_path: Path) -> None:
     assert "not valid YAML" in message
 
 
+def test_a_node_cannot_have_the_name_of_the_control_plane_host(tmp_path: Path) -> None:
+    nodes = "nodes: [{name: node-1}, {name: node-2}, {name: control-plane}]"
+    assert '"control-plane" is reserved' in refused(tmp_path, "nodes: 2", nodes)
+
+
 def test_a_duplicate_key_is_rejected(tmp_path: Path) -> None:
     """Otherwise one of the two values would be lost silently."""
     assert 'key "until" already set in map' in refused(tmp_path, "  until: 2m", "  until: 2m\n  until: 3m")
