@@ -22,6 +22,7 @@ from kubesim.addons import cluster_autoscaler_rules as rules
 from kubesim.addons.cluster_autoscaler_simulator import (
     MAX_SIZE,
     SAFE_TO_EVICT,
+    TO_BE_DELETED,
     ClusterSnapshot,
     ScaleUp,
     plan_scale_up,
@@ -54,7 +55,6 @@ STATUS = "cluster-autoscaler-status"
 GROUP = "cluster-autoscaler-node-group"
 SCAN_SECONDS = 10.0  # --scan-interval
 GROUP_LABEL = "cloud.kubesim.dev/node-group"
-TO_BE_DELETED = "ToBeDeletedByClusterAutoscaler"
 CANDIDATE = "DeletionCandidateOfClusterAutoscaler"
 SCALE_DOWN_DISABLED = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
 UTILIZATION_MAX = 0.5  # --scale-down-utilization-threshold
@@ -182,7 +182,10 @@ class ClusterAutoscaler:
         if not self._status:
             with suppress(ApiError):  # Scaling does not depend on it.
                 await self._make_status()
-        self._upcoming = [name for name in self._upcoming if not has_started(self._nodes.get(name))]
+        machines = self._cloud.machines()
+        self._upcoming = [
+            name for name in self._upcoming if name in machines and not has_started(self._nodes.get(name))
+        ]
         known = self._configs.get(f"{NAMESPACE}/{GROUP}")
         group = node_group((known.object.get("data") if known else None) or {})
         if not self._scale_up(group):
@@ -211,6 +214,7 @@ class ClusterAutoscaler:
             if pod.uid not in uids:
                 self._sim.decisions.resolve(self._client.name, pod, rules.NOT_PENDING())
         self._pending = pending
+        pending = pods_to_move(pending)  # A DaemonSet Pod can run only on its own node.
         # A nominated Pod has preempted others, and waits for them to terminate.
         pending = [pod for pod in pending if not (is_expendable(pod) or field(pod.object, "status.nominatedNodeName"))]
         if not pending:

@@ -30,6 +30,7 @@ from kubesim.scheduler.snapshot import Snapshot
 SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict"
 SAFE_VOLUMES = f"{SAFE_TO_EVICT}-local-volumes"
 REPLICATED_KINDS = ("ReplicaSet", "ReplicationController", "StatefulSet", "Job")
+TO_BE_DELETED = "ToBeDeletedByClusterAutoscaler"
 MAX_SIZE = "max node group size reached"
 
 
@@ -146,7 +147,11 @@ def simulate_node_removal(snapshot: ClusterSnapshot, node: Stored) -> bool:
     """Whether a node's Pods fit on the other nodes. If so, they stay there and the node leaves the snapshot."""
     pods = snapshot.remove_node(node.name)
     others = snapshot.node_names()
+    # During the drain, the tainted node is still a domain of topology spread constraints.
+    taints = [{"key": TO_BE_DELETED, "effect": "NoSchedule"}]
+    snapshot.add_node(Stored(0, with_fields(node.object, {"taints": taints}, "spec")), ())
     if all(snapshot.schedule(pod, others) == "" for pod in pods_to_move(pods)):
+        snapshot.remove_node(node.name)
         return True
     snapshot.add_node(node, pods)
     return False

@@ -215,11 +215,10 @@ class IngressController(Controller):
             path = route.path_inside(call.path) if route is not None else ""
         except TooComplexError as error:
             return self._page(pod, connection, 500, f"the path of an Ingress: {error}")
+        if not call.tls and (ingress := self._redirecting_ingress(route, host.partition(":")[0].lower())):
+            return self._page(pod, connection, 308, f"{ingress} requires TLS")
         if route is None:
             return self._page(pod, connection, 404, "no Ingress rule matches")
-        has_certificate = self._certificate_for(host.partition(":")[0]) is not None
-        if not call.tls and (route.redirects == "force" or (route.redirects == "true" and has_certificate)):
-            return self._page(pod, connection, 308, f"{route.ingress} requires TLS")
         service = self._services.get(f"{route.namespace}/{route.service}")
         if service is not None and service.view(Service).spec.type == "ExternalName":
             page = self._page(pod, connection, 503, EXTERNAL_NAME)
@@ -239,6 +238,14 @@ class IngressController(Controller):
         passed = HttpCall(call.method, path, headers, call.body, tls=route.backend_tls)
         reply, unanswered = await self._pass_on(pod, connection, route, passed, endpoint)
         return msgspec.structs.replace(reply, route=msgspec.structs.replace(taken, reply=unanswered))
+
+    def _redirecting_ingress(self, route: Route | None, host: str) -> str:
+        """The Ingress that redirects a request to HTTPS, or "". A path without a rule follows the host's rules."""
+        of_host = (each for each in self._current_routes() if each.host and matches_host(each.host, host))
+        route = route or next(of_host, None)
+        if route is None or route.redirects == "false":
+            return ""
+        return route.ingress if route.redirects == "force" or self._certificate_for(host) is not None else ""
 
     async def _pass_on(
         self, pod: Stored, connection: Connection, route: Route, call: HttpCall, endpoint: tuple[str, int]

@@ -64,6 +64,7 @@ class Provisioner(Controller):
         self._classes = self.informers.of(STORAGE_CLASSES)
         self._claims.add_handler(on_add=self._claim_seen, on_update=lambda _, new: self._claim_seen(new))
         self._volumes.add_handler(on_add=self._volume_seen, on_update=lambda _, new: self._volume_seen(new))
+        self._classes.add_handler(on_add=self._class_added)
 
     async def reconcile(self, key: str) -> None:
         """Provisions the volume for one PersistentVolumeClaim, or deletes one PersistentVolume."""
@@ -201,6 +202,10 @@ class Provisioner(Controller):
             self.queue.add(f"claim/{claim.key}")
         elif claim.object["spec"].get("volumeName"):
             self.resolve(claim, NOT_NEEDED())
+
+    def _class_added(self, _: Stored) -> None:
+        for claim in filter(self._is_asked, self._claims.list()):
+            self._claim_seen(claim)
 
     def _volume_seen(self, volume: Stored) -> None:
         if self._is_to_delete(volume) or self._has_unneeded_finalizer(volume):

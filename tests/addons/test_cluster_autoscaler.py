@@ -324,3 +324,30 @@ async def test_the_autoscaler_survives_a_rejected_status_config_map(cluster: Sim
     await cluster.run_for(1)
     await grow(cluster, deployment(2))
     assert names(cluster) == ["node-1", "pool-1"]
+
+
+@pytest.mark.cluster(nodes=1)
+@pytest.mark.parametrize(("taints_policy", "rule"), [("Ignore", "no-room"), ("Honor", "unneeded")])
+async def test_a_draining_node_is_still_a_topology_domain(cluster: SimCluster, taints_policy: str, rule: str) -> None:
+    spread = {**WEB_PODS, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule", "nodeTaintsPolicy": taints_policy}
+    await grow(cluster, deployment(2, "0.1", topologySpreadConstraints=[spread]), unneededTime="10m")
+    await cluster.client.delete(PODS, "filler", "default")
+    await cluster.run_for(15)
+    deciding(cluster.sim, "Node pool-2", f"cluster-autoscaler.scale-down.{rule}")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_node_that_is_deleted_right_after_its_boot_is_replaced(cluster: SimCluster) -> None:
+    await enable(cluster, bootTime="1s")
+    await cluster.apply(deployment(3))
+    await cluster.run_for(9)
+    await cluster.remove_node("pool-1")
+    await cluster.client.delete(NODES, "pool-1")
+    await cluster.run_for(100)
+    assert names(cluster) == ["node-1", "pool-2"]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_an_unschedulable_daemon_set_pod_is_ignored(cluster: SimCluster) -> None:
+    await grow(cluster, daemon_set("500m"))
+    assert said(cluster, "TriggeredScaleUp", "NotTriggerScaleUp") == []

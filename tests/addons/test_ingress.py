@@ -144,13 +144,13 @@ async def test_an_unresponsive_endpoint_is_retried_on_the_next_one(cluster: SimC
 @pytest.mark.cluster(nodes=1)
 async def test_the_controller_itself_returns_404_503_and_308(cluster: SimCluster) -> None:
     """404 means no matching rule, 503 no ready endpoint, and 308 a redirect to HTTPS."""
-    tls = ingress("tls", rule("tls.test", ("/", "Prefix", "web")), tls=[{"hosts": ["tls.test"], "secretName": "x"}])
+    tls = ingress("tls", rule("tls.test", ("/a", "Prefix", "web")), tls=[{"hosts": ["tls.test"], "secretName": "x"}])
     other = ingress("other", rule("other.test", ("/", "Prefix", "web")), ingressClassName="somebody-else")
     await begin(cluster, ingress("web", rule("web.test", ("/", "Prefix", "web"))), tls, other)
     assert (await get(cluster, "nobody.test")).code == 404
     assert (await get(cluster, "other.test")).code == 404
     moved = await get(cluster, "tls.test", "/a")
-    assert (await get(cluster, "TLS.test")).code == 308
+    assert (await get(cluster, "TLS.test", "/no-rule")).code == 308
     assert (moved.outcome, moved.code, moved.headers["location"]) == (ANSWERED, 308, "https://tls.test/a")
     await cluster.kubectl.run("scale deployment web --replicas=0")
     await cluster.settle()

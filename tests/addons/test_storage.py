@@ -361,3 +361,14 @@ async def test_a_retained_disk_can_be_deleted(cluster: SimCluster) -> None:
     await cluster.client.delete(PERSISTENT_VOLUMES, volume.name)
     await cluster.run_for(5)
     assert await listed(cluster, PERSISTENT_VOLUMES) == []
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_waiting_pvc_is_provisioned_when_its_storage_class_is_recreated(cluster: SimCluster) -> None:
+    await enabled(cluster, "default-storageclass")
+    await cluster.apply(claim())
+    await cluster.run_for(2)
+    await cluster.kubectl("delete storageclass standard")
+    await enabled(cluster, "storage-provisioner")
+    await enabled(cluster, "default-storageclass")
+    assert await cluster.kubectl("get pvc -o jsonpath={..phase}") == "Bound"
