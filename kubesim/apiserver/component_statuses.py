@@ -3,6 +3,7 @@
 The real server probes their health ports on localhost. Here the scheduler and the controller manager are healthy if
 their leader election Lease is current, and etcd is healthy if a read succeeds. The API is deprecated since v1.19.
 
+Left out: the `details` of a NotFound error.
 Upstream: pkg/registry/core/componentstatus.
 """
 

@@ -6,6 +6,7 @@ rejected. Fields that an update does not change are not checked again.
 The real decoder first decodes the kind that the body names and then converts it to the internal type of the URL's kind,
 which is why its errors mention Go packages.
 
+Left out: the apiVersion "/v1", "Kind" in upper case, and the details of the error for a body that is not an object.
 Upstream: k8s.io/apimachinery/pkg/{runtime/serializer,conversion}, k8s.io/apiserver/pkg/endpoints/handlers.
 """
 
@@ -21,7 +22,7 @@ from kubesim.api.go_text import json_type
 from kubesim.api.patch import go_text
 from kubesim.api.patch.strategic_merge_patch import consumed_patch
 from kubesim.api.resources import BY_KIND, Resource
-from kubesim.api.schema import WARN, DecodeError, Node, Schema
+from kubesim.api.schema import IGNORE, WARN, DecodeError, Node, Schema
 from kubesim.api.schema.empty_fields import with_empty_fields
 from kubesim.api.schema.node import LEFT_OUT
 from kubesim.api.schema.quick import is_fine
@@ -40,6 +41,8 @@ SCHEME = "pkg/api/legacyscheme/scheme.go:30"
 BETA_EVICTION = "policy/v1beta1"  # The eviction subresource still accepts this version.
 # The packages of internal types, if they differ from the name of the group.
 PACKAGES = {"": "core", "events.k8s.io": "core"}
+# The API server cannot start with a stored object that lacks these fields of its spec.
+REQUIRED_IN_STORAGE = {"CustomResourceDefinition": ("group", "names", "scope", "versions"), "APIService": ("version",)}
 
 
 class Decoder:
@@ -96,6 +99,21 @@ class Decoder:
         if obj.get("status") is None and self.node is not None and not self.resource.custom:
             obj["status"] = with_zero_values(self.node.fields["status"], {})
         return obj
+
+    def decode_stored(self, obj: Object) -> Object:
+        """Decodes an object from etcd, and defaults it if it was written by hand (without a UID)."""
+        kind = self.resource.kind
+        if obj.setdefault("kind", kind) != kind:
+            raise DecodeError(f"its kind is not {kind}")
+        obj.setdefault("apiVersion", self.api_version)
+        decoded = self.schema.decode(self.api_version, kind, obj, IGNORE).object
+        for name in REQUIRED_IN_STORAGE.get(kind, ()):
+            if name not in decoded.get("spec", ()):
+                raise DecodeError(f"it has no spec.{name}")
+        if obj["metadata"].get("uid"):
+            return obj
+        decoded["metadata"]["uid"] = ""
+        return self._set_defaults(decoded)
 
     def _complete_status(self, obj: Object, context: RequestContext) -> None:
         """Adds the zero values to a status that came over HTTP, or that has a condition without a type or a status.

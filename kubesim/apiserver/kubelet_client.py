@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from urllib.parse import urlencode
 
 from kubesim.api.errors import ApiError, not_found
-from kubesim.api.resources import NODES
+from kubesim.api.resources import PODS
 from kubesim.api.session import Session
 from kubesim.api.stored import Stored
 from kubesim.api.wire import KubeletCall
@@ -40,7 +40,7 @@ class KubeletClient:
         """Returns IP:PORT of a node's kubelet. Raises ApiError if the Node does not exist or has no address."""
         stored = self._node(node)
         if stored is None:
-            raise not_found(NODES, node)
+            raise not_found(PODS, node)  # Upstream names the resource of the request, although a Node is missing.
         status = stored.object.get("status") or {}
         addresses = status.get("addresses") or []
         port = ((status.get("daemonEndpoints") or {}).get("kubeletEndpoint") or {}).get("Port") or DEFAULT_PORT

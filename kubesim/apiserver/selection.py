@@ -4,7 +4,6 @@ A field selector (`spec.nodeName=node-1,status.phase!=Running`) supports only =,
 kind declares (`Resource.selectable_fields`). Commas, equals signs and backslashes in a value are escaped with a
 backslash.
 
-Left out: upstream's choice among several errors in one label selector.
 Upstream: SelectionPredicate in k8s.io/apiserver/pkg/storage, k8s.io/apimachinery/pkg/fields/selector.go, and
 ToSelectableFields of each registry strategy.
 """
@@ -17,6 +16,7 @@ from functools import lru_cache
 from typing import Any
 
 from kubesim.api.errors import BadRequestError
+from kubesim.api.go_text import go_quote
 from kubesim.api.resources import METADATA_FIELDS, Resource
 from kubesim.api.selectors import Selector, parse_label_selector
 from kubesim.api.stored import Object
@@ -26,7 +26,7 @@ from kubesim.apiserver.watcher import Matches
 FIELD_NAME, FIELD_NAMESPACE = METADATA_FIELDS
 # The errors for an unsupported field: the first for kinds with additional selectable fields, the second for the rest.
 _UNSUPPORTED_LABEL = "field label not supported: {}"
-_UNKNOWN_SELECTOR = f'"{{}}" is not a known field selector: only "{FIELD_NAME}", "{FIELD_NAMESPACE}"'
+_UNKNOWN_SELECTOR = f'{{quoted}} is not a known field selector: only "{FIELD_NAME}", "{FIELD_NAMESPACE}"'
 
 # The value of an absent field that is not a string.
 _ABSENT = {"spec.unschedulable": "false", "spec.hostNetwork": "false", "status.replicas": "0"}
@@ -122,7 +122,8 @@ class FieldSelector:
         common = (FIELD_NAME,) if special and not resource.namespaced else METADATA_FIELDS
         for path, _, _ in self.requirements:
             if path not in common and path not in resource.selectable_fields:
-                return (error_format or (_UNSUPPORTED_LABEL if special else _UNKNOWN_SELECTOR)).format(path)
+                template = error_format or (_UNSUPPORTED_LABEL if special else _UNKNOWN_SELECTOR)
+                return template.format(path, quoted=go_quote(path))
         return None
 
     def __str__(self) -> str:

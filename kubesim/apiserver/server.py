@@ -7,6 +7,7 @@ and `connect` opens a session to a kubelet.
 The server is generic: a kind is a row in `kubesim.api.resources`, plus a file in kinds/ if it has specific rules. HTTP
 and the in-process transport are both adapters in front of this class.
 
+Left out: the `details` of routing errors.
 Upstream: k8s.io/apiserver/pkg/server, pkg/controlplane.
 """
 
@@ -79,7 +80,7 @@ from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.kubectl_tracer import KubectlTracer
 from kubesim.apiserver.kubelet_client import KubeletClient
 from kubesim.apiserver.object_tracer import trace_objects
-from kubesim.apiserver.omissions.unstored import empty_list_warnings
+from kubesim.apiserver.omissions.unstored import corrupt_value_warnings, empty_list_warnings
 from kubesim.apiserver.registry.get import wait_until_fresh
 from kubesim.apiserver.registry.registry import CustomKind, Handler, Registry
 from kubesim.apiserver.registry.strategy import Strategy
@@ -246,8 +247,10 @@ class ApiServer:
             self._record_failure(request, context, error)
             raise
         self._record_success(request, context, response)
-        if request.verb == "list" and not response.items:
-            warnings = empty_list_warnings(context, writes_policy=self._writes_policy)
+        if request.verb == "list" and (registry.cache.corrupt or not response.items):
+            warnings = corrupt_value_warnings(context, registry.cache.corrupt)
+            if not response.items:
+                warnings += empty_list_warnings(context, writes_policy=self._writes_policy)
             return msgspec.structs.replace(response, warnings=response.warnings + warnings)
         return response
 

@@ -17,12 +17,13 @@ Left out: encryption, protobuf. Upstream: k8s.io/apiserver/pkg/storage/etcd3.
 from __future__ import annotations
 
 import sys
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from typing import Any
 
 import msgspec
 
 from kubesim.api import json_codec
+from kubesim.api.errors import ApiError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.access import RequestContext
@@ -66,14 +67,24 @@ class OutdatedError(Exception):
         self.actual = actual
 
 
+class CorruptObjectError(ApiError):
+    """A value in etcd is not an object of its resource. Only a direct write, as with etcdctl, can cause this."""
+
+
 class Storage:
     """Reads and writes the objects of one resource. A key is "namespace/name", or "name".
 
     `lifetime_seconds` is an object's TTL after its last write; None means that it does not expire.
+    `decode_stored` checks an object that this server did not write, and raises ValueError if it is malformed.
     """
 
     def __init__(
-        self, sim: Simulation, etcd: EtcdClient, resource: Resource, lifetime_seconds: int | None = None
+        self,
+        sim: Simulation,
+        etcd: EtcdClient,
+        resource: Resource,
+        decode_stored: Callable[[Object], Object],
+        lifetime_seconds: int | None = None,
     ) -> None:
         self.resource = resource
         self.prefix = etcd_prefix(resource)
@@ -83,6 +94,7 @@ class Storage:
         self.latest: dict[str, Stored] = {}
         self._written: dict[int, Stored] = {}  # Our writes that etcd's watch has not reported yet, by revision.
         self._observed = 0  # The newest revision that etcd's watch has reported.
+        self._decode_stored = decode_stored
         self._encoder = msgspec.json.Encoder()
         self._buffer = bytearray()
         self._etcd = etcd
@@ -101,10 +113,8 @@ class Storage:
     async def page(self, namespace: str, start: str, limit: int, revision: int) -> RangeResponse:
         """Reads the keys of a namespace ("" for all) from `start` on, at `revision` (0 for the latest)."""
         scope = f"{self.prefix}{namespace}/" if namespace else self.prefix
-        begin = scope + start
-        return await self._etcd.range(
-            RangeRequest(begin.encode(), prefix_end(scope.encode()), limit=limit, revision=revision)
-        )
+        begin = (scope + start).encode(errors="surrogateescape")
+        return await self._etcd.range(RangeRequest(begin, prefix_end(scope.encode()), limit=limit, revision=revision))
 
     def find(self, name: str, namespace: str = "") -> Stored | None:
         """Returns the latest revision of an object that this server has seen, without reading etcd."""
@@ -141,7 +151,7 @@ class Storage:
             assert previous is not None, "etcd reports the deletion only of what was there"
             stored = at_revision(previous, event_kv.mod_revision)
         else:
-            stored = decode(event_kv)
+            stored = self.decode(event_kv)
         latest = self.latest.get(key)
         if latest is None or latest.revision < stored.revision:
             if deleted:
@@ -153,11 +163,23 @@ class Storage:
     def to_stored(self, key: str, kv: KeyValue) -> Stored:
         """Returns the object of an etcd key-value pair. It is decoded only if that revision is not in memory."""
         latest = self.latest.get(key)
-        return latest if latest is not None and latest.revision == kv.mod_revision else decode(kv)
+        return latest if latest is not None and latest.revision == kv.mod_revision else self.decode(kv)
+
+    def decode(self, kv: KeyValue) -> Stored:
+        """Decodes an etcd value. Raises CorruptObjectError unless it is the object that its key names."""
+        try:
+            stored = Stored(kv.mod_revision, self._decode_stored(decode(kv).object))
+            if self.etcd_key(stored.key) == kv.key and bool(stored.namespace) == self.resource.namespaced:
+                return stored
+            problem = "its namespace and name do not match the key"
+        except ValueError as error:
+            problem = str(error)
+        key = kv.key.decode(errors="backslashreplace")
+        raise CorruptObjectError(f"cannot decode the value of the etcd key {key}: {problem}")
 
     def key_of(self, etcd_key: bytes) -> str:
         """Converts an etcd key to an object key."""
-        return etcd_key[len(self.prefix_bytes) :].decode()
+        return etcd_key[len(self.prefix_bytes) :].decode(errors="surrogateescape")
 
     def etcd_key(self, key: str) -> bytes:
         """Converts an object key to an etcd key."""
@@ -169,7 +191,13 @@ class Storage:
         lease = 0 if self._leases is None else await self._leases.lease()
         response = await self._txn(key, expected, self._encode(obj), lease)
         if not response.succeeded:
-            raise OutdatedError(self._current_object(key, response))
+            try:
+                actual = self._current_object(key, response)
+            except CorruptObjectError:
+                if expected:
+                    raise
+                actual = None  # A create only has to know that the name is taken.
+            raise OutdatedError(actual)
         metadata["resourceVersion"] = str(response.revision)
         stored = Stored(response.revision, obj)
         self._record_write(key, stored, context, "put")
@@ -190,7 +218,13 @@ class Storage:
     def _current_object(self, key: str, response: TxnResponse) -> Stored | None:
         found = response.responses[0]
         assert isinstance(found, RangeResponse), "the failure branch of our transactions reads the key"
-        return self.to_stored(key, found.kvs[0]) if found.kvs else None
+        if not found.kvs:
+            return None
+        actual = self.to_stored(key, found.kvs[0])
+        known = self.latest.get(key)
+        if known is not None and known.revision < actual.revision:
+            self.latest[key] = actual  # So that a retry need not wait for the watch event.
+        return actual
 
     def _record_write(self, key: str, stored: Stored, context: RequestContext, operation: str) -> None:
         if context.progress is not None:
@@ -214,9 +248,12 @@ def etcd_prefix(resource: Resource) -> str:
 
 
 def decode(kv: KeyValue) -> Stored:
-    """Decodes an etcd value, and sets the resourceVersion from its mod_revision."""
-    obj: Object = json_codec.loads(kv.value)
-    obj["metadata"]["resourceVersion"] = str(kv.mod_revision)
+    """Decodes an etcd value, and sets the resourceVersion from its mod_revision. Raises ValueError for a non-object."""
+    obj = json_codec.loads(kv.value)
+    metadata = obj.get("metadata") if isinstance(obj, dict) else None
+    if not isinstance(metadata, dict) or not metadata.get("name"):
+        raise ValueError("it has no metadata.name")
+    metadata["resourceVersion"] = str(kv.mod_revision)
     return Stored(kv.mod_revision, obj)
 
 

@@ -8,6 +8,9 @@ reached it.
 In a cluster of 5,000 nodes, 5,000 kubelets each watch the Pods of their node. Testing every selector for every change
 would be too slow, so `IndexedWatchers` groups the watchers by the value of an indexed field or by namespace.
 
+A value that cannot be decoded is skipped. Upstream's cache stops until it is fixed, and lists of the resource fail.
+Unlike upstream's, a bookmark has an empty `metadata.name`.
+
 Left out: 429 responses during a relist, the last bookmark before a watch times out, and repeating an unchanged one.
 Upstream: k8s.io/apiserver/pkg/storage/cacher.
 """
@@ -27,7 +30,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED, BOOKMARK, DELETED, MODIFIED, WatchEvent
 from kubesim.apiserver.request_progress import REQUEST
 from kubesim.apiserver.selection import field_reader
-from kubesim.apiserver.storage import Storage
+from kubesim.apiserver.storage import CorruptObjectError, Storage
 from kubesim.apiserver.watcher import Change, Watcher
 from kubesim.etcd.client import EtcdClient, Watch
 from kubesim.etcd.errors import EtcdError
@@ -64,6 +67,7 @@ class WatchCache:
         self.storage = storage
         self.revision = 0
         self.state: dict[str, Stored] = {}
+        self.corrupt: dict[str, str] = {}  # The error for each key whose current value cannot be decoded.
         self.window: deque[Change] = deque(maxlen=WINDOW_CHANGES_MAX)
         self.window_start_revision = 0  # The window holds every change after this revision.
         self.tracer: WatchTracer | None = None
@@ -89,9 +93,13 @@ class WatchCache:
         prefix = self.storage.prefix_bytes
         response = await self._etcd.range(RangeRequest(prefix, prefix_end(prefix)))
         self.state = {}
+        self.corrupt = {}
         for kv in response.kvs:
             key = self.storage.key_of(kv.key)
-            self.state[key] = self.storage.latest[key] = self.storage.to_stored(key, kv)
+            try:
+                self.state[key] = self.storage.latest[key] = self.storage.to_stored(key, kv)
+            except CorruptObjectError as error:
+                self.corrupt[key] = error.message
         for key, stored in list(self.storage.latest.items()):
             if key not in self.state and stored.revision <= response.revision:
                 del self.storage.latest[key]  # It was deleted while there was no watch.
@@ -262,7 +270,14 @@ class WatchCache:
         key = self.storage.key_of(event.kv.key)
         previous = self.state.get(key)
         deleted = event.type is EventType.DELETE
-        stored = self.storage.observe(key, event.kv, previous, deleted=deleted)
+        self.revision = event.kv.mod_revision
+        if self.corrupt and self.corrupt.pop(key, None) and deleted and previous is None:
+            return  # No watcher has seen an object with this key.
+        try:
+            stored = self.storage.observe(key, event.kv, previous, deleted=deleted)
+        except CorruptObjectError as error:
+            self.corrupt[key] = error.message
+            return
         current = None if deleted else stored
         if deleted:
             self.state.pop(key, None)
@@ -270,7 +285,6 @@ class WatchCache:
         else:
             self.state[key] = stored
             event_type = ADDED if previous is None else MODIFIED
-        self.revision = stored.revision
         self._update_list_indices(key, previous, current)
 
         change = Change(event_type, stored, previous)

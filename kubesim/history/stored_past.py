@@ -101,10 +101,10 @@ class StoredHistory:
         return kvs[first - bool(first and kvs[first - 1].version) : bisect_right(kvs, self.end, key=revision_of)]
 
     def decoded(self, kv: KeyValue) -> Stored | None:
-        """Decodes the object of a revision; None for a deletion, and for the API server's few non-object values."""
+        """Decodes the object of a revision; None for a deletion, and for a value that is not an object."""
         if (known := self._by_revision.get(kv.mod_revision)) is not None and kv.key.endswith(known.key.encode()):
             return known
-        return decode(kv) if kv.value.startswith(b"{") and b'"metadata"' in kv.value else None
+        return decode_if_object(kv)
 
     @cached_property
     def _by_revision(self) -> dict[int, Stored]:
@@ -144,6 +144,15 @@ class StoredHistory:
 
     def _heartbeat(self, time_ns: int, node: str) -> Heartbeat:
         return Heartbeat(time_ns, node, goes_on=self._idle.continues_heartbeat(time_ns))
+
+
+def decode_if_object(kv: KeyValue) -> Stored | None:
+    """Decodes a value. The API server stores a few that are not objects, and etcdctl can store anything."""
+    try:
+        stored = decode(kv) if kv.value else None
+    except ValueError:
+        return None
+    return stored if stored is not None and "kind" in stored.object and "apiVersion" in stored.object else None
 
 
 def resource_of_key(key: str, obj: Object) -> Resource | None:

@@ -91,6 +91,7 @@ def test_escaped_values_survive_a_round_trip(value):
     [
         ("", "metadata.name=a, metadata.namespace=b", '" metadata.namespace" is not a known field selector'),
         ("", "metadata.name=a\\", "invalid escape sequence"),
+        ("", '"a"=b', r'"\"a\"" is not a known field selector'),
         ("", "z=1,a!b=2", '"a!b" is not a known field selector'),
         ('a="b"', "a", r'values[0][a]: Invalid value: "\"b\""'),
     ],

@@ -1,4 +1,4 @@
-"""Objects with a TTL, and the caches of an API server whose connection to etcd is slow."""
+"""Objects with a TTL, an API server whose connection to etcd is slow, and values written with etcdctl."""
 
 from __future__ import annotations
 
@@ -8,12 +8,13 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.errors import InvalidError, NotFoundError
-from kubesim.api.resources import CONFIG_MAPS, EVENTS, SERVICES
+from kubesim.api.errors import AlreadyExistsError, ApiError, ExpiredError, InvalidError, NotFoundError
+from kubesim.api.resources import CONFIG_MAPS, EVENTS, POD_DISRUPTION_BUDGETS, PODS, SECRETS, SERVICES
 from kubesim.api.wire import DELETED
 from kubesim.apiserver.storage import OBJECTS_MAX, LeaseManager
 from kubesim.etcd import Member
-from kubesim.etcd.messages import WatchResponse
+from kubesim.etcd.messages import DeleteRangeRequest, PutRequest, RangeRequest, WatchResponse, prefix_end
+from kubesim.history.stored_past import decode_if_object
 from kubesim.sim import Simulation
 
 
@@ -145,3 +146,76 @@ async def test_a_relist_updates_the_allocated_node_ports(sim: Simulation, boot: 
         await slow.create(SERVICES, service("free", 30001))
         with pytest.raises(InvalidError, match="already allocated"):
             await slow.create(SERVICES, service("taken", 30002))
+
+
+async def test_evictions_do_not_conflict_with_each_other_or_with_a_stale_pdb(sim: Simulation, boot: Any) -> None:
+    """`kubectl drain` evicts all Pods of a node at once, and does not retry after a conflict."""
+    etcd = SlowEtcd(Member(sim))
+    names = [f"web-{index}" for index in range(25)]
+    ready = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+    allowed = {"observedGeneration": 1, "disruptionsAllowed": 30}
+    async with boot(sim, etcd) as slow, boot(sim, etcd.member, name="other") as other:
+        for name in names:
+            await slow.pod(name, "n1")
+            await slow.patch(PODS, name, {"status": ready}, subresource="status")
+        await slow.create(POD_DISRUPTION_BUDGETS, {"metadata": {"name": "all"}, "spec": {"selector": {}}})
+        await slow.patch(POD_DISRUPTION_BUDGETS, "all", {"status": allowed}, subresource="status")
+        etcd.watching.clear()
+        await other.patch(POD_DISRUPTION_BUDGETS, "all", {"metadata": {"labels": {"a": "b"}}})
+        etcd.delay_seconds = 1
+        await asyncio.gather(
+            *(slow.call("create", PODS, name, {"metadata": {"name": name}}, subresource="eviction") for name in names)
+        )
+        assert (await other.get(POD_DISRUPTION_BUDGETS, "all")).object["status"]["disruptionsAllowed"] == 5
+
+
+CORRUPT_VALUES = (
+    b"hello",
+    b"",
+    b"k8s\0\xff",
+    b"[]",
+    b'{"metadata": {}}',
+    b'{"metadata": {"name": "copied", "namespace": "default"}}',
+    b'{"metadata": {"name": "a", "namespace": "default"}, "data": {"number": 1}}',
+    b'{"metadata": {"name": "a", "namespace": "default"}, "kind": "Pod"}',
+)
+
+
+async def test_an_undecodable_value_fails_only_the_requests_for_its_key(
+    sim: Simulation, boot: Any, events_of: Any
+) -> None:
+    key = b"/registry/configmaps/default/a"
+    async with boot(sim) as api:
+        before = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
+        stream = await api.watch(CONFIG_MAPS, resource_version=str(before.revision))
+        for value in CORRUPT_VALUES:
+            await api.etcd.put(PutRequest(key, value))
+            assert decode_if_object((await api.etcd.range(RangeRequest(key))).kvs[0]) is None
+            for verb in ("get", "update", "delete"):
+                with pytest.raises(ApiError, match="cannot decode the value of the etcd key /registry/configmaps/"):
+                    await api.call(verb, CONFIG_MAPS, "a", before.object)
+            with pytest.raises(AlreadyExistsError):
+                await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
+            listed = await api.list(CONFIG_MAPS)
+            assert (listed.items, len(listed.warnings)) == ([before], 1)
+        await api.etcd.put(PutRequest(key + b"\xff", b"hello"))
+        await api.etcd.put(PutRequest(b"/registry/customresourcedefinitions/a", b'{"metadata": {"name": "a"}}'))
+        async with boot(sim, api.etcd, name="restarted") as restarted:
+            listed = await restarted.list(CONFIG_MAPS)
+            assert (listed.items, len(listed.warnings)) == ([], 2)
+            assert not (await restarted.list(CONFIG_MAPS, namespace="other")).warnings
+            assert not (await restarted.list(CONFIG_MAPS, resource_version=str(listed.revision), limit=1)).items
+            with pytest.raises(ExpiredError):
+                await events_of(await restarted.watch(CONFIG_MAPS, resource_version=str(before.revision)))
+            await api.etcd.delete_range(DeleteRangeRequest(key, prefix_end(key)))
+            assert not (await restarted.list(CONFIG_MAPS)).warnings
+        assert await events_of(stream) == [(DELETED, "a")]
+
+
+async def test_an_object_written_by_hand_is_defaulted_and_can_be_deleted(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        value = b'{"metadata": {"name": "a", "namespace": "default"}}'
+        await api.etcd.put(PutRequest(b"/registry/secrets/default/a", value))
+        assert (await api.get(SECRETS, "a")).object["type"] == "Opaque"
+        await api.patch(SECRETS, "a", {"metadata": {"labels": {"a": "b"}}})
+        await api.delete(SECRETS, "a")

@@ -109,6 +109,14 @@ class CustomDecoder(Decoder):
         """Decodes a status update. The strategy reverts changes outside the status later."""
         return self.decode_update(wanted, old, context)
 
+    def decode_stored(self, obj: Object) -> Object:
+        """Decodes the metadata of an object from etcd. Conversion prunes and defaults the other fields."""
+        if not all(isinstance(obj.get(name), str) for name in ("kind", "apiVersion")):
+            raise DecodeError("it has no kind or apiVersion")
+        metadata = self.schema.decode(*TYPED_METADATA, {"metadata": obj["metadata"]}, IGNORE).object["metadata"]
+        metadata.setdefault("uid", "")
+        return {**obj, "metadata": metadata}
+
     def _check_version(self, body: Object) -> None:
         found = body.get("apiVersion", self.api_version)
         if found != self.api_version:

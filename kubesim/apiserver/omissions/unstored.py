@@ -1,4 +1,4 @@
-"""Warns about an empty list of a kind that always has objects in a real cluster. Upstream has no counterpart."""
+"""Warns about lists that would not be empty, or would fail, in a real cluster. Upstream has no counterpart."""
 
 from __future__ import annotations
 
@@ -19,6 +19,17 @@ BOOTSTRAP_RESOURCES = (
     resources.PRIORITY_LEVELS,
     resources.SERVICE_CIDRS,
 )
+
+
+def corrupt_value_warnings(context: RequestContext, errors: dict[str, str]) -> tuple[str, ...]:
+    """Returns a warning for each undecodable value in the namespace of a list. `errors` has their errors by key."""
+    if is_from_component(context):
+        return ()
+    return tuple(
+        f"{WARNING_PREFIX}{error}; a real API server fails this list until you fix or delete the key with etcdctl"
+        for key, error in errors.items()
+        if context.request.namespace in ("", key.partition("/")[0])
+    )
 
 
 def empty_list_warnings(context: RequestContext, *, writes_policy: bool) -> tuple[str, ...]:

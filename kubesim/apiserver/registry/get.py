@@ -7,6 +7,7 @@ A list's resourceVersion decides where it is served from:
 - N with NotOlderThan: the watch cache, once it has reached N.
 - N with Exact, or a later page of a list that started at N: etcd's history, unless N has been compacted.
 
+Left out: upstream omits `retryAfterSeconds` from the error for an exact list at a future revision.
 Upstream: GetList in k8s.io/apiserver/pkg/storage/cacher and k8s.io/apiserver/pkg/storage/etcd3.
 """
 
@@ -27,6 +28,7 @@ from kubesim.apiserver.registry.continue_token import (
 )
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.selection import SelectionPredicate
+from kubesim.apiserver.storage import CorruptObjectError
 from kubesim.etcd.errors import CompactedError, FutureRevisionError
 from kubesim.sim import next_turn
 
@@ -202,7 +204,10 @@ async def _history_page(
         except FutureRevisionError:
             raise too_large_resource_version_error(version, await storage.revision()) from None
         for index, kv in enumerate(response.kvs):
-            stored = storage.to_stored(storage.key_of(kv.key), kv)
+            try:
+                stored = storage.to_stored(storage.key_of(kv.key), kv)
+            except CorruptObjectError:
+                continue  # As in the watch cache.
             if matches is not None and not matches(stored.object):
                 continue
             items.append(stored)

@@ -107,7 +107,7 @@ class Registry:
         self.custom = custom  # None for a built-in kind.
         self.tracker = FieldTracker(self.resource, lambda: decoder.node, reset=strategy.reset_fields)
         if shares is None:
-            self.storage = Storage(sim, etcd, self.resource, strategy.lifetime_seconds)
+            self.storage = Storage(sim, etcd, self.resource, decoder.decode_stored, strategy.lifetime_seconds)
             self.cache = WatchCache(self.resource, self.storage, etcd)
         else:
             self.storage = shares.storage

@@ -6,7 +6,8 @@ recomputation fails with a 409 Conflict instead: that is optimistic concurrency.
 
 Unchanged fields are not validated again, and an update that changes nothing is not written.
 
-Left out: the second attempt without managedFields for an object that is too large for etcd.
+Left out: the second attempt without managedFields for an object that is too large for etcd; validation of an
+APIService's generateName.
 Upstream: Store.Update in k8s.io/apiserver/pkg/registry/generic/registry, rest.BeforeUpdate.
 """
 

@@ -30,7 +30,7 @@ from kubesim.apiserver.registry.get import (
 )
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.selection import SelectionPredicate
-from kubesim.apiserver.storage import at_revision, decode
+from kubesim.apiserver.storage import CorruptObjectError, Storage, at_revision
 from kubesim.apiserver.watch_cache import requesting_progress
 from kubesim.apiserver.watcher import Change, Watcher
 from kubesim.etcd.client import EtcdClient
@@ -171,19 +171,22 @@ async def _read_history(registry: Registry, version: int, until: int, etcd: Etcd
                 response = await etcd_watch.next()
                 if response.compact_revision or response.canceled:
                     raise ExpiredError(f"too old resource version: {version} ({response.compact_revision})")
-                changes += [_to_change(event, version) for event in response.events if event.kv.mod_revision <= until]
+                events = [event for event in response.events if event.kv.mod_revision <= until]
+                changes += [_to_change(registry.storage, event, version) for event in events]
                 reached = response.events[-1].kv.mod_revision if response.events else response.revision
+    except CorruptObjectError:  # The client has to relist, or it would retry this revision forever.
+        raise ExpiredError(f"too old resource version: {version} ({until})") from None
     finally:
         etcd_watch.cancel()
     return changes
 
 
-def _to_change(event: Event, version: int) -> Change:
+def _to_change(storage: Storage, event: Event, version: int) -> Change:
     """Converts an event for a watch from `version`. Raises ExpiredError if its previous value has been compacted."""
     if event.prev_kv is None and event.kv.create_revision != event.kv.mod_revision:
         raise ExpiredError(f"too old resource version: {version} ({event.kv.mod_revision})")
-    previous: Stored | None = decode(event.prev_kv) if event.prev_kv is not None else None
+    previous: Stored | None = storage.decode(event.prev_kv) if event.prev_kv is not None else None
     if event.type is EventType.DELETE:
         assert previous is not None, "this watch asks for previous values"
         return Change(DELETED, at_revision(previous, event.kv.mod_revision), previous)
-    return Change(ADDED if previous is None else MODIFIED, decode(event.kv), previous)
+    return Change(ADDED if previous is None else MODIFIED, storage.decode(event.kv), previous)

@@ -24,7 +24,7 @@ from kubesim.apiserver.registry.delete import delete_with
 from kubesim.apiserver.registry.delete_plan import check_preconditions
 from kubesim.apiserver.registry.object_meta import check_subresource_body
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.update import guaranteed_update
+from kubesim.apiserver.registry.update import ATTEMPTS_MAX, guaranteed_update
 from kubesim.apiserver.subresources.eviction_plan import (
     EvictionPlan,
     check_budget,
@@ -70,7 +70,7 @@ async def _check_pdb(registry: Registry, context: RequestContext, pod: Stored, *
     """Takes one disruption from the Pod's PDB if that is required. Raises an error if the PDB does not allow it."""
     peers = registry.peers
     plan = plan_eviction(pod.object, [budget.object for budget in peers.all_latest(POD_DISRUPTION_BUDGETS)])
-    tries_left = TRIES_MAX
+    tries_left = ATTEMPTS_MAX  # Upstream needs fewer attempts, because it waits a random time between them.
     while plan.budget is not None and plan.takes_disruption and not is_dry:
         name = plan.budget["metadata"]["name"]
         budget = peers.latest(POD_DISRUPTION_BUDGETS, name, pod.namespace)

@@ -3,6 +3,7 @@
 A request fails if it is invalid or the kubelet is unreachable. The kubelet's errors, such as a missing container, are
 reported on the session's error channel, as upstream does for a kubelet without the feature ExtendWebSocketsToKubelet.
 
+Left out: upstream reports a missing Pod before a missing command.
 Upstream: pkg/registry/core/pod/rest/subresources.go, k8s.io/apiserver/pkg/util/proxy/streamtranslator.go.
 """
 

@@ -8,9 +8,10 @@ from itertools import takewhile
 from kubesim.api.errors import BadRequestError, ExpiredError, NotFoundError
 from kubesim.api.resources import PODS, Resource
 from kubesim.api.stored import Object, Stored
-from kubesim.apiserver.storage import decode, etcd_prefix
+from kubesim.apiserver.storage import etcd_prefix
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import ATTEMPT, ATTEMPT_SUMMARY, latest_scheduling_results, scheduling_history_of
+from kubesim.history.stored_past import decode_if_object
 from kubesim.sim import Record
 from kubesim.sim.blocking_work import off_loop
 
@@ -102,7 +103,8 @@ async def _stored_at(cluster: SimCluster, revision: int, resource: Resource) -> 
     if not store.compacted_revision <= revision <= store.revision:
         raise ExpiredError(FORGOTTEN)
     view = store.view()
-    return await off_loop(lambda: [decode(kv) for kv in view.range(etcd_prefix(resource).encode(), revision)])
+    prefix = etcd_prefix(resource).encode()
+    return await off_loop(lambda: [stored for kv in view.range(prefix, revision) if (stored := decode_if_object(kv))])
 
 
 def _facts(record: Record) -> Object:

@@ -108,8 +108,11 @@ class RemoteState:
 
 
 def renewed_ns(lease: bytes) -> int:
-    """When a Lease was renewed; 0 if it is not set."""
-    renewed = msgspec.json.decode(lease, type=Lease).spec.renew_time
+    """When a Lease was renewed; 0 if it is not set or cannot be decoded."""
+    try:
+        renewed = msgspec.json.decode(lease, type=Lease).spec.renew_time
+    except msgspec.DecodeError:
+        return 0
     return 0 if renewed is None else int(renewed.timestamp()) * NANOSECONDS_PER_SECOND
 
 

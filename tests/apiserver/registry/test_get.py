@@ -216,7 +216,7 @@ async def test_a_list_reads_etcd_if_the_watch_cache_does_not_catch_up(sim: Simul
     async with boot(sim) as api:
         cache = api.server.registries["", "nodes"].cache
         api.server.registries["", "nodes"].cache = SimpleNamespace(
-            revision=0, wait_until_fresh=lambda _: asyncio.sleep(60), close=cache.close
+            corrupt={}, revision=0, wait_until_fresh=lambda _: asyncio.sleep(60), close=cache.close
         )
         await api.node()
         assert [node.name for node in (await api.list(NODES)).items] == ["n1"]

@@ -20,7 +20,7 @@ from kubesim.api.resources import (
     ROLES,
     SERVICE_ACCOUNTS,
 )
-from kubesim.api.wire import DELETED, JSON_PATCH, MERGE_PATCH, MODIFIED, ClientCertificate
+from kubesim.api.wire import DELETED, JSON_PATCH, MERGE_PATCH, MODIFIED, ClientCertificate, Request
 from kubesim.sim import Simulation
 
 # -- binding ------------------------------------------------------------------------------------------------
@@ -264,3 +264,10 @@ async def test_an_unknown_field_of_a_scale_is_reported(sim: Simulation, boot: An
             await api.update(DEPLOYMENTS, scale, subresource="scale", field_validation="Strict")
         response = await api.call("patch", DEPLOYMENTS, "web", scale, subresource="scale", patch_type=MERGE_PATCH)
         assert response.warnings == ('unknown field "spec.replica"',)
+
+
+async def test_the_log_of_a_pod_on_a_deleted_node_reports_the_node_as_a_missing_pod(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.pod("web", "gone")
+        with pytest.raises(NotFoundError, match='pods "gone" not found'):
+            await api.server.connect(Request("get", PODS, "default", "web", "log", credential=api.credential))
