@@ -25,7 +25,7 @@ function entriesOf(type, { entries }) {
 }
 
 /** Leaves out the pod-template-hash: `web-…-krrfl`. @param {string} name */
-const shorten = (name) => name.replace(/-[a-z0-9]{8,10}(?=-[a-z0-9]{5}$)/, "-…");
+const shorten = (name) => name.replace(/-[a-z0-9]{7,10}(?=-[a-z0-9]{5}$)/, "-…");
 
 /** @param {string} key @param {Picture} picture */
 const subjectName = (key, picture) => make("b", { title: key }, podSymbol(picture, key), " ", shorten(nameOf(key)));
