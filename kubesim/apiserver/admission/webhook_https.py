@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 
 from kubesim.apiserver.admission.webhook_errors import SUCCESS_CODES, CallError, ClientError, status_message
 from kubesim.sim.wall_timers import wall_time
+from kubesim.system.tls import client_context
 
 RESPONSE_BYTES_MAX = 8 * 1024 * 1024
 DEFAULT_PORT = 443
@@ -81,13 +82,11 @@ def _post(url: str, body: bytes, ca_bundle: str | None, deadline: float) -> byte
 
 def _tls_context(ca_bundle: str | None) -> ssl.SSLContext:
     try:
-        context = ssl.create_default_context(cadata=base64.b64decode(ca_bundle or "").decode("ascii") or None)
+        context = client_context(cadata=base64.b64decode(ca_bundle or "").decode("ascii") or None)
     except (ssl.SSLError, ValueError):
         message = "could not get REST client: unable to load root certificates: unable to parse bytes as PEM block"
         raise ClientError(message, is_transport=False) from None
-    # As in Go, every certificate of the bundle is trusted, a CA needs no key usage, and the Common Name is ignored.
-    context.verify_flags = ssl.VERIFY_X509_TRUSTED_FIRST | ssl.VERIFY_X509_PARTIAL_CHAIN
-    context.hostname_checks_common_name = False
+    context.hostname_checks_common_name = False  # As in Go.
     return context
 
 

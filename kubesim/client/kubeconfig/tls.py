@@ -14,18 +14,16 @@ from contextlib import suppress
 from kubesim.client.kubeconfig.access import Access
 from kubesim.client.kubeconfig.loading import KubeconfigError
 from kubesim.sim.clock import wall_now
+from kubesim.system.tls import client_context
 
 
 def tls_context(access: Access, certificate: bytes, key: bytes, *, checks_dates: bool = True) -> ssl.SSLContext:
     """A context that trusts the cluster's CA (by default the system's), and presents `certificate` if given."""
     authority = access.authority.decode("ascii", errors="backslashreplace")  # `ssl` accepts only ASCII comments.
     try:
-        context = ssl.create_default_context(cadata=authority or None)
+        context = client_context(cadata=authority or None)
     except (ssl.SSLError, ValueError):
         raise KubeconfigError(f'cluster "{access.cluster}": certificate-authority-data holds no certificate') from None
-    # Python 3.13 would reject a self-made cluster CA that has no key identifier.
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # As in Go, the trusted CA need not be a root CA.
     if access.insecure:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE

@@ -21,6 +21,7 @@ import aiohttp
 from kubesim.scheduler.extenders.config import ExtenderConfig, ExtenderError
 from kubesim.sim.loop import Mode, SimLoop
 from kubesim.sim.wall_timers import WallTimers
+from kubesim.system.tls import client_context
 
 NO_TIMEOUT = aiohttp.ClientTimeout(total=None, connect=None, sock_connect=None, sock_read=None)
 
@@ -78,7 +79,7 @@ def _tls(config: ExtenderConfig) -> ssl.SSLContext | bool:
     if not config.enable_https and not tls:
         return True
     authority = tls.get("caFile") or tls.get("caData")
-    context = ssl.create_default_context()
+    context = client_context()
     if tls.get("insecure") or (config.enable_https and not authority):
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import ssl
 from collections.abc import Sequence
 from datetime import datetime
 from urllib.parse import urlsplit
@@ -19,6 +18,7 @@ from kubesim.etcd.grpc.remote import RemoteMember
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Settings
 from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop, Simulation
+from kubesim.system.tls import client_context
 
 REACH_SECONDS_MAX = 10.0
 NAMESPACES = b"/registry/namespaces/"
@@ -122,7 +122,7 @@ def client_of(url: str, settings: Settings) -> GrpcClient:
     context = None
     if address.scheme == "https":
         try:
-            context = ssl.create_default_context(cafile=settings.etcd_cafile or None)
+            context = client_context(cafile=settings.etcd_cafile or None)
             if settings.etcd_certfile:
                 context.load_cert_chain(settings.etcd_certfile, settings.etcd_keyfile)
         except OSError as error:  # Includes ssl.SSLError.

@@ -1,0 +1,15 @@
+"""The TLS context for a certificate authority that the user provides."""
+
+from __future__ import annotations
+
+import ssl
+
+
+def client_context(*, cafile: str | None = None, cadata: str | None = None) -> ssl.SSLContext:
+    """A context that accepts the same CAs as Go's clients do, in every Python version. The default is the system's CAs.
+
+    The CA need not be a root CA, and needs neither a key usage nor a key identifier.
+    """
+    context = ssl.create_default_context(cafile=cafile, cadata=cadata)
+    context.verify_flags = ssl.VERIFY_X509_TRUSTED_FIRST | ssl.VERIFY_X509_PARTIAL_CHAIN
+    return context
