@@ -48,6 +48,14 @@ async def test_expressions_are_checked_against_the_schema(cluster: SimCluster) -
     assert fixed["status"] == {"observedGeneration": 2, "typeChecking": {}}
 
 
+async def test_a_map_of_quantities_is_reported_as_undefined(cluster: SimCluster) -> None:
+    expression = "object.spec.template.spec.containers.all(c, has(c.resources.limits))"
+    await cluster.client.create(VALIDATING_POLICIES, policy("p", expression))
+    await cluster.run_for(seconds=5)
+    status = (await cluster.client.get(VALIDATING_POLICIES, "p")).object["status"]
+    assert "undefined field 'limits'" in status["typeChecking"]["expressionWarnings"][0]["warning"]
+
+
 async def test_expressions_are_checked_against_the_schema_of_a_crd(cluster: SimCluster) -> None:
     spec = {"type": "object", "properties": {"size": {"type": "integer"}}}
     schema = {"openAPIV3Schema": {"type": "object", "properties": {"spec": spec}}}

@@ -1,7 +1,8 @@
 """The expressions of a policy: their variables, their compilation, and their evaluation for a request.
 
 A variable is evaluated lazily, at most once per request. Unlike upstream, a variable can call the authorizer even when
-a messageExpression uses it.
+a messageExpression uses it, and `dyn(namespaceObject)` has all metadata. As upstream, the timestamps of
+`namespaceObject` are strings at run time, despite their declared type.
 
 Upstream: k8s.io/apiserver/pkg/admission/plugin/cel/{compile,composition,condition}.go.
 """
@@ -140,10 +141,7 @@ class Compiler:
         except ValueError:
             self._stored[name] = DYN
             raise
-        # As upstream, a variable whose value is an object, an optional or of a library type has no static type.
-        result = program.result_type
-        is_untyped = result.fields is not None or result.name.startswith(("optional_type", "kubernetes.", "net."))
-        self._stored[name] = DYN if is_untyped else result
+        self._stored[name] = _variable_type(program.result_type)
         return program
 
     def store_all(self, spec: Object) -> dict[str, Compiled]:
@@ -167,6 +165,13 @@ class Compiler:
         """Compiles the matchConditions of a stored policy or webhook."""
         expressions = [one["expression"] for one in spec.get("matchConditions") or ()]
         return [(expression, self.compile_or_error(expression)) for expression in expressions]
+
+
+def _variable_type(result: Type) -> Type:
+    """As upstream, objects, optionals and library types become dyn, also inside a list or map."""
+    if result.fields is not None or result.name.startswith(("optional_type", "kubernetes.", "net.")):
+        return DYN
+    return Type(result.name, tuple(map(_variable_type, result.params)))
 
 
 def _go_name(type_: Type) -> str:

@@ -1,7 +1,8 @@
 """Type checking of validating policies: `object` has the type of the kinds that the policy matches.
 
 Type errors do not disable the policy; they are reported in `status.typeChecking.expressionWarnings`. Rules with
-wildcards are not checked, since their kinds are unknown. At most ten kinds are checked.
+wildcards are not checked, since their kinds are unknown. At most ten kinds are checked. Upstream also warns about
+every use of `authorizer.requestResource`.
 
 Upstream: k8s.io/apiserver/pkg/admission/plugin/policy/validating/typechecking.go, pkg/cel/common/schemas.go.
 """
@@ -9,13 +10,12 @@ Upstream: k8s.io/apiserver/pkg/admission/plugin/policy/validating/typechecking.g
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any
 
 from kubesim.api.resources import Resource
 from kubesim.api.schema import Node, Schema
 from kubesim.api.schema.node import BOOL as NODE_BOOL
 from kubesim.api.schema.node import BYTES as NODE_BYTES
-from kubesim.api.schema.node import FLOAT, INT32, INT64, LIST, MAP, MICRO_TIME, OBJECT, TIME
+from kubesim.api.schema.node import FLOAT, INT32, INT64, LIST, MAP, MICRO_TIME, OBJECT, QUANTITY, TIME
 from kubesim.api.schema.node import STRING as NODE_STRING
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.policy_expressions import Compiler
@@ -118,11 +118,10 @@ class _Fields(Mapping[str, Type]):
 
     def __getitem__(self, field: str) -> Type:
         child = self._node.fields[unescape(field)]
+        # A quantity has no single OpenAPI type, so upstream also reports `resources.limits` as undefined.
+        if (child.item or child).kind == QUANTITY:
+            raise KeyError(field)
         return type_of_node(child, f"{self._name}.{field}")
-
-    def get(self, field: str, default: Any = None) -> Any:
-        """The type of a field; the default if there is none."""
-        return self[field] if unescape(field) in self._node.fields else default
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._node.fields)

@@ -3,7 +3,8 @@
 It infers an expression's type and reports undeclared names, unknown fields and calls without a matching overload, with
 cel-go's messages. Values of type dyn are only checked at run time.
 
-Upstream: cel-go checker/checker.go.
+Upstream: cel-go checker/checker.go. Errors that follow from an earlier one can differ, and `test ? null : x` has the
+type of `x`, where cel-go infers null.
 """
 
 from __future__ import annotations

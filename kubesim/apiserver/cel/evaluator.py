@@ -15,7 +15,6 @@ from typing import Any
 
 from kubesim.apiserver.cel.comprehensions import fold
 from kubesim.apiserver.cel.errors import EvaluationError
-from kubesim.apiserver.cel.escaping import unescape
 from kubesim.apiserver.cel.functions import Overload, overloads
 from kubesim.apiserver.cel.functions.operators import COMPARISONS, index, optional_index
 from kubesim.apiserver.cel.logic import LAZY
@@ -71,7 +70,7 @@ class Planner:
         name = qualified_name(node)
         if name in self._names:
             return _variable(name)
-        operand = self.plan(node.operand)
+        operand = _as_container(node.operand, self.plan(node.operand))
         field = node.field
         if node.test_only:
             return lambda scope: optional_index(operand(scope), field).present
@@ -82,6 +81,8 @@ class Planner:
         planned = [self.plan(argument) for argument in arguments]
         if name in LAZY:
             return LAZY[name](*planned)
+        if name in ("_?._", "_[_]", "_[?_]"):
+            planned[0] = _as_container(arguments[0], planned[0])
         if name == "_?._":
             return _operation(name, optional_index, planned)
         if name in _OPERATORS:
@@ -137,7 +138,7 @@ class Planner:
                     if not _is_present(found):
                         continue
                     found = found.value
-                name = unescape(key) if isinstance(key, str) else key(scope)
+                name = key if isinstance(key, str) else key(scope)
                 if isinstance(name, Mapping | list):
                     raise EvaluationError(f"unsupported map key type: {type_of(name).runtime_name}")
                 result[name] = found
@@ -157,6 +158,21 @@ def _variable(name: str) -> Evaluate:
             return scope.names[name]
         except KeyError:
             raise EvaluationError(f"no such attribute(s): {name}") from None
+
+    return evaluate
+
+
+def _as_container(node: Node, operand: Evaluate) -> Evaluate:
+    """Upstream does not unwrap a policy variable that holds an optional, so `variables.a.?b` is then always empty.
+
+    Left out: the same for `variables.?a.b`.
+    """
+    if not (isinstance(node, Select) and qualified_name(node.operand) == "variables"):
+        return operand
+
+    def evaluate(scope: Scope) -> Any:
+        value = operand(scope)
+        return None if isinstance(value, Optional) else value
 
     return evaluate
 

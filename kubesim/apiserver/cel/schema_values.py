@@ -1,6 +1,7 @@
 """Converts the JSON of a custom resource to the CEL values that its schema declares.
 
-Upstream: k8s.io/apiserver/pkg/cel/common (UnstructuredToVal).
+Upstream: k8s.io/apiserver/pkg/cel/common (UnstructuredToVal). Left out: its error for `2.0` in an integer field, and
+hiding preserved unknown fields from `dyn(self)`.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ def unstructured_to_value(value: Any, schema: Mapping[str, Any] | None) -> Any:
 def _map_or_object(value: dict[str, Any], schema: Mapping[str, Any]) -> dict[str, Any]:
     """A null is a value in a map, but a field of an object that is null counts as absent."""
     additional = schema.get("additionalProperties")
-    if isinstance(additional, Mapping):
+    if isinstance(additional, dict):
         return {key: unstructured_to_value(item, additional) for key, item in value.items()}
     properties = schema.get("properties") or {}
     return Fields(

@@ -110,7 +110,12 @@ def parse_type(text: str) -> Type:
 
 _SCALARS = {"integer": INT, "number": DOUBLE, "boolean": BOOL}
 _FORMATS = {"date": TIMESTAMP, "date-time": TIMESTAMP, "duration": DURATION, "byte": BYTES}
-_METADATA = object_type("metadata", {"name": STRING, "generateName": STRING})
+_STRING = {"type": "string"}
+_RESOURCE_PROPERTIES: dict[str, Any] = {
+    "apiVersion": _STRING,
+    "kind": _STRING,
+    "metadata": {"type": "object", "properties": {"name": _STRING, "generateName": _STRING}},
+}
 
 
 def schema_type(schema: Mapping[str, Any], name: str = "selfType", *, is_resource: bool = False) -> Type:
@@ -133,7 +138,7 @@ def _declared_type(schema: Mapping[str, Any], name: str, is_resource: bool = Fal
         value = _declared_type(schema["additionalProperties"], f"{name}.@elem")
         return map_of(STRING, value) if value else None
     if kind == "object":
-        return _object(schema, name, is_resource or bool(schema.get("x-kubernetes-embedded-resource")))
+        return _object(schema, name, is_resource)
     if kind == "string":
         return _FORMATS.get(schema.get("format", ""), STRING)
     return _SCALARS.get(kind)
@@ -141,12 +146,21 @@ def _declared_type(schema: Mapping[str, Any], name: str, is_resource: bool = Fal
 
 def _object(schema: Mapping[str, Any], name: str, is_resource: bool) -> Type:
     fields = {}
-    for key, value in (schema.get("properties") or {}).items():
+    for key, value in visible_properties(schema, is_resource=is_resource).items():
         escaped = escape(key)
         if escaped and (field := _declared_type(value, f"{name}.{escaped}")):
             fields[escaped] = field
             if key in RESERVED:
                 fields[key] = field
-    if is_resource:
-        fields.update(apiVersion=STRING, kind=STRING, metadata=_METADATA)
     return object_type(name, fields)
+
+
+def visible_properties(schema: Mapping[str, Any], *, is_resource: bool = False) -> Mapping[str, Any]:
+    """The properties that rules see. A resource gets the standard ones unless its schema declares all of them."""
+    declared: Mapping[str, Any] = schema.get("properties") or {}
+    if not (is_resource or schema.get("x-kubernetes-embedded-resource")):
+        return declared
+    metadata = (declared.get("metadata") or {}).get("properties") or {}
+    if {"apiVersion", "kind"} <= set(declared) and {"name", "generateName"} <= set(metadata):
+        return declared
+    return {**declared, **_RESOURCE_PROPERTIES}

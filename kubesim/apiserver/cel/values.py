@@ -77,7 +77,7 @@ class KeyedList(list[Any]):
         return repr(item)
 
 
-class Literal(Fields):
+class Literal(dict[str, Any]):
     """A struct literal such as `Object.spec{…}`: its fields and its type name."""
 
     def __init__(self, name: str, fields: Mapping[str, Any]) -> None:

@@ -44,7 +44,7 @@ class Location(NamedTuple):
     occurrences: int | None = 1  # How many such values an object can have; None if the schema sets no limit.
 
 
-def validate_rule_expressions(schema: Object, path: str, *, checks_cost: bool) -> list[FieldError]:
+def validate_rule_expressions(schema: Object, path: str) -> list[FieldError]:
     """Returns the compile errors of all rules in a schema, the exceeded cost limits, and the invalid defaults."""
     problems: list[FieldError] = []
     costs: list[ExpressionCost] = []
@@ -55,8 +55,7 @@ def validate_rule_expressions(schema: Object, path: str, *, checks_cost: bool) -
         for index, rule in enumerate(location.schema.get(VALIDATIONS) or ()):
             where = f"{location.path}.{VALIDATIONS}[{index}]"
             problems += _validate_expressions(rule, location, where, costs)
-    if checks_cost:
-        problems += validate_costs(costs, path)
+    problems += validate_costs(costs, path)
     return problems or _validate_defaults(schema, path, is_root=True)
 
 

@@ -19,7 +19,8 @@ from kubesim.api.validation.field import forbidden
 from kubesim.apiserver.cel import Program
 from kubesim.apiserver.cel.cost import ITEMS, KEYS, VALUES, Path, estimate_cost
 from kubesim.apiserver.cel.escaping import RESERVED, unescape
-from kubesim.apiserver.crd.structural import EMBEDDED, INT_OR_STRING, properties_of
+from kubesim.apiserver.cel.types import visible_properties
+from kubesim.apiserver.crd.structural import EMBEDDED, INT_OR_STRING
 
 EXPRESSION_COST_MAX = 10_000_000
 SCHEMA_COST_MAX = 100_000_000
@@ -36,12 +37,6 @@ ADVICE = (
     "try simplifying the rule, or adding maxItems, maxProperties, and maxLength where arrays, maps, and strings are "
     "declared"
 )
-_STRING: Object = {"type": "string"}
-_RESOURCE_FIELDS: Object = {
-    "apiVersion": _STRING,
-    "kind": _STRING,
-    "metadata": {"type": "object", "properties": {"name": _STRING, "generateName": _STRING}},
-}
 
 
 class ExpressionCost(NamedTuple):
@@ -105,19 +100,11 @@ def _max_size_at(schema: Object, path: Path) -> int | None:
         elif step in RESERVED:  # Upstream finds the size of `self.__namespace__`, but not of `self.namespace`.
             return None
         else:
-            child = _fields(schema).get(unescape(step))
+            child = visible_properties(schema).get(unescape(step))
         if not isinstance(child, dict):
             return None
         schema = child
     return _max_size(schema)
-
-
-def _fields(schema: Object) -> Object:
-    declared = properties_of(schema)
-    if not schema.get(EMBEDDED):
-        return declared
-    limits_names = set(properties_of(declared.get("metadata") or {})) >= {"name", "generateName"}
-    return declared if limits_names and {"apiVersion", "kind"} <= set(declared) else {**declared, **_RESOURCE_FIELDS}
 
 
 def _max_size(schema: Object) -> int:
@@ -154,7 +141,7 @@ def _min_bytes(schema: Object) -> int:
     if schema.get("type") == "string" and schema.get("format") in FORMAT_BYTES:
         return FORMAT_BYTES[schema["format"]][0]
     size = TYPE_BYTES_MIN.get(schema.get("type", ""), 2)
-    for name, field in _fields(schema).items():
+    for name, field in visible_properties(schema).items():
         if name in (schema.get("required") or ()) and field.get("default") is None and has_cel_type(field):
             size += len(f'"{name}":,') + _min_bytes(field)
     return size

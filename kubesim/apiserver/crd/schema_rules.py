@@ -47,7 +47,7 @@ class SchemaLocation(NamedTuple):
 
 
 def validate_schema(schema: Object, path: str, *, has_status: bool, is_new: bool = True) -> list[FieldError]:
-    """Validates the schema of one version. The cost limits of its rules apply only if it `is_new`."""
+    """Validates the schema of one version. Its CEL rules are compiled only if it `is_new`."""
     problems = []
     if has_status and (kind := schema.get("type")) and kind != "object":
         message = 'only "object" is allowed as the type at the root of the schema if the status subresource is enabled'
@@ -64,11 +64,11 @@ def validate_schema(schema: Object, path: str, *, has_status: bool, is_new: bool
     problems += validate_rules(schema, path)
     if not problems and any(part.get("$schema") for part in parts):
         problems.append(invalid(path, "", "OpenAPIV3Schema 'schema' is not supported"))
-    if problems or not has_rules(schema):
+    if problems or not is_new or not has_rules(schema):
         return problems
     from kubesim.apiserver.crd.cel_compilation import validate_rule_expressions  # Loads CEL only when needed.
 
-    return validate_rule_expressions(schema, path, checks_cost=is_new)
+    return validate_rule_expressions(schema, path)
 
 
 def unrecognized_formats(schema: Object) -> list[str]:

@@ -1,6 +1,6 @@
 """Validation of the kinds of Dynamic Resource Allocation (resource.k8s.io).
 
-Left out: the fields of `device` and the cost of a CEL selector, selectors that use `cel.bind`, the values in capacity
+Left out: the result type and the cost of a CEL selector, selectors that use `cel.bind`, the values in capacity
 request policies, and the status of a ResourceClaim.
 Upstream: pkg/apis/resource/validation.
 """
@@ -33,6 +33,15 @@ from kubesim.apiserver.validation.volumes import validate_csi_driver_name
 
 ItemRule = Callable[[Any, str], list[FieldError]]
 
+DEVICE_TYPE = cel.object_type(
+    "kubernetes.DRADevice",
+    {
+        "driver": cel.STRING,
+        "allowMultipleAllocations": cel.BOOL,
+        "attributes": cel.map_of(cel.STRING, cel.map_of(cel.STRING, cel.DYN)),
+        "capacity": cel.map_of(cel.STRING, cel.map_of(cel.STRING, cel.Type("kubernetes.Quantity"))),
+    },
+)
 ITEMS_MAX = 32  # For requests, constraints, selectors, configurations, counters and attributes.
 SUBREQUESTS_MAX = 8
 DEVICES_MAX = 128
@@ -174,7 +183,7 @@ def _validate_selector(selector: Object, path: str) -> list[FieldError]:
     if "cel.bind" in expression:  # kubesim's CEL does not have this macro.
         return []
     try:
-        cel.compile(expression, {"device": cel.DYN})
+        cel.compile(expression, {"device": DEVICE_TYPE})
     except cel.CompileError as error:
         return [invalid(path, expression, f"compilation failed: {error.text}")]
     return []

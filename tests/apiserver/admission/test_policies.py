@@ -478,6 +478,10 @@ async def test_a_denial_reports_what_failed(sim: Simulation, boot: Any) -> None:
         ("false", {"matchConditions": named(a="namespaceObject == null")}, "failed expression"),
         ("variables.a.b == 1", {"variables": named(a="request.userInfo")}, "no such key: b"),
         ("variables.a == 'b'", {"variables": named(a="object.?a")}, "failed expression"),
+        ("variables.a[0].b == 1", {"variables": named(a="[request.userInfo]")}, "no such key: b"),
+        ("variables.a.name != ''", {"variables": named(a="object.?metadata")}, "no such key: name"),
+        ("variables.a.?name.hasValue()", {"variables": named(a="object.?metadata")}, "failed expression"),
+        ("namespaceObject.metadata.creationTimestamp.getFullYear() > 0", {}, "no such overload"),
         ("variables.a > 1", {"variables": named(a="quantity('1')")}, "no such overload"),
         (f"!{check}.reason().startsWith('RBAC: allowed by')", {}, "failed expression"),
     ]

@@ -11,6 +11,8 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.resources import VALIDATING_POLICIES
+from kubesim.apiserver.admission.apply_configuration import STRUCTS
 from kubesim.apiserver.admission.policy_expressions import Compiler
 from kubesim.apiserver.cel import (
     DYN,
@@ -32,6 +34,7 @@ from kubesim.apiserver.cel.functions.formatting import format_text
 from kubesim.apiserver.cel.values import Optional
 from kubesim.apiserver.crd.cel_cost import EXPRESSION_COST_MAX, expression_cost
 from kubesim.apiserver.crd.cel_validation import compile_rules
+from kubesim.apiserver.kinds.admissionregistration.admission_policy import ValidatingPolicyStrategy
 from tests.rows import assert_for_each
 
 OBJECT = {"spec": {"replicas": 3, "name": "web", "ratio": 1.5}, "ports": [80, 443], "labels": {"a": "b"}}
@@ -170,6 +173,22 @@ def test_a_stored_expression_that_an_earlier_release_accepted_still_runs() -> No
     assert rules.validate({"size": 1}, None).errors
     program = Compiler(has_params=False).compile_or_error("'web' in [object.spec.name, 'db']")
     assert program.evaluate({"object": OBJECT}) is True
+
+
+def test_a_stored_policy_can_be_updated_while_its_spec_stays() -> None:
+    def errors(name: str) -> str:
+        old, new = (
+            {"metadata": {}, "spec": {"validations": [{"expression": f"'a' in [object.kind, '{each}']"}]}}
+            for each in ("b", name)
+        )
+        return "".join(map(str, ValidatingPolicyStrategy(VALIDATING_POLICIES).validate_update(new, old)))
+
+    assert not errors("b")
+    assert "expected type 'dyn'" in errors("c")
+
+
+def test_the_field_names_of_an_object_literal_are_not_unescaped() -> None:
+    assert compile("Object{a__dash__b: 1}", {}, STRUCTS).evaluate({}) == {"a__dash__b": 1}
 
 
 @pytest.fixture(scope="module")

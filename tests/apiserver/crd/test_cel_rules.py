@@ -157,6 +157,22 @@ def test_a_stored_crd_with_an_expensive_rule_can_be_updated_while_its_schema_sta
     assert errors(expensive, definitions.make())
 
 
+def test_the_rules_of_an_unchanged_schema_are_not_compiled_again() -> None:
+    schema = with_rules({"type": "object", "x-kubernetes-preserve-unknown-fields": True}, "self.size > 1")
+    assert validate_schema(schema, "s", has_status=False)
+    assert not validate_schema(schema, "s", has_status=False, is_new=False)
+
+
+def test_rules_see_the_metadata_of_a_fully_declared_embedded_resource() -> None:
+    def errors(**metadata: Object) -> list[str]:
+        resource = struct(apiVersion=STRING, kind=STRING, metadata=struct(namespace=STRING, **metadata))
+        embedded = {**resource, "x-kubernetes-embedded-resource": True}
+        return cost_errors(struct(spec=with_rules(embedded, "has(self.metadata.namespace)")))
+
+    assert errors(name=STRING, generateName=STRING) == []
+    assert "undefined field 'namespace'" in errors(name=STRING)[0]
+
+
 def test_an_atomic_map_can_have_transition_rules() -> None:
     atomic = {**struct(size=with_rules(INTEGER, "self == oldSelf")), "x-kubernetes-map-type": "atomic"}
     assert validate_schema(struct(spec=atomic), "s", has_status=False) == []

@@ -49,7 +49,7 @@ RuntimeClass: {handler: runc}
 PriorityClass: {value: 1}
 Role: {rules: [{verbs: [get], apiGroups: [""], resources: [pods]}]}
 ResourceClaim: {spec: {devices: {requests: [{name: r, exactly: {deviceClassName: gpu}}]}}}
-DeviceClass: {spec: {selectors: [{cel: {expression: device.driver == "a.example"}}]}}
+DeviceClass: {spec: {selectors: [{cel: {expression: "'a' in [device.driver, 'b']"}}]}}
 ResourceSlice: {spec: {driver: a.example, nodeName: n1, pool: {name: p, resourceSliceCount: 1}}}
 FlowSchema: {spec: {priorityLevelConfiguration: {name: p}}}
 PriorityLevelConfiguration: {spec: {type: Limited, limited: {limitResponse: {type: Reject}}}}

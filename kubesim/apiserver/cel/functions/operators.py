@@ -104,6 +104,8 @@ def negate(value: Any) -> Any:
 
 def index(container: Any, key: Any) -> Any:
     """`container[key]` and `container.key`. Every index that follows an optional one is optional too."""
+    if isinstance(container, dict) and isinstance(key, str) and key in container and "__" not in key:
+        return container[key]  # The fast path, for a name without escapes.
     found = optional_index(container, key)
     if isinstance(container, Optional):
         return found

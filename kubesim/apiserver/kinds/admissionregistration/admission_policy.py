@@ -73,6 +73,10 @@ class PolicyStrategy(RegistrationStrategy):
             problems += _validate_variable(compiler, variable, f"spec.variables[{index}]")
         return problems + self.validate_rules(obj, spec, compiler)
 
+    def validate_update(self, obj: Object, old: Object) -> Problems:
+        """Accepts an unchanged spec, which a less strict release may have stored."""
+        return [] if obj.get("spec") == old.get("spec") else self.validate(obj)
+
     def compiler(self, has_params: bool) -> Compiler:
         """Returns the CEL compiler for the policy's expressions."""
         return Compiler(has_params=has_params)
