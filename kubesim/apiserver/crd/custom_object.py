@@ -26,7 +26,7 @@ from kubesim.api.errors import (
 )
 from kubesim.api.go_text import go_text, go_type
 from kubesim.api.resources import Resource
-from kubesim.api.schema import STRICT, WARN, DecodeError, Node, Schema, is_fine
+from kubesim.api.schema import IGNORE, STRICT, WARN, DecodeError, Node, Schema, is_fine
 from kubesim.api.schema.schema import cannot_be_handled
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid
