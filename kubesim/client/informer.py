@@ -47,6 +47,7 @@ class Informer:
         self.resource = resource
         self.revision = 0
         self.synced = False
+        self.rewinds = 0  # How often a list has returned a lower revision, as it does after etcd is restored.
         self.gaps: list[tuple[int, int]] = []  # (after, up to): revisions that a list skipped.
         self._synced = asyncio.Event()
         self._items: dict[str, Stored] = {}
@@ -161,6 +162,8 @@ class Informer:
             known = self._items.get(stored.key)
             if known is None or known.revision != stored.revision or known.uid != stored.uid:
                 self._add_or_update(stored)
+        if revision < self.revision:
+            self.rewinds += 1
         self.gaps.append((self.revision, revision))
         self.revision = revision
         CAUSES.set(())

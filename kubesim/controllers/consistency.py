@@ -17,20 +17,21 @@ class ConsistencyStore:
     """The latest revision written to each resource, by the owner's key."""
 
     def __init__(self) -> None:
-        self._written: dict[str, dict[Informer, int]] = {}
+        # Each revision follows the informer's `rewinds`, so that no sync waits for a write that an etcd restore undid.
+        self._written: dict[str, dict[Informer, tuple[int, int]]] = {}
 
     def wrote_at(self, key: str, informer: Informer, revision: int) -> None:
         """Records a write, made on behalf of the owner `key`, to an object that `informer` caches."""
         written = self._written.setdefault(key, {})
-        written[informer] = max(revision, written.get(informer, 0))
+        written[informer] = max((informer.rewinds, revision), written.get(informer, (0, 0)))
 
     def ensure_ready(self, key: str) -> None:
         """Raises StaleCacheError if a cache does not contain the recorded writes yet."""
         written = self._written.get(key)
         if not written:
             return
-        for informer, revision in written.items():
-            if informer.revision < revision:
+        for informer, (rewinds, revision) in written.items():
+            if informer.rewinds == rewinds and informer.revision < revision:
                 raise StaleCacheError(
                     f"read version: {informer.revision} is not as new as written version: {revision} "
                     f"for group resource {informer.resource.qualified}"

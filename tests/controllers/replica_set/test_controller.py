@@ -275,3 +275,15 @@ async def test_a_sync_is_postponed_while_the_cache_is_older_than_its_last_write(
     writes.ensure_ready("default/web")
     informer.revision = 0
     writes.ensure_ready("default/web")
+
+
+async def test_a_sync_does_not_wait_for_a_write_that_an_etcd_restore_undid() -> None:
+    informer = Informer(PODS)
+    writes = ConsistencyStore()
+    writes.wrote_at("default/web", informer, 9)
+    informer.replace([], 9)
+    informer.replace([], 3)
+    writes.ensure_ready("default/web")
+    writes.wrote_at("default/web", informer, 4)
+    with pytest.raises(RetryLaterError):
+        writes.ensure_ready("default/web")
