@@ -23,6 +23,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import CronJob, Job, read
 from kubesim.client.events import reference_to
 from kubesim.controllers import cron_job_rules as rules
+from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
 from kubesim.controllers.cron_job_schedule import (
     MANY_MISSED_THRESHOLD,
@@ -39,7 +40,6 @@ from kubesim.controllers.cron_job_schedule import (
 )
 from kubesim.controllers.job.conditions import COMPLETE, finished_condition
 from kubesim.controllers.ownership import is_controlled_by, resolve_controller_ref
-from kubesim.controllers.workload_decisions import BLOCKERS_MAX
 from kubesim.sim import Decision
 
 BY_CONTROLLER_NAME = "controller name"
@@ -270,7 +270,7 @@ class _CronJobSync:
         return rules.FORBID(
             job=self._active[0]["name"],
             scheduled=format_scheduled_time(self._spec, scheduled),
-            waits_for=[f"Job {each['namespace']}/{each['name']}" for each in self._active[:BLOCKERS_MAX]],
+            waits_for=blocker_names(f"Job {each['namespace']}/{each['name']}" for each in self._active),
         )
 
     async def _start_run(self, scheduled: datetime) -> bool:

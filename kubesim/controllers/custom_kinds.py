@@ -7,6 +7,7 @@ Upstream: GetDeletableResources in pkg/controller/garbagecollector, and discover
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import chain
 
 from kubesim.api.custom_resources import rows_of
 from kubesim.api.resources import BY_KIND, CUSTOM_RESOURCE_DEFINITIONS, RESOURCES, Resource
@@ -32,8 +33,8 @@ class CustomKinds:
         resource = BY_KIND.get((api_version, kind))
         if resource is not None:
             return resource
-        custom = [each for stored in self._definitions.list() for each in rows_of(stored.object)]
-        for each in (*custom, *BY_KIND.values()):
+        custom = (each for stored in self._definitions.list() for each in rows_of(stored.object))
+        for each in chain(custom, BY_KIND.values()):
             if each.api_version == api_version and has_kind(each, kind):
                 return each
         return None

@@ -10,8 +10,8 @@ from collections.abc import Mapping, Sequence
 import msgspec
 
 from kubesim.api.stored import Object, Stored
+from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.replica_cache import Replica
-from kubesim.controllers.workload_decisions import blockers
 from kubesim.sim import Decision, Effect, Rule
 
 REPLICA_FAILURE = "ReplicaFailure"
@@ -55,7 +55,7 @@ def count_replicas(
 def decide_availability(counts: ReplicaCounts, min_ready_seconds: int) -> Decision | None:
     """Returns why some active Pods are not available, or None if all are."""
     if counts.unready:
-        return NOT_READY(actual=counts.replicas, ready=counts.ready, waits_for=blockers("Pod", counts.unready))
+        return NOT_READY(actual=counts.replicas, ready=counts.ready, waits_for=blocker_names(counts.unready))
     if counts.next_available_seconds is not None:
         return MIN_READY_SECONDS(
             actual=counts.replicas,

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from itertools import islice
+from collections.abc import Callable
 from typing import NamedTuple
 
 from kubesim.api.stored import Stored
 from kubesim.sim import Decision, DecisionScope
 
-BLOCKERS_MAX = 5
 Decide = Callable[[Stored | str, Decision], DecisionScope]  # `Controller.decide`
 
 
@@ -18,11 +16,6 @@ class Victim(NamedTuple):
 
     pod: Stored
     decision: Decision
-
-
-def blockers(kind: str, objects: Iterable[Stored]) -> list[str]:
-    """Returns the names of the first few objects, for `Decision.waits_for`."""
-    return [f"{kind} {stored.key}" for stored in islice(objects, BLOCKERS_MAX)]
 
 
 def kind_and_name(stored: Stored) -> str:

@@ -16,12 +16,12 @@ from typing import NamedTuple
 from kubesim.api.services import CONTROLLER_REVISION_HASH
 from kubesim.api.stored import Stored
 from kubesim.api.views import Pod
+from kubesim.controllers.blockers import BLOCKERS_MAX
 from kubesim.controllers.daemon_set.nodes import NodeEligibility
 from kubesim.controllers.daemon_set.plan import Daemon, Omitted, PodsOfNodes, group_by_node, node_of
 from kubesim.controllers.daemon_set.waiting import decide_eligibility
 from kubesim.controllers.pod_tracker import PodChanges
 from kubesim.controllers.pods import is_pod_active
-from kubesim.controllers.workload_decisions import BLOCKERS_MAX
 
 
 class IndexedPod(NamedTuple):

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from kubesim.api.stored import Stored
+from kubesim.controllers.blockers import BLOCKERS_MAX, blocker_names
 from kubesim.controllers.daemon_set import rules
 from kubesim.controllers.daemon_set.nodes import NodeEligibility
 from kubesim.controllers.daemon_set.plan import Daemon, NodePlan, Omitted, PodsOfNodes, UpdateLimit
-from kubesim.controllers.workload_decisions import BLOCKERS_MAX, blockers
 from kubesim.sim import Decision
 
 
@@ -48,19 +48,19 @@ def decide_without_step(
 
     if step.backing_off:
         return rules.FAILED_POD_BACK_OFF(
-            failed=len(step.backing_off), waits_for=blockers("Pod", step.backing_off), wait_seconds=retry_seconds
+            failed=len(step.backing_off), waits_for=blocker_names(step.backing_off), wait_seconds=retry_seconds
         )
     all_pods = [pod for node_pods in pods.values() for pod in node_pods]
     outdated = [pod for pod in all_pods if not daemon.is_new(pod) and not pod.metadata.deletion_timestamp]
     outdated_count = len(outdated) + omitted.outdated
     if outdated and limit is None:
-        return rules.ON_DELETE(outdated=outdated_count, waits_for=blockers("Pod", outdated))
+        return rules.ON_DELETE(outdated=outdated_count, waits_for=blocker_names(outdated))
     if outdated and limit is not None and limit.used >= limit.limit:
-        waits_for = blockers("Pod", filter(is_unavailable, all_pods))
+        waits_for = blocker_names(filter(is_unavailable, all_pods))
         return rules.ROLLING_UPDATE_WAITS(outdated=outdated_count, waits_for=waits_for, **limit._asdict())
     eligible = [node for node, eligibility in nodes.items() if eligibility.should_run]
     eligible_count = len(eligible) + omitted.nodes
     if unavailable := [pod for node in eligible for pod in pods.get(node, ()) if is_unavailable(pod)]:
-        waits_for = blockers("Pod", unavailable)
+        waits_for = blocker_names(unavailable)
         return rules.UNAVAILABLE(eligible=eligible_count, unavailable=len(unavailable), waits_for=waits_for)
     return rules.IN_SYNC(eligible=eligible_count)

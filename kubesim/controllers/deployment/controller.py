@@ -18,6 +18,7 @@ from kubesim.api.resources import DEPLOYMENTS, PODS, REPLICA_SETS
 from kubesim.api.selectors import Selector, label_selector
 from kubesim.api.stored import Stored
 from kubesim.api.views import Deployment, Pod, ReplicaSet
+from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.deployment import plan, rules
 from kubesim.controllers.deployment import status as progress
@@ -35,7 +36,6 @@ from kubesim.controllers.ownership import (
     resolve_controller_ref,
 )
 from kubesim.controllers.pods import is_pod_terminal
-from kubesim.controllers.workload_decisions import blockers
 from kubesim.sim import Decision
 
 
@@ -171,7 +171,7 @@ class DeploymentController(Controller):
         """Returns a decision to wait if an old Pod may still have running containers. Terminating Pods count too."""
         old = [pod for stored in rollout.old for pod in get_controlled(self.pods, stored)]
         if running := [pod for pod in old if not is_pod_terminal(pod.view(Pod))]:
-            return rules.RECREATE_WAITS(old_pods=len(running), waits_for=blockers("Pod", running))
+            return rules.RECREATE_WAITS(old_pods=len(running), waits_for=blocker_names(running))
         if reported := sum(stored.view(ReplicaSet).status.replicas for stored in rollout.old):
             return rules.RECREATE_WAITS(old_pods=reported)
         return None

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import ReplicaSet
+from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.deployment import rules
 from kubesim.controllers.deployment import status as progress
 from kubesim.controllers.deployment.revision import revision_of
 from kubesim.controllers.deployment.rollout import Rollout, size_of
-from kubesim.controllers.workload_decisions import blockers
 from kubesim.sim import Decision
 
 SKEW_SECONDS = 1  # Timestamps have a resolution of one second, so requeue one second late.
@@ -28,13 +28,13 @@ def decide_without_step(rollout: Rollout) -> Decision:
         **rollout.numbers(),
     }
     if stale := [stored for stored in rollout.old if 0 < size_of(stored).replicas < size_of(stored).available]:
-        return rules.OLD_STATUS_STALE(waits_for=blockers("ReplicaSet", stale))
+        return rules.OLD_STATUS_STALE(waits_for=blocker_names(stale))
     if has_old_replicas:
-        return rules.ROLLING_UPDATE_WAITS(waits_for=blockers("ReplicaSet", [new]), **values)
+        return rules.ROLLING_UPDATE_WAITS(waits_for=blocker_names([new]), **values)
     if size.available < size.replicas:
-        return rules.UNAVAILABLE(waits_for=blockers("ReplicaSet", [new]), **values)
+        return rules.UNAVAILABLE(waits_for=blocker_names([new]), **values)
     if shrinking := [stored for stored in (new, *rollout.old) if _has_surplus_pods(stored)]:
-        return rules.SURPLUS_PODS(waits_for=blockers("ReplicaSet", shrinking), **values)
+        return rules.SURPLUS_PODS(waits_for=blocker_names(shrinking), **values)
     return rules.COMPLETE(revision=revision_of(new), paused=rollout.spec.paused, **values)
 
 

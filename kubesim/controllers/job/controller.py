@@ -24,6 +24,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.views import Job
 from kubesim.client.rate_limit import ItemExponentialFailureRateLimiter, RateLimiter
 from kubesim.client.workqueue import WorkQueue
+from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.consistency import ConsistencyStore
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.expectations import Expectations
@@ -45,7 +46,7 @@ from kubesim.controllers.ownership import (
     plan_claims,
     resolve_controller_ref,
 )
-from kubesim.controllers.workload_decisions import Victim, blockers
+from kubesim.controllers.workload_decisions import Victim
 from kubesim.sim import Tasks
 
 TOO_MANY_SUCCEEDED = "Too many succeeded pods running after completion count reached"
@@ -143,7 +144,7 @@ class JobController(Controller):
         if error is not None:
             self.decide(job, rules.REQUEST_FAILED(error=str(error)))
         elif outcome is not None and state.terminating:
-            waits_for = blockers("Pod", [*state.terminating_pods(), *state.active])
+            waits_for = blocker_names([*state.terminating_pods(), *state.active])
             decision = rules.FINISHING(
                 condition=outcome.final, reason=outcome.reason, terminating=state.terminating, waits_for=waits_for
             )

@@ -13,6 +13,7 @@ import msgspec
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import Pod, deref
+from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.job import rules
 from kubesim.controllers.job.backoff import get_finished_time, get_remaining_time
 from kubesim.controllers.job.indexes import (
@@ -26,7 +27,7 @@ from kubesim.controllers.job.policies import match_pod_failure_policy
 from kubesim.controllers.job.state import JobState, describe_failure
 from kubesim.controllers.oversized import creations_allowed
 from kubesim.controllers.pod_ranking import get_job_pods_to_delete
-from kubesim.controllers.workload_decisions import Victim, blockers
+from kubesim.controllers.workload_decisions import Victim
 from kubesim.sim import Decision
 
 BURST_PODS = 500  # A sync creates or deletes at most this many Pods.
@@ -57,7 +58,7 @@ def plan_pods(state: JobState, now: float) -> JobPlan:
     if state.only_replace_failed_pods:
         missing -= state.terminating
         if missing <= 0:
-            waits_for = blockers("Pod", state.terminating_pods())
+            waits_for = blocker_names(state.terminating_pods())
             return JobPlan(rules.REPLACEMENT_WAITS(terminating=state.terminating, waits_for=waits_for))
     if state.per_index_limit is None and (wait := state.backoff.get_remaining_time(now)) > 0:
         return JobPlan(
@@ -93,7 +94,7 @@ def _wait_for_active_pods(state: JobState) -> JobPlan:
         succeeded=state.succeeded,
         required=state.required_completions,
         parallelism=parallelism,
-        waits_for=blockers("Pod", state.active),
+        waits_for=blocker_names(state.active),
     )
     return JobPlan(decision)
 

@@ -12,9 +12,9 @@ from heapq import merge
 from itertools import islice
 
 from kubesim.api.stored import Stored
+from kubesim.controllers.blockers import BLOCKERS_MAX
 from kubesim.controllers.pod_tracker import PodChanges
 from kubesim.controllers.stateful_set.pods import get_ordinal, get_pod_revision
-from kubesim.controllers.workload_decisions import BLOCKERS_MAX
 
 
 class PodIndex:

@@ -31,6 +31,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod, StatefulSet, deref
 from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
+from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.oversized import creations_allowed
 from kubesim.controllers.ownership import SYNC_ERRORS
 from kubesim.controllers.pod_control import slow_start_batches
@@ -40,7 +41,7 @@ from kubesim.controllers.stateful_set import rules
 from kubesim.controllers.stateful_set.claims import ClaimControl
 from kubesim.controllers.stateful_set.pod_index import PodIndex
 from kubesim.controllers.stateful_set.status import Revisions, compute_replica_status
-from kubesim.controllers.workload_decisions import Decide, blockers
+from kubesim.controllers.workload_decisions import Decide
 from kubesim.sim import Decision, DecisionScope, Rule
 
 Failure = Exception | None
@@ -326,7 +327,7 @@ class StatefulSetSync:
         self._waiting = self._waiting or self._decide_to_wait(pod)
 
     def _decide_to_wait(self, pod: Stored) -> Decision:
-        waits_for = blockers("Pod", [pod])
+        waits_for = blocker_names([pod])
         if identity.is_terminating(pod):
             return rules.POD_TERMINATING(pod=pod.name, waits_for=waits_for)
         if identity.is_running_and_ready(pod):
@@ -351,10 +352,10 @@ class StatefulSetSync:
         if terminating := [pod for pod in pods if identity.is_terminating(pod)]:
             return self._decide_to_wait(terminating[0])
         if outdated and self.spec.update_strategy.type == "OnDelete":
-            return rules.ON_DELETE(outdated=outdated, waits_for=blockers("Pod", first_outdated))
+            return rules.ON_DELETE(outdated=outdated, waits_for=blocker_names(first_outdated))
         if unavailable := [pod for pod in pods if not self._is_available(pod)]:
             return rules.UNAVAILABLE(
-                unavailable=len(unavailable), replicas=replicas, waits_for=blockers("Pod", unavailable)
+                unavailable=len(unavailable), replicas=replicas, waits_for=blocker_names(unavailable)
             )
         if outdated:
             return rules.PARTITION(outdated=outdated, partition=self._partition)
