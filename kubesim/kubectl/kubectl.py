@@ -115,6 +115,12 @@ class Kubectl:
             raise KubectlError(output.stderr.strip(), code)
         return output
 
+    async def complete(self, words: Sequence[str], terminal: Terminal) -> list[str] | None:
+        """Returns the completions of the last word after `kubectl`, or None if it is a file name."""
+        from kubesim.kubectl.completion import completions
+
+        return await completions(self, words, terminal)
+
     async def main(self, words: Sequence[str], terminal: Terminal, objects: list[Object] | None = None) -> int:
         """Runs the words after `kubectl`, prints errors, and returns the exit code. Fills `objects`, if given."""
         if words and words[0] == "__complete":  # Its words are incomplete and cannot be parsed as a command.

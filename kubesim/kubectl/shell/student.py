@@ -26,7 +26,6 @@ from kubesim.containers.shell.shell import Shell
 from kubesim.containers.sockets import ProgramNetwork
 from kubesim.containers.terminal import INTERRUPT, Runner
 from kubesim.kubectl import Kubectl, KubectlError
-from kubesim.kubectl.completion import completions
 from kubesim.kubectl.shell.console import Console, Keys, Main, read_file, write_file
 from kubesim.kubectl.shell.help import KUBECTL_SUGGESTIONS, print_help
 from kubesim.kubectl.shell.localhost import Localhost
@@ -242,7 +241,7 @@ class Keyboard:
                 if self._asked:
                     words = self._asked
                     self._asked = []
-                    self._answers = [await completions(self._kubectl, words, self._console())]
+                    self._answers = [await self._kubectl.complete(words, self._console())]
                     self._typed.put(Frame(STDIN, b"\t"))
         self._typed.close()
 

@@ -22,6 +22,9 @@ SUFFIXES = {
     "Pod": re.compile(rf"-{RANDOM}{{6,10}}-{RANDOM}{{1,5}}$|-{RANDOM}{{5}}$"),
     "ReplicaSet": re.compile(rf"-{RANDOM}{{6,10}}$"),
 }
+TEMPLATE_HASH = re.compile(r"-([4-9bcdf]{6,10})(?:-|$)")
+# An incomplete name that reaches into the hash: the workload, the hash or its beginning, and the rest.
+PARTIAL_NAME = re.compile(rf"(.+?)-([4-9bcdf]{{1,10}})(-{RANDOM}{{0,5}})?")
 NAME = re.compile(r"[a-z0-9][a-z0-9.-]*[a-z0-9]")
 # The values in `kubectl get -o yaml` that the API server generates, and compares on an update.
 GENERATED_FIELDS = tuple(
@@ -89,12 +92,14 @@ class GeneratedValues:
                 return chosen
         return None
 
-    def _rank(self, name: str, candidate: Object) -> tuple[bool, bool, bool, bool, str]:
-        """Prefers the same revision, then a Pod that is not ready: students mostly work on the broken one."""
+    def _rank(self, name: str, candidate: Object) -> tuple[bool, bool, bool, bool, bool, str]:
+        """Prefers the same revision and suffix, then a Pod that is not ready: students mostly work on that one."""
         metadata = candidate["metadata"]
         is_other_revision = not name.startswith(metadata.get("generateName", ""))
+        is_other_suffix = metadata["name"][-5:] != name[-5:]
+        is_deleted = "deletionTimestamp" in metadata
         is_taken = metadata["name"] in self.names.values()
-        return "deletionTimestamp" in metadata, is_other_revision, is_taken, is_ready(candidate), metadata["name"]
+        return is_deleted, is_other_revision, is_other_suffix, is_taken, is_ready(candidate), metadata["name"]
 
 
 class AdaptingKubectl(Kubectl):
@@ -102,8 +107,25 @@ class AdaptingKubectl(Kubectl):
 
     def __init__(self, cluster: SimCluster, values: GeneratedValues) -> None:
         super().__init__(cluster.client)
+        self._values = values
         self._adapt = partial(values.in_argument, cluster=cluster)
 
     async def main(self, words: Sequence[str], terminal: Terminal, objects: list[Object] | None = None) -> int:
         """Runs the command with the names of the replay."""
         return await super().main([self._adapt(word) for word in words], terminal, objects)
+
+    async def complete(self, words: Sequence[str], terminal: Terminal) -> list[str] | None:
+        """Completes a name as if its pod-template-hash began as the student typed it. `main` then replaces it."""
+        found = await super().complete(words, terminal)
+        typed = PARTIAL_NAME.fullmatch(words[-1])
+        if found is None or found or typed is None:
+            return found
+        workload, beginning, rest = typed.groups()
+        for name in await super().complete([*words[:-1], f"{workload}-"], terminal) or ():
+            if actual := TEMPLATE_HASH.match(name, len(workload)):
+                hash_ = beginning if rest else beginning + actual[1][len(beginning) :]
+                candidate = name.replace(actual[1], hash_)
+                if candidate.startswith(words[-1]):
+                    found.append(candidate)
+                    self._values.has_replaced = True
+        return found

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import json
+import re
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -65,6 +66,20 @@ def test_pod_names_and_edited_manifests_are_adapted_to_the_replay(visit: Visit, 
     replayed = replay(journal, edited_exercise(tmp_path, "spec:\n", "spec:\n  seed: 2\n"))
     assert replayed.sheet["solved"], replayed.terminal
     assert (replayed.notes()[0], len(set(replayed.replaced_names.values()))) == (OTHER_BUILD, 2)
+
+
+def test_names_are_adapted_to_another_template_hash(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Release 0.3.0 computed another hash for a template with a quantity such as 128Mi."""
+    with monkeypatch.context() as patched:
+        patched.setattr("kubesim.controllers.deployment.revision.compute_hash", lambda *_: "bcdf456789")
+        page = visit(shared=pack_directory(EXERCISE))
+    first, second = page.type("kubectl get pods -l app=api -o name").split()
+    page.type(f"kubectl label {second} a=1")
+    page.type(f"kubectl label pod api-bc\t{first[-5:-1]}\tb=1")
+    page.type("kubectl label replicaset/api-b\tc=1")
+    terminal = replay(decode_journal(page.ask("journal").encode(), "")).terminal
+    labeled = re.findall(r"/api-\w+-?(\w*) labeled", terminal)
+    assert labeled == [second[-5:], first[-5:], ""], terminal
 
 
 def test_a_mistyped_pod_name_is_not_corrected(visit: Visit) -> None:
