@@ -8,7 +8,8 @@ Handlers are synchronous, and see a valid sequence for each object: add, updates
 derives the events that it missed. An object that is gone is deleted with its last known state. An object that was
 replaced by another of the same name is deleted and added. (client-go reports that as an update with a different UID.)
 
-Upstream: k8s.io/client-go/tools/cache/shared_informer.go. Left out: resync.
+Upstream: k8s.io/client-go/tools/cache/shared_informer.go. Left out: resync. A relist skips an object whose UID and
+resourceVersion are unchanged, even if a restored etcd has reused that resourceVersion.
 """
 
 from __future__ import annotations

@@ -77,7 +77,7 @@ class HttpTransport:
     async def watch(self, request: Request) -> WatchStream:
         """Starts a watch."""
         seconds = request.options.timeout_seconds
-        timeout_seconds = None if seconds is None else seconds + WATCH_GRACE_SECONDS
+        timeout_seconds = seconds + WATCH_GRACE_SECONDS if seconds else None
         response = await self._send(http_request(request), timeout_seconds)
         stream = HttpWatch(response, request.resource, lambda ended: self._watches.pop(ended, None))
         self._watches[stream] = None

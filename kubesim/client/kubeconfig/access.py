@@ -19,7 +19,7 @@ import msgspec
 from kubesim.api import go_yaml
 from kubesim.api.files import read_file
 from kubesim.client.kubeconfig.auth_provider import token_of
-from kubesim.client.kubeconfig.loading import Entry, Fields, Kubeconfig, KubeconfigError, text
+from kubesim.client.kubeconfig.loading import Entry, Fields, Kubeconfig, KubeconfigError, TextLoader, text
 
 EXEC_VERSIONS = ("client.authentication.k8s.io/v1", "client.authentication.k8s.io/v1beta1")
 INTERACTIVE_MODES = ("Never", "IfAvailable", "Always")
@@ -242,8 +242,9 @@ def plugin_config(entry: Entry, cluster: str) -> Any:
     extensions = entry.fields.get("extensions") or ()
     if not any(isinstance(each, dict) and each.get("name") == PLUGIN_EXTENSION for each in extensions):
         return None
-    content = next(go_yaml.load_all(read_file(entry.file)))
-    fields = next(each["cluster"] for each in content["clusters"] if str(each["name"]) == cluster)
+    source = read_file(entry.file)
+    names = [each["name"] for each in next(go_yaml.load_all(source, TextLoader))["clusters"]]
+    fields = next(go_yaml.load_all(source))["clusters"][names.index(cluster)]["cluster"]
     return next(each.get("extension") for each in fields["extensions"] if each.get("name") == PLUGIN_EXTENSION)
 
 

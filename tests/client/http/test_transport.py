@@ -133,6 +133,17 @@ def test_a_watch_delivers_events_from_a_revision_until_it_is_closed_or_times_out
     served(test)
 
 
+def test_a_watch_with_a_timeout_of_zero_has_no_deadline(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kubesim.client.http.transport.WATCH_GRACE_SECONDS", 1e-6)
+
+    async def test(client: Client) -> None:
+        stream = await client.watch(CONFIG_MAPS, "default", Options(timeout_seconds=0))
+        await client.create(CONFIG_MAPS, config_map("a"))
+        assert await stream.next()
+
+    served(test)
+
+
 def test_an_invalid_watch_fails_before_its_first_event(served: Served) -> None:
     async def test(client: Client) -> None:
         with pytest.raises(BadRequestError, match="unable to parse requirement"):

@@ -114,6 +114,13 @@ def test_the_exec_extension_of_a_cluster_keeps_its_value_types(write: Write) -> 
     assert access.plugin_config == config
 
 
+def test_a_cluster_with_an_exec_extension_can_have_a_name_that_looks_like_a_number(write: Write) -> None:
+    extension = {"name": "client.authentication.k8s.io/exec", "extension": {"port": 443}}
+    file = write(cluster={"extensions": [extension]})
+    file.write_text(file.read_text().replace(": c\n", ": 1.10\n"))
+    assert access_of(load(file)).plugin_config == {"port": 443}
+
+
 @pytest.mark.parametrize(
     ("cluster", "user", "words"),
     [
