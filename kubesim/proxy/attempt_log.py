@@ -1,7 +1,9 @@
 """Records failed connections, requests and DNS lookups, so that `kubesim why` can start from a symptom.
 
 The log is bounded. A failure that repeats is recorded once in `WINDOW_SECONDS`, and the first success after it is
-recorded too. Upstream has no counterpart; tools such as Cilium's Hubble record similar flows.
+recorded too. If the failure then returns, it is recorded once more.
+
+Upstream has no counterpart; tools such as Cilium's Hubble record similar flows.
 """
 
 from __future__ import annotations
@@ -40,7 +42,8 @@ class AttemptLog:
         self._resolved = ("", "", 0)  # The source, the first label and the time of the latest successful lookup.
         self._failed = ("", "", 0)  # The same for the latest failed one.
         self._window = 0.0
-        self._recorded: set[tuple[Key, str]] = set()  # In the current window. Only used for membership tests.
+        self._recorded: set[tuple[Key, str, bool]] = set()  # In the current window. Only used for membership tests.
+        self._recovered: set[Key] = set()  # The same for connections that have succeeded after a failure.
         self._counts: Counter[str] = Counter()  # By source address, in the current window.
 
     def note_connection(
@@ -58,6 +61,7 @@ class AttemptLog:
         if not has_failed:
             if key in self._failing and not self._has_bypassed(self._failing[key].failure, reply):
                 self._note_success(key)
+                self._recovered.add(key)
         elif self._has_room(key, f"{reply.outcome} {reply.code}"):
             self._note_failure(key, failed_connection(node, connection, reply, self._pod_at(connection.source)))
 
@@ -99,11 +103,13 @@ class AttemptLog:
         if window != self._window:
             self._window = window
             self._recorded.clear()
+            self._recovered.clear()
             self._counts.clear()
         is_full = self._counts[key[0]] >= SOURCE_RECORDS_MAX or len(self._recorded) >= WINDOW_RECORDS_MAX
-        if is_full or (key, status) in self._recorded:
+        failure = (key, status, key in self._recovered)
+        if is_full or failure in self._recorded:
             return False
-        self._recorded.add((key, status))
+        self._recorded.add(failure)
         self._counts[key[0]] += 1
         return True
 

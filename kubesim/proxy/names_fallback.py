@@ -1,5 +1,6 @@
 """Name resolution for clusters without CoreDNS: Service names are looked up in kube-proxy's table.
 
+It uses the shared table and not the node's copy, because DNS records do not depend on that node's kube-proxy.
 kube-proxy ignores headless and ExternalName Services, so those are read from the API server. Left out: SRV
 records and reverse lookups.
 """
@@ -14,6 +15,7 @@ from kubesim.api.services import SERVICE_NAME
 from kubesim.api.traffic import SITES, SITES_ADDRESS, Addresses, Hop, Name, Record, Reply
 from kubesim.api.wire import Options
 from kubesim.client.client import Client
+from kubesim.proxy.feed import ServiceFeed
 from kubesim.proxy.kernel import Kernel
 from kubesim.proxy.packet import number_of
 
@@ -25,8 +27,9 @@ ALIASES_MAX = 8  # ExternalName Services can refer to each other in a cycle.
 class TableResolver:
     """Resolves Service names from kube-proxy's table."""
 
-    def __init__(self, client: Client) -> None:
+    def __init__(self, client: Client, feed: ServiceFeed) -> None:
         self._client = client
+        self._feed = feed
 
     async def resolve(self, question: Name, kernel: Kernel, _unanswered: list[Reply], /) -> Addresses:
         """Resolves a name with the Pod's search path."""
@@ -56,7 +59,7 @@ class TableResolver:
             return None
         *host, service, namespace = labels
         if not host:
-            entry = kernel.table.get(f"{namespace}/{service}")
+            entry = self._feed.current().get(f"{namespace}/{service}")
             if entry is not None and entry.ports:
                 return _answer(full, (entry.ports[0].cluster_ip,), question, kernel)
             if aliases < ALIASES_MAX and (target := await self._external_name(namespace, service)):

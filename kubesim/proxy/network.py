@@ -39,7 +39,7 @@ class PodNetwork:
         self.feed = ServiceFeed(sim, client, self.config)
         self.policies = PolicyAgent(sim, agent)
         self.kernels: dict[str, Kernel] = {}
-        self.table_resolver = TableResolver(client)
+        self.table_resolver = TableResolver(client, self.feed)
         self.resolver: Resolver = self.table_resolver
         self._sim = sim
         self._client = client

@@ -27,6 +27,7 @@ REQUESTS = [
     ("/readyz?verbose", "", "200 text/plain", "[+]etcd ok"),
     ("/version", "", "200 application/json", '"goVersion"'),
     ("/", "", "403 application/json", "cannot get path"),
+    ("/api", "", "403", '"details": {}'),
     (MAPS, "", "403", "cannot list resource"),
     ("/api", "-H 'Authorization: Bearer wrong'", "401", "Unauthorized"),
     ("/api", TOKEN.replace("Bearer", "bearer"), "200", '"kind": "APIVersions"'),

@@ -27,3 +27,14 @@ async def test_names_follow_the_search_path_of_the_pod_and_ignore_case(cluster: 
     unknown = ["web.svc", "web.svc.cluster.local", "web.cluster.local", "web.default.cluster.local"]
     script = f"for name in {' '.join(known + unknown)}; do getent hosts $name >/dev/null && echo $name; done"
     assert (await cluster.client.execute("client", ["sh", "-c", script])).stdout.split() == known
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_new_service_resolves_but_times_out_while_kube_proxy_is_down(cluster: SimCluster) -> None:
+    await cluster.kubectl("run web --image=nginx")
+    await cluster.run_for(30)
+    cluster.faults.crash("kube-proxy/node-1")
+    await cluster.run_for(1)
+    await cluster.kubectl("expose pod web --name=shop --port=80")
+    await cluster.run_for(2)
+    assert (await cluster.kubectl("exec web -- curl -m 2 shop", check=False)).code == 28

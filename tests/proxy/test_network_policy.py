@@ -10,6 +10,7 @@ from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, LOST, Connection, HttpCall, Reply, kernel_of
 from kubesim.cluster import SimCluster
+from kubesim.proxy.attempt_log import WINDOW_SECONDS
 from kubesim.proxy.network_policy import ConnectionAttempt, ConnectionEnd, is_port_allowed
 from kubesim.why.packet import trace_packet
 
@@ -161,3 +162,13 @@ def test_a_named_port_can_belong_to_a_sidecar() -> None:
         target = ConnectionEnd("10.244.1.2", {"spec": {"initContainers": [container]}})
         attempt = ConnectionAttempt(ConnectionEnd("10.244.1.3"), target, 80, "TCP")
         assert is_port_allowed({"ports": [{"port": "http"}]}, attempt) is is_allowed
+
+
+async def test_a_failure_that_returns_right_after_a_success_is_recorded_again(cluster: SimCluster) -> None:
+    await with_pods(cluster, policy("deny", podSelector={"matchLabels": {"app": "db"}}))
+    await cluster.run_for(WINDOW_SECONDS - cluster.sim.clock.now() % WINDOW_SECONDS)
+    for app in ("db", "db", "open", "db", "db"):
+        await cluster.kubectl.run(f"label pod db app={app} --overwrite")
+        await cluster.run_for(0.1)
+        await cluster.client.execute("web", ["curl", "-m1", address(cluster, "default/db")])
+    assert [each.fields.get("has_recovered", False) for each in cluster.sim.trace.attempts] == [False, True, False]
