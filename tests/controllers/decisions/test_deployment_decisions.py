@@ -3,6 +3,7 @@
 from kubesim.api.errors import ForbiddenError
 from kubesim.api.resources import DEPLOYMENTS, PODS, REPLICA_SETS
 from kubesim.controllers.deployment.controller import DeploymentController
+from kubesim.history.decision_text import describe_decision
 from tests.controllers.workload_world import World, deployment, replica_set
 from tests.decided import decided, deciding
 
@@ -117,7 +118,8 @@ async def test_a_paused_deployment_scales_but_does_not_roll_out(sim):
         await world.run_for(2)
         decided(sim, WEB, "deployment.scale", before=2, after=1)
         decided(sim, WEB, "deployment.surplus-pods", replicas=1)
-        deciding(sim, WEB, "deployment.complete", paused=True)
+        complete = deciding(sim, WEB, "deployment.complete", paused=True)
+        assert "resume the Deployment" in describe_decision(complete).remedy
         await world.set_image("nginx:2")
         await world.run_for(1)
         deciding(sim, WEB, "deployment.paused")
