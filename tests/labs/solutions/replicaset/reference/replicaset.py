@@ -60,6 +60,7 @@ class Controller:
         ready = sum(is_ready(pod) for pod in pods)
         status = {
             "replicas": len(pods),
+            "fullyLabeledReplicas": len(pods),
             "readyReplicas": ready,
             "availableReplicas": ready,
             "observedGeneration": replica_set.metadata.generation,
