@@ -129,7 +129,8 @@ class Client:
     ) -> Stored | None:  # fmt: skip
         """Deletes an object, gracefully if its kind supports that. `uid` and `resource_version` are preconditions.
 
-        Returns the object if it still exists because of a grace period or finalizers, otherwise None.
+        Returns the object if it still exists because of a grace period or finalizers, otherwise None. Without a
+        `propagation_policy`, the Pods of a Job or a ReplicationController are orphaned; "Background" deletes them.
         """
         body: Object = {"kind": "DeleteOptions", "apiVersion": "v1"}
         if grace_period_seconds is not None:

@@ -1,5 +1,6 @@
 """HorizontalPodAutoscalers (HPAs), and the table columns of the Scale subresource that they update.
 
+Left out: an empty list of scaling policies gets the defaults, where upstream rejects it.
 Upstream: pkg/apis/autoscaling/{v2/defaults.go,validation}, printHorizontalPodAutoscaler, printScale.
 """
 

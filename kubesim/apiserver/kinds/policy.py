@@ -1,5 +1,6 @@
 """PodDisruptionBudgets: either minAvailable or maxUnavailable, as a number or a percentage.
 
+Left out: validation of the conditions in the status.
 Upstream: pkg/apis/policy/validation, printPodDisruptionBudget.
 """
 

@@ -1,5 +1,6 @@
 """RuntimeClasses: a container runtime handler, with the overhead and the nodes of its Pods.
 
+Left out: an overhead below 1m is rounded up, where upstream keeps it.
 Upstream: pkg/apis/node/validation, pkg/registry/node/runtimeclass, printRuntimeClass.
 """
 

@@ -127,7 +127,8 @@ def _entries(tracker: FieldTracker, context: RequestContext, live: Object) -> En
     entries = (live.get("metadata") or {}).get("managedFields")
     if entries or not live:
         return tracker.drop_unserved_versions(entries or [])
-    fields = difference(tracker.without_reset_fields(tracker.compare({}, live), "").taken, SERVER_FIELDS)
+    changes = tracker.without_reset_fields(tracker.compare({}, live), context.request.subresource)
+    fields = difference(changes.taken, SERVER_FIELDS)
     version = tracker.resource.api_version
     identity = (BEFORE_FIRST_APPLY, UPDATE, version, context.request.subresource)
     return [entry_of(identity, version, tracker.intern(fields), context.sim.clock.timestamp())]

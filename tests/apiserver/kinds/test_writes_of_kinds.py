@@ -14,7 +14,7 @@ from kubesim.api.key_pair import key_pair_error
 from kubesim.api.patch.json_patch import apply_merge_patch
 from kubesim.api.resources import BY_PLURAL, JOBS, NAMESPACES, RESOURCES, SERVICES
 from kubesim.api.stored import Object
-from kubesim.api.wire import MERGE_PATCH, Request
+from kubesim.api.wire import APPLY_PATCH, MERGE_PATCH, Options, Request
 from kubesim.apiserver.http.api import to_storage_version
 from kubesim.apiserver.http.table import printer_for
 from kubesim.sim import Simulation
@@ -184,6 +184,26 @@ async def test_only_some_kinds_ignore_labels_in_a_status_update(sim: Simulation,
             assert ("labels" in stored.object["metadata"]) == (kind == "ReplicaSet")
 
 
+async def test_the_collision_count_cannot_decrease(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await create(api, "Deployment")
+        await api.patch(RESOURCE_OF["Deployment"], "x", {"status": {"collisionCount": 1}}, subresource="status")
+        with pytest.raises(InvalidError, match="cannot be decremented"):
+            await api.patch(RESOURCE_OF["Deployment"], "x", {"status": {"collisionCount": 0}}, subresource="status")
+
+
+async def test_the_first_apply_of_a_status_conflicts_with_untracked_values(sim: Simulation, boot: Any) -> None:
+    nodes = RESOURCE_OF["Node"]
+    applied = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "x"}, "status": {"capacity": {"cpu": "2"}}}
+    async with boot(sim) as api:
+        await create(api, "Node", "status: {capacity: {cpu: 1}}")
+        request = Request(
+            "patch", nodes, "", "x", "status", applied, APPLY_PATCH, Options(field_manager="a"), api.credential
+        )
+        with pytest.raises(ApiError, match="before-first-apply"):
+            await api.server.handle(request)
+
+
 async def test_removed_status_is_stored_with_its_zero_values(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await create(api, "ReplicaSet")
@@ -253,6 +273,7 @@ pods: &pod {spec: {restartPolicy: Never, containers: [{name: c, image: i}, {name
 podtemplates: {template: *pod}
 services: {spec: {type: LoadBalancer, ports: [{port: 80, nodePort: 30001}]}}
 persistentvolumeclaims: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+persistentvolumes: {spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, hostPath: {path: /d}}}
 events: {eventTime: "2026-01-01T00:00:00.000000Z", type: Normal, reportingController: a, reportingInstance: a,
   action: a, reason: a}
 """)
@@ -279,6 +300,13 @@ secrets | {type: kubernetes.io/service-account-token, metadata: {annotations: {k
     | metadata: {annotations: null} | Required value
 persistentvolumeclaims | spec: {volumeName: v} | 'Pending', 'v', '0'
 persistentvolumeclaims | {} | spec: {resources: {requests: {storage: "1073741824"}}} | 'storage': '1073741824'
+persistentvolumeclaims | {} | status: null | 'phase': 'Pending'
+persistentvolumes | {} | status: {phase: null} | 'phase': 'Pending'
+persistentvolumes | spec: {claimRef: {}} | 'Pending', '/'
+limitranges | spec: {limits: []} | 'limits': None
+resourcequotas | {} | status: {hard: {limitsa.example/b: 1}} | 'limitsa.example/b: 0/1', ''
+nodes | {} | status: {addresses: [{type: Hostname, address: a}, {type: Hostname, address: a}]} | Duplicate value
+services | {} | status: {loadBalancer: {ingress: [{}]}} | <pending>
 events | type: Error | has invalid value: Error
 events | eventTime: null | eventTime: Required value
 events | {} | note: b | message: Invalid value: "b": field is immutable

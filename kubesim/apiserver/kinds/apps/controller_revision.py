@@ -1,5 +1,6 @@
 """ControllerRevisions: the revision history of StatefulSets and DaemonSets.
 
+Left out: upstream compares `data` as bytes, so it rejects an update that reorders the keys.
 Upstream: pkg/registry/apps/controllerrevision, pkg/apis/apps/validation, printControllerRevision.
 """
 

@@ -1,5 +1,6 @@
 """CronJobs: Jobs that are created on a schedule.
 
+Left out: the second error, `unknown time zone`, for the time zone `local`.
 Upstream: pkg/apis/batch/{v1/defaults.go,validation}, pkg/registry/batch/cronjob, printCronJob.
 """
 

@@ -2,6 +2,7 @@
 
 A Job selects its Pods by its UID: the API server generates the labels and the selector on create. The template is
 immutable, except for the scheduling fields of a suspended Job. Validation is in job_rules.py.
+Left out: labels that a status update removes are not defaulted again. The same holds for ReplicationControllers.
 Upstream: pkg/apis/batch/{v1/defaults.go,validation}, pkg/registry/batch/job, printJob.
 """
 

@@ -3,6 +3,7 @@
 Most rules apply only if a field that they read has changed: after an update of the spec, the stored status can break
 them until the controller has corrected it.
 
+Left out: a change of `startTime` below one second is ignored, where upstream rejects it.
 Upstream: ValidateJobStatusUpdate in pkg/apis/batch/validation, getStatusValidationOptions in pkg/registry/batch/job.
 """
 

@@ -111,6 +111,10 @@ class VolumeStrategy(ClockedStrategy):
             time = self.now()
         obj["status"] = with_fields(status, {TRANSITION_TIME: time})
 
+    def default_client_status(self, obj: Object, old: Object) -> None:  # noqa: ARG002
+        """Defaults the phase to Pending."""
+        obj["status"] = fill_defaults(status_of(obj), {"phase": "Pending"})
+
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the capacity, the source and the other fields."""
         problems = validate_persistent_volume(obj.get("spec") or {}, obj["metadata"].get("name") or "")

@@ -65,6 +65,10 @@ class ClaimStrategy(Strategy):
         super().prepare_for_update(obj, old)
         obj["spec"] = _normalize_data_sources(obj.get("spec") or {}, old.get("spec") or {})
 
+    def default_client_status(self, obj: Object, old: Object) -> None:  # noqa: ARG002
+        """Defaults the phase to Pending."""
+        obj["status"] = fill_defaults(status_of(obj), {"phase": "Pending"})
+
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the spec."""
         return validate_persistent_volume_claim_spec(obj.get("spec") or {}, "spec")
@@ -143,8 +147,6 @@ def _validate_immutable_fields(spec: Object, before: Object, old: Object) -> lis
         spec = with_fields(spec, {"storageClassName": None})
     if status_of(old).get("phase") == "Bound":
         spec = with_fields(_with_requests_of(spec, before), {ATTRIBUTES_CLASS: before.get(ATTRIBUTES_CLASS)})
-    elif milli(_requests(spec).get("storage", 0)) == milli(_requests(before).get("storage", 0)):
-        spec = _with_requests_of(spec, before)  # The same size can be written in another unit.
     if is_semantically_equal(spec, before):
         return []
     printed = diff(*(go_struct(part, "PersistentVolumeClaimSpec") for part in (before, spec)))

@@ -4,6 +4,7 @@ The API server allocates a cluster IP for each Service that is not headless (`cl
 type needs them. The cluster IP is immutable.
 Upstream: pkg/apis/core/v1/defaults.go, pkg/registry/core/service/{strategy.go,storage/alloc.go}, printService.
 Left out: IPv6. A duplicate node port in an update is a validation error, where upstream returns a 500.
+A duplicate port gets no second error for the node port that upstream has already allocated to it.
 """
 
 from __future__ import annotations

@@ -1,5 +1,6 @@
 """Ingresses and IngressClasses.
 
+Left out: the warning about an IPv6 address in the status that is not in canonical form.
 Upstream: pkg/apis/networking/{v1/defaults.go,validation}, pkg/registry/networking, printIngress, printIngressClass.
 """
 

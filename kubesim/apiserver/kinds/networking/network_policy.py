@@ -1,5 +1,6 @@
 """NetworkPolicies: which traffic is allowed.
 
+Left out: upstream increments the generation if an update has an empty list in place of an absent one.
 Upstream: pkg/apis/networking/{v1/defaults.go,validation}, printNetworkPolicy.
 """
 
