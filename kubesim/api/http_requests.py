@@ -88,6 +88,8 @@ def body_of(request: Request) -> tuple[bytes | None, str]:
             body = {**body, "dryRun": ["All"]}
     elif request.verb not in WRITES:
         return None, ""
+    elif request.resource.custom and request.verb != "patch" and request.subresource != "scale":
+        body = {"apiVersion": request.resource.api_version, "kind": request.resource.kind, **body}
     return json_codec.dumps(body), request.patch_type or JSON_TYPE
 
 

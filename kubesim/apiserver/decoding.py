@@ -38,6 +38,7 @@ from kubesim.apiserver.defaulting import (
 
 NO_KIND = Resource("", "", "", "")
 SCHEME = "pkg/api/legacyscheme/scheme.go:30"
+SHOWN_BYTES_MAX = 30
 BETA_EVICTION = "policy/v1beta1"  # The eviction subresource still accepts this version.
 # The packages of internal types, if they differ from the name of the group.
 PACKAGES = {"": "core", "events.k8s.io": "core"}
@@ -212,6 +213,14 @@ def decode_error(resource: Resource, request: Request, wanted: Object, old: Obje
     else:
         value = json_codec.dumps(wanted, sort_keys=True).decode()
     return invalid(NO_KIND, "", [invalid_field("patch", value, str(error))])
+
+
+def unrecognized_object(kind: str, reason: str, body: bytes) -> BadRequestError:
+    """The error for a body whose kind cannot be determined. It quotes the start of the body."""
+    start = body[:SHOWN_BYTES_MAX]
+    summary = start.decode(errors="replace") if body.startswith(b"{") else start.hex()
+    more = " ..." if len(body) > SHOWN_BYTES_MAX else ""
+    return BadRequestError(f"the object provided is unrecognized (must be of type {kind}): {reason} ({summary}{more})")
 
 
 def _order_fields(obj: Object) -> Object:

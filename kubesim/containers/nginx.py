@@ -13,6 +13,7 @@ import posixpath
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
+from urllib.parse import unquote
 
 from kubesim.api.regexp import PatternError
 from kubesim.api.regexp.limited import LimitedMatcher
@@ -238,7 +239,7 @@ class _RequestHandler:
 
     def _serve_file(self, path: str) -> HttpAnswer | None:
         """The response for a file or directory; None if it does not exist."""
-        path = posixpath.normpath(path) + ("/" if path.endswith("/") else "")
+        path = posixpath.normpath(unquote(path)) + ("/" if path.endswith("/") else "")
         if self._files.is_directory(path.rstrip("/") or "/"):
             return self._serve_directory(path)
         data = self._files.read(path)

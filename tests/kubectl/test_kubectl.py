@@ -239,9 +239,11 @@ async def test_the_health_checks_fail_while_etcd_has_no_quorum() -> None:
 async def test_get_raw_reads_logs_and_proxied_pages(cluster: SimCluster) -> None:
     await cluster.kubectl("run web --image=nginx")
     await cluster.run_for(30)
+    await cluster.kubectl("exec web -- sh -c 'echo spaced > \"/usr/share/nginx/html/a b\"'")
     pod = "/api/v1/namespaces/default/pods/web"
     for path, words in (
         (f"{pod}/proxy/", "Welcome to nginx"),
+        (f"{pod}/proxy/a%20b", "spaced"),
         (f"{pod}/proxy/absent?a=b", "NotFound"),
         (f"{pod}/log", "GET /absent?a=b"),
         ("/api/v1/nodes/node-1/proxy/metrics/resource", "node_cpu_usage_seconds_total"),

@@ -20,10 +20,11 @@ from kubesim.api.wire import (
     Response,
 )
 from kubesim.apiserver.component_statuses import handle_component_status, is_component_status
-from kubesim.apiserver.decoding import check_kind, decode_unstored
+from kubesim.apiserver.decoding import decode_unstored
 from kubesim.apiserver.flow_classification import matching_order
 from kubesim.apiserver.http import encoding, protobuf
 from kubesim.apiserver.http.body import (
+    check_type_meta,
     content_type_of,
     decode_body,
     read_body,
@@ -47,7 +48,7 @@ from kubesim.apiserver.http.options import delete_options, include_object, parse
 from kubesim.apiserver.http.paths import FIELD_NAME, RequestInfo, verb_of
 from kubesim.apiserver.http.table import printer_for, table
 from kubesim.apiserver.http.table.custom import custom_printer
-from kubesim.apiserver.http.versions import from_stored, selector_to_stored, storage_resource, to_stored
+from kubesim.apiserver.http.versions import decode_patch, from_stored, selector_to_stored, storage_resource, to_stored
 from kubesim.apiserver.kinds.autoscaling import SCALE_PRINTER
 from kubesim.apiserver.kinds.columns import Printer
 from kubesim.apiserver.reviews import handle_review, is_review
@@ -79,6 +80,7 @@ class HttpResponse(NamedTuple):
     warnings: tuple[str, ...] = ()
     headers: dict[str, str] | None = None
     more: Iterable[bytes] = ()  # Further chunks of a long body.
+    is_proxied: bool = False  # The body is from a Pod or a kubelet.
 
 
 class ResourceCall(NamedTuple):
@@ -143,9 +145,9 @@ class ResourceHandler:
         """Sends a request in the storage version, after checking its body against the requested version."""
         resource = request.resource
         warnings: tuple[str, ...] = ()
-        if request.verb in ("create", "update") and not resource.custom and isinstance(request.body, dict):
-            check_kind(resource, request.body, resource.api_version)
-            body, warnings = decode_unstored(resource, request)
+        if request.verb in ("create", "update", "patch") and not resource.custom and isinstance(request.body, dict):
+            decode = decode_patch if request.verb == "patch" else decode_unstored
+            body, warnings = decode(resource, request)
             request = msgspec.structs.replace(request, body=body)
         response = await self._send_stored(to_storage_version(request))
         return msgspec.structs.replace(response, warnings=warnings + response.warnings)
@@ -270,14 +272,14 @@ def with_body(call: ResourceCall, data: bytes, content_type: str, query: dict[st
         return call
     deletes = request.verb in ("delete", "deletecollection")
     if deletes and not data:
-        content_type = ""  # Without a body, any Content-Type is accepted.
+        return call._replace(request=msgspec.structs.replace(request, body=delete_options(query)))
     body = decode_body(
         data, content_type, patch=request.verb == "patch", expected=None if deletes else request.resource
     )
     if body and (duplicates := duplicate_fields(data, content_type, options.field_validation)):
         options = msgspec.structs.replace(options, duplicate_fields=duplicates)
-    if not body and deletes:
-        body = delete_options(query)
+    if request.resource.custom and request.verb in ("create", "update") and request.subresource != "scale":
+        check_type_meta(request.resource, body, data)
     return call._replace(request=msgspec.structs.replace(request, body=body, options=options))
 
 
@@ -361,7 +363,7 @@ def yaml_list(resource: Resource, response: Response) -> Iterator[bytes]:
     if len(response.items) <= 1:
         yield to_yaml(b"".join(encoding.encode_list(resource, response)))
         return
-    head = encoding.list_head(resource.list_kind, resource.api_version, response)
+    head = encoding.list_head(resource.list_kind, resource.api_version, response, custom=resource.custom)
     before, _, after = to_yaml(json_codec.dumps({**head, "items": []})).partition(b" []\n")
     yield before + b"\n"
     prefix = encoding.item_prefix(resource)
@@ -373,7 +375,8 @@ def yaml_list(resource: Resource, response: Response) -> Iterator[bytes]:
 
 def reformat_response(response: HttpResponse, headers: Mapping[str, str], pretty: str) -> HttpResponse:
     """Encodes an error in the accepted media type, and indents JSON for `?pretty=true`, curl, wget and browsers."""
-    if response.content_type != JSON_TYPE or not response.body.startswith((b'{"kind"', b'{"apiVersion"')):
+    is_api_object = response.content_type == JSON_TYPE and response.body.startswith((b'{"kind"', b'{"apiVersion"'))
+    if response.is_proxied or not is_api_object:
         return response
     if response.code >= 400:
         accept = headers.get("Accept", "")

@@ -1,5 +1,8 @@
 """Reads a request body and decodes it from JSON, YAML or protobuf, within limits on size and nesting.
 
+Unlike upstream, it accepts two more media types for YAML, and DeleteOptions of any kind. The errors differ for
+malformed YAML, an empty body and a body that is not an object.
+
 Upstream: k8s.io/apimachinery/pkg/runtime/serializer; the limits are in k8s.io/apiserver/pkg/endpoints/handlers/rest.go.
 """
 
@@ -19,9 +22,10 @@ from kubesim.api.wire import (
     APPLY_PATCH,
     JSON_PATCH,
     MERGE_PATCH,
-    STRATEGIC_MERGE_PATCH,
 )
+from kubesim.apiserver.decoding import unrecognized_object
 from kubesim.apiserver.http import protobuf
+from kubesim.apiserver.registry.patch import check_patch_type
 
 if TYPE_CHECKING:
     from aiohttp import web
@@ -34,6 +38,8 @@ async def read_body(http: web.BaseRequest) -> bytes:
     content = http.content
     if content.is_eof() and content.total_bytes <= BODY_BYTES_MAX:
         return content.read_nowait()
+    if not content.total_bytes and http.headers.get("Expect", "").lower() == "100-continue":
+        await http.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
     chunks = []
     size = 0
     async for chunk in content.iter_any():
@@ -58,16 +64,18 @@ BODY_BYTES_MAX = 3 * 1024 * 1024
 JSON = "application/json"
 YAML = "application/yaml"
 YAML_TYPES = (YAML, "application/x-yaml", "text/yaml", APPLY_PATCH)
-PATCH_TYPES = (JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH, APPLY_PATCH)
 TOO_DEEP = "exceeded max depth"
 UNKNOWN_FORMAT = "the body of the request was in an unknown format - accepted media types include: "
 
 
 def decode_body(body: bytes, content_type: str, *, patch: bool = False, expected: Resource | None = None) -> Any:
-    """Decodes a body, or returns None if it is empty. `expected` is the default kind of a protobuf body."""
+    """Decodes a body, or returns None if it is empty. `expected` is the URL's resource, or None for DeleteOptions."""
     if len(body) > BODY_BYTES_MAX:
         raise RequestEntityTooLargeError(f"Request entity too large: limit is {BODY_BYTES_MAX}")
-    _check_type(content_type, patch)
+    if patch:
+        check_patch_type(content_type, custom=expected is not None and expected.custom)
+    elif content_type not in ("", JSON, PROTOBUF, *YAML_TYPES):
+        raise UnsupportedMediaTypeError(f"{UNKNOWN_FORMAT}{JSON}, {YAML}, {PROTOBUF}")
     if not body.strip():
         return None
     if content_type == PROTOBUF:
@@ -86,15 +94,22 @@ def decode_body(body: bytes, content_type: str, *, patch: bool = False, expected
         message = syntax_error(body.decode(errors="replace")) or str(error)
         if content_type in (JSON_PATCH, MERGE_PATCH):
             raise BadRequestError(f"error decoding patch: {message}") from None
-        raise BadRequestError(message if patch else f"couldn't get version/kind; json parse error: {message}") from None
+        if not patch:
+            message = f"couldn't get version/kind; json parse error: {message}"
+            if expected is not None:
+                raise unrecognized_object(expected.kind, message, body) from None
+        raise BadRequestError(message) from None
 
 
-def _check_type(content_type: str, patch: bool) -> None:
-    if patch:
-        if content_type not in PATCH_TYPES:
-            raise UnsupportedMediaTypeError(UNKNOWN_FORMAT + ", ".join(PATCH_TYPES))
-    elif content_type not in ("", JSON, PROTOBUF, *YAML_TYPES):
-        raise UnsupportedMediaTypeError(f"{UNKNOWN_FORMAT}{JSON}, {YAML}, {PROTOBUF}")
+def check_type_meta(resource: Resource, obj: Any, body: bytes) -> None:
+    """Rejects a custom resource without kind or apiVersion. Only a built-in kind takes them from the URL."""
+    if not isinstance(obj, dict):
+        return  # The registry reports this error.
+    if not obj.get("kind"):
+        raise unrecognized_object(resource.kind, f"Object 'Kind' is missing in '{body.decode(errors='replace')}'", body)
+    if not obj.get("apiVersion"):
+        message = "the API version in the data () does not match the expected API version"
+        raise BadRequestError(f"{message} ({resource.api_version})")
 
 
 def _read_yaml(body: bytes, prefix: str = "") -> Any:

@@ -2,6 +2,8 @@
 
 It opens the session with `ApiServer.connect`, and negotiates the protocol. The protocols themselves are in
 websocket.py, spdy_session.py and port_forward.py.
+
+Left out: X-Forwarded headers and upgrades through the proxy, and checking that the Pod exists before redirecting.
 """
 
 from __future__ import annotations
@@ -19,7 +21,7 @@ from kubesim.apiserver.http.api import HttpResponse, causes_of, parse_query, use
 from kubesim.apiserver.http.body import read_body
 from kubesim.apiserver.http.metrics import Metrics
 from kubesim.apiserver.http.options import exec_options, log_options
-from kubesim.apiserver.http.paths import RequestInfo, verb_of
+from kubesim.apiserver.http.paths import RequestInfo, proxied_url, verb_of
 from kubesim.apiserver.http.port_forward import (
     WEBSOCKET_PROTOCOLS,
     Tunnel,
@@ -195,7 +197,7 @@ class ConnectHandler:
             return HttpResponse(b"", 301, "text/html", headers={"Location": f"{path}/{'?' + query if query else ''}"})
         options: dict[str, Any] = {
             "method": http.method,
-            "path": f"/{target.rest}{'?' + query if query else ''}",
+            "path": proxied_url(target, query),
             "headers": {name.lower(): value for name, value in http.headers.items() if name != "Authorization"},
             "body": body.decode("latin-1"),
         }
@@ -211,7 +213,7 @@ class ConnectHandler:
             headers["Location"] = proxy_path.rstrip("/") + headers["Location"]
         content_type = headers.pop("Content-Type", "text/plain")
         rewritten = rewrite_links(bytes(content), content_type, proxy_path)
-        return HttpResponse(rewritten, code, content_type, headers=dict(headers))
+        return HttpResponse(rewritten, code, content_type, headers=dict(headers), is_proxied=True)
 
 
 def check_protocol(http: web.BaseRequest, websocket: tuple[str, ...], spdy: str) -> None:

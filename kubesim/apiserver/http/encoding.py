@@ -39,7 +39,7 @@ def encode_list(resource: Resource, response: Response) -> Iterator[bytes]:
     """Encodes a list of full objects in chunks, so that a long list is never in memory at once."""
     begin = item_prefix(resource)
     length = len(begin)
-    head = json_codec.dumps(list_head(resource.list_kind, resource.api_version, response))
+    head = json_codec.dumps(list_head(resource.list_kind, resource.api_version, response, custom=resource.custom))
     prefix = head[:-1] + b',"items":['
     items = []
     size = 0
@@ -86,10 +86,10 @@ def indent(first: bytes, more: Iterable[bytes] = ()) -> Iterator[bytes]:
     yield end
 
 
-def list_head(kind: str, api_version: str, response: Response) -> Object:
-    """A list without its items."""
+def list_head(kind: str, api_version: str, response: Response, *, custom: bool = False) -> Object:
+    """A list without its items. A list of custom resources has `continue` even if it is empty."""
     metadata: Object = {"resourceVersion": str(response.revision)} if response.revision else {}
-    if response.continue_:
+    if response.continue_ or custom:
         metadata["continue"] = response.continue_
     if response.remaining_item_count is not None:
         metadata["remainingItemCount"] = response.remaining_item_count

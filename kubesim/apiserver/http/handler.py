@@ -1,5 +1,6 @@
 """Handles one HTTP request: extracts its credential, routes it by URL, and sends the response.
 
+Left out: the empty `details` of some errors.
 Upstream: the filters of k8s.io/apiserver/pkg/server/config.go.
 """
 

@@ -34,7 +34,7 @@ from kubesim.apiserver.http.api import (
 )
 from kubesim.apiserver.http.credentials import check_allowed, impersonation_of
 from kubesim.apiserver.http.options import log_options
-from kubesim.apiserver.http.paths import RequestInfo, parse_path, unrouted_attributes, verb_of
+from kubesim.apiserver.http.paths import RequestInfo, parse_path, proxied_url, unrouted_attributes, verb_of
 from kubesim.apiserver.http.watch_encoder import WatchEncoder
 from kubesim.apiserver.server import UNKNOWN_RESOURCE, ApiServer
 from kubesim.sim import CAUSES, Simulation
@@ -123,7 +123,7 @@ class LocalConnection:
         else:
             options = {
                 "method": http.method,
-                "path": f"/{target.rest}?{urlencode(http.query)}".removesuffix("?"),
+                "path": proxied_url(target, urlencode(http.query)),
                 "headers": {name.lower(): value for name, value in http.headers.items()},
                 "body": (http.body or b"").decode("latin-1"),
             }

@@ -4,6 +4,7 @@
 
 The client's most preferred format that the server supports is used. Tables and custom resources are never protobuf.
 
+Left out: 406 for a watch in YAML, for a log, and for PartialObjectMetadata where the response is a list, or vice versa.
 Upstream: k8s.io/apiserver/pkg/endpoints/handlers/negotiation.
 """
 
@@ -33,7 +34,6 @@ class ResponseFormat(msgspec.Struct, frozen=True):
     """A negotiated format. `as_` is Table, PartialObjectMetadata, …, or "" for the full object."""
 
     as_: str = ""
-    version: str = ""
     media: str = JSON_TYPE
 
 
@@ -62,7 +62,7 @@ def negotiate(
         elif is_protobuf and wanted == TABLE:
             continue
         elif wanted in known and parameters.get("g") == group and parameters.get("v") in VERSIONS[group]:
-            return ResponseFormat(wanted, parameters["v"], media)
+            return ResponseFormat(wanted, media)
     raise NotAcceptableError(NOT_ACCEPTABLE)
 
 

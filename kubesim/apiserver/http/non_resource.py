@@ -1,4 +1,8 @@
-"""Serves the non-resource URLs: discovery, OpenAPI, health checks, version and metrics."""
+"""Serves the non-resource URLs: discovery, OpenAPI, health checks, version and metrics.
+
+Unlike upstream, every path allows only GET and HEAD, and ignores a trailing slash. Some 404s are a Status instead of
+plain text, or vice versa. Left out: discovery in YAML, and the redirect for an outdated OpenAPI hash.
+"""
 
 from __future__ import annotations
 
@@ -87,7 +91,7 @@ class NonResourceHandler:
         if path == OPENAPI or path.startswith(f"{OPENAPI}/"):
             return self._openapi_page(sent, query, path[len(OPENAPI) + 1 :])
         if path == "/":
-            return _json({"paths": self._paths()})
+            return HttpResponse(next(indent(encode({"paths": self._paths()}))))
         return self._discovery_page(sent, path)
 
     def _discovery_page(self, sent: Mapping[str, str], path: str) -> HttpResponse | None:

@@ -1,6 +1,7 @@
 """Parses query strings into `Options`, DeleteOptions, PodLogOptions and PodExecOptions.
 
-Invalid values are rejected with the real server's messages.
+Invalid values are rejected with the real server's messages. Unlike upstream, this happens before authorization and
+also for an integer that the verb does not use. An empty integer counts as absent.
 
 Upstream: k8s.io/apimachinery/pkg/apis/meta/v1 and its validation, and the url.Values conversions in pkg/apis/core/v1.
 """
@@ -31,14 +32,14 @@ Query = Mapping[str, Sequence[str]]
 def parse_options(verb: str, query: Query, patch_type: str = "") -> Options:
     """The options of a request."""
     dry_run = query.get("dryRun") or ()
-    problems = []
     if verb in OPTIONS_KINDS:
         problems = _patch_problems(query, patch_type) if verb == "patch" else []
         problems += validate_field_manager(_first_value(query, "fieldManager"))
-    if verb == "get" and is_set(query, "export"):
-        raise BadRequestError("the export parameter, deprecated since v1.14, is no longer supported")
-    if verb not in ("get", "list", "watch"):
         _validate_options(verb, problems, dry_run, _first_value(query, "fieldValidation"))
+    elif verb in ("delete", "deletecollection"):
+        _validate_options(verb, [], dry_run, "")
+    elif verb == "get" and is_set(query, "export"):
+        raise BadRequestError("the export parameter, deprecated since v1.14, is no longer supported")
     return Options(
         label_selector=_first_value(query, "labelSelector"),
         metric_label_selector=_first_value(query, "metricLabelSelector"),

@@ -1,5 +1,8 @@
 """Parses the method and URL of a request, such as `/apis/apps/v1/namespaces/default/deployments/web/scale`.
 
+Unlike upstream, it accepts HEAD for every resource, and repeated slashes at the start of a path. An unsupported
+method always gets 405, before authorization.
+
 Upstream: RequestInfoFactory in k8s.io/apiserver/pkg/endpoints/request/requestinfo.go.
 """
 
@@ -7,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
-from urllib.parse import unquote
+from urllib.parse import quote, unquote
 
 from kubesim.api.errors import MethodNotSupportedError
 from kubesim.api.resources import BY_PLURAL, Resource
@@ -76,6 +79,12 @@ def parse_path(raw_path: str, find: FindResource = built_in) -> RequestInfo | No
         before = raw_path.rstrip("/").rsplit("/", extra)[0]
         rest = raw_path[len(before) + 1 :]
     return RequestInfo(resource, namespace, name, subresource, rest, watches)
+
+
+def proxied_url(target: RequestInfo, query: str) -> str:
+    """The path and query that a proxy request forwards. Generated clients escape the slashes of that path."""
+    path = quote(unquote(target.rest), safe="/$&+,:;=@")
+    return f"/{path}?{query}" if query else f"/{path}"
 
 
 def unrouted_attributes(method: str, raw_path: str, query: Mapping[str, str]) -> Attributes:

@@ -30,10 +30,10 @@ from kubesim.api.protobuf import has_message as is_known
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Response, WatchEvent
+from kubesim.apiserver.decoding import unrecognized_object
 from kubesim.apiserver.http import encoding
 
 STREAM_TYPE = f"{MEDIA_TYPE};stream=watch"
-SHOWN_BYTES_MAX = 30
 
 
 def decode(body: bytes, expected: Resource | None = None) -> Object:
@@ -42,8 +42,7 @@ def decode(body: bytes, expected: Resource | None = None) -> Object:
     try:
         api_version, kind, raw = opened(body)
     except DecodeError as error:
-        message = f"the object provided is unrecognized (must be of type {wanted}): {error} ({_hex_prefix(body)})"
-        raise BadRequestError(message) from None
+        raise unrecognized_object(wanted, str(error), body) from None
     api_version = api_version or (expected.api_version if expected is not None else "v1")
     kind = kind or wanted
     try:
@@ -53,10 +52,6 @@ def decode(body: bytes, expected: Resource | None = None) -> Object:
         version = api_version.rpartition("/")[2]
         message = f'{kind} in version "{version}" cannot be handled as a {wanted}: {error}{advice}'
         raise BadRequestError(message) from None
-
-
-def _hex_prefix(body: bytes) -> str:
-    return body[:SHOWN_BYTES_MAX].hex() + (" ..." if len(body) > SHOWN_BYTES_MAX else "")
 
 
 def has_message(resource: Resource) -> bool:

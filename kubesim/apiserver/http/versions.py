@@ -1,6 +1,7 @@
 """Converts the built-in kinds that have two versions: autoscaling/v1 and v2, events.k8s.io/v1 and core/v1 Events.
 
-Objects are stored in one version and converted for each request.
+Objects are stored in one version and converted for each request. Errors, `managedFields` and the objects in Table rows
+stay in the storage version.
 
 Left out: the annotations in which autoscaling/v1 keeps the other metrics, the behavior and the conditions.
 Upstream: pkg/apis/*/v1/conversion.go.
@@ -13,7 +14,11 @@ from typing import Any
 
 from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import BY_PLURAL, Resource
+from kubesim.api.schema import IGNORE, STRICT, DecodeError, Schema
 from kubesim.api.stored import Object, Stored
+from kubesim.api.wire import APPLY_PATCH, Request
+from kubesim.apiserver.decoding import decode_error
+from kubesim.apiserver.managed_fields.applying import check_type
 
 # Field of an events.k8s.io/v1 Event → the core group's.
 EVENT_FIELDS = {
@@ -28,6 +33,7 @@ EVENT_FIELDS = {
 CPU = "cpu"
 TARGET_CPU = "targetCPUUtilizationPercentage"
 CURRENT_CPU = "currentCPUUtilizationPercentage"
+V2_SPEC_FIELDS = ("behavior", "metrics")
 SELECTOR_FIELD = re.compile(r"(?<![^,])[\w.]+")  # The field name at the start of each requirement.
 
 
@@ -36,6 +42,22 @@ def storage_resource(resource: Resource) -> Resource:
     if not resource.stored_as or resource.custom:
         return resource  # A custom resource's registry converts its versions.
     return BY_PLURAL[resource.stored_as, resource.plural]
+
+
+def decode_patch(resource: Resource, request: Request) -> tuple[Object, tuple[str, ...]]:
+    """Rejects or drops the fields of a patch that only the storage version has. Also returns the warnings."""
+    patch: Object = request.body
+    if request.patch_type == APPLY_PATCH:
+        check_type(Schema.load().node(resource), patch)
+    spec = patch.get("spec")
+    if not isinstance(spec, dict):
+        return patch, ()
+    unknown = tuple(f'unknown field "spec.{name}"' for name in V2_SPEC_FIELDS if spec.get(name) is not None)
+    mode = request.options.field_validation
+    if unknown and mode == STRICT:
+        raise decode_error(resource, request, patch, {}, DecodeError(f"strict decoding error: {', '.join(unknown)}"))
+    known = {name: value for name, value in spec.items() if name not in V2_SPEC_FIELDS}
+    return {**patch, "spec": known}, () if mode == IGNORE else unknown
 
 
 def to_stored(resource: Resource, body: Any) -> Any:

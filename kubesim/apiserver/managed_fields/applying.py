@@ -69,7 +69,7 @@ class ApplyResult(msgspec.Struct, frozen=True):
 def apply(tracker: FieldTracker, context: RequestContext, live: Object, config: Object) -> Object:
     """Applies a configuration to the live object ({} if there is none). Returns the result with its managedFields."""
     check_configuration(tracker, config)
-    _check_type(tracker.node, config)
+    check_type(tracker.node, config)
     manager = context.request.options.field_manager
     bare = _without_entries(live)
     force = context.request.options.force
@@ -115,7 +115,8 @@ def object_gvknn(obj: Object) -> str:
     return f"{metadata.get('namespace') or ''}/{metadata.get('name') or ''}; {gvk_text(obj)}"
 
 
-def _check_type(node: TypeNode, config: Object) -> None:
+def check_type(node: TypeNode, config: Object) -> None:
+    """Rejects a configuration with an unknown field or a value of the wrong type."""
     try:
         validate(node, config)
     except TypedError as error:

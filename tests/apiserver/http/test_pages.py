@@ -242,6 +242,7 @@ def test_operation_ids_and_storage_hashes_are_those_of_a_real_server(served: Any
         assert core["/api/v1/nodes/{name}/proxy"]["get"]["operationId"] == "connectCoreV1GetNodeProxy"
         rbac = await http.get("/openapi/v3/apis/rbac.authorization.k8s.io/v1")
         assert "deleteRbacAuthorizationV1CollectionClusterRole" in str(rbac["paths"])
-        assert "/openapi/v2" in (await http.get("/"))["paths"]
+        async with http.session.get(http.base) as response:
+            assert '\n    "/openapi/v2",\n' in await response.text()
 
     served(test)

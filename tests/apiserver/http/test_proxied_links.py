@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import aiohttp
 import pytest
 
 from kubesim.api.errors import MethodNotSupportedError
+from kubesim.apiserver.http import HttpServer
 from kubesim.apiserver.http.paths import parse_path, verb_of
 from kubesim.apiserver.http.proxy_links import rewrite_links
+from kubesim.cluster import ADMIN, SimCluster
+from kubesim.sim import run
 
 PROXY = "/api/v1/namespaces/default/pods/web/proxy/"
 
@@ -41,3 +45,23 @@ def test_a_proxied_path_keeps_its_trailing_slash_and_its_escapes(rest: str) -> N
     target = parse_path(PROXY + rest)
     assert target is not None
     assert target.rest == rest
+
+
+def test_the_kubelet_can_be_reached_with_curl_and_with_the_python_client() -> None:
+    """For curl, the API server indents only its own JSON. The Python client escapes the slashes of a path."""
+
+    async def main() -> None:
+        async with SimCluster(nodes=1) as cluster:
+            cluster.sim.loop.pace(1.0)
+            server = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
+            node = f"http://127.0.0.1:{await server.start()}/api/v1/nodes/node-1/proxy"
+            try:
+                async with aiohttp.ClientSession(headers={"User-Agent": "curl/8"}) as session:
+                    for path, start in (("pods", '{"kind":"PodList"'), ("stats%2Fsummary", '{"node":')):
+                        async with session.get(f"{node}/{path}") as response:
+                            assert (await response.text()).startswith(start)
+            finally:
+                await server.stop()
+                cluster.sim.loop.virtual()
+
+    run(main)

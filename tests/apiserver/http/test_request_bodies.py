@@ -132,3 +132,31 @@ async def test_an_error_prints_an_empty_map_and_an_absent_one_differently(
 def test_an_unknown_field_in_a_json_patch_is_reported() -> None:
     body = b'[{"op": "add", "path": "/data/a", "valeu": "1"}]'
     assert duplicate_fields(body, "application/json-patch+json", "Warn") == ('json patch unknown field "[0].valeu"',)
+
+
+def test_the_error_for_a_malformed_body_names_the_kind_and_quotes_the_body(served: Any) -> None:
+    async def test(http: Any) -> None:
+        for body, end in (("{'a': 1}", "key string ({'a': 1})"), ("a: 1", "beginning of value (613a2031)")):
+            async with send(http, "POST", PATH, body, "application/json") as response:
+                message = (await response.json())["message"]
+            assert message.startswith("the object provided is unrecognized (must be of type ConfigMap): couldn't get")
+            assert message.endswith(end)
+
+    served(test)
+
+
+def test_empty_delete_options_in_the_body_override_the_query(served: Any) -> None:
+    async def test(http: Any) -> None:
+        for name, body, kind in (("a", {}, "Status"), ("b", None, "ConfigMap")):
+            await http.call("POST", PATH, {"metadata": {"name": name}})
+            assert (await http.call("DELETE", f"{PATH}/{name}?propagationPolicy=Foreground", body))[1]["kind"] == kind
+
+    served(test)
+
+
+def test_a_client_that_expects_100_continue_receives_it(served: Any) -> None:
+    async def test(http: Any) -> None:
+        async with asyncio.timeout(20):
+            assert (await http.call("POST", PATH, {"metadata": {"name": "a"}}, expect100=True))[0] == 201
+
+    served(test)

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import io
+import json
 from typing import Any
 
 import pytest
+
+from kubesim.api.http_requests import body_of
+from kubesim.api.wire import Request
 
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 
@@ -255,6 +259,7 @@ def test_unusual_urls_and_options_get_the_responses_of_a_real_server(served: Any
         ("GET", f"{CONFIG_MAPS}/a?export=true", {}, 400, "no longer supported"),
         ("GET", f"{watched}&fieldSelector=metadata.name=b", {}, 400, "match requested name"),
         ("GET", f"{CONFIG_MAPS}?includeObject=x", {"Accept": TABLE}, 400, "Unable to convert to Table"),
+        ("GET", f"{CONFIG_MAPS}?includeObject=None", {"Accept": TABLE}, 200, "'object': None"),
         ("GET", CONFIG_MAPS, {"Accept": TABLE.replace("v1", "v2")}, 406, "media types"),
         ("GET", "/api/v1/namespaces/default/status/x", {}, 404, "could not find"),
         ("GET", "/apis/example.com/v1/widgets", bob, 403, 'cannot list resource "widgets" in API group "example.com"'),
@@ -266,6 +271,7 @@ def test_unusual_urls_and_options_get_the_responses_of_a_real_server(served: Any
         ("POST", f"{CONFIG_MAPS}?fieldValidation=x", {}, 422, 'Unsupported value: "x": supported values: "", "Ignore"'),
         ("DELETE", f"{CONFIG_MAPS}/a?dryRun=All", {"Content-Type": "text/plain"}, 200, "Success"),
         ("DELETE", f"{CONFIG_MAPS}/a?uid=other", {}, 409, "precondition"),
+        ("DELETE", f"{CONFIG_MAPS}/a?dryRun=All&fieldValidation=x", {}, 200, "Success"),
         ("DELETE", watched, {}, 405, "does not allow"),
         ("DELETE", "/api/v1/configmaps", {}, 405, "does not allow"),
         ("POST", "/api/v1/configmaps", {}, 405, "does not allow"),
@@ -297,6 +303,16 @@ def test_custom_resources_keep_their_kind_in_lists_and_their_warning_in_errors(s
         for name, hosts in (("a", ["x", "y"]), ("b", [None])):
             site = {"apiVersion": "a.io/v1", "kind": "Site", "metadata": {"name": name}, "hosts": hosts}
             await http.call("POST", sites, site)
+        for method, path, body, words in (
+            ("POST", sites, {"metadata": {"name": "c"}}, "Object 'Kind' is missing"),
+            ("PUT", f"{sites}/a", {"kind": "Site"}, "the API version in the data () does not match"),
+            ("PATCH", f"{sites}/a", {}, "application/merge-patch+json, application/apply-patch+yaml"),
+        ):
+            assert words in (await http.call(method, path, body))[1]["message"]
+        resource = http.server.catalogue.find("a.io/v1", "sites")
+        sent, _ = body_of(Request("create", resource, body={"metadata": {"name": "c"}}))
+        assert (await http.call("POST", f"{sites}?dryRun=All", json.loads(sent or "")))[0] == 201
+        assert (await http.get(sites))["metadata"]["continue"] == ""
         assert (await http.get(sites))["items"][0] == await http.get(f"{sites}/a")
         assert (await http.get(sites, Accept="application/yaml")).count("kind: Site\n") == 2
         assert [row["cells"][1] for row in (await http.get(sites, Accept=TABLE))["rows"]] == ["x", "<no value>"]
@@ -322,6 +338,16 @@ def test_an_autoscaler_is_validated_and_patched_in_the_requested_version(served:
         patch = [{"op": "replace", "path": f"/spec/{target}", "value": 9}]
         assert (await http.call("PATCH", web, patch, headers=JSON_PATCH))[1]["spec"][target] == 9
         assert (await http.call("PATCH", web, {"spec": {target: None}}, headers=MERGE_PATCH))[1]["spec"][target] == 80
+        newer = {"apiVersion": "autoscaling/v1", "kind": "HorizontalPodAutoscaler", "spec": {"behavior": {}}}
+        for query, headers, expected, words in (
+            ("fieldValidation=Strict", MERGE_PATCH, 422, "strict decoding error: unknown field"),
+            ("fieldManager=a", {"Content-Type": "application/apply-patch+yaml"}, 500, "not declared in schema"),
+            ("", MERGE_PATCH, 200, "spec.behavior"),
+        ):
+            async with http.session.patch(f"{http.base}{web}?{query}", json=newer, headers=headers) as response:
+                assert response.status == expected
+                assert words in response.headers.get("Warning", await response.text())
+        assert "behavior" not in (await http.get(web.replace("v1", "v2")))["spec"]
         status = {"currentReplicas": 1, "desiredReplicas": 2, "currentCPUUtilizationPercentage": 3}
         await http.call("PATCH", f"{web}/status", {"status": status}, headers=MERGE_PATCH)
         assert (await http.get(web))["status"] == status

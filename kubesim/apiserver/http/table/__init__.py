@@ -41,6 +41,6 @@ def _row(printer: Printer, stored: Stored, now: Moment, include: str) -> Object:
         row["conditions"] = conditions
     if include == "Object":
         row["object"] = stored.object
-    elif include != "None":
-        row["object"] = partial_metadata(stored)
+    else:
+        row["object"] = None if include == "None" else partial_metadata(stored)
     return row
