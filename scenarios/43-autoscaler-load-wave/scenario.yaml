@@ -118,7 +118,7 @@ spec:
         get: deployment/worker
         where: {spec.replicas: 10}
       from: 3m
-      by: 9m45s
+      by: 9m30s
       say: after the load drops, the highest recommendation applies for five minutes
     - stays:
         get: deployment/worker
