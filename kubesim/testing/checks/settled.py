@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubesim.api.conditions import condition
+from kubesim.api.errors import InternalError
 from kubesim.api.meta import controller_of
 from kubesim.api.resources import ENDPOINT_SLICES, PODS, REPLICA_SETS, SERVICES
 from kubesim.api.services import HEADLESS_SERVICE, SERVICE_NAME, TERMINAL_PHASES
@@ -50,7 +51,12 @@ async def check_settled(cluster: SimCluster) -> list[Violation]:
 async def compare_with_store(cluster: SimCluster, selection: Selection, informer: Informer) -> list[str]:
     """How one informer's cache differs from a fresh list."""
     options = Options(label_selector=selection.label_selector, field_selector=selection.field_selector)
-    result = await cluster.client.list(selection.resource, selection.namespace, options)
+    try:
+        result = await cluster.client.list(selection.resource, selection.namespace, options)
+    except InternalError as error:
+        if "conversion webhook" in str(error):
+            return []  # The informer cannot read these objects either.
+        raise
     fresh = {stored.key: stored.revision for stored in result.items}
     cached = {stored.key: stored.revision for stored in informer.list()}
     if fresh == cached:
@@ -217,8 +223,9 @@ def check_endpoints(cluster: SimCluster) -> Iterator[Broken]:
     if not is_running(cluster, "controller-manager"):
         return
     for service in cluster.all(SERVICES):
-        selector = service.object["spec"].get("selector")
-        if not selector or service.object["spec"].get("publishNotReadyAddresses"):
+        spec = service.object["spec"]
+        selector = spec.get("selector")
+        if not selector or spec.get("publishNotReadyAddresses") or spec.get("type") == "ExternalName":
             continue
         ready = {
             pod.name

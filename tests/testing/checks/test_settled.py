@@ -162,6 +162,14 @@ async def test_endpoints_are_not_checked_while_their_controller_is_down(cluster:
     assert await findings(cluster) == []
 
 
+@HOLLOW
+async def test_an_external_name_service_with_a_selector_needs_no_endpoints(cluster: SimCluster) -> None:
+    await cluster.kubectl.run(WEB)
+    await cluster.apply(with_fields(SERVICE, {"type": "ExternalName", "externalName": "example.com"}, "spec"))
+    await cluster.settle()
+    assert await findings(cluster) == []
+
+
 async def test_a_cluster_without_any_writers_can_be_checked(sim: Simulation) -> None:
     cluster = SimCluster(0, without=("scheduler", "controller-manager"))
     async with cluster:
