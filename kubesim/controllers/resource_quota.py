@@ -3,7 +3,7 @@
 The ResourceQuota admission plugin enforces the limits and increases `status.used`. This controller decreases it when
 objects are deleted or Pods terminate. It recalculates a quota when its spec changes, when matching objects are created
 or deleted, and every five minutes. Admission relies on the status, so a lower usage is confirmed by listing the objects
-from the API server, not from the caches.
+from the API server, not from the caches. If such a list fails, the whole status stays unchanged.
 Upstream: pkg/controller/resourcequota.
 """
 
@@ -63,10 +63,10 @@ class ResourceQuotaController(Controller):
         self._consistency.ensure_ready(key)
         view = quota.view(ResourceQuota)
         hard = view.spec.hard
-        counted = [each.resource for each in self._evaluators if each.matching(hard)]
-        if any(not self.informers.of(resource).synced for resource in counted):
-            raise RetryLaterError("a kind that it counts is not listed yet")
-        evaluators = [*self._evaluators, *self._removed.values()]
+        matching = [each for each in self._evaluators if each.matching(hard)]
+        synced = [each for each in matching if self.informers.of(each.resource).synced]  # The others keep their usage.
+        counted = [each.resource for each in synced]
+        evaluators = [*synced, *self._removed.values()]
         cached = {resource: self.informers.of(resource).list(quota.namespace) for resource in counted}
         now = self.sim.clock.unix_seconds()
         status = new_status(quota, evaluators, cached, now)
@@ -80,6 +80,8 @@ class ResourceQuotaController(Controller):
                     RESOURCE_QUOTAS, with_fields(quota.object, {"status": status})
                 )
             self._consistency.wrote_at(key, self._quotas, written.revision)
+        if len(synced) < len(matching):
+            raise RetryLaterError("a kind that it counts is not listed yet")
 
     def _custom_resource_added(self, resource: Resource) -> None:
         """Starts tracking a new custom resource, and enqueues the quotas that limit it."""

@@ -111,3 +111,26 @@ async def test_an_owner_reference_may_have_the_kind_in_lower_case(sim: Simulatio
         await cluster.client.delete(row, "owner", "default")
         await cluster.at(4)
         assert await cluster.names(row, "default") == []
+
+
+async def test_a_quota_updates_its_other_resources_while_a_conversion_webhook_is_down(cluster: Any) -> None:
+    """The fixture's final check cannot list the custom resource either."""
+    await cluster.apply(DEFINITION)
+    await cluster.run_for(1)
+    await cluster.apply(vase("a", "default"))
+    await cluster.kubectl.run("create secret generic s")
+    await cluster.kubectl.run("create quota q --hard=count/vases.example.com=3,secrets=1")
+    await cluster.run_for(2)
+    (version,) = DEFINITION["spec"]["versions"]
+    webhook = {"conversionReviewVersions": ["v1"], "clientConfig": {"service": {"name": "x", "namespace": "default"}}}
+    spec = {
+        "versions": [version, version | {"name": "v2", "storage": False}],
+        "conversion": {"strategy": "Webhook", "webhook": webhook},
+    }
+    cluster.faults.crash("controller-manager")
+    await cluster.client.merge_patch(CUSTOM_RESOURCE_DEFINITIONS, "vases.example.com", {"spec": spec})
+    await cluster.kubectl.run("delete secret s")
+    cluster.faults.restart("controller-manager")
+    await cluster.run_for(30)
+    quota = await cluster.client.get(RESOURCE_QUOTAS, "q", "default")
+    assert quota.object["status"]["used"] == {"count/vases.example.com": "1", "secrets": "0"}
