@@ -75,11 +75,6 @@ def is_controlled_by(stored: Stored, owner: Stored) -> bool:
     return controller is not None and controller.uid == owner.uid
 
 
-def is_same_controller(first: OwnerReference | None, second: OwnerReference | None) -> bool:
-    """Whether two controller references are equal in all fields, or are both None."""
-    return first == second
-
-
 def resolve_controller_ref(informer: Informer, namespace: str, reference: OwnerReference | None) -> Stored | None:
     """Returns the object that a reference points to, if `informer` has one with that kind, name and UID."""
     if reference is None or reference.kind != informer.resource.kind:

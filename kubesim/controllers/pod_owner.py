@@ -27,7 +27,6 @@ from kubesim.controllers.expectations import Expectations
 from kubesim.controllers.ownership import (
     ControllerRefManager,
     index_by_controller,
-    is_same_controller,
     resolve_controller_ref,
 )
 from kubesim.controllers.pod_control import PodControl
@@ -96,7 +95,7 @@ class PodOwnerController(Controller):
             return  # Fast path: four controllers receive every Pod event, and most have no objects.
         old_reference = old.metadata.controller
         reference = new.metadata.controller
-        controller_changed = not is_same_controller(old_reference, reference)
+        controller_changed = old_reference != reference
         if (
             controller_changed
             and (old_owner := resolve_controller_ref(self.sets, old.namespace, old_reference)) is not None

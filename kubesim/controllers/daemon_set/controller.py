@@ -34,7 +34,6 @@ from kubesim.controllers.ownership import (
     Claims,
     get_controlled,
     get_orphans,
-    is_same_controller,
     plan_claims,
     resolve_controller_ref,
 )
@@ -261,7 +260,7 @@ class DaemonSetController(PodOwnerController):
             self.enqueue_matching_owners(revision)
 
     def _update_history(self, old: Stored, new: Stored) -> None:
-        controller_changed = not is_same_controller(old.metadata.controller, new.metadata.controller)
+        controller_changed = old.metadata.controller != new.metadata.controller
         if controller_changed:
             self._enqueue_history_owner(old)
         if new.metadata.controller is not None:

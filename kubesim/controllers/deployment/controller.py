@@ -31,7 +31,6 @@ from kubesim.controllers.ownership import (
     get_controlled,
     get_orphans,
     index_by_controller,
-    is_same_controller,
     plan_claims,
     resolve_controller_ref,
 )
@@ -214,7 +213,7 @@ class DeploymentController(Controller):
     def _update_replica_set(self, old: Stored, new: Stored) -> None:
         old_reference = old.metadata.controller
         reference = new.metadata.controller
-        controller_changed = not is_same_controller(old_reference, reference)
+        controller_changed = old_reference != reference
         if controller_changed:
             self._enqueue_owner(old)
         if reference is not None:

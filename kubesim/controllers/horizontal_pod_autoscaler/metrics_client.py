@@ -106,16 +106,10 @@ UNKNOWN_RESOURCE = "the server could not find the requested resource"
 async def get_raw_metric(
     client: Client, namespace: str, selector: str, metric: MetricIdentifier
 ) -> dict[str, PodMetric]:
-    """Returns a custom metric for each Pod that matches the selector."""
+    """Returns a custom metric for each Pod that matches the selector. The time of a sample matters only for CPU."""
     options = Options(label_selector=selector, metric_label_selector=selector_text(metric))
     items = await _request_custom_metrics(client, PODS, namespace, "*", metric.name, options)
-    found: dict[str, PodMetric] = {}
-    for item in items:
-        window = float(item.get("windowSeconds") or 60)
-        found[item["describedObject"]["name"]] = PodMetric(
-            milli(item["value"]), parse_timestamp(item["timestamp"]), window
-        )
-    return found
+    return {item["describedObject"]["name"]: PodMetric(milli(item["value"])) for item in items}
 
 
 async def get_object_metric(

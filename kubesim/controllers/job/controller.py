@@ -42,7 +42,6 @@ from kubesim.controllers.ownership import (
     get_live_object,
     get_orphans,
     index_by_controller,
-    is_same_controller,
     plan_claims,
     resolve_controller_ref,
 )
@@ -354,7 +353,7 @@ class JobController(Controller):
             self._handle_pod_deletion(pod, is_final=False)
             return
         reference = pod.metadata.controller
-        controller_changed = not is_same_controller(old.metadata.controller, reference)
+        controller_changed = old.metadata.controller != reference
         for each in (old.metadata.controller, reference) if controller_changed else (reference,):
             if (job := resolve_controller_ref(self._jobs, pod.namespace, each)) is not None:
                 if FINALIZER not in pod.metadata.finalizers:
