@@ -42,7 +42,6 @@ from kubesim.flags.configuration import EtcdConfiguration
 from kubesim.sim import Decision, Effect, Process, Rule, Simulation, next_turn
 
 REPLACE_RETRY_SECONDS = 1.0
-REPLACE_TRIES_MAX = 3600
 FIRST_ADDRESS = 200  # Members get the addresses after 192.168.49.200, clear of the nodes.
 ELECTION_EVENTS = {"raft.campaign": "etcd_campaign", "raft.vote.granted": "etcd_vote"}  # By rule, for the narration.
 
@@ -331,10 +330,10 @@ class Cluster:
                 last = self.replicas[self.names[-1]]
                 last.raft.campaign()  # The cluster is new and complete, so skip the first election timeout.
                 last.process_ready()
-            if disk.number not in self._voters:  # The disk was wiped.
-                self._sim.loop.create_task(self._change_members(name), name=f"replace {name}", context=Context())
             self.wake()
             try:
+                if disk.number not in self._voters and not is_refused:  # The disk was wiped.
+                    await self._change_members(name, disk.number)
                 await wait_forever()
             finally:
                 del self.replicas[name]
@@ -364,11 +363,10 @@ class Cluster:
         self.disks[name] = ReplicaDisk(number, self._voters)
         self._sim.decisions.resolve(f"etcd/{name}", f"Member {name}", DISARMED())
 
-    async def _change_members(self, name: str) -> None:
+    async def _change_members(self, name: str, number: int) -> None:
         """Does the equivalent of `etcdctl member remove` and `member add` as soon as there is a leader."""
-        for _ in range(REPLACE_TRIES_MAX):
+        while True:
             leader = self.replicas.get(self.leader)
-            number = self.disks[name].number
             if leader is not None:
                 voters = leader.raft.conf_state.voters
                 old_ids = [voter for voter in voters if self._names[voter] == name and voter != number]

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine
+from copy import copy
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from kubesim.etcd.auth import AuthRequest, AuthState
@@ -90,6 +91,17 @@ class Member(EtcdClient):
             self.machine, storage, self._clock, self._apply, survives_power_loss=survives_power_loss
         )
         self._writes_directly = False
+
+    def with_source(self, source: str) -> Member:
+        """This member for clients at another endpoint. Both objects share all data. Call it after `attach_storage`."""
+        member = copy(self)
+        member._source = source
+        return member
+
+    @property
+    def is_down(self) -> bool:
+        """Whether the member is stopped or its machine is powered off."""
+        return self._network.is_down(self.name)
 
     async def save(self) -> None:
         """Writes a snapshot to the storage and deletes the WAL files that it covers."""

@@ -39,6 +39,17 @@ SNAPSHOT = ".snap"
 LOG = ".wal"
 TEMPORARY = ".tmp"
 LOG_BYTES_MAX = 64 << 20
+REAL_DATABASE = "member/snap/db"  # In the data directory of a real etcd.
+
+
+class ForeignDataError(Exception):
+    """The directory has the files of a real etcd, for example after `etcdutl snapshot restore`."""
+
+    def __init__(self, folder: Path) -> None:
+        super().__init__(
+            f"{folder} is the data directory of a real etcd, which kubesim cannot read; "
+            "move it away, and restore a snapshot with `kubesim etcd snapshot restore`"
+        )
 
 
 class Header(msgspec.Struct, frozen=True, array_like=True):
@@ -64,7 +75,9 @@ class Storage:
     """The data directory of one member. `index` counts all requests that were ever logged in it."""
 
     def __init__(self, folder: Path) -> None:
-        """Reads the existing files. Raises DamagedError if one is corrupt."""
+        """Reads the existing files. Raises DamagedError if one is corrupt, and ForeignDataError for a real etcd's."""
+        if (folder / REAL_DATABASE).exists() and not list_files(folder, SNAPSHOT) + list_files(folder, LOG):
+            raise ForeignDataError(folder)
         if not folder.is_dir():
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
             wal.sync_directory(folder.parent)

@@ -22,7 +22,7 @@ from kubesim.etcd import (
     WatchRequest,
     wal,
 )
-from kubesim.etcd.storage import KEYS_PER_RECORD, LOG, SNAPSHOT, Storage, discard_damaged
+from kubesim.etcd.storage import KEYS_PER_RECORD, LOG, SNAPSHOT, ForeignDataError, Storage, discard_damaged
 from kubesim.etcd.wal import DamagedError, Log
 from kubesim.sim import Simulation
 
@@ -291,3 +291,10 @@ async def test_a_restart_does_not_undo_a_keep_alive(
         await member.save()
         await member.end()
     assert (await started(sim, tmp_path).lease_time_to_live(lease)).ttl_seconds == ttl_seconds
+
+
+def test_the_data_directory_of_a_real_etcd_is_rejected(tmp_path: Path) -> None:
+    (tmp_path / "member/snap").mkdir(parents=True)
+    (tmp_path / "member/snap/db").touch()
+    with pytest.raises(ForeignDataError, match="kubesim etcd snapshot restore"):
+        Storage(tmp_path)

@@ -21,7 +21,7 @@ from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.grpc.served_member import DEFAULT_NAME, MemberGroup, Peer, ServedMember
 from kubesim.etcd.grpc.server import LOOPBACK, EtcdServer
 from kubesim.etcd.member import Member
-from kubesim.etcd.storage import Storage, discard_damaged
+from kubesim.etcd.storage import ForeignDataError, Storage, discard_damaged
 from kubesim.etcd.wal import DamagedError
 from kubesim.sim import Simulation, Tasks
 from kubesim.system.files import try_lock
@@ -109,6 +109,8 @@ class EtcdProcess:
                 for name in discard_damaged(self._folder):
                     log.warning("%s was damaged; the original is kept as %s.damaged", name, name)
             return Storage(self._folder)
+        except ForeignDataError as error:
+            raise ServeError(str(error)) from None
         except DamagedError as error:
             raise ServeError(f"{error}; use --discard-damaged to start without the unreadable data") from None
         except (OSError, EtcdError) as error:

@@ -3,6 +3,9 @@
 An HTTP/2 connection starts with a fixed preface, so the first bytes select the protocol. HTTP/2 goes to gRPC, and
 everything else to the gateway.
 
+A stopped member keeps its port, but closes gRPC connections, so that clients use their other endpoints. They would not
+retry a write after an error response.
+
 Upstream: server/embed/serve.go, which multiplexes them in the same way.
 """
 
@@ -45,6 +48,7 @@ class EtcdServer:
     """Serves one member to clients."""
 
     def __init__(self, served: ServedMember) -> None:
+        self._served = served
         metrics = Metrics(served)
         services = {name: make(served) for name, make in SERVICES.items()}
         self._functions = {
@@ -73,7 +77,7 @@ class EtcdServer:
         await next_turn()  # Let the connections see that they are closed and end their calls.
 
     def _connect(self) -> ProtocolSwitch:
-        return ProtocolSwitch(self._grpc, self._gateway, self._connections)
+        return ProtocolSwitch(self._served, self._grpc, self._gateway, self._connections)
 
 
 def with_leader_check(served: ServedMember, function: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:
@@ -96,12 +100,17 @@ class ProtocolSwitch(asyncio.Protocol):
     """Detects a connection's protocol and then delegates to it. `connections` tracks the open connections."""
 
     def __init__(
-        self, http2: MakeProtocol, http1: MakeProtocol, connections: dict[asyncio.BaseTransport, None]
+        self,
+        served: ServedMember,
+        http2: MakeProtocol,
+        http1: MakeProtocol,
+        connections: dict[asyncio.BaseTransport, None],
     ) -> None:
+        self._served = served
         self._http2 = http2
         self._http1 = http1
         self._connections = connections
-        self._buffer = b""
+        self._first_bytes = b""
         self._transport: asyncio.Transport | None = None
         self._protocol: asyncio.Protocol | None = None
 
@@ -113,18 +122,20 @@ class ProtocolSwitch(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Buffers data until the protocol is known, then forwards it."""
-        if self._protocol is not None:
-            self._protocol.data_received(data)
-            return
-        self._buffer += data
-        begin = PREFACE[: len(self._buffer)]
-        if self._buffer.startswith(begin) and len(begin) < len(PREFACE):
-            return
         assert self._transport is not None, "there is a connection"
-        self._protocol = (self._http2 if self._buffer.startswith(PREFACE) else self._http1)()
-        self._protocol.connection_made(self._transport)
-        self._protocol.data_received(self._buffer)
-        self._buffer = b""
+        if self._protocol is None:
+            data = self._first_bytes + data
+            self._first_bytes = data[: len(PREFACE)]
+            if len(data) < len(PREFACE) and PREFACE.startswith(data):
+                return
+        is_grpc = self._first_bytes == PREFACE
+        if is_grpc and not self._served.is_running:
+            self._transport.close()
+            return
+        if self._protocol is None:
+            self._protocol = self._http2() if is_grpc else self._http1()
+            self._protocol.connection_made(self._transport)
+        self._protocol.data_received(data)
 
     def eof_received(self) -> bool | None:
         """Forwards the end of the client's data."""

@@ -10,6 +10,7 @@ from kubesim.etcd.balancer import Balancer, Etcd
 from kubesim.etcd.grpc.served_member import MemberGroup, Peer, ServedMember
 from kubesim.etcd.grpc.server import LOOPBACK, EtcdServer
 from kubesim.etcd.member import Member
+from kubesim.etcd.replica import EXTERNAL_CLIENT
 from kubesim.serve.errors import ServiceError
 
 
@@ -17,7 +18,8 @@ class EtcdPorts:
     """Serves the members of one etcd."""
 
     def __init__(self, etcd: Etcd) -> None:
-        self._etcd = etcd
+        # The faults of the API server do not affect other clients.
+        self._etcd = etcd if isinstance(etcd, Balancer) else etcd.with_source(EXTERNAL_CLIENT)
         self._servers: list[EtcdServer] = []
 
     async def start(self, port: int) -> None:
@@ -46,4 +48,5 @@ class EtcdPorts:
 
     def _member(self, number: int) -> Member | None:
         etcd = self._etcd
-        return etcd.cluster.replicas.get(etcd.cluster.names[number]) if isinstance(etcd, Balancer) else etcd
+        member = etcd.cluster.replicas.get(etcd.cluster.names[number]) if isinstance(etcd, Balancer) else etcd
+        return None if member is None or member.is_down else member

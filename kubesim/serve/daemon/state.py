@@ -13,7 +13,7 @@ from kubesim.cluster import SimCluster
 from kubesim.etcd import EtcdError, Member
 from kubesim.etcd.balancer import Etcd
 from kubesim.etcd.snapshot import Snapshot, SnapshotError, load, restore
-from kubesim.etcd.storage import Storage
+from kubesim.etcd.storage import ForeignDataError, Storage
 from kubesim.etcd.wal import DamagedError
 from kubesim.serve.daemon.log import Log
 from kubesim.serve.errors import ServiceError
@@ -32,6 +32,8 @@ class State:
         self._log = log
         try:
             self._storage = Storage(profile.etcd_folder)
+        except ForeignDataError as error:
+            raise ServiceError(str(error)) from None
         except DamagedError as error:
             raise ServiceError(
                 f"{error}, so acknowledged writes would be lost; `kubesim start -p {profile.name} "

@@ -476,3 +476,15 @@ async def test_a_leader_transfers_leadership_before_a_graceful_stop(sim: Simulat
     await sim.faults.stop(target)
     await etcd.put(PutRequest(b"a", b"1"))
     assert (etcd.cluster.leader, sim.clock.now()) == ("etcd-1", 1)
+
+
+async def test_a_member_that_is_wiped_again_while_it_joins_keeps_running(sim: Simulation) -> None:
+    etcd = started(sim)
+    await asyncio.sleep(1)
+    await sim.faults.stop("etcd-0")
+    sim.faults.wipe("etcd-0")
+    sim.faults.restart("etcd-0")
+    await asyncio.sleep(0.5)
+    sim.faults.wipe("etcd-0")
+    await asyncio.sleep(5)
+    assert etcd.cluster.is_quiesced()

@@ -8,7 +8,8 @@ import pytest
 
 from kubesim.api.errors import BadRequestError
 from kubesim.cluster import SimCluster
-from kubesim.etcd import PutRequest, RangeRequest, StoppedError
+from kubesim.cluster.single_etcd import switch_single_etcd
+from kubesim.etcd import PutRequest, RangeRequest, RequestTimedOutError
 from kubesim.etcd.grpc.client import GrpcClient
 from kubesim.etcd.grpc.messages import pb
 from kubesim.etcd.grpc.server import LOOPBACK
@@ -45,8 +46,9 @@ async def test_each_member_is_served_on_a_separate_port(cluster: SimCluster, unu
         assert len({status.header.member_id for status in statuses}) == 3
         assert {status.leader for status in statuses} < {status.header.member_id for status in statuses}
         cluster.faults.crash("etcd-2")
-        with pytest.raises(StoppedError):
-            await clients[2].range(RangeRequest(b"a"))
+        for _ in range(2):  # The open connection is closed, and so is a new one.
+            with pytest.raises(RequestTimedOutError):
+                await clients[2].range(RangeRequest(b"a"))
         with pytest.raises(ServiceError, match=f"port {unused_ports} is in use"):
             await EtcdPorts(cluster.etcd).start(unused_ports)
     finally:
@@ -54,4 +56,25 @@ async def test_each_member_is_served_on_a_separate_port(cluster: SimCluster, unu
             client.close()
         await ports.stop()
         cluster.faults.restart("etcd-2")
+        cluster.sim.loop.virtual()
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_single_member_fails_independently_of_the_api_server(cluster: SimCluster, unused_ports: int) -> None:
+    cluster.sim.loop.pace(1.0)
+    ports = EtcdPorts(cluster.etcd)
+    await ports.start(unused_ports)
+    client = GrpcClient(LOOPBACK, unused_ports)
+    try:
+        cluster.faults.crash("apiserver")
+        await client.put(PutRequest(b"a", b"1"))
+        assert cluster.etcd.store.range(RangeRequest(b"a")).count == 1
+        switch_single_etcd(cluster, is_on=False)
+        with pytest.raises(RequestTimedOutError):
+            await client.snapshot()
+    finally:
+        client.close()
+        await ports.stop()
+        switch_single_etcd(cluster, is_on=True)
+        cluster.faults.restart("apiserver")
         cluster.sim.loop.virtual()
