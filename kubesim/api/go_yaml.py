@@ -4,6 +4,8 @@ Unquoted `y`, `no` and `on` are booleans; `12e4`, `010` and `0x1F` are numbers; 
 becomes a string, a number without a fraction becomes an integer, and unknown tags such as `!Ref` are ignored. Excessive
 aliasing or nesting is rejected before it can consume time or memory.
 
+Left out: a float key is not rounded to 32 bits, and neither `!!timestamp` nor the version in `%YAML` is checked. The
+errors for `.inf` and a recursive anchor have other messages.
 Upstream: go.yaml.in/yaml/v2/resolve.go and sigs.k8s.io/yaml.
 """
 
@@ -157,6 +159,19 @@ class Loader(SafeConstructor):
         if isinstance(node, yaml.MappingNode):
             return self.construct_mapping(node)
         return self.construct_sequence(node, deep=True) if isinstance(node, yaml.SequenceNode) else node.value
+
+
+class KustomizeLoader(Loader):
+    """For the objects of a kustomization, which yaml.v3 reads: `on` and `no` are text, and `<<` overrides no key.
+
+    Left out: kustomize rewrites an unquoted date as a timestamp.
+    """
+
+    yaml_implicit_resolvers = resolvers(SCALARS | {"bool": "true|True|TRUE|false|False|FALSE"})
+
+    def flatten_mapping(self, node: yaml.MappingNode) -> None:
+        """Replaces each `<<` with the merged keys, as in standard YAML."""
+        SafeConstructor.flatten_mapping(self, node)
 
 
 class StrictLoader(Loader):

@@ -129,14 +129,14 @@ def file_contents(data: bytes, source: str) -> Iterator[Any]:
     return contents(with_final_newline(data.decode(encoding_of(data), errors="replace")), source)
 
 
-def contents(text: str, source: str) -> Iterator[Any]:
+def contents(text: str, source: str, loader: type[go_yaml.Loader] = go_yaml.Loader) -> Iterator[Any]:
     """Yields the non-empty documents of a text, up to the first that is not valid YAML."""
     for piece in json_pieces(text):
         for part in SEPARATOR.split(piece):
             if invalid := INVALID_SEPARATOR.search(part):
                 raise KubectlError(f"error parsing {source}: invalid Yaml document separator: {invalid[1].strip()}")
             try:
-                content = from_yaml(part)
+                content = from_yaml(part, loader)
             except ValueError as error:
                 words = _no_json(part) or f"error converting YAML to JSON: {error}"
                 raise KubectlError(f"error parsing {source}: {words}") from None
@@ -156,10 +156,10 @@ def _no_json(text: str) -> str:
     return ""
 
 
-def from_yaml(text: str) -> Any:
+def from_yaml(text: str, loader: type[go_yaml.Loader] = go_yaml.Loader) -> Any:
     """Parses one document. Raises ValueError with Go's message, which counts lines from 0 for parser errors."""
     try:
-        return next(go_yaml.load_all(text), None)
+        return next(go_yaml.load_all(text, loader), None)
     except yaml.MarkedYAMLError as error:
         is_syntax = not isinstance(error, yaml.composer.ComposerError)  # Go reports no line for an unknown anchor.
         line = error.problem_mark.line if error.problem_mark and is_syntax else 0

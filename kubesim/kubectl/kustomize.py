@@ -18,6 +18,7 @@ from pathlib import PurePath
 from typing import Any
 
 from kubesim.api import meta
+from kubesim.api.go_yaml import KustomizeLoader, Loader
 from kubesim.api.meta import merged, with_fields
 from kubesim.api.regexp.limited import LimitedMatcher, quote_meta
 from kubesim.api.regexp.searcher import TooComplexError
@@ -144,7 +145,8 @@ def _gather(
         for name in [*plan.get("resources", ()), *plan.get("bases", ())]:
             inner = posixpath.normpath(posixpath.join(folder, name))
             if session.terminal.list_folder(inner) is None:
-                items += [Item(obj) for content in _load(session, folder, name) for obj in objects_in(content, inner)]
+                for content in contents(*_read_text(session, folder, name), KustomizeLoader):
+                    items += [Item(obj) for obj in objects_in(content, inner)]
             else:
                 items += _gather(session, inner, [], (*above, folder), loaded)
         _check_unique(items)
@@ -176,7 +178,7 @@ def _read_plan(session: Session, folder: str) -> tuple[str, Object]:
     name = next((name for name in FILES if name in names), "")
     if not name:
         raise KubectlError(f"unable to find one of '{FILES[0]}', '{FILES[1]}' or '{FILES[2]}' in directory '{where}'")
-    plan = next(_load(session, folder, name), None)
+    plan = next(contents(*_read_text(session, folder, name)), None)
     if not isinstance(plan, dict):
         raise KubectlError(f"{name} is empty")
     for key in sorted(plan):
@@ -191,9 +193,10 @@ def _read_plan(session: Session, folder: str) -> tuple[str, Object]:
     return f"{folder}/{name}", omit_empty(**plan)
 
 
-def _load(session: Session, folder: str, name: str) -> Iterator[Any]:
+def _read_text(session: Session, folder: str, name: str) -> tuple[str, str]:
+    """The text of a file, and its path."""
     path = posixpath.join(folder, _below(folder, name))
-    return contents(session.read_file(path, "accumulating resources: ").decode("utf-8-sig", "replace"), path)
+    return session.read_file(path, "accumulating resources: ").decode("utf-8-sig", "replace"), path
 
 
 def _below(folder: str, name: str) -> str:
@@ -243,7 +246,9 @@ def _generate(session: Session, folder: str, kind: str, entry: Object, items: li
 def _patches(session: Session, folder: str, plan: Object) -> Iterator[tuple[Any, Object | None]]:
     old = [{"patch" if "\n" in text else "path": text} for text in plan.get("patchesStrategicMerge", ())]
     for entry in [*old, *plan.get("patches", ()), *plan.get("patchesJson6902", ())]:
-        for patch in _load(session, folder, entry["path"]) if "path" in entry else contents(entry["patch"], "a patch"):
+        text, source = _read_text(session, folder, entry["path"]) if "path" in entry else (entry["patch"], "a patch")
+        is_json_patch = isinstance(next(contents(text, source), None), list)
+        for patch in contents(text, source, Loader if is_json_patch else KustomizeLoader):
             yield patch, entry.get("target")
 
 

@@ -250,3 +250,10 @@ async def test_get_raw_reads_logs_and_proxied_pages(cluster: SimCluster) -> None
         ("/metrics", "kubesim start"),
     ):
         assert words in repr(await cluster.kubectl(f"get --raw {path}", check=False)), path
+
+
+async def test_kustomize_reads_merge_keys_and_booleans_as_standard_yaml(cluster: SimCluster, tmp_path: Path) -> None:
+    (tmp_path / "kustomization.yaml").write_text("resources: [a.yaml]")
+    data = "{a: own, <<: {a: merged, b: merged}, c: on}"
+    (tmp_path / "a.yaml").write_text(f"apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: a}}\ndata: {data}")
+    assert '  a: own\n  b: merged\n  c: "on"\n' in await Kubectl(cluster.client, tmp_path)("kustomize .")
