@@ -29,10 +29,10 @@ JOB_LABELS = re.compile(r"(batch\.kubernetes\.io/)?(controller-uid|job-name)")
 SHORT_METADATA = ("name", "labels", "annotations")
 # Custom resources can have the same kinds and fields as these API versions, with another meaning.
 BUILT_IN_VERSIONS = ("v1", "apps/v1", "batch/v1")
+PLACEMENT = {"Pod": "nodeName", "PersistentVolumeClaim": "volumeName"}
 LEFT_OUT: dict[str, tuple[str, ...]] = {
-    "Pod": ("nodeName",),
     "Service": ("ipFamilies", "ipFamilyPolicy"),
-    "PersistentVolumeClaim": ("volumeName",),
+    **{kind: (name,) for kind, name in PLACEMENT.items()},
 }
 SPEC_DEFAULTS: dict[str, Object] = {
     "Service": {"internalTrafficPolicy": "Cluster", "sessionAffinity": "None"},

@@ -16,11 +16,11 @@ from typing import Any
 import msgspec
 
 from kubesim.api import yaml_writer
-from kubesim.api.manifest import short_manifest_of, without
+from kubesim.api.manifest import BUILT_IN_VERSIONS, PLACEMENT, short_manifest_of, without
 from kubesim.api.meta import controller_of
 from kubesim.api.services import RESTARTED_AT
 from kubesim.api.stored import Object, Stored
-from kubesim.api.wire import DELETED
+from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.recording import Change
 
 SETTLE_SECONDS = 60  # Objects that predate the recorded history are applied first and get this long to start.
@@ -47,10 +47,14 @@ class ScenarioWriter:
         self.deeds: list[UserAction] = []
         self.manifests: dict[str, list[Object]] = {}  # By path.
         self._initial: list[Object] = []
+        self._placements: dict[str, Object] = {}  # By UID: the node or volume that the user chose for a new object.
         self._keeps_namespaces = keeps_namespaces
 
     def change(self, seconds: float, change: Change) -> None:
         """Adds a change that a user made, or a user's object that existed at the start."""
+        name = PLACEMENT.get(change.kind)
+        if name and change.verb == ADDED and not change.initial and name in change.object.get("spec", ()):
+            self._placements[change.new.uid] = {name: change.object["spec"][name]}
         if change.initial:
             self._initial.append(self._manifest(change.new))
         elif (commands := commands_for(change, self._namespace(change.new))) is None:
@@ -101,6 +105,8 @@ class ScenarioWriter:
 
     def _manifest(self, stored: Stored) -> Object:
         made = short_manifest_of(stored.object)
+        if placement := self._placements.get(stored.uid):
+            made["spec"] = made["spec"] | placement
         if self._namespace(stored):
             made["metadata"] = {"name": stored.name, "namespace": stored.namespace, **made["metadata"]}
         return made
@@ -158,6 +164,8 @@ def commands_for(change: Change, namespace: str) -> list[str] | None:
     after = short_manifest_of(now)
     if before == after or is_leaving(now):
         return []
+    if now["apiVersion"] not in BUILT_IN_VERSIONS:
+        return None
     if only_replicas(before, after):
         return [f"scale {target} --replicas={after['spec']['replicas']}"]
     if images := image_changes(before, after):

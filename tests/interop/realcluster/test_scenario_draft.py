@@ -8,7 +8,10 @@ from typing import Any
 import yaml
 
 from kubesim.api.manifest import short_manifest_of
-from kubesim.history.scenario_writer import image_changes, only_replicas
+from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PODS, Resource
+from kubesim.api.stored import Stored
+from kubesim.history.recording import Change
+from kubesim.history.scenario_writer import ScenarioWriter, image_changes, only_replicas
 from kubesim.interop.realcluster.scenario_draft import draft, is_root
 from kubesim.lessons.scenario import load_scenario
 from tests.rows import assert_for_each
@@ -188,3 +191,27 @@ def test_a_manifest_keeps_values_that_are_not_defaults() -> None:
 
     assert_for_each(rows, check)
     assert short_spec("v1", "Pod", {"tolerations": [toleration | {"tolerationSeconds": 300}]}) == {}
+
+
+def applied_specs(resource: Resource, *specs: Any) -> list[Any]:
+    """The specs in the manifests for the creation and the updates of one object."""
+    writer = ScenarioWriter()
+    old = None
+    for spec in specs:
+        obj = {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": {"name": "a"}, "spec": spec}
+        writer.change(0, Change(0, "MODIFIED" if old else "ADDED", resource, old, Stored(1, obj)))
+        old = Stored(1, obj)
+    return [deed.applied and deed.applied["spec"] for deed in writer.deeds]
+
+
+def test_a_manifest_keeps_the_node_or_volume_only_if_the_object_was_created_with_it() -> None:
+    placed = {"nodeName": "node-2"}
+    update = {"activeDeadlineSeconds": 5}
+    assert applied_specs(PODS, placed, placed | update) == [placed, placed | update]
+    assert applied_specs(PODS, {}, placed | update) == [{}, update]
+    assert applied_specs(PERSISTENT_VOLUME_CLAIMS, {"volumeName": "data"}) == [{"volumeName": "data"}]
+
+
+def test_a_change_to_a_custom_resource_is_applied_as_a_manifest() -> None:
+    specs = [{"replicas": 1}, {"replicas": 2}, {"template": "blog"}]
+    assert applied_specs(Resource("example.com", "v1", "Website", "websites"), *specs) == specs
