@@ -1,7 +1,7 @@
 """Encodes and decodes untyped JSON, on msgspec.
 
 Hashes, and therefore the names of Pods, depend on these bytes, as do traces and stored files. For a typed struct, use
-msgspec directly.
+msgspec directly. Invalid UTF-8 and unpaired surrogates are rejected, where Go replaces them with U+FFFD.
 """
 
 from __future__ import annotations

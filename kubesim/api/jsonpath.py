@@ -5,7 +5,7 @@ another list.
 
 Upstream: k8s.io/client-go/util/jsonpath. Map values are sorted by key here; upstream's order is random.
 Left out: `*` and `..` do not split a string into bytes, the body of an empty `range` is not checked, and `end` must be
-the first step of its action.
+the first step of its action. Some syntax errors have other messages, and either quote can be escaped in any string.
 """
 
 from __future__ import annotations

@@ -5,6 +5,7 @@ On the wire a quantity is a string or a number. `milli` and `value` convert it t
 format (binary, decimal or exponent). All arithmetic is exact, in integer nano units, and cached. `stored_quantity`
 keeps the spellings that upstream mistakes for canonical, such as `+5` or `1.500`.
 
+Unlike upstream, an exponent above 99 is rejected.
 Upstream: k8s.io/apimachinery/pkg/api/resource/quantity.go.
 """
 

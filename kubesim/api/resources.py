@@ -286,10 +286,7 @@ def find_resource(word: str) -> Resource | None:
     """
     name, _, group = word.lower().partition(".")
     for row in SERVED:
-        if name in (row.plural, row.singular, *row.short_names) and group in (
-            "",
-            row.group,
-            f"{row.version}.{row.group}",
-        ):
+        names = (row.plural, row.singular, *row.short_names)
+        if name in names and group in ("", row.group, f"{row.version}.{row.group}"):
             return row
     return None

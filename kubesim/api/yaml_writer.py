@@ -3,7 +3,7 @@
 `dump` is for kubesim's own files and output, which both Go and PyYAML must read correctly. `to_yaml` and `to_kyaml`
 write exactly what kubectl prints. Go's emitter is a port of libyaml, so they implement only key order and quoting.
 Unlike Go, they also quote a string that has the form of a date or number but is out of range, such as `1e999`, and
-KYAML writes a float below 0.0001 as Python does.
+KYAML writes a float below 0.0001 as Python does. Without libyaml, an empty key is written after a `?`.
 
 Upstream: go.yaml.in/yaml/v2 (encode.go, resolve.go, sorter.go), sigs.k8s.io/yaml/kyaml.
 """

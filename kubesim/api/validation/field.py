@@ -3,6 +3,7 @@
 A rule returns the problems with a value, and `each` turns them into errors. The rules for names and labels are in
 metadata.py.
 
+Left out: upstream prints an invalid enum value as JSON, which escapes `<`, `>` and `&`.
 Upstream: k8s.io/apimachinery/pkg/util/validation, and its package field.
 """
 

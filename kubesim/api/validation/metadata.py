@@ -3,6 +3,8 @@
 Each rule returns the problems with a value, in upstream's wording.
 
 Left out: a ReplicationController's generateName is validated like any other, although upstream exempts it.
+Rare prefixes and keys, such as "." and those outside ASCII, can get other results. The manager names in `managedFields`
+and the `generation` of a new object are not checked.
 Upstream: ValidateObjectMeta and ValidateObjectMetaUpdate in k8s.io/apimachinery/pkg/api/validation, and
 k8s.io/apimachinery/pkg/util/validation.
 """

@@ -27,7 +27,7 @@ from kubesim.api.validation.field import (
     required,
 )
 from kubesim.api.validation.metadata import dns_label
-from kubesim.apiserver.validation.common import validate_max_items, validate_optional_enum
+from kubesim.apiserver.validation.common import validate_enum, validate_max_items, validate_optional_enum
 from kubesim.apiserver.validation.container_resources import validate_resize_policy, validate_resource_requirements
 from kubesim.apiserver.validation.environment import validate_env, validate_env_from
 from kubesim.apiserver.validation.security_context import validate_security_context
@@ -155,7 +155,9 @@ def validate_container_common(container: Object, path: str, pod: PodContext) -> 
     problems = each(f"{path}.name", name, dns_label(name)) if name else [required(f"{path}.name")]
     if not image:
         problems.append(required(f"{path}.image"))
-    problems += _validate_one_of(container, "terminationMessagePolicy", path, MESSAGE_POLICIES)
+    problems += validate_enum(
+        f"{path}.terminationMessagePolicy", container.get("terminationMessagePolicy"), MESSAGE_POLICIES
+    )
     if container.get("ports"):
         problems += _validate_ports(container["ports"], f"{path}.ports")
     if container.get("env"):
@@ -163,7 +165,7 @@ def validate_container_common(container: Object, path: str, pod: PodContext) -> 
     if container.get("envFrom"):
         problems += validate_env_from(container["envFrom"], f"{path}.envFrom")
     problems += validate_volume_mounts(container, path, pod.volumes)
-    problems += _validate_one_of(container, "imagePullPolicy", path, PULL_POLICIES)
+    problems += validate_enum(f"{path}.imagePullPolicy", container.get("imagePullPolicy"), PULL_POLICIES)
     if container.get("resources"):
         problems += validate_resource_requirements(container["resources"], f"{path}.resources", pod.claim_names)
     if container.get("resizePolicy"):
@@ -188,13 +190,6 @@ RUNS_ONCE = "must not be set to 'RestartContainer' for non-sidecar initContainer
 RULES_NEED_POLICY = "must specify restartPolicy when restart rules are used"
 RULE_ACTIONS = ("Restart", "RestartAllContainers")
 RULE_OPERATORS = ("In", "NotIn")
-
-
-def _validate_one_of(container: Object, name: str, path: str, allowed: tuple[str, ...]) -> list[FieldError]:
-    value = container.get(name) or ""
-    if value in allowed:
-        return []
-    return [not_supported(f"{path}.{name}", value, allowed) if value else required(f"{path}.{name}")]
 
 
 def _validate_restart_policy(container: Object, path: str) -> list[FieldError]:
@@ -233,7 +228,7 @@ def _validate_ports(ports: list[Object], path: str) -> list[FieldError]:
             problems += each(f"{at}.containerPort", number, port_number(number))
         if host_port := port.get("hostPort"):
             problems += each(f"{at}.hostPort", host_port, port_number(host_port))
-        problems += _validate_one_of(port, "protocol", at, PROTOCOLS)
+        problems += validate_enum(f"{at}.protocol", port.get("protocol"), PROTOCOLS)
     return problems
 
 

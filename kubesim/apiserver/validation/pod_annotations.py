@@ -3,6 +3,7 @@
 Seccomp and AppArmor profiles were annotations before they became fields. If a Pod has both, they must agree.
 
 Left out: the content of the tolerations annotation of v1.5.
+Unlike upstream, a Pod gets the AppArmor deprecation warning even if its container also sets `appArmorProfile`.
 Upstream: ValidatePodSpecificAnnotations and ValidatePodSpecificAnnotationUpdates in pkg/apis/core/validation,
 applyAppArmorVersionSkew in pkg/registry/core/pod, pkg/api/pod/warnings.go.
 """

@@ -1,5 +1,6 @@
 """Warnings about Pods and templates that are valid but probably do not work as intended.
 
+Left out: the warning about fractional bytes that an overflow causes upstream, for a size such as 7Ei.
 Upstream: pkg/api/pod/warnings.go, pkg/api/node/util.go.
 """
 

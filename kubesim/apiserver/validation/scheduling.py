@@ -1,5 +1,6 @@
 """Validation of affinity, taints, tolerations and topology spread constraints.
 
+Unlike upstream, the error about a key that is repeated in `matchLabelKeys` has its first index.
 Upstream: validateAffinity, ValidateTolerations and validateTopologySpreadConstraints in pkg/apis/core/validation.
 """
 

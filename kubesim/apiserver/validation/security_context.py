@@ -1,5 +1,6 @@
 """Validation of the security contexts of a Pod and its containers.
 
+Left out: upstream allows `seLinuxChangePolicy: MountOption` in an update of a template that has `Recursive`.
 Upstream: ValidateSecurityContext and validatePodSpecSecurityContext in pkg/apis/core/validation.
 """
 
