@@ -26,6 +26,7 @@ MOVED = {
     "apiserver.http.patience": "apiserver.http.timeouts",
     "apiserver.http.responding": "apiserver.http.response_writer",
     "apiserver.http.streaming": "apiserver.http.watch",
+    "apiserver.selection": "api.selection",
     "bridge": "serve.bridge",
     "browser": "serve.browser",
     "browser.site.fetching": "serve.pinned_packages",

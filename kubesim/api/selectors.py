@@ -3,7 +3,7 @@
 There are three notations: query text (`app=web,tier in (a,b),!legacy`), a metav1.LabelSelector (`matchLabels`,
 `matchExpressions`), and the plain map of a Service or ReplicationController. Node affinity adds Gt and Lt. A selector
 without requirements selects everything; an absent selector is NOTHING and selects nothing. Field selectors are in
-`kubesim.apiserver.selection`.
+`kubesim.api.selection`.
 
 Upstream: k8s.io/apimachinery/pkg/labels/selector.go.
 """

@@ -53,7 +53,8 @@ MESSAGES = {
 class PortableParser(Reader, Scanner, Parser, Composer, BaseResolver):
     """Composes the nodes of a text. `resolvers` give plain scalars their tags."""
 
-    ESCAPE_REPLACEMENTS = Scanner.ESCAPE_REPLACEMENTS | {"'": "'"}  # Go also accepts `\'`.
+    # Go also accepts `\'`. Only PyYAML's type stubs declare this table as final.
+    ESCAPE_REPLACEMENTS = Scanner.ESCAPE_REPLACEMENTS | {"'": "'"}  # type: ignore[misc]
 
     def __init__(self, text: str, resolvers: dict[Any, Any]) -> None:
         try:

@@ -11,9 +11,9 @@ from __future__ import annotations
 
 from kubesim.api.errors import MethodNotSupportedError, NotFoundError
 from kubesim.api.resources import COMPONENT_STATUSES, LEASES, Resource
+from kubesim.api.selection import SelectionPredicate
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response
-from kubesim.apiserver.selection import SelectionPredicate
 from kubesim.apiserver.server import UNKNOWN_METHOD, ApiServer
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import parse_timestamp_ns

@@ -26,10 +26,10 @@ from typing import Protocol
 
 from kubesim.api.errors import ServiceUnavailableError
 from kubesim.api.resources import Resource
+from kubesim.api.selection import field_reader
 from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED, BOOKMARK, DELETED, MODIFIED, WatchEvent
 from kubesim.apiserver.request_progress import REQUEST
-from kubesim.apiserver.selection import field_reader
 from kubesim.apiserver.storage import CorruptObjectError, Storage
 from kubesim.apiserver.watcher import Change, Watcher
 from kubesim.etcd.client import EtcdClient, Watch
@@ -271,7 +271,8 @@ class WatchCache:
         previous = self.state.get(key)
         deleted = event.type is EventType.DELETE
         self.revision = event.kv.mod_revision
-        if self.corrupt and self.corrupt.pop(key, None) and deleted and previous is None:
+        was_corrupt = self.corrupt.pop(key, None) is not None
+        if was_corrupt and deleted and previous is None:
             return  # No watcher has seen an object with this key.
         try:
             stored = self.storage.observe(key, event.kv, previous, deleted=deleted)

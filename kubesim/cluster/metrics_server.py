@@ -26,10 +26,10 @@ from kubesim.api.extension import (
     POD_METRICS,
 )
 from kubesim.api.resources import NODES, PODS, Resource
+from kubesim.api.selection import SelectionPredicate
 from kubesim.api.selectors import parse_label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import KubeletCall, KubeletError, Request, Response
-from kubesim.apiserver.selection import SelectionPredicate
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer, Informers
 from kubesim.client.pod_groups import PodGroups

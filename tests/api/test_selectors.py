@@ -6,6 +6,7 @@ from hypothesis import strategies as st
 
 from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import PODS
+from kubesim.api.selection import SelectionPredicate
 from kubesim.api.selectors import (
     EVERYTHING,
     NOTHING,
@@ -19,7 +20,6 @@ from kubesim.api.selectors import (
 )
 from kubesim.api.views import LabelSelector, LabelSelectorRequirement, NodeSelectorRequirement
 from kubesim.api.wire import Options
-from kubesim.apiserver.selection import SelectionPredicate
 
 WEB = {"app": "web", "tier": "front", "size": "5"}
 

@@ -6,9 +6,9 @@ from hypothesis import strategies as st
 
 from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import DEPLOYMENTS, EVENTS, JOBS, NODES, PODS, Resource
+from kubesim.api.selection import SelectionPredicate, parse_field_selector
 from kubesim.api.wire import Options
 from kubesim.apiserver.kinds.batch.job import JobStrategy
-from kubesim.apiserver.selection import SelectionPredicate, parse_field_selector
 
 POD = {"metadata": {"name": "web", "namespace": "a"}, "spec": {"nodeName": "n1"}, "status": {"phase": "Running"}}
 

@@ -24,6 +24,7 @@ from kubesim.api.errors import (
     NotFoundError,
 )
 from kubesim.api.resources import Resource
+from kubesim.api.selection import Matches, SelectionPredicate
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response, WatchEvent, WatchStream
 from kubesim.apiserver.access import CustomVersions, RequestContext
@@ -37,8 +38,6 @@ from kubesim.apiserver.registry.delete import delete
 from kubesim.apiserver.registry.get import EXACT, list_objects, parse_resource_version
 from kubesim.apiserver.registry.registry import CustomKind, Handler, Registry
 from kubesim.apiserver.registry.watch import watch
-from kubesim.apiserver.selection import SelectionPredicate
-from kubesim.apiserver.watcher import Matches
 from kubesim.etcd.client import EtcdClient
 
 WEBHOOK = "Webhook"

@@ -18,6 +18,7 @@ from collections.abc import Sequence
 
 from kubesim.api.errors import ApiError, BadRequestError, ExpiredError, ServerTimeoutError, invalid, not_found
 from kubesim.api.resources import Resource
+from kubesim.api.selection import SelectionPredicate
 from kubesim.api.stored import Stored
 from kubesim.api.validation.field import forbidden, not_supported
 from kubesim.api.wire import Options, Response
@@ -27,7 +28,6 @@ from kubesim.apiserver.registry.continue_token import (
     encode_continue,
 )
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.selection import SelectionPredicate
 from kubesim.apiserver.storage import CorruptObjectError
 from kubesim.etcd.errors import CompactedError, FutureRevisionError
 from kubesim.sim import next_turn

@@ -16,6 +16,7 @@ from typing import overload
 
 from kubesim.api.errors import ApiError, ExpiredError, invalid
 from kubesim.api.resources import LEASES, NODES
+from kubesim.api.selection import SelectionPredicate
 from kubesim.api.stored import Stored
 from kubesim.api.validation.field import forbidden, not_supported
 from kubesim.api.wire import ADDED, DELETED, MODIFIED, Options, WatchEvent
@@ -29,7 +30,6 @@ from kubesim.apiserver.registry.get import (
     wait_until_fresh,
 )
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.selection import SelectionPredicate
 from kubesim.apiserver.storage import CorruptObjectError, Storage, at_revision
 from kubesim.apiserver.watch_cache import requesting_progress
 from kubesim.apiserver.watcher import Change, Watcher

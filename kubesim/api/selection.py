@@ -21,7 +21,6 @@ from kubesim.api.resources import METADATA_FIELDS, Resource
 from kubesim.api.selectors import Selector, parse_label_selector
 from kubesim.api.stored import Object
 from kubesim.api.wire import Options
-from kubesim.apiserver.watcher import Matches
 
 FIELD_NAME, FIELD_NAMESPACE = METADATA_FIELDS
 # The errors for an unsupported field: the first for kinds with additional selectable fields, the second for the rest.
@@ -32,6 +31,7 @@ _UNKNOWN_SELECTOR = f'{{quoted}} is not a known field selector: only "{FIELD_NAM
 _ABSENT = {"spec.unschedulable": "false", "spec.hostNetwork": "false", "status.replicas": "0"}
 
 FieldRequirement = tuple[str, str, str]
+Matches = Callable[[Object], bool]
 
 
 class SelectionPredicate:
