@@ -6,7 +6,8 @@ cause of Multi-Attach errors. A StorageClass with the parameter `zonal: "true"` 
 ReadWriteOnce volume in one zone.
 
 Upstream: github.com/kubernetes-csi/{external-provisioner,external-attacher,external-resizer,node-driver-registrar}.
-Left out: the driver's Pods, snapshots, and node expansion (the file system grows with the disk).
+Left out: the driver's Pods, snapshots, and node expansion (the file system grows with the disk). A Released volume is
+deleted even if it is still attached, where a real provisioner waits for the detach.
 """
 
 from __future__ import annotations
@@ -31,6 +32,7 @@ from kubesim.api.volume_match import annotations_of, size
 from kubesim.client.client import Client
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.volume.expand_controller import RESIZER, is_growing
+from kubesim.controllers.volume.in_tree_plugins import provisioning_error
 from kubesim.sim import Simulation
 
 DRIVER = "disk.csi.kubesim.dev"
@@ -82,7 +84,7 @@ def make_program(sim: Simulation, client: Client, trust: Trust, *, replaces_othe
 
 def is_foreign(provisioner: str) -> bool:
     """Whether a StorageClass needs a provisioner that no addon simulates, such as ebs.csi.aws.com."""
-    return provisioner not in (DRIVER, host_path.PROVISIONER, "kubernetes.io/no-provisioner")
+    return provisioner not in (DRIVER, host_path.PROVISIONER) and not provisioning_error(provisioner)
 
 
 def disk_of(claim: Object) -> Object:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from kubesim.addons import Addons
-from kubesim.addons.network_disk import DRIVER
+from kubesim.addons.network_disk import DRIVER, is_foreign
 from kubesim.api.errors import ApiError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import (
@@ -372,3 +372,9 @@ async def test_a_waiting_pvc_is_provisioned_when_its_storage_class_is_recreated(
     await enabled(cluster, "storage-provisioner")
     await enabled(cluster, "default-storageclass")
     assert await cluster.kubectl("get pvc -o jsonpath={..phase}") == "Bound"
+
+
+def test_the_driver_replaces_no_provisioner_that_kubernetes_has_removed() -> None:
+    assert is_foreign("kubernetes.io/aws-ebs")
+    assert not is_foreign("kubernetes.io/glusterfs")
+    assert not is_foreign("kubernetes.io/no-provisioner")

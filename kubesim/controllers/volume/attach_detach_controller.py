@@ -241,7 +241,8 @@ class AttachDetachController(Controller):
         if blocked:
             self._multi_attach_reported[volume.name] = blocked
         users = [pod for name in sorted(desired) if name not in blocked for pod in desired[name]]
-        for pod in (pod for name in blocked if name not in reported for pod in desired[name]):
+        newly_blocked = [pod for name in blocked if name not in reported for pod in desired[name]]
+        for pod in newly_blocked:
             self.recorder.event(pod, "Warning", "FailedAttachVolume", multi_attach_message(volume.name, pod, users))
 
     async def _update_volumes_attached(self, node_name: str, *, add: str = "", remove: str = "") -> None:
