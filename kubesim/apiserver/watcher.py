@@ -15,14 +15,13 @@ import asyncio
 from collections.abc import Callable, Sequence
 
 from kubesim.api.errors import ApiError
+from kubesim.api.selection import Matches
 from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED, DELETED, MODIFIED, Receive, WatchEvent
 from kubesim.apiserver.storage import at_revision
 from kubesim.sim import Handover, SimLoop
 
 BUFFER_EVENTS_MAX = 20_000
-
-from kubesim.api.selection import Matches
 
 
 class Change:
