@@ -87,17 +87,24 @@ class Admission:
                 reason, message = insufficient_resource(name, count, used, capacity)
                 decision = OUT_OF_RESOURCE(node=self._name, **shortage_values(name, count, used, capacity))
                 return Rejection(reason, f"{REJECTED}{message}", decision)
-        if (failed := self._failed_predicate(pod)) is not None:
+        return self._admit_by_predicates(pod, host_ports(pod.spec))
+
+    def readmit(self, pod: PodState) -> Rejection | None:
+        """Admits a Running Pod after a kubelet restart, unless the node's labels or taints now exclude it."""
+        return self._admit_by_predicates(pod, new_ports=())
+
+    def _admit_by_predicates(self, pod: PodState, new_ports: Sequence[HostPort]) -> Rejection | None:
+        if (failed := self._failed_predicate(pod, new_ports)) is not None:
             return failed._replace(message=f"{REJECTED}Predicate {failed.reason} failed: {failed.message}")
         self.reserve(pod)
         return None
 
-    def _failed_predicate(self, pod: PodState) -> Rejection | None:
+    def _failed_predicate(self, pod: PodState, new_ports: Sequence[HostPort]) -> Rejection | None:
         """The first predicate that the Pod fails, if any."""
         if not self.matches_node(pod.spec):
             message = "node(s) didn't match Pod's node affinity/selector"
             return Rejection("NodeAffinity", message, NODE_AFFINITY(node=self._name))
-        for port in host_ports(pod.spec):
+        for port in new_ports:
             for other in self._reserved:
                 if any(ports_conflict(port, taken) for taken in host_ports(other.spec)):
                     message = "node(s) didn't have free ports for the requested pod ports"

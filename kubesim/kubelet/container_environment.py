@@ -102,7 +102,7 @@ class ContainerEnvironments:
         files = await self._with_mounts(files, pod, status, spec)
         known = self._runtime.image_config(spec.image)
         services = await self._objects.services(pod)
-        links = service_links(services if obj["spec"].get("enableServiceLinks", True) else [], started_at)
+        links = self._service_links(pod, spec.name, started_at, services)
         if variables is None:
             declared = await self.make_environment_variables(pod, status, spec, strict=False)
             variables = self.with_runtime_variables(pod, spec, declared)
@@ -138,6 +138,17 @@ class ContainerEnvironments:
             resolver=resolver_of(obj),
             programs=self._programs(paths),
         )
+
+    def _service_links(self, pod: Stored, name: str, started_at: str, services: Iterable[Object]) -> dict[str, str]:
+        """A container's Service variables. Once computed, they stay even if their Service is changed or deleted."""
+        links = service_links(services if pod.object["spec"].get("enableServiceLinks", True) else [], started_at)
+        known = self._objects.of(pod).service_links
+        previous_start, previous_links = known.get(name, ("", {}))
+        if previous_start == started_at:
+            links |= previous_links
+        if started_at:
+            known[name] = (started_at, links)
+        return links
 
     async def _with_mounts(
         self, files: dict[str, File], pod: Stored, status: Object, spec: ContainerSpec

@@ -220,6 +220,7 @@ class Kubelet:
                 on_add=partial(self._add_pod, pods), on_update=self._update_pod, on_delete=self._remove_pod
             )
             await pods.wait_synced()
+            self.runtime.is_resuming = False
             self._reporter.knows_volumes = True
             self._workers.retry_deferred_resizes()
             self._sim.network.attach(f"kubelet/{name}", name, self._server.handle)
@@ -250,7 +251,7 @@ class Kubelet:
         elif pods.synced and not self._admission.matches_node(stored.view(Pod).spec):
             self._tasks.spawn(self._add_pod_with_current_node(pods, stored), f"admission {stored.key}")
         else:
-            self._workers.add(stored)
+            self._workers.add(stored, is_resuming=self.runtime.is_resuming)
 
     async def _add_pod_with_current_node(self, pods: Informer, stored: Stored) -> None:
         """Reads the Node before admission, because the cache may lack a label that the scheduler has already seen."""
@@ -264,8 +265,10 @@ class Kubelet:
     def _update_pod(self, old: Stored, new: Stored) -> None:
         if self._static.is_mirror_pod(new):
             self._static.handle_mirror_update(new)
-        else:
-            self._workers.update(old, new)
+            return
+        self._workers.update(old, new)
+        if _differs_semantically(old, new) and (pod := self.pods.get(new.uid)) and not pod.deleting:
+            self._tasks.spawn(self._volumes.remount(pod), f"remount {new.key}")
 
     def _remove_pod(self, stored: Stored) -> None:
         if self._static.is_mirror_pod(stored):
@@ -304,3 +307,14 @@ class Kubelet:
         with suppress(TimeoutError):
             async with asyncio.timeout(SHUTDOWN_SECONDS):
                 await self._recorder.flush()
+
+
+def _differs_semantically(old: Stored, new: Stored) -> bool:
+    """Whether an update changed a Pod's spec, labels or annotations."""
+    before = old.object["metadata"]
+    after = new.object["metadata"]
+    return bool(
+        before.get("generation") != after.get("generation")
+        or before.get("labels") != after.get("labels")
+        or before.get("annotations") != after.get("annotations")
+    )

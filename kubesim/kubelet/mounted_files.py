@@ -1,8 +1,8 @@
 """Tracks which version of a ConfigMap, Secret or token is visible in a Pod's volume.
 
-The kubelet syncs each Pod once a minute, and changes reach the files only then. A file mounted with `subPath` keeps the
-content that it had when its container was created. kubesim writes nothing in advance: on each read it works out what
-the last sync would have written, from the time of the object's last change.
+The kubelet syncs each Pod once a minute and when the Pod is updated. Changes reach the files only then. A file mounted
+with `subPath` keeps the content that it had when its container was created. kubesim has no timer for the periodic sync:
+on each read it works out what the last sync would have written, from the time of the object's last change.
 
 Upstream: pkg/kubelet/util/manager and pkg/kubelet/token. Left out: the jitter of up to 30 s. A real kubelet also
 keeps the old files if a key in `items` is removed, or if it restarts after the object was deleted.
@@ -28,14 +28,14 @@ class MountedFiles:
 
     def __init__(self, clock: Clock, sub_path_data: SubPathData) -> None:
         self._clock = clock
-        self._known: dict[Key, tuple[Values, float]] = {}  # The current data, and the time of the first mount.
+        self._known: dict[Key, tuple[Values, float]] = {}  # The current data, and the time of its sync.
         self._kept = sub_path_data
         # By Pod UID, then by audience and lifetime: a token, and the time at which it is replaced.
         self._tokens: dict[str, dict[tuple[str, int], tuple[bytes, float]]] = {}
 
-    def record_initial(self, key: Key, values: Values) -> None:
-        """Records that an object's files were written for the first time, now."""
-        self._known.setdefault(key, (values, self._clock.now()))
+    def record_sync(self, key: Key, values: Values) -> None:
+        """Records that an object's files were written now."""
+        self._known[key] = (values, self._clock.now())
 
     def keep(self, pod_uid: str, container: str) -> None:
         """Freezes the data that a new container sees through `subPath` mounts."""
@@ -48,15 +48,15 @@ class MountedFiles:
         found = self._known.get(key)
         if found is None:
             return values
-        old, mounted = found
+        old, synced = found
         if sub_path_user:
             return self._kept.setdefault((key[0], sub_path_user), {}).setdefault(key, old)
         if obj is None:
             return old
-        since_sync = (self._clock.now() - mounted) % SYNC_SECONDS
-        if self._clock.now() - mounted < SYNC_SECONDS or changed_seconds_ago(self._clock, obj) < since_sync:
+        since_sync = (self._clock.now() - synced) % SYNC_SECONDS
+        if self._clock.now() - synced < SYNC_SECONDS or changed_seconds_ago(self._clock, obj) < since_sync:
             return old
-        self._known[key] = (values, mounted)
+        self._known[key] = (values, self._clock.now() - since_sync)
         return values
 
     def remove(self, key: Key) -> None:
@@ -84,7 +84,7 @@ class MountedFiles:
 
 
 def changed_seconds_ago(clock: Clock, obj: Object) -> float:
-    """Seconds since an object was last changed."""
+    """Seconds since an object was last changed. Removing a key leaves no timestamp, so it does not count."""
     metadata = obj["metadata"]
     dates = [each["time"] for each in metadata.get("managedFields") or () if each.get("time")]
     return min((clock.since(date) for date in (*dates, metadata["creationTimestamp"])), default=0.0)

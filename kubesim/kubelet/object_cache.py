@@ -26,6 +26,7 @@ class PodObjects(msgspec.Struct):
 
     responses: dict[tuple[str, str], Response] = {}  # By kind and name.
     persistent_volumes: dict[str, Object] = {}  # By the name of the Pod's volume, once it is mounted.
+    service_links: dict[str, tuple[str, dict[str, str]]] = {}  # By container: its start time and Service variables.
 
 
 class ObjectCache:

@@ -50,17 +50,20 @@ class PodWorkers:
 
     # -- events that trigger a sync --------------------------------------------------------------------
 
-    def add(self, stored: Stored, *, is_static: bool = False) -> PodState:
+    def add(self, stored: Stored, *, is_static: bool = False, is_resuming: bool = False) -> PodState:
         """Adds a Pod that was just bound to this node, or that a restarted kubelet finds there."""
         clock = self._sim.clock
         pod = self.pods[stored.uid] = new_pod_state(stored, clock.now_ns(), clock.timestamp())
         pod.is_static = is_static
         self._resizer.restore_allocation(pod)
         self._syncer.statuses.track(pod)
-        if pod.status.get("phase") in TERMINAL:
+        phase = pod.status.get("phase")
+        if phase in TERMINAL:
             pod.stage = Stage.TERMINATING  # The Pod is terminal, but may still need cleanup.
-        elif pod.deleting or pod.status.get("phase") == "Running":
+        elif pod.deleting or (is_resuming and phase == "Running"):
             self._admission.reserve(pod)
+        elif phase == "Running":
+            pod.rejection = self._admission.readmit(pod)
         else:
             pod.rejection = self._admit_handlers(pod) or self._admission.admit(pod)
         for container in self._syncer.running(pod):

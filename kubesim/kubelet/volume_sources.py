@@ -2,8 +2,8 @@
 
 All nodes have the same host paths, apart from those that were created on a node.
 
-Upstream: pkg/volume/{configmap,secret,projected,hostpath}. Left out: failing CSI drivers, block devices, huge pages,
-and the checks of a PersistentVolume's `claimRef` and of an ephemeral volume's owner.
+Upstream: pkg/volume/{configmap,secret,projected,hostpath,local}. Left out: failing CSI drivers, block devices, huge
+pages, and the checks of a PersistentVolume's `claimRef` and of an ephemeral volume's owner.
 """
 
 from __future__ import annotations
@@ -143,7 +143,7 @@ class VolumeSources:
             found = (await self._client.get(resource, name, pod.namespace)).object
         except NotFoundError:
             if source.get("optional"):
-                self._files.record_initial((pod.uid, resource.kind, name), {})
+                self._files.record_sync((pod.uid, resource.kind, name), {})
                 return
             raise MountError(f'{kind} "{name}" not found', [subject]) from None
         except (ApiError, TransportError) as error:
@@ -152,7 +152,7 @@ class VolumeSources:
         for item in source.get("items") or ():
             if item["key"] not in keys and not source.get("optional"):
                 raise MountError(f"{MISSING_KEY[resource.kind]}: {item['key']}", [subject])
-        self._files.record_initial((pod.uid, resource.kind, name), entries(resource, found))
+        self._files.record_sync((pod.uid, resource.kind, name), entries(resource, found))
 
     async def _projected(self, pod: Stored, projected: Spec) -> None:
         errors: list[str] = []
@@ -225,6 +225,12 @@ class VolumeSources:
                 raise MountError("no matching NodeSelectorTerms", step="NodeAffinity check", volume=name)
         if error := self._host_path_error(pod, volume["spec"].get("hostPath") or {}):
             raise MountError(error, volume=name)
+        if (local := volume["spec"].get("local")) and not self._runtime.assumes_healthy:
+            path = f"/{clean_path(local['path'])}"
+            if not path.startswith("/dev/") and not self._path_type(pod, path):  # Every device is assumed to exist.
+                raise MountError(
+                    f'path "{local["path"]}" does not exist', step="NewMounter initialization", volume=name
+                )
 
     async def _require_attached(self, volume: Object) -> str:
         """The name under which a PersistentVolume is attached, or "" if it needs no attach."""

@@ -23,6 +23,7 @@ from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
 from kubesim.kubelet.volume_files import claim_name
 from kubesim.kubelet.volume_sources import (
+    TOKEN_VOLUME,
     ClaimError,
     MountError,
     VolumeSources,
@@ -91,8 +92,7 @@ class VolumeManager:
         try:
             known.mounted[name] = await self._sources.set_up(pod.stored, volume)
         except MountError as error:
-            message = f'MountVolume.{error.step} failed for volume "{error.volume or name}" : {error}'
-            self._events.warning(pod, "", "FailedMount", message)
+            self._report_failure(pod, name, error)
             backoff_ns = retry.backoff_ns
             retry.backoff_ns = min(backoff_ns * 2, RETRY_NS_MAX)
             rule = MISSING_SOURCE if error.sources else MOUNT_FAILED
@@ -119,6 +119,26 @@ class VolumeManager:
         retry.at_ns = self._clock.now_ns() + backoff_ns
         return backoff_ns
 
+    async def remount(self, pod: PodState) -> None:
+        """Refreshes the mounted ConfigMaps and Secrets of an updated Pod. A failure does not affect its containers."""
+        mounted = self._pods.get(pod.uid, PodVolumes()).mounted
+        for volume in pod.stored.object["spec"].get("volumes") or ():
+            name = volume["name"]
+            if name not in mounted or not requires_remount(volume):
+                continue
+            try:
+                await self._sources.set_up(pod.stored, volume)
+            except MountError as error:
+                self._report_failure(pod, name, error)
+            else:
+                trace_read(self._trace, pod, "volume", name, "done")
+        if mounted and pod.uid not in self._pods:  # The Pod has terminated in the meantime.
+            self._sources.forget(pod.uid)
+
+    def _report_failure(self, pod: PodState, name: str, error: MountError) -> None:
+        message = f'MountVolume.{error.step} failed for volume "{error.volume or name}" : {error}'
+        self._events.warning(pod, "", "FailedMount", message)
+
     def _claim_error_message(self, pod: PodState, known: PodVolumes, failed: str, error: str) -> str:
         unmounted = sorted(name for name in used_volumes(pod.spec) if name not in known.mounted)
         return (
@@ -143,6 +163,12 @@ class VolumeManager:
         """Unmounts the volumes of a Pod whose containers have ended."""
         self._pods.pop(pod.uid, None)
         self._sources.forget(pod.uid)
+
+
+def requires_remount(volume: Object) -> bool:
+    """Whether a Pod update refreshes the volume."""
+    has_objects = any(kind in volume for kind in ("configMap", "secret", "projected"))
+    return has_objects and not volume["name"].startswith(TOKEN_VOLUME)
 
 
 def used_volumes(spec: PodSpec) -> set[str]:

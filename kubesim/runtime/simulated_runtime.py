@@ -91,6 +91,7 @@ class SimulatedRuntime(RuntimeService):
         self._streaming = StreamingServer(sim.clock, self, self._sockets)
         self.journal = Journal(sim.clock, node)
         self.sub_path_data: SubPathData = {}  # The kubelet's bind mounts, which outlive its process.
+        self.is_resuming = False  # The cluster was suspended, so the next kubelet does not repeat admission.
         self._resumed: list[Container] = []
 
     # -- probes ---------------------------------------------------------------------------------------

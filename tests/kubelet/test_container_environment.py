@@ -13,7 +13,7 @@ from kubesim.kubelet.downward_api import field_of
 from kubesim.kubelet.env_files import EnvFileError, value_from_file
 from kubesim.runtime.cri import File
 from kubesim.sim import Simulation
-from tests.kubelet.test_volumes import NewWorld, put
+from tests.kubelet.test_volumes import NewWorld, put, shell
 
 
 async def start(world: Any, container: dict[str, Any], **spec: Any) -> Any:
@@ -51,6 +51,20 @@ async def test_the_variables_of_services_are_expanded_but_not_those_of_the_runti
         world, {"args": [text], "env": [{"name": "A", "value": text}]}, enableServiceLinks=has_links
     )
     assert container.environment["A"] == container.spec.args[0] == expanded
+
+
+async def test_a_container_keeps_the_variables_of_a_deleted_service_until_it_restarts(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    put(world, SERVICES, "db", spec={"clusterIP": "10.96.0.20", "ports": [{"port": 80}]})
+    container = await start(world, {"command": ["sleep", "999"]})
+    assert await shell(world, "echo $DB_SERVICE_HOST") == "10.96.0.20"
+    world.api.remove(SERVICES, "default/db")
+    assert await shell(world, "echo $DB_SERVICE_HOST") == "10.96.0.20"
+    world.runtime.kill(container, 137, "Error")
+    await world.run_until(10)
+    assert await shell(world, "echo $DB_SERVICE_HOST") == ""
 
 
 def test_a_reference_extends_to_the_next_closing_parenthesis() -> None:

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from typing import Any
 
 import msgspec
 
 from kubesim.api.errors import ServiceUnavailableError, TransportError
-from kubesim.api.resources import PODS
+from kubesim.api.resources import NODES, PODS
 from kubesim.kubelet import HOLLOW
 from kubesim.kubelet.sync_rules import POD_WAIT_ENDED
+from kubesim.serve.checkpoint.nodes import load_node, save_node
 from kubesim.sim import Simulation
 
 NewWorld = Callable[..., Any]
@@ -27,6 +29,42 @@ async def test_containers_outlive_their_kubelet(sim: Simulation, new_world: NewW
     await world.run_until(200)
     assert world.status() == before
     assert world.reasons().count("Started") == 1
+
+
+async def test_a_restarted_kubelet_rejects_a_running_pod_that_no_longer_matches_the_node(cluster) -> None:
+    await cluster.kubectl.run("label node node-1 ssd=yes gpu=yes")
+    for name in ("ssd", "gpu"):
+        overrides = json.dumps({"spec": {"nodeSelector": {name: "yes"}}})
+        await cluster.kubectl.run(f"run {name} --image=nginx --overrides='{overrides}'")
+    await cluster.run_for(30)
+    await cluster.kubectl.run("label node node-1 ssd-")
+    await cluster.run_for(5)
+    assert (await cluster.client.get(PODS, "ssd", "default")).object["status"]["phase"] == "Running"
+    cluster.faults.crash("kubelet/node-1")
+    cluster.faults.restart("kubelet/node-1")
+    await cluster.run_for(10)
+    rejected = await cluster.client.get(PODS, "ssd", "default")
+    assert (rejected.object["status"]["phase"], rejected.object["status"].get("reason")) == ("Failed", "NodeAffinity")
+    assert rejected.uid not in cluster.runtimes["node-1"].pods()
+    assert (await cluster.client.get(PODS, "gpu", "default")).object["status"]["phase"] == "Running"
+
+
+async def test_resuming_a_suspended_node_does_not_repeat_admission(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.bind()
+    await world.run_until(10)
+    world.api.put(NODES, {**world.node_object(), "spec": {"taints": [{"key": "a", "effect": "NoExecute"}]}})
+    await world.crash_kubelet()
+    saved = save_node(world.runtime, suspends=True)
+    world.runtime = new_world(sim, start=False).runtime
+    load_node(world.runtime, saved, 0)
+    world.start()
+    await world.run_until(20)
+    assert world.status()["phase"] == "Running"
+    await world.crash_kubelet()
+    world.start()
+    await world.run_until(30)
+    assert world.status()["reason"] == "TaintToleration"
 
 
 async def test_an_exit_while_the_kubelet_is_down_is_detected_after_its_restart(

@@ -168,6 +168,55 @@ async def test_a_config_map_change_reaches_the_mounted_files_at_the_next_sync(
     assert await cat(world, "/etc/one") == "new"
 
 
+@pytest.mark.parametrize(
+    ("change", "content"),
+    [
+        ({"metadata": {"annotations": {"a": "b"}}}, "new"),
+        ({"metadata": {"labels": {"a": "b"}}}, "new"),
+        ({"metadata": {"finalizers": ["example.com/a"]}}, "old"),
+    ],
+)
+async def test_a_pod_update_refreshes_its_volumes(
+    sim: Simulation, new_world: NewWorld, change: dict[str, Any], content: str
+) -> None:
+    world = new_world(sim)
+    put(world, CONFIG_MAPS, "settings", data={"a": "old"})
+    both = [{"name": "v", "mountPath": "/etc/v"}, {"name": "v", "mountPath": "/etc/one", "subPath": "a"}]
+    containers = [{"name": "c", "image": "nginx:1.27", "volumeMounts": both}]
+    world.bind(containers=containers, volumes=[{"name": "v", "configMap": {"name": "settings"}}])
+    await world.run_until(10)
+    put(world, CONFIG_MAPS, "settings", data={"a": "new"})
+    world.patch(**change)
+    await world.run_until(11)
+    assert await cat(world, "/etc/v/a") == content
+    assert await cat(world, "/etc/one") == "old"
+
+
+async def test_a_failed_refresh_is_reported_and_keeps_the_files(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    put(world, SECRETS, "db", data={"a": "b2xk"})
+    bind(world, {"secret": {"secretName": "db"}})
+    await world.run_until(10)
+    world.api.remove(SECRETS, "default/db")
+    world.patch(metadata={"annotations": {"a": "b"}})
+    await world.run_until(11)
+    assert failures(world) == [(10.0, 'MountVolume.SetUp failed for volume "v" : secret "db" not found')]
+    assert await cat(world, "/etc/v/a") == "old"
+
+
+async def test_a_file_that_was_read_outlasts_its_key_until_the_next_sync(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    put(world, CONFIG_MAPS, "settings", data={"a": "old"})
+    bind(world, {"configMap": {"name": "settings"}})
+    await world.run_until(70)
+    assert await cat(world, "/etc/v/a") == "old"
+    world.api.put(CONFIG_MAPS, {**world.api.objects["configmaps", "default/settings"].object, "data": {}})
+    await world.run_until(119)
+    assert await cat(world, "/etc/v/a") == "old"
+    await world.run_until(121)
+    assert not await cat(world, "/etc/v/a")
+
+
 async def test_deleting_an_optional_config_map_empties_its_volume(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     put(world, CONFIG_MAPS, "settings", data={"a": "old"})
@@ -365,6 +414,23 @@ async def test_a_persistent_volume_must_fit_the_node_and_the_mount(
     await world.run_until(2)
     assert world.status()["phase"] == ("Pending" if error else "Running")
     assert {message.endswith(error) for _, message in failures(world)} == ({True} if error else set())
+
+
+@pytest.mark.parametrize(("host_path", "command"), [("/mnt", ["mkdir", "/etc/v/ssd"]), ("/mnt/ssd", ["true"])])
+async def test_a_local_volume_waits_for_its_directory(
+    sim: Simulation, new_world: NewWorld, host_path: str, command: list[str]
+) -> None:
+    world = new_world(sim)
+    put_claim(world, local={"path": "/mnt/ssd"})
+    bind(world, {"persistentVolumeClaim": {"claimName": "data"}})
+    await world.run_until(2)
+    assert world.status()["phase"] == "Pending"
+    message = 'MountVolume.NewMounter initialization failed for volume "pv" : path "/mnt/ssd" does not exist'
+    assert failures(world)[0] == (0.0, message)
+    volumes = [{"name": "v", "hostPath": {"path": host_path}}]
+    world.bind("setup", [{**mounting()[0], "command": command}], volumes=volumes, restartPolicy="Never")
+    await world.run_until(10)
+    assert world.status()["phase"] == "Running"
 
 
 async def test_a_volume_that_needs_no_attach_is_not_reported_in_use(sim: Simulation, new_world: NewWorld) -> None:

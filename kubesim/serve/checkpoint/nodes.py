@@ -107,6 +107,7 @@ def load_node(runtime: ContainerRuntime, saved: SavedNode, shift_ns: int) -> Non
     runtime.update_pod_cidr(saved.pod_cidr)
     runtime.sub_path_data.update({key: dict(data) for key, data in saved.sub_path_data.items()})
     runtime.boot_id = saved.boot_id or runtime.boot_id
+    runtime.is_resuming = bool(saved.boot_id)
     for uid, pod in saved.pods.items():
         runtime.add_stored_pod(uid, _load_pod(pod, shift_ns))
         for container in runtime.pod_status(uid).containers:
