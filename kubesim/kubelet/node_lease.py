@@ -7,8 +7,8 @@ Renewals are the most frequent write in an idle cluster. Each is a single PUT of
 `renewTime`; the Lease is read again only after an error.
 
 Upstream: k8s.io/component-helpers/apimachinery/lease/controller.go. It draws the jitter for every renewal;
-here a kubelet draws it once, so that idle time can be skipped. After five failed updates, upstream retries with a
-backoff of up to 7 s; here the next heartbeat tries again.
+here a kubelet draws it once, so that idle time can be skipped. If the Lease can be read but not updated, upstream waits
+for the next heartbeat; here the backoff continues.
 """
 
 from __future__ import annotations
@@ -61,11 +61,10 @@ class NodeLease:
     async def _send_heartbeat(self) -> None:
         """Renews the Lease. A renewal that succeeds leaves the cluster idle; one that fails counts as activity."""
         with as_heartbeat():
-            if not await self._sync():
-                self._loop.idle.note_activity()
+            await self._sync()
 
-    async def _sync(self) -> bool:
-        """Sends one heartbeat, and returns whether that succeeded. Fetches or creates the Lease if none is cached."""
+    async def _sync(self) -> None:
+        """Sends one heartbeat, with a backoff after five failures. Fetches or creates the Lease if none is cached."""
         for _ in range(UPDATE_TRIES_MAX):
             lease = self._lease
             if lease is None:
@@ -78,11 +77,10 @@ class NodeLease:
             except (ApiError, TransportError):
                 self._lease = await self._refresh(lease)
             else:
-                return True
+                return
         if self._lease is not None:
-            return False
+            self._loop.idle.note_activity()
         await self._backoff_ensure_lease()
-        return True
 
     async def _refresh(self, cached: Stored) -> Stored | None:
         """Reads the Lease again. Returns None if it was deleted, which an update reports as a conflict of UIDs."""

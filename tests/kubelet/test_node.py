@@ -139,6 +139,16 @@ async def test_the_lease_survives_conflicts_errors_and_deletion(sim: Simulation,
     assert renewed > "2024-01-13T09:02:00"
 
 
+async def test_a_failed_lease_renewal_is_retried_with_backoff(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    await world.run_until(30)
+    world.api.failing = lambda _: ServiceUnavailableError("down")
+    await world.run_until(70)
+    times = sorted({second for second, request in world.api.requests if request.resource is LEASES and second > 30})
+    gaps = [round(later - earlier, 1) for earlier, later in itertools.pairwise(times)]
+    assert gaps[:8] == [0.2, 0.4, 0.8, 1.6, 3.2, 6.4, 7, 7]
+
+
 async def test_a_deleted_node_gets_no_lease_until_it_is_created_again(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     await world.run_until(30)
