@@ -35,6 +35,7 @@ _OVERLOAD_ERRORS = {
 }
 # An expression can afford two authorization checks.
 _FIXED_COSTS = {"check": 350_000, "size": 1, "_[_]": 1, "_[?_]": 1}
+_SIZED = (str, bytes, list, tuple)
 # These functions are charged for every pair of items.
 _PAIR_COSTS = {
     "sets.contains": 1, "sets.intersects": 1, "sets.equivalent": 2, "distinct": 2, "sort": 2,
@@ -206,7 +207,11 @@ def _call_cost(name: str, values: list[Any]) -> int:
         return _FIXED_COSTS[name]
     if name in _PAIR_COSTS and all(isinstance(value, list) for value in values):
         return 1 + _PAIR_COSTS[name] * len(values[0]) * len(values[-1])
-    return 1 + sum(len(value) for value in values if isinstance(value, str | bytes | list | tuple)) // 10
+    size = 0
+    for value in values:
+        if isinstance(value, _SIZED):
+            size += len(value)
+    return 1 + size // 10
 
 
 def _match_append_loop(node: Fold) -> tuple[Node | None, Node] | None:

@@ -40,6 +40,10 @@ class Program:
         declared = {name: unwrap_optional(type_).schema for name, type_ in variables.items()}
         self._schemas = {name: schema for name, schema in declared.items() if schema and name in expression}
 
+    def convert(self, name: str, value: Any) -> Any:
+        """Converts a variable's value ahead of `evaluate`, so that programs with the same schema can share it."""
+        return unstructured_to_value(value, self._schemas.get(name))
+
     def evaluate(self, bindings: Mapping[str, Any], budget: Budget | None = None) -> Any:
         """Returns the value, or raises EvaluationError. One call costs at most COST_MAX; calls can share a budget."""
         if self._schemas:

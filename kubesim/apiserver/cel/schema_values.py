@@ -24,9 +24,11 @@ _UNIT_SECONDS = {
 
 
 def unstructured_to_value(value: Any, schema: Mapping[str, Any] | None) -> Any:
-    """Converts a value. One that has no schema or does not match it is left unchanged."""
-    if not schema or "type" not in schema:
+    """Converts a value. One that is already converted, has no schema or does not match it is left unchanged."""
+    if not schema or "type" not in schema or type(value) is Fields:
         return value
+    if isinstance(value, str):
+        return _parse_format(value, schema["format"]) if "format" in schema else value
     if isinstance(value, Optional):
         return Optional(value.present, unstructured_to_value(value.value, schema))
     if isinstance(value, dict):
@@ -36,8 +38,6 @@ def unstructured_to_value(value: Any, schema: Mapping[str, Any] | None) -> Any:
         if schema.get("x-kubernetes-list-type") in ("set", "map"):
             return KeyedList(items, schema.get("x-kubernetes-list-map-keys") or ())
         return items
-    if isinstance(value, str):
-        return _parse_format(value, schema.get("format", ""))
     if schema["type"] == "number" and type(value) is int:  # JSON does not distinguish 2.0 from 2.
         return float(value)
     return value

@@ -123,6 +123,8 @@ def is_number(value: Any) -> bool:
 
 def equal(left: Any, right: Any) -> bool:
     """`==`: values of different kinds differ, but numbers compare by value."""
+    if type(left) is str:  # The most common case.
+        return type(right) is str and left == right
     if isinstance(left, list | tuple):
         if not isinstance(right, list | tuple) or len(left) != len(right):
             return False

@@ -88,9 +88,10 @@ class Rules:
     def _validate(self, change: Change, violations: Violations) -> None:
         if change.value is None:
             return
+        self_value = self._own[0].program.convert("self", change.value) if self._own else None
         for rule in self._own:
             if not violations.is_stopped:
-                evaluate_rule(rule, change, self._schema.get("type", ""), violations)
+                evaluate_rule(rule, change, self_value, self._schema.get("type", ""), violations)
         for rules, child in self._children(change):
             rules._validate(child, violations)
 
@@ -161,13 +162,15 @@ def variables_of(rule: Object, type_: Type) -> dict[str, Type]:
     return {"self": type_, "oldSelf": optional_of(type_) if rule.get("optionalOldSelf") else type_}
 
 
-def evaluate_rule(compiled: CompiledRule, change: Change, type_name: str, violations: Violations) -> None:
+def evaluate_rule(
+    compiled: CompiledRule, change: Change, self_value: Any, type_name: str, violations: Violations
+) -> None:
     """Evaluates one rule for one value whose schema has the type `type_name`, and records a violation."""
     rule = compiled.rule
     old = change.old
     if compiled.is_transition and old is None and not rule.get("optionalOldSelf"):
         return
-    bindings = {"self": change.value, "oldSelf": Optional(old is not None, old) if rule.get("optionalOldSelf") else old}
+    bindings = {"self": self_value, "oldSelf": Optional(old is not None, old) if rule.get("optionalOldSelf") else old}
     message = (rule.get("message") or rule["rule"]).strip()
     budget = violations.budget
     try:

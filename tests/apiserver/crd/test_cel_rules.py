@@ -195,3 +195,10 @@ def test_a_reserved_word_is_a_field_name_with_or_without_escaping(word: str) -> 
     assert violations(schema, {"spec": {word: 1}})[0] == []
     failed = violations(schema, {"spec": {word: 0}})[0]
     assert [text.partition("failed rule: ")[2] for text in failed] == rules
+
+
+def test_a_converted_object_is_not_converted_again() -> None:
+    compiled = compile_cel("self.a > 0", {"self": schema_type(struct(a=INTEGER))})
+    value = compiled.convert("self", {"a": 1})
+    assert compiled.convert("self", value) is value
+    assert compiled.evaluate({"self": value}) is True

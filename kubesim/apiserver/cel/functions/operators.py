@@ -117,6 +117,8 @@ def index(container: Any, key: Any) -> Any:
 
 def optional_index(container: Any, key: Any) -> Optional:
     """`container[?key]` and `container.?key`. Null has no keys, so `has(oldObject.spec)` is false on creation."""
+    if isinstance(container, dict) and isinstance(key, str) and "__" not in key:  # The fast path, as in `index`.
+        return Optional(key in container, container.get(key))
     if isinstance(container, Optional):
         return optional_index(container.value, key) if container.present else container
     if not isinstance(key, str | int | float):
