@@ -11,7 +11,6 @@ Upstream: crypto/x509/x509_vfy.c of OpenSSL, crypto/x509/verify.go of Go. Left o
 
 from __future__ import annotations
 
-import binascii
 from base64 import b64decode
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
@@ -83,7 +82,7 @@ def bundle_of(text: str) -> str:
     """Decodes a base64 `caBundle` to PEM; "" if it is invalid."""
     try:
         return b64decode(text).decode()
-    except (binascii.Error, UnicodeDecodeError):
+    except ValueError:
         return ""
 
 

@@ -11,7 +11,9 @@ from __future__ import annotations
 import re
 from typing import Any
 
+from kubesim.api.certificates import bundle_of
 from kubesim.api.conditions import condition
+from kubesim.api.meta import field
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 
@@ -35,6 +37,15 @@ def storage_version(spec: Object) -> str:
         if version.get("storage"):
             return str(version.get("name") or "")
     return ""
+
+
+def has_invalid_ca_bundle(definition: Object) -> bool:
+    """Whether the conversion webhook has a caBundle without a PEM certificate, such as the placeholder `Cg==`.
+
+    The certificate is not parsed, because the browser version lacks the package `cryptography`.
+    """
+    bundle = field(definition, "spec.conversion.webhook.clientConfig.caBundle")
+    return bool(bundle) and "-----BEGIN CERTIFICATE-----" not in bundle_of(str(bundle))
 
 
 def rows_of(definition: Object) -> tuple[Resource, ...]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from kubesim.api.custom_resources import storage_row
+from kubesim.api.custom_resources import has_invalid_ca_bundle, storage_row
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, Resource
 from kubesim.api.stored import Object
@@ -116,6 +116,8 @@ async def install_crd(cluster: SimCluster, definition: Object) -> None:
     stored = cluster.get(CUSTOM_RESOURCE_DEFINITIONS, definition["metadata"].get("name", ""))
     version = None if stored is None else str(stored.revision)
     body = with_fields(definition, {"resourceVersion": version}, "metadata")
+    if has_invalid_ca_bundle(body):  # No CA injector runs that would replace a placeholder.
+        body = with_fields(body, {"caBundle": None}, "spec", "conversion", "webhook", "clientConfig")
     write = cluster.client.create if stored is None else cluster.client.update
     await write(CUSTOM_RESOURCE_DEFINITIONS, body, options=Options(field_validation="Strict"))
 

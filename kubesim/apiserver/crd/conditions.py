@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from urllib.parse import urlsplit
 
 from kubesim.api.conditions import condition
-from kubesim.api.custom_resources import ESTABLISHED, NAMES_ACCEPTED
+from kubesim.api.custom_resources import ESTABLISHED, NAMES_ACCEPTED, has_invalid_ca_bundle
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
@@ -84,6 +84,9 @@ def _with_established(definition: Object, *, accepted: bool, now: str) -> Object
     old = condition(definition, ESTABLISHED)
     if old.get("status") == "True":
         return definition
+    if accepted and has_invalid_ca_bundle(definition):
+        message = "The conversion webhook CABundle is invalid"
+        return with_condition(definition, ESTABLISHED, "False", "InvalidCABundle", message, now)
     if accepted:
         return with_condition(definition, ESTABLISHED, "False", "Installing", INITIAL_NAMES, now)
     if not old:

@@ -14,7 +14,14 @@ import asyncio
 import copy
 from collections.abc import Callable, Sequence
 
-from kubesim.api.custom_resources import ESTABLISHED, NAMES_ACCEPTED, TERMINATING, is_true, storage_row
+from kubesim.api.custom_resources import (
+    ESTABLISHED,
+    NAMES_ACCEPTED,
+    TERMINATING,
+    has_invalid_ca_bundle,
+    is_true,
+    storage_row,
+)
 from kubesim.api.errors import ApiError, ConflictError, NotFoundError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, Resource
@@ -111,6 +118,8 @@ class CrdController:
         named = with_approval(with_accepted_names(definition, self._others_in_group(definition), now), now)
         if named is not definition:
             await self._write(named)
+        elif has_invalid_ca_bundle(definition):
+            return
         elif is_true(definition, NAMES_ACCEPTED) and not is_true(definition, ESTABLISHED):
             await self._write(mark_established(definition, now))
 

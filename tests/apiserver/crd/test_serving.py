@@ -407,3 +407,18 @@ async def test_an_api_service_reports_what_its_service_lacks(
         await api.patch(ENDPOINT_SLICES, "s", {"ports": [{"name": "https", "port": 443}]})
         seen += [await reason(), api.server.catalogue.is_stale("a.b", "v1")]
         assert seen == ["ServiceNotFound", True, "EndpointsNotFound", "MissingEndpoints", "Passed", False]
+
+
+async def test_an_invalid_ca_bundle_prevents_established(sim: Simulation, boot: Any, definitions: Any) -> None:
+    definition = definitions.make("urns")
+    config = {"service": {"namespace": "default", "name": "convert"}}
+    webhook = {"conversionReviewVersions": ["v1"], "clientConfig": {**config, "caBundle": "Cg=="}}
+    definition["spec"]["conversion"] = {"strategy": "Webhook", "webhook": webhook}
+    async with boot(sim) as api:
+        await api.create(CUSTOM_RESOURCE_DEFINITIONS, definition, namespace="")
+        for bundle, reason in (("Cg==", "InvalidCABundle"), (None, "InitialNamesAccepted")):
+            patch = {"spec": {"conversion": {"webhook": {"clientConfig": {"caBundle": bundle}}}}}
+            await api.patch(CUSTOM_RESOURCE_DEFINITIONS, "urns.example.com", patch, namespace="")
+            await asyncio.sleep(1)
+            found = await api.get(CUSTOM_RESOURCE_DEFINITIONS, "urns.example.com", namespace="")
+            assert condition(found.object, "Established")["reason"] == reason
