@@ -4,7 +4,8 @@ For the `scale` subresource they receive a Scale, not the workload.
 
 Left out: the default grace period in DeleteOptions, and the managedFields of a Scale or an object that is not stored.
 Unlike upstream, mutating admission does not see the client's status in a create, and sees the stored system fields in
-an update that omits them.
+an update that omits them. Validating webhooks see a mutated name in the request and the phase of a new PVC, but no
+unknown fields of a custom resource. A PUT without a required resourceVersion fails before mutating webhooks run.
 Upstream: k8s.io/apiserver/pkg/admission/plugin/{cel/condition.go,webhook/request/admissionreview.go}.
 """
 

@@ -1,6 +1,8 @@
 """API discovery: the groups, versions and resources that the server has, and the verbs of each.
 
 kubectl fetches everything in one request (aggregated discovery); older clients fetch each group version separately.
+Cosmetic differences from upstream, here and in related responses: the order of a CRD's subresources, the 404 text for
+an unknown one, HTML escapes and the type of a Scale's Age in Tables, and empty reporting fields of converted Events.
 Upstream: k8s.io/apiserver/pkg/endpoints/discovery, and .../discovery/aggregated.
 """
 

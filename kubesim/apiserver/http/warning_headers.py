@@ -5,15 +5,17 @@ Upstream: k8s.io/apiserver/pkg/endpoints/filters/warning.go.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 
 TOTAL_CHARACTERS_MAX = 4096
 TRUNCATED_CHARACTERS_MAX = 256
+CONTROL_CHARACTER = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 
 
 def warning_headers(warnings: Iterable[str]) -> Iterator[str]:
     """The value of each header. If the warnings are too long in total, each is truncated and the last are dropped."""
-    texts = list(dict.fromkeys(warnings))
+    texts = [text for text in dict.fromkeys(warnings) if text and not CONTROL_CHARACTER.search(text)]
     if sum(map(len, texts)) > TOTAL_CHARACTERS_MAX:
         texts = [text[:TRUNCATED_CHARACTERS_MAX] for text in texts]
     written = 0
@@ -21,6 +23,5 @@ def warning_headers(warnings: Iterable[str]) -> Iterator[str]:
         if written >= TOTAL_CHARACTERS_MAX:
             return
         written += len(text)
-        clean = "".join(" " if ord(c) < 32 or ord(c) == 127 else c for c in text)
-        escaped = clean.replace("\\", "\\\\").replace('"', '\\"')
+        escaped = text.replace("\\", "\\\\").replace('"', '\\"')
         yield f'299 - "{escaped}"'

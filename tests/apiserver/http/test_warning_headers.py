@@ -14,3 +14,7 @@ def test_warnings_are_truncated_only_if_they_exceed_the_limit_together():
 
 def test_the_warnings_after_the_limit_are_dropped():
     assert lengths(*(f"{number:100}" for number in range(200))) == [100] * 41
+
+
+def test_warnings_that_are_empty_or_have_control_characters_are_dropped():
+    assert lengths("", "a\nb", "a\tb", "valid") == [5]

@@ -1,5 +1,6 @@
 """StatefulSets: Pods with stable ordinals, each with separate PersistentVolumeClaims.
 
+Unlike upstream, a PUT that adds empty annotations to a PVC template does not take ownership of volumeClaimTemplates.
 Upstream: pkg/apis/apps/{v1/defaults.go,validation}, pkg/registry/apps/statefulset, printStatefulSet.
 """
 
