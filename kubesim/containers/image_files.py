@@ -45,6 +45,7 @@ OWN_ACCOUNTS = {
         "user-defined-in-image:x:1000:1000::/home/user-defined-in-image:/bin/sh\n",
         "user-defined-in-image:x:1000:\ngroup-defined-in-image:x:50000:user-defined-in-image\n",
     ),
+    "node": ("node:x:1000:1000::/home/node:/bin/bash\n", "node:x:1000:\n"),
 }
 OWN_FILES = {
     "agnhost": TEST_SERVER,
@@ -74,6 +75,8 @@ def files_of(known: KnownImage | None) -> Mapping[str, File]:
     if known is not None:
         release = OS_RELEASES.get(known.name, OS_RELEASES.get(known.base, release))
         release = release.replace(b"{version}", known.version.encode())
+        if known.name == "node":
+            files["/home/node/"] = DIRECTORY._replace(user=1000, group=1000)
         if known.working_dir != "/":
             files.setdefault(f"{known.working_dir.rstrip('/')}/", DIRECTORY._replace(user=known.user_id))
         files |= {path: _file(path, data) for path, data in _own_files(known).items()}

@@ -132,3 +132,11 @@ async def test_the_exit_code_of_a_script_depends_on_the_variables_of_services(
     put(world, SERVICES, "db", spec={"clusterIP": "10.96.0.20", "ports": [{"port": 80}]})
     await start(world, {"command": ["sh", "-c", f'test -n "{name}"']}, restartPolicy="Never")
     assert world.container()["state"]["terminated"]["exitCode"] == code
+
+
+async def test_the_node_image_has_the_user_node(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    await start(world, {"image": "node:22"}, securityContext={"runAsUser": 1000})
+    await world.run_until(30)
+    assert world.runtime.pod_status(world.pod()["metadata"]["uid"]).latest("c").environment["HOME"] == "/home/node"
+    assert world.pod()["status"]["containerStatuses"][0]["user"]["linux"]["gid"] == 1000
