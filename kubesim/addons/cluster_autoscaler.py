@@ -7,7 +7,7 @@ ConfigMap kube-system/cluster-autoscaler-node-group configures the node group. T
 `kubesim.addons.cluster_autoscaler_simulator`.
 
 Upstream: kubernetes/autoscaler, cluster-autoscaler. Left out: multiple node groups, pricing, GPUs, machines that fail
-to boot, the removal of NotReady nodes, the delays after a failed check or drain.
+to boot, the delays after a failed check or drain.
 """
 
 from __future__ import annotations
@@ -61,6 +61,8 @@ UTILIZATION_MAX = 0.5  # --scale-down-utilization-threshold
 PRIORITY_CUTOFF = -10  # --expendable-pods-priority-cutoff
 GRACE_SECONDS_MAX = 600  # --max-graceful-termination-sec
 DRAIN_SECONDS_MAX = GRACE_SECONDS_MAX + 30
+UNREADY_SECONDS = 1200.0  # --scale-down-unready-time
+LONG_TERMINATING_SECONDS = 30  # PodLongTerminatingExtraThreshold
 REMOVALS_MAX = 10  # --max-scale-down-parallelism
 DEFAULTS = {
     "name": "pool", "min": "0", "max": "5", "cpu": "2", "memory": "4Gi", "pods": "110", "bootTime": "45s",
@@ -268,7 +270,7 @@ class ClusterAutoscaler:
             since = self._unneeded_since.setdefault(name, now)
             await self._taint(name, CANDIDATE)
             size = sum(each not in self._removing for each in self._cloud.machines())
-            decision = self._decide_removal(group, now, since, size)
+            decision = self._decide_removal(node, group, now, since, size)
             if decision.rule is not rules.REMOVE:
                 self._decide(node, decision)
                 continue
@@ -289,17 +291,18 @@ class ClusterAutoscaler:
     def _needs_drain(self, name: str) -> bool:
         return bool(pods_to_move(self._pods_of(name)))
 
-    def _decide_removal(self, group: NodeGroup, now: float, unneeded_since: float, size: int) -> Decision:
+    def _decide_removal(self, node: Stored, group: NodeGroup, now: float, unneeded_since: float, size: int) -> Decision:
         """Decides whether an unneeded node can be removed in this scan."""
         if size <= group.size_min:
             return rules.MIN_SIZE(size_min=group.size_min)
-        left = group.unneeded_seconds - (now - unneeded_since)
+        unneeded_seconds = group.unneeded_seconds if is_ready(node.object) else UNREADY_SECONDS
+        left = unneeded_seconds - (now - unneeded_since)
         if self._last_added is not None:
             left = max(left, group.delay_after_add_seconds - (now - self._last_added))
         if left <= 0:
-            return rules.REMOVE(unneeded_seconds=group.unneeded_seconds)
+            return rules.REMOVE(unneeded_seconds=unneeded_seconds)
         return rules.UNNEEDED(
-            unneeded_seconds=group.unneeded_seconds,
+            unneeded_seconds=unneeded_seconds,
             delay_seconds=group.delay_after_add_seconds,
             wait_seconds=max(1, math.ceil(round(left / SCAN_SECONDS, 6))) * SCAN_SECONDS,
         )
@@ -307,7 +310,7 @@ class ClusterAutoscaler:
     def _reason_to_keep(self, node: Stored) -> Decision | None:
         """Returns why a node is needed, or None if it is unneeded."""
         is_disabled = node.metadata.annotations.get(SCALE_DOWN_DISABLED) == "true"
-        if is_disabled or node.name in self._upcoming or not is_ready(node.object):
+        if is_disabled or node.name in self._upcoming:
             return rules.NOT_CONSIDERED()
         pods = self._pods_of(node.name)
         requested = max(utilization(node, pods).values())
@@ -327,9 +330,19 @@ class ClusterAutoscaler:
         alive = [
             pod
             for pod in self._pods.by_index(NODE_INDEX, node)
-            if field(pod.object, "status.phase") not in ("Succeeded", "Failed") and not is_expendable(pod)
+            if field(pod.object, "status.phase") not in ("Succeeded", "Failed")
+            and not is_expendable(pod)
+            and not self._is_long_terminating(pod)
         ]
         return sorted(alive, key=lambda pod: pod.key)
+
+    def _is_long_terminating(self, pod: Stored) -> bool:
+        """Whether a deleted Pod should have terminated by now. On a failed node, it never does."""
+        deleted_at = pod.object["metadata"].get("deletionTimestamp")
+        if deleted_at is None:
+            return False
+        grace_seconds: int = pod.object["spec"]["terminationGracePeriodSeconds"]
+        return self._sim.clock.since(deleted_at) > grace_seconds + LONG_TERMINATING_SECONDS
 
     async def _remove(self, node: Stored, scope: DecisionScope) -> None:
         """Taints and drains a node, and deletes its machine."""

@@ -52,8 +52,8 @@ NOT_PENDING = Rule(
 NOT_CONSIDERED = Rule(
     "cluster-autoscaler.scale-down.not-considered",
     Effect.SETTLED,
-    brief="the node stays, because it is not Ready or its scale-down is disabled",
-    text="The cluster-autoscaler does not consider Node {name} for removal, because it is not Ready or has the "
+    brief="the node stays, because it is starting or its scale-down is disabled",
+    text="The cluster-autoscaler does not consider Node {name} for removal, because it is starting or has the "
     "annotation cluster-autoscaler.kubernetes.io/scale-down-disabled.",
 )
 UTILIZED = Rule(
@@ -102,7 +102,7 @@ UNNEEDED = Rule(
     text="The cluster-autoscaler removes Node {name} in {wait} at the earliest. A node must be unneeded for "
     "{unneeded_seconds:duration}, and the last scale-up must be {delay_seconds:duration} ago.",
     remedy="Lower `unneededTime` and `delayAfterAdd` in the ConfigMap cluster-autoscaler-node-group to remove nodes "
-    "sooner.",
+    "sooner. A NotReady node must always be unneeded for 20 minutes.",
     controlled_by="unneededTime and delayAfterAdd in the ConfigMap cluster-autoscaler-node-group",
 )
 PAUSED = Rule(

@@ -296,7 +296,7 @@ async def test_a_failed_node_does_not_count_as_booting(cluster: SimCluster) -> N
     await grow(cluster, deployment(2))
     cluster.faults.crash("pool-1")
     await cluster.run_for(60)
-    deciding(cluster.sim, "Node pool-1", "cluster-autoscaler.scale-down.not-considered")
+    deciding(cluster.sim, "Node pool-1", "cluster-autoscaler.scale-down.utilized")
     await cluster.kubectl.run("scale deployment web --replicas=3")
     await cluster.run_for(15)
     assert names(cluster) == ["node-1", "pool-1", "pool-2"]
@@ -351,3 +351,13 @@ async def test_a_node_that_is_deleted_right_after_its_boot_is_replaced(cluster: 
 async def test_an_unschedulable_daemon_set_pod_is_ignored(cluster: SimCluster) -> None:
     await grow(cluster, daemon_set("500m"))
     assert said(cluster, "TriggeredScaleUp", "NotTriggerScaleUp") == []
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_failed_node_is_removed_twenty_minutes_after_its_pods_are_evicted(cluster: SimCluster) -> None:
+    await grow(cluster, deployment(2, terminationGracePeriodSeconds=30))
+    cluster.faults.crash("pool-1")
+    await cluster.run_for(1600)
+    deciding(cluster.sim, "Node pool-1", "cluster-autoscaler.scale-down.unneeded", unneeded_seconds=1200)
+    await cluster.run_for(80)
+    assert names(cluster) == ["node-1", "pool-2"]
