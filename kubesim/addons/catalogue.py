@@ -8,7 +8,8 @@ Upstream: minikube's pkg/addons, deploy/addons.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import asyncio
+from collections.abc import Awaitable, Callable
 from functools import partial
 
 import msgspec
@@ -37,7 +38,9 @@ from kubesim.cluster.metrics_server import MetricsServer
 from kubesim.containers.environment import ContainerEnvironment, Folder
 from kubesim.runtime import SimulatedRuntime
 from kubesim.runtime.disks import locate
-from kubesim.sim import Simulation
+from kubesim.sim import Mode, Simulation
+
+DELETION_SECONDS_MAX = 45  # Longer than the default grace period, and shorter than the timeout of the command line.
 
 
 class Addon(msgspec.Struct, frozen=True):
@@ -203,7 +206,7 @@ class Addons:
             if name in ADDONS and as_they_are:
                 self._start(ADDONS[name])
             elif name in ADDONS:
-                await self.enable(name)
+                await self._enable(ADDONS[name], self._apply)  # A terminating object must not block the start.
 
     def all(self) -> list[Object]:
         """Lists all addons and whether each is enabled."""
@@ -214,13 +217,15 @@ class Addons:
 
     async def enable(self, name: str) -> Object:
         """Applies the addon's objects and starts its component."""
-        addon = self._known(name)
+        await self._enable(self._known(name), self._apply_after_deletion)
+        return {"name": name, "enabled": True}
+
+    async def _enable(self, addon: Addon, apply: Callable[[Object], Awaitable[None]]) -> None:
         for obj in addon.objects:
-            await self._apply(obj)
-        if name not in self._enabled:
+            await apply(obj)
+        if addon.name not in self._enabled:
             self._start(addon)
             self._keep(tuple(self._enabled))
-        return {"name": name, "enabled": True}
 
     async def create_missing_objects(self, name: str) -> None:
         """Creates those of the addon's objects that do not exist, and leaves the others unchanged."""
@@ -250,6 +255,28 @@ class Addons:
             except NotFoundError:
                 continue
         return {"name": name, "enabled": False}
+
+    async def _apply_after_deletion(self, obj: Object) -> None:
+        """Applies an object, but first waits if it is still terminating after `disable`."""
+        for _ in range(DELETION_SECONDS_MAX):
+            if not await self._is_terminating(obj):
+                await self._apply(obj)
+                return
+            if self._cluster.sim.loop.mode is Mode.PAUSED:
+                break
+            await asyncio.sleep(1)
+        name = obj["metadata"]["name"]
+        raise BadRequestError(f"{obj['kind']} {name} is still terminating; enable the addon after it is deleted")
+
+    async def _is_terminating(self, obj: Object) -> bool:
+        if obj["kind"] not in ("Namespace", "Pod"):  # The other kinds are deleted immediately.
+            return False
+        metadata = obj["metadata"]
+        try:
+            existing = await self._cluster.client.get(resource_of(obj), metadata["name"], metadata.get("namespace", ""))
+        except NotFoundError:
+            return False
+        return "deletionTimestamp" in existing.object["metadata"]
 
     async def _apply(self, obj: Object) -> None:
         placed = on_first_node(self._cluster, obj) if obj["kind"] == "Pod" else obj

@@ -213,3 +213,30 @@ async def test_a_user_deployed_metrics_server_works_like_the_addon(cluster: SimC
     await cluster.client.delete(PODS, "metrics", "kube-system")
     await cluster.run_for(40)
     assert available(cluster)[1] == "MissingEndpoints"
+
+
+@pytest.mark.cluster(nodes=1)
+@pytest.mark.parametrize("name", ["ingress", "metallb", "storage-provisioner"])
+async def test_an_addon_can_be_enabled_right_after_it_was_disabled(cluster: SimCluster, name: str) -> None:
+    ask = asking(cluster)
+    await ask("POST", f"addons/{name}/enable")
+    await cluster.run_for(10)
+    count = len(cluster.all(PODS))
+    await ask("POST", f"addons/{name}/disable")
+    await ask("POST", f"addons/{name}/enable")
+    await cluster.run_for(40)
+    assert len(cluster.all(PODS)) == count
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_enabling_an_addon_reports_an_object_that_stays_terminating(cluster: SimCluster) -> None:
+    ask = asking(cluster)
+    await ask("POST", "addons/metallb/enable")
+    await cluster.client.merge_patch(NAMESPACES, "metallb-system", {"metadata": {"finalizers": ["example.com/hold"]}})
+    await ask("POST", "addons/metallb/disable")
+    with pytest.raises(BadRequestError, match="Namespace metallb-system is still terminating"):
+        await ask("POST", "addons/metallb/enable")
+    await ask("POST", "pause")
+    with pytest.raises(BadRequestError, match="still terminating"):
+        await ask("POST", "addons/metallb/enable")
+    await ask("POST", "resume")

@@ -3,7 +3,7 @@
 Each command is one row of `Control.commands`; the command line sends it with `client.ask`.
 
 Only members of system:masters are authorized, and `kubesim.serve.daemon.https_server` restricts that further for
-exercises and simulated shells. Only `step` and `skip` take virtual time, so the API works while the clock is paused.
+exercises and simulated shells. Only `step` and `skip` need virtual time, so the API works while the clock is paused.
 """
 
 from __future__ import annotations
