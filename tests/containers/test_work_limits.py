@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubesim.addons.dns.corefile import rewritten, rule_of
 from kubesim.addons.ingress_routes import Route, match_route
 from kubesim.api.regexp.limited import LimitedMatcher
+from kubesim.containers.corefile import rewritten, rule_of
 from kubesim.containers.environment import ContainerEnvironment, File
 from kubesim.containers.program import PREEMPT, run_immediately
 from kubesim.containers.python.source import instrument

@@ -17,7 +17,6 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubesim.addons.dns.corefile import Corefile, CorefileError, Hosts, is_address, is_in_zone, parse, rewritten
 from kubesim.addons.dns.manifests import ADDRESS, NAME, NAMESPACE, SERVICE
 from kubesim.api.meta import field
 from kubesim.api.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPACES, PODS, SERVICES
@@ -41,6 +40,7 @@ from kubesim.api.traffic import (
 from kubesim.api.views import Endpoint, EndpointSlice, Service
 from kubesim.client.client import Client
 from kubesim.client.informer import Informers
+from kubesim.containers.corefile import Corefile, CorefileError, Hosts, is_address, is_in_zone, parse, rewritten
 from kubesim.proxy.kernel import Kernel
 from kubesim.proxy.names_fallback import candidates
 from kubesim.proxy.packet import in_cidr

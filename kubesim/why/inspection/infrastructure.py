@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubesim.addons.dns.corefile import is_address
 from kubesim.addons.dns.server import DOMAIN, A, CoreDns
 from kubesim.api.meta import field
 from kubesim.api.resources import CONFIG_MAPS, SERVICES
 from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import manifest_error
+from kubesim.containers.corefile import is_address
 from kubesim.kubelet.node_files import MANIFESTS, written_manifests
 from kubesim.why.findings import Finding
 

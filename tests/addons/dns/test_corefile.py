@@ -2,8 +2,8 @@ from __future__ import annotations
 
 import pytest
 
-from kubesim.addons.dns.corefile import CorefileError, Hosts, Rewrite, parse
 from kubesim.addons.dns.manifests import COREFILE
+from kubesim.containers.corefile import CorefileError, Hosts, Rewrite, parse
 
 
 def test_the_default_corefile_serves_the_cluster_domain_and_forwards_the_rest() -> None:

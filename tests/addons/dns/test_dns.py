@@ -255,3 +255,18 @@ async def test_an_unready_endpoint_has_no_name_and_a_dangling_alias_has_one(clus
     server = await with_dns(cluster, unready, alias)
     answers = [said(server, "1.0.0.10.in-addr.arpa", "PTR"), said(server, "alias.default.svc.cluster.local")]
     assert answers == [("NXDOMAIN", []), ("NOERROR", ["missing."])]
+
+
+async def test_new_pods_crash_until_an_invalid_corefile_is_fixed(cluster: SimCluster) -> None:
+    await with_dns(cluster)
+    await change_corefile(cluster, ".:53 {\n nonsense\n}\n")
+    await cluster.kubectl("-n kube-system rollout restart deployment coredns")
+    await cluster.run_for(100)
+    rows = [line.split() for line in (await cluster.kubectl("-n kube-system get pods --no-headers")).splitlines()]
+    crashing = [name for name, ready, *_ in rows if ready == "0/1"]
+    assert len(crashing) == 2
+    log = await cluster.client.logs(crashing[0], "kube-system")
+    assert log.endswith("/etc/coredns/Corefile:2 - Error during parsing: Unknown directive 'nonsense'\n")
+    await change_corefile(cluster, COREFILE)
+    await cluster.run_for(200)
+    assert "2/2" in await cluster.kubectl("-n kube-system get deployment coredns")

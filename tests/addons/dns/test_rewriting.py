@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubesim.addons.dns.corefile import rewritten, rule_of
+from kubesim.containers.corefile import rewritten, rule_of
 
 WEB = "web.default.svc.cluster.local"
 

@@ -52,6 +52,10 @@ class CorefileError(ValueError):
     """The Corefile is invalid. CoreDNS would fail to start, or keep its last valid configuration."""
 
 
+class NoRootZoneError(CorefileError):
+    """The Corefile has no server block for the root zone. CoreDNS allows that, but it is not simulated."""
+
+
 @dataclass
 class Hosts:
     """The plugin `hosts`. Without `fallthrough`, it returns SERVFAIL for unknown names."""
@@ -132,10 +136,21 @@ def parse(text: str) -> Corefile:
         if words[-1] == "{":
             within.append(head)
     if root is None:
-        raise CorefileError("Corefile:1 - a server block such as .:53 { is expected")
+        raise NoRootZoneError("Corefile:1 - a server block such as .:53 { is expected")
     if within:
         raise CorefileError(f"Corefile:{len(lines)} - Error during parsing: Unexpected EOF, expecting '}}'")
     return found
+
+
+def startup_error(text: str) -> str:
+    """The error with which CoreDNS exits if it starts with this Corefile, or ""."""
+    try:
+        parse(text)
+    except NoRootZoneError:
+        return ""
+    except CorefileError as error:
+        return f"/etc/coredns/{error}"
+    return ""
 
 
 def _is_root_zone(key: str) -> bool:
