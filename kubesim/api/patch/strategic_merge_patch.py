@@ -4,7 +4,8 @@ Besides plain values, a patch may contain directives: `$patch: replace | delete`
 `$retainKeys`, `$deleteFromPrimitiveList/FIELD` and `$setElementOrder/FIELD`. Unchanged objects are shared with the
 original. Clients compute such patches; see `kubesim.kubectl.patches`.
 
-Left out: the type check of the items in `$deleteFromPrimitiveList`.
+Left out: the type check of the items in `$deleteFromPrimitiveList`, the exact errors for directives of a wrong type,
+and the error for a `$patch: replace` item after the last item of `$setElementOrder`.
 Upstream: k8s.io/apimachinery/pkg/util/strategicpatch/patch.go.
 """
 
@@ -51,10 +52,10 @@ def merge_map(original: Object, patch: Object, node: Node | None) -> Object:
     if directives:
         patch = _retain_keys(result, patch)
         for name in directives:
-            if name in INCOMPLETE_DIRECTIVES:
-                raise BadRequestError(INCOMPLETE_DIRECTIVES[name])
             if name.startswith(ORDER_PREFIX):
                 patch = _merge_ordered(result, patch, name, node)
+            else:
+                _check_directive_name(name)
     for name, value in patch.items():
         if directives and name.startswith(DELETE_PREFIX):
             _delete_scalars(result, name, value)
@@ -67,6 +68,12 @@ def merge_map(original: Object, patch: Object, node: Node | None) -> Object:
         else:
             result[name] = _merge_value(result.get(name) or _original(result, name, node), name, value, node)
     return result
+
+
+def _check_directive_name(name: str) -> None:
+    for prefix, message in INCOMPLETE_DIRECTIVES.items():
+        if name.startswith(prefix) and not name.startswith(f"{prefix}/"):
+            raise BadRequestError(message)
 
 
 def _original(original: Object, name: str, node: Node | None) -> Any:

@@ -265,3 +265,5 @@ def test_directives_in_unusual_forms_are_handled_as_upstream(schema):
     assert finalizers({"$deleteFromPrimitiveList/finalizers": "a"}) == ["a"]
     with pytest.raises(BadRequestError, match="invalid patch format of setElementOrder list"):
         finalizers({"$setElementOrder": []})
+    with pytest.raises(BadRequestError, match="invalid patch format of primitive list"):
+        finalizers({"$deleteFromPrimitiveList.finalizers": ["a"]})
