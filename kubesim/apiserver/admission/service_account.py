@@ -9,7 +9,7 @@ Upstream: plugin/pkg/admission/serviceaccount. Left out: waiting up to two secon
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import msgspec
@@ -70,7 +70,7 @@ class ServiceAccount(AdmissionPlugin):
             return obj
         name = spec.get("serviceAccountName") or spec.get("serviceAccount") or DEFAULT_ACCOUNT
         account = self._get_service_account(attributes, name)
-        for problem in limit_secret_references(spec, account.object):
+        for problem in limit_secret_references(spec, account.object, CONTAINER_LISTS):
             raise attributes.refuse(problem)
         changes: dict[str, Any] = {"serviceAccountName": name, "serviceAccount": name}
         if account.object.get("imagePullSecrets") and not spec.get("imagePullSecrets"):
@@ -85,7 +85,7 @@ class ServiceAccount(AdmissionPlugin):
             raise attributes.refuse(f"no service account specified for pod {namespace}/{attributes.name}")
         account = self._get_service_account(attributes, spec["serviceAccountName"])
         only_ephemeral = {"ephemeralContainers": spec.get("ephemeralContainers")}
-        for problem in limit_secret_references(only_ephemeral, account.object):
+        for problem in limit_secret_references(only_ephemeral, account.object, ("ephemeralContainers",)):
             raise ApiError(problem)  # Upstream also returns 500, not 403.
 
     def _get_service_account(self, attributes: Attributes, name: str) -> Stored:
@@ -109,12 +109,13 @@ def _check_mirror(attributes: Attributes) -> None:
             raise attributes.refuse(MIRROR_PROBLEMS[kind])
 
 
-def _secrets_of(spec: Object) -> Iterator[tuple[str, str]]:
+def _secrets_of(spec: Object, container_lists: Sequence[str]) -> Iterator[tuple[str, str]]:
     """The Secrets that a Pod refers to, each with the place of the reference."""
     for volume in spec.get("volumes") or ():
         if volume.get("secret"):
             yield "volume with", volume["secret"].get("secretName", "")
-    for list_name, title in CONTAINER_TITLES.items():
+    for list_name in container_lists:
+        title = CONTAINER_TITLES[list_name]
         for container in spec.get(list_name) or ():
             for variable in container.get("env") or ():
                 source = (variable.get("valueFrom") or {}).get("secretKeyRef")
@@ -122,17 +123,17 @@ def _secrets_of(spec: Object) -> Iterator[tuple[str, str]]:
                     where = f"{title} {container.get('name', '')} with envVar {variable.get('name', '')} referencing"
                     yield where, source.get("name", "")
             for entry in container.get("envFrom") or ():
-                if source := entry.get("secretRef"):
+                if (source := entry.get("secretRef")) is not None:
                     yield f"{title} {container.get('name', '')} with envFrom referencing", source.get("name", "")
 
 
-def limit_secret_references(spec: Object, account: Object) -> Iterator[str]:
+def limit_secret_references(spec: Object, account: Object, container_lists: Sequence[str]) -> Iterator[str]:
     """Yields an error for each of the Pod's Secrets that its ServiceAccount does not list, if it enforces that."""
     if (account["metadata"].get("annotations") or {}).get(ENFORCE_ANNOTATION) not in TRUE:
         return
     name = account["metadata"]["name"]
     listed = {each.get("name") for each in account.get("secrets") or ()}
-    for where, secret in _secrets_of(spec):
+    for where, secret in _secrets_of(spec, container_lists):
         if secret not in listed:
             what = f'{where} secret.secretName="{secret}"'
             yield f"{what} is not allowed because service account {name} does not reference that secret"

@@ -107,6 +107,11 @@ async def test_a_service_account_can_enforce_mountable_secrets(sim: Simulation, 
             'pods "q" is forbidden: volume with secret.secretName="other" is not allowed because service account '
             "default does not reference that secret"
         )
+        container = {"name": "other", "image": "busybox", "envFrom": [{"secretRef": {}}]}
+        with pytest.raises(ForbiddenError, match='secretName="" is not allowed'):
+            await api.pod("q", initContainers=[container])
+        with pytest.raises(InvalidError, match="cannot be set on create"):
+            await api.pod("q", ephemeralContainers=[{**container, "envFrom": [{"secretRef": {"name": "other"}}]}])
         assert await api.get(PODS, "p")
 
 
