@@ -4,6 +4,7 @@ A size is the length of a string, list or map. Reading ten characters costs one 
 not listed here.
 
 Upstream: cel-go checker/cost.go and ext/{lists,sets}.go, k8s.io/apiserver/pkg/cel/library/cost.go.
+Left out: the minimum size of a computed string, so `replace` assumes that such a search string can be empty.
 """
 
 from __future__ import annotations
@@ -53,7 +54,7 @@ def call_cost(overload: Overload, operands: Sequence[Operand]) -> CallCost:
     if found is None and overload.params[0] in (STRING, BYTES):
         found = _string_cost(overload, operands)
     if found is None:
-        found = _list_cost(overload.function, operands) or _library_cost(overload, operands)
+        found = _list_cost(overload, operands) or _library_cost(overload, operands)
     return found or CallCost(1)
 
 
@@ -66,11 +67,12 @@ def _operator_cost(overload: Overload, operands: Sequence[Operand]) -> CallCost 
     name = overload.function
     sizes = [operand.size for operand in operands]
     is_text = overload.params[0] in (STRING, BYTES)
-    if name == "_==_" and operands[0].type.name in _FIXED_SIZE_TYPES:
+    compared = operands[0].type.name if name == "_==_" and operands[0].type == operands[1].type else ""
+    if compared in _FIXED_SIZE_TYPES:
         return CallCost(1)
-    if name == "_==_" and operands[0].type.name == "kubernetes.NamedFormat":
+    if compared == "kubernetes.NamedFormat":
         return CallCost(traversal(FORMAT_NAME_SIZE))
-    if name == "_==_" and operands[0].type.name == "kubernetes.URL":
+    if compared == "kubernetes.URL":
         return CallCost(1 if sizes[1] == UNBOUNDED else traversal(sizes[1]))
     if name in ("_==_", "_!=_") or (name in _ORDERINGS and is_text):
         return CallCost(traversal(min(sizes)))
@@ -118,12 +120,13 @@ def _replaced_size(size: int, old: Operand, new_size: int) -> int:
     return size if new_size <= shortest else ceil(size / shortest) * new_size
 
 
-def _list_cost(name: str, operands: Sequence[Operand]) -> CallCost | None:
+def _list_cost(overload: Overload, operands: Sequence[Operand]) -> CallCost | None:
+    name = overload.function
     items = operands[0]
     if name in _LIST_SCANS:
         if not items.type.params:  # A dyn value is charged like a string.
             return CallCost(traversal(items.size))
-        return CallCost(items.size * (1 + traversal(items.item_size) if _has_text(items) else 1))
+        return CallCost(items.size * (1 + traversal(items.item_size) if _has_text(items.type) else 1))
     if name == "join":
         separators = sum(separator.size for separator in operands[1:]) * max(items.size - 1, 0)
         size = items.size * items.item_size + separators if items.type.params else separators
@@ -131,28 +134,29 @@ def _list_cost(name: str, operands: Sequence[Operand]) -> CallCost | None:
     if name.startswith("sets."):
         directions = 2 if name == "sets.equivalent" else 1
         return CallCost(1 + directions * items.size * operands[1].size)
-    return _new_list_cost(name, operands)
+    return _new_list_cost(overload, operands)
 
 
-def _new_list_cost(name: str, operands: Sequence[Operand]) -> CallCost | None:
+def _new_list_cost(overload: Overload, operands: Sequence[Operand]) -> CallCost | None:
+    name = overload.function
     size = operands[0].size
     item_cost: float = 1
     if name == "lists.range":
         size = _number(operands[0], UNBOUNDED)
     elif name == "slice":
-        size = max(_number(operands[2], size) - _number(operands[1], 0), 0)
+        size = (_number(operands[2], size) - _number(operands[1], 0)) % 2**64  # Upstream subtracts unsigned integers.
     elif name == "flatten":
         item_cost = _number(operands[1], UNBOUNDED) if len(operands) > 1 else 1
     elif name in ("distinct", "sort", "@sortByAssociatedKeys"):  # These compare every pair of items.
         size *= size
-        item_cost = 2 + CHARACTER_COST if name != "distinct" and _has_text(operands[-1]) else 2
+        item_cost = 2 + CHARACTER_COST if _has_text(overload.params[-1]) else 2
     elif name != "reverse":
         return None
     return CallCost(ceil(size * item_cost) + 1 + NEW_LIST_COST, size)
 
 
-def _has_text(items: Operand) -> bool:
-    return items.type.params[:1] in ((STRING,), (BYTES,))
+def _has_text(list_type: Type) -> bool:
+    return list_type.params[:1] in ((STRING,), (BYTES,))
 
 
 def _number(operand: Operand, default: int) -> int:

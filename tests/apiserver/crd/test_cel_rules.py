@@ -122,6 +122,9 @@ SIZED = struct(
         ("(self.count > 0 ? self.name : 'a').contains('b')", 5 + 40),
         ("sets.equivalent(self.tags, self.tags)", 5 + 2 * 12 * 12),
         ("self.tags.distinct().size() > 0", 15 + 2 * 12 * 12),
+        ("dyn(self.tags).sort().size() > 0", 16 + 303),
+        ("self.tags.slice(3, 1).size() > 0", 2**64 - 1),
+        ("quantity('1') == dyn(self.name)", 4 + 40),
     ],
 )
 def test_the_estimated_cost_follows_from_the_limits_of_the_schema(rule: str, cost: int) -> None:
