@@ -81,7 +81,8 @@ def not_supported(field: str, value: Any, supported: Iterable[str]) -> FieldErro
 
 def too_long(field: str, bytes_max: int) -> FieldError:
     """`data: Too long: may not be more than 1048576 bytes`."""
-    return FieldError("FieldValueTooLong", field, f"Too long: may not be more than {bytes_max} bytes")
+    unit = "byte" if bytes_max == 1 else "bytes"
+    return FieldError("FieldValueTooLong", field, f"Too long: may not be more than {bytes_max} {unit}")
 
 
 def not_negative(field: str, value: int | None) -> list[FieldError]:

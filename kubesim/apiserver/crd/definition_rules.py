@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubesim.api import json_codec
+from kubesim.api.certificates import bundle_of
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, invalid, not_supported, required
@@ -22,7 +23,7 @@ from kubesim.apiserver.crd.definition_fields import (
     validate_selectable_fields,
     validate_subresources,
 )
-from kubesim.apiserver.crd.schema_rules import validate_schema
+from kubesim.apiserver.crd.schema_rules import has_defaults, validate_schema
 
 SHARED = ("schema", "subresources", "additionalPrinterColumns", "selectableFields")
 GO_NAMES = {"schema": "Schema", "subresources": "Subresources", "additionalPrinterColumns": "AdditionalPrinterColumns",
@@ -35,10 +36,12 @@ def validate_definition(definition: Object) -> list[FieldError]:
     """Validates a new definition."""
     metadata = definition["metadata"]
     spec = definition.get("spec") or {}
-    problems = []
-    name = metadata.get("name")
-    if name and name != f"{(spec.get('names') or {}).get('plural', '')}.{spec.get('group', '')}":
-        problems.append(invalid("metadata.name", name, NAME_MUST))
+    expected = f"{(spec.get('names') or {}).get('plural', '')}.{spec.get('group', '')}"
+    problems = [
+        invalid(f"metadata.{field}", metadata[field], NAME_MUST)
+        for field in ("generateName", "name")
+        if metadata.get(field) and metadata[field] != expected
+    ]
     problems += _validate_spec(spec, ())
     problems += _validate_stored_versions(definition)
     problems += validate_api_approval({**definition, "spec": spec}, None)
@@ -50,6 +53,8 @@ def validate_definition_update(definition: Object, old: Object, *, established: 
     spec = definition.get("spec") or {}
     before = old["spec"]
     problems = _validate_spec(spec, [version.get("schema") for version in before["versions"]])
+    if established and not _validate_ca_bundle(before):  # A placeholder can stay until a CA is injected.
+        problems += _validate_ca_bundle(spec)
     names = spec.get("names") or {}
     old_names = before["names"]
     checked = [
@@ -68,11 +73,29 @@ def validate_definition_update(definition: Object, old: Object, *, established: 
     return problems + _validate_preserve_unknown_fields(spec, before)
 
 
+def _validate_ca_bundle(spec: Object) -> list[FieldError]:
+    """Checks only the PEM header, because simulated operators inject certificates that cannot be parsed."""
+    webhook = (spec.get("conversion") or {}).get("webhook") or {}
+    bundle = (webhook.get("clientConfig") or {}).get("caBundle")
+    if not bundle or "-----BEGIN" in bundle_of(bundle):
+        return []
+    message = "unable to load root certificates: unable to parse bytes as PEM block"
+    return [invalid("spec.conversion.webhookClientConfig.caBundle", bundle, message)]
+
+
 def _validate_preserve_unknown_fields(spec: Object, before: Object) -> list[FieldError]:
     if not spec.get("preserveUnknownFields") or before.get("preserveUnknownFields"):
         return []
+    problems = []
+    schemas = [(version.get("schema") or {}).get("openAPIV3Schema") or {} for version in spec.get("versions") or ()]
+    if any(map(has_defaults, schemas)):
+        message = "must be false in order to use defaults in the schema"
+        problems.append(invalid("spec.preserveUnknownFields", True, message))
+    if (strategy := (spec.get("conversion") or {}).get("strategy", "None")) != "None":
+        message = "must be None if spec.preserveUnknownFields is true"
+        problems.append(invalid("spec.conversion.strategy", strategy, message))
     message = "cannot set to true, set x-kubernetes-preserve-unknown-fields to true in spec.versions[*].schema instead"
-    return [invalid("spec.preserveUnknownFields", True, message)]
+    return [*problems, invalid("spec.preserveUnknownFields", True, message)]
 
 
 def hoist_shared_fields(spec: Object) -> tuple[Object, list[Object]]:

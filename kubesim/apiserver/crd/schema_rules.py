@@ -22,6 +22,8 @@ from kubesim.apiserver.crd.structural_rules import validate_structural
 
 TYPES = ("array", "boolean", "integer", "number", "object", "string")
 NOT_SUPPORTED = ("id", "additionalItems", "patternProperties", "definitions", "dependencies", "$ref")
+# These count as set even if they are false, 0 or empty.
+SET_WHEN_EMPTY = ("$ref", "additionalItems", "additionalProperties", "default", "maxProperties", "minProperties", "not")
 MAP_TYPE = "x-kubernetes-map-type"
 # The Go names of the fields that are allowed at the root, as the error message lists them.
 ROOT_FIELDS = (
@@ -52,14 +54,14 @@ def validate_schema(schema: Object, path: str, *, has_status: bool, is_new: bool
     if has_status and (kind := schema.get("type")) and kind != "object":
         message = 'only "object" is allowed as the type at the root of the schema if the status subresource is enabled'
         problems.append(invalid(f"{path}.type", kind, message))
-    elif has_status and any(name not in ROOT_NAMES for name, value in schema.items() if value):
+    elif has_status and any(name not in ROOT_NAMES for name in schema if _is_set(schema, name)):
         message = f"only [{' '.join(ROOT_FIELDS)}] fields are allowed at the root of the schema"
         problems.append(invalid(path, schema, f"{message} if the status subresource is enabled"))
     if schema.get("nullable"):
         problems.append(forbidden(f"{path}.nullable", "nullable cannot be true at the root"))
     parts = list(_all_schemas(schema))
     if not any(_has_unsupported_keyword(part) for part in parts):
-        problems += validate_structural(schema, path) or validate_defaults(schema, path)
+        problems += validate_structural(schema, path) or validate_defaults(schema, SchemaLocation(path, is_root=True))
     problems += _validate_recursively(schema, SchemaLocation(path, is_root=True))
     problems += validate_rules(schema, path)
     if not problems and any(part.get("$schema") for part in parts):
@@ -76,6 +78,11 @@ def unrecognized_formats(schema: Object) -> list[str]:
     return [part["format"] for part in _all_schemas(schema) if part.get("format") and not recognized_format(part)]
 
 
+def has_defaults(schema: Object) -> bool:
+    """Whether a schema has a default at any depth."""
+    return any(_is_set(part, "default") for part in _all_schemas(schema))
+
+
 def _all_schemas(schema: Object) -> Iterator[Object]:
     yield schema
     children = [schema.get(name) for name in ("items", "additionalProperties", "not")]
@@ -88,7 +95,18 @@ def _all_schemas(schema: Object) -> Iterator[Object]:
 
 
 def _has_unsupported_keyword(schema: Object) -> bool:
-    return schema.get(PRESERVE) is False or any(map(schema.get, NOT_SUPPORTED))
+    if schema.get(PRESERVE) is False or schema.get("$schema") or isinstance(schema.get("items"), list):
+        return True
+    return bool(_forbidden_keywords(schema))
+
+
+def _forbidden_keywords(schema: Object) -> list[str]:
+    return [name for name in NOT_SUPPORTED if name in schema and _is_set(schema, name)]
+
+
+def _is_set(schema: Object, keyword: str) -> bool:
+    value = schema.get(keyword)
+    return value is not None if keyword in SET_WHEN_EMPTY else bool(value)
 
 
 def _validate_recursively(schema: Object, place: SchemaLocation) -> list[FieldError]:
@@ -139,7 +157,7 @@ def _validate_keywords(schema: Object, place: SchemaLocation) -> list[FieldError
         problems.append(not_supported(f"{path}.type", kind, TYPES))
     if schema.get("default") is not None and place.no_defaults:
         problems.append(forbidden(f"{path}.default", f"must not be set {place.no_defaults}"))
-    problems += [forbidden(f"{path}.{name}", f"{name} is not supported") for name in NOT_SUPPORTED if schema.get(name)]
+    problems += [forbidden(f"{path}.{name}", f"{name} is not supported") for name in _forbidden_keywords(schema)]
     if kind == "null":
         problems.append(forbidden(f"{path}.type", "type cannot be set to null, use nullable as an alternative"))
     if schema.get("items") is not None and not isinstance(schema["items"], dict):
@@ -165,22 +183,23 @@ def _validate_map_type(schema: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def validate_defaults(schema: Object, path: str) -> list[FieldError]:
+def validate_defaults(schema: Object, place: SchemaLocation) -> list[FieldError]:
     """Validates the defaults in a schema. As upstream, it skips those inside the values of maps."""
     problems = []
     if schema.get("default") is not None:
-        problems += _validate_default(schema, f"{path}.default")
-    if isinstance(schema.get("items"), dict):
-        problems += validate_defaults(schema["items"], f"{path}.items")
-    for name, field in (schema.get("properties") or {}).items():
-        problems += validate_defaults(field, f"{path}.properties[{name}]")
+        problems += _validate_default(schema, place)
+    for part, where in _child_schemas(schema, place):
+        if part is not schema.get("additionalProperties"):
+            problems += validate_defaults(part, where)
     return problems
 
 
-def _validate_default(schema: Object, path: str) -> list[FieldError]:
+def _validate_default(schema: Object, place: SchemaLocation) -> list[FieldError]:
+    path = f"{place.path}.default"
     value = schema["default"]
     unknown: list[str] = []
-    prune(value, schema, unknown, is_resource=bool(schema.get(EMBEDDED)))
+    if not place.in_metadata:  # The schema need not list the fields of metadata.
+        prune(value, schema, unknown, is_resource=place.is_root or bool(schema.get(EMBEDDED)))
     problems = [invalid(path, value, "must not have unknown fields")] if unknown else []
     # The defaults of its fields do not count: `default: {}` lacks a required field even if that has a default.
     return problems + validate_at(path, value, schema)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from base64 import b64encode
 from collections.abc import Callable
 from typing import Any
 
@@ -9,6 +10,7 @@ import pytest
 
 from kubesim.api.stored import Object
 from kubesim.apiserver.crd.definition_rules import validate_definition, validate_definition_update
+from kubesim.apiserver.crd.schema_rules import validate_schema
 from kubesim.apiserver.kinds.apiextensions import _record_storage_version, default_definition
 
 SCHEMA = "spec.validation.openAPIV3Schema"
@@ -69,6 +71,12 @@ CASES: list[tuple[Callable[[Object], Any], str]] = [
      f"{SCHEMA}.properties[spec].x-kubernetes-validations[0].rule: Required value: rule is not specified"),
     (lambda obj: obj["spec"].update(conversion={"strategy": "Webhook"}),
      "spec.conversion.webhookClientConfig: Required value: required when strategy is set to Webhook"),
+    (lambda obj: obj["spec"].update(conversion={"strategy": "Webhook"}, preserveUnknownFields=True),
+     'spec.conversion.strategy: Invalid value: "Webhook": must be None if spec.preserveUnknownFields is true'),
+    (lambda obj: (spec_schema(obj).update(default={}), obj["spec"].update(preserveUnknownFields=True)),
+     "spec.preserveUnknownFields: Invalid value: true: must be false in order to use defaults in the schema"),
+    (lambda obj: obj["metadata"].update(generateName="x"),
+     'metadata.generateName: Invalid value: "x": must be spec.names.plural+"."+spec.group'),
 ]  # fmt: skip
 
 
@@ -114,3 +122,53 @@ def test_a_protected_group_needs_the_api_approved_annotation(definitions: Any) -
     assert str(problem).startswith("metadata.annotations[api-approved.kubernetes.io]: Required value: protected groups")
     obj["metadata"]["annotations"] = {"api-approved.kubernetes.io": "unapproved, an experiment"}
     assert validate_definition(complete(obj)) == []
+
+
+@pytest.mark.parametrize(
+    ("field", "message"),
+    [
+        ({"type": "string", "additionalItems": False}, "additionalItems is not supported"),
+        ({"type": "string", "$ref": ""}, "$ref is not supported"),
+        ({"$schema": "draft-04"}, "'schema' is not supported"),
+        ({"items": [{"type": "string"}]}, "items must be a schema object and not an array"),
+        ({"type": "string", "maxLength": 1, "default": "ab"}, "may not be more than 1 byte"),
+    ],
+)
+def test_an_invalid_field_schema_has_one_error(field: Object, message: str) -> None:
+    (problem,) = validate_schema({"type": "object", "properties": {"field": field}}, "s", has_status=False)
+    assert str(problem).endswith(message)
+
+
+def test_the_status_subresource_also_forbids_root_keywords_that_are_zero() -> None:
+    schema = {"type": "object", "minProperties": 0}
+    assert validate_schema(schema, "s", has_status=True)
+    assert not validate_schema(schema, "s", has_status=False)
+    assert not validate_schema({"type": "object", "nullable": False}, "s", has_status=True)
+
+
+@pytest.mark.parametrize("is_embedded", [True, False])
+def test_a_default_in_embedded_metadata_can_have_unspecified_fields(is_embedded: bool) -> None:
+    metadata = {"type": "object", "default": {"labels": {"app": "web"}}}
+    template = {"type": "object", "x-kubernetes-embedded-resource": is_embedded, "properties": {"metadata": metadata}}
+    problems = validate_schema({"type": "object", "properties": {"template": template}}, "s", has_status=False)
+    assert (problems == []) is is_embedded
+
+
+def test_an_established_crd_cannot_get_an_invalid_ca_bundle(definitions: Any) -> None:
+    def with_bundle(pem: bytes) -> Object:
+        obj = definitions.make()
+        config = {"service": {"name": "webhook", "namespace": "default"}, "caBundle": b64encode(pem).decode()}
+        webhook = {"clientConfig": config, "conversionReviewVersions": ["v1"]}
+        obj["spec"]["conversion"] = {"strategy": "Webhook", "webhook": webhook}
+        return complete(obj)
+
+    injected = with_bundle(b"-----BEGIN CERTIFICATE-----\nYWJj\n-----END CERTIFICATE-----\n")
+    placeholder = with_bundle(b"\n")
+    (problem,) = validate_definition_update(placeholder, injected, established=True)
+    assert str(problem) == (
+        'spec.conversion.webhookClientConfig.caBundle: Invalid value: "Cg==": '
+        "unable to load root certificates: unable to parse bytes as PEM block"
+    )
+    assert not validate_definition_update(placeholder, injected, established=False)
+    assert not validate_definition_update(placeholder, placeholder, established=True)
+    assert not validate_definition_update(injected, with_bundle(b""), established=True)
