@@ -33,13 +33,12 @@ from kubesim.kubelet.admission import (
 from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.pod_actions import resize_requires_restart
 from kubesim.kubelet.pod_events import PodEvents
-from kubesim.kubelet.pod_resources import allocated_status, limits_of, pod_level_limits, qos_class
+from kubesim.kubelet.pod_resources import allocated_status, changed_resources, limits_of, pod_level_limits, qos_class
 from kubesim.kubelet.pod_state import PodState, Rejection, Stage
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container
 from kubesim.sim import Effect, Rule
 
-RESIZABLE = ("cpu", "memory")
 DEFERRED = "Deferred"
 ERROR = "Error"
 RESIZE_SECONDS = 0.1  # The time to write the cgroups and read them back.
@@ -78,7 +77,8 @@ class Resizer:
     def restore_allocation(self, pod: PodState) -> None:
         """Finds a resize that the previous kubelet missed or did not finish, and queues it for `retry`.
 
-        Upstream reads the allocated resources from a checkpoint file. Here they come from the Pod's status.
+        Upstream reads the allocated resources from a checkpoint file. Here they come from the Pod's status, so a
+        container that was never created gets its desired resources, and an unfinished resize repeats its events.
         """
         if not self._runtime.pod_status(pod.uid).sandboxes:
             return
@@ -135,6 +135,8 @@ class Resizer:
     async def actuate(self, pod: PodState) -> int:
         """Applies the allocated resources to the containers. Returns the nanoseconds until a retry, or 0 if done."""
         await asyncio.sleep(RESIZE_SECONDS)
+        if not self._runtime.is_up:
+            return RETRY_NS
         specs = {each.name: each for each in (*pod.spec.containers, *pod.spec.init_containers)}
         running = [each for each in self._runtime.pod_status(pod.uid).running() if each.name in specs]
         if error := self._validate_memory_resize(pod.spec, running):
@@ -154,6 +156,8 @@ class Resizer:
         pod.resize_in_progress = None
         if pod.resize_pending is None:
             self._decisions.resolve(pod, RESIZE_ALLOCATED())
+        elif pod.desired_spec is not None and (shortage := self._admission.check_resize(pod, pod.desired_spec)):
+            self._decisions.record(pod, shortage.decision)  # A later resize is still deferred.
         self._events.normal(pod, "", "ResizeCompleted", self._event_message(pod, pod.spec, "Pod resize completed"))
         return 0
 
@@ -216,18 +220,6 @@ def resources_differ(old: PodSpec, new: PodSpec) -> bool:
     return any(changed_resources(before, after) for before, after in pairs)
 
 
-def changed_resources(before: ContainerSpec, after: ContainerSpec) -> list[str]:
-    """The resizable resources whose request or limit changed."""
-    return [name for name in RESIZABLE if _amounts(before, name) != _amounts(after, name)]
-
-
-def _amounts(container: ContainerSpec, name: str) -> Sequence[str | float | None]:
-    resources = container.resources
-    if resources is None:
-        return (None, None)
-    return (resources.requests.get(name), resources.limits.get(name))
-
-
 def with_old_resources(old: PodSpec, new: PodSpec) -> PodSpec:
     """The new spec with the resources of the old one."""
 
@@ -253,12 +245,16 @@ def with_reported_resources(spec: PodSpec, status: PodStatus) -> PodSpec:
             return container
         return replace(container, resources=replace(known.resources, requests=known.allocated_resources))
 
-    return replace(
+    restored = replace(
         spec,
-        resources=status.resources if spec.resources is not None else None,
         containers=tuple(map(restore, spec.containers)),
         init_containers=tuple(map(restore, spec.init_containers)),
     )
+    if spec.resources is None:
+        return restored
+    # `status.resources` also has the containers' totals, so it can differ from an unchanged `spec.resources`.
+    reported = replace(restored, resources=status.resources)
+    return restored if allocated_status(reported) == allocated_status(restored) else reported
 
 
 RESIZE_ALLOCATED = Rule(

@@ -17,6 +17,7 @@ from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Image
 
 IMAGES_MAX = 50  # nodeStatusMaxImages
+CONTROLLER_MANAGED_ATTACH = "volumes.kubernetes.io/controller-managed-attach-detach"
 DECLARED_FEATURES = (
     "ExtendWebSocketsToKubelet",
     "InPlacePodLevelResourcesVerticalScaling",
@@ -66,7 +67,7 @@ def initial_node(config: NodeConfig, runtime: ContainerRuntime, now: str) -> Obj
     metadata: Object = {"name": config.name, "labels": config.all_labels()}
     annotations = dict(config.annotations)
     if not runtime.is_hollow:
-        annotations["volumes.kubernetes.io/controller-managed-attach-detach"] = "true"
+        annotations[CONTROLLER_MANAGED_ATTACH] = "true"
     if annotations:
         metadata["annotations"] = annotations
     spec: Object = {}
@@ -91,7 +92,7 @@ def watched_fields(node: Object) -> list[object]:
     return [
         node["spec"].get("unschedulable"),
         *map(labels.get, REQUIRED_LABELS),
-        *map(status.get, ("capacity", "allocatable", "addresses", "nodeInfo")),
+        *map(status.get, ("capacity", "allocatable", "addresses", "daemonEndpoints", "nodeInfo")),
     ]
 
 

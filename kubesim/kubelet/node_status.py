@@ -7,7 +7,8 @@ report is shifted by up to half of its period, so that nodes do not report at th
 If heartbeats stop, the node lifecycle controller sets the conditions to Unknown. The kubelet sees that through its Node
 informer and writes the actual status again. `node_setters.py` builds the status.
 
-Upstream: pkg/kubelet/kubelet_node_status.go.
+Upstream: pkg/kubelet/kubelet_node_status.go. It reverts any edit of its status fields at the next check. Here, edits
+of other fields than the `watched_fields` and a condition's status are reverted by the next report.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from kubesim.client.events import NORMAL, WARNING, EventRecorder
 from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.node_setters import (
+    CONTROLLER_MANAGED_ATTACH,
     DEFAULT_LABELS,
     NO_PRESSURE,
     READY,
@@ -103,6 +105,7 @@ class NodeReporter:
         self._ready = STARTING
         self.shutting_down = False
         self._ready_reported = STARTING
+        self._version_reported = runtime.version
         self._overwritten = False  # Another component has changed the conditions or the `watched_fields`.
         self._node: Stored | None = None  # The latest Node from the informer.
         self._fields_reported: list[object] = []
@@ -209,13 +212,18 @@ class NodeReporter:
         return stored
 
     async def _reconcile_existing_node(self, stored: Stored) -> Stored:
-        """Updates the well-known labels of an existing Node, and records an event if the machine has rebooted."""
+        """Updates the well-known labels and annotations of an existing Node, and records an event after a reboot."""
         old_boot = (stored.object["status"].get("nodeInfo") or {}).get("bootID", "")
         if old_boot and old_boot != self._runtime.boot_id:
             message = f"Node {self._config.name} has been rebooted, boot id: {self._runtime.boot_id}"
             self.event("Rebooted", message, WARNING)
+        metadata: Object = {}
         if missing := missing_labels(self._config, stored.object, DEFAULT_LABELS):
-            return await self._client.patch(NODES, stored.name, {"metadata": {"labels": missing}})
+            metadata["labels"] = missing
+        if not self._runtime.is_hollow and stored.metadata.annotations.get(CONTROLLER_MANAGED_ATTACH) != "true":
+            metadata["annotations"] = {CONTROLLER_MANAGED_ATTACH: "true"}
+        if metadata:
+            return await self._client.patch(NODES, stored.name, {"metadata": metadata})
         return stored
 
     def _is_idle(self) -> bool:
@@ -229,6 +237,7 @@ class NodeReporter:
         return (
             self._overwritten
             or self._ready != self._ready_reported
+            or (self._ready is not READY and self._state.version() != self._version_reported)
             or tuple(self._pressures()) != self._pressures_reported
             or tuple(self._volumes()) != self._volumes_reported
             or self._runtime.images_changed() != self._images_reported
@@ -274,6 +283,7 @@ class NodeReporter:
             self._explain_readiness(ready)
         self._images_reported = images
         self._ready_reported = ready
+        self._version_reported = new["nodeInfo"]["containerRuntimeVersion"]
         self._pressures_reported = pressures
         self._volumes_reported = volumes
         self._fields_reported = watched_fields(stored.object)

@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import PodSpec
+from kubesim.kubelet.pod_resources import changed_resources
 from kubesim.runtime.cri import Container, ContainerState, RuntimePod
 from kubesim.sim import Decision, Effect, Rule
 
@@ -243,18 +244,12 @@ def _reset_order(spec: PodSpec, runtime: RuntimePod) -> tuple[Container, ...]:
 
 def resize_requires_restart(before: ContainerSpec, after: ContainerSpec) -> bool:
     """Whether a resource whose `resizePolicy` is RestartContainer has changed."""
-    if not after.resize_policy or before.resources == after.resources:
+    if not after.resize_policy:
         return False
-    for each in after.resize_policy:
-        if each["restartPolicy"] == "RestartContainer":
-            name = each["resourceName"]
-            parts = [
-                (found.resources.requests.get(name), found.resources.limits.get(name)) if found.resources else None
-                for found in (before, after)
-            ]
-            if parts[0] != parts[1]:
-                return True
-    return False
+    changed = changed_resources(before, after)
+    return any(
+        each["restartPolicy"] == "RestartContainer" and each["resourceName"] in changed for each in after.resize_policy
+    )
 
 
 def should_container_be_started(container: ContainerSpec, spec: PodSpec, latest: Container | None) -> bool:

@@ -84,6 +84,20 @@ def limits_of(spec: PodSpec, container: Container) -> Quantities:
     return {**pod_level_limits(spec), **(container.resources.limits if container.resources else {})}
 
 
+def changed_resources(before: Container, after: Container) -> list[str]:
+    """The resizable resources whose request or limit changed."""
+    if before.resources == after.resources:
+        return []
+    return [name for name in QOS_RESOURCES if _request_and_limit(before, name) != _request_and_limit(after, name)]
+
+
+def _request_and_limit(container: Container, name: str) -> tuple[int, int]:
+    resources = container.resources
+    if resources is None:
+        return 0, 0
+    return milli(resources.requests.get(name, 0)), milli(resources.limits.get(name, 0))
+
+
 def qos_class(spec: PodSpec) -> str:
     """The Pod's QoS class, from its Pod-level resources if it has any, or else from those of its containers."""
     holders = (spec,) if spec.resources is not None else (*spec.containers, *spec.init_containers)

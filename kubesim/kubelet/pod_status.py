@@ -3,6 +3,7 @@
 `container_status.py` computes the statuses of its containers.
 
 Upstream: `generateAPIPodStatus` and `getPhase` in pkg/kubelet/kubelet_pods.go, and pkg/kubelet/status/generate.go.
+Upstream's resize conditions have a `lastProbeTime`, and keep the generation of their resize instead of the latest one.
 """
 
 from __future__ import annotations

@@ -335,6 +335,7 @@ async def test_volumes_stay_in_use_until_a_restarted_kubelet_knows_its_pods(
     [
         ("metadata", "labels", {"kubernetes.io/os": None}),
         ("status", "allocatable", {"cpu": "64"}),
+        ("status", "daemonEndpoints", {"kubeletEndpoint": {"Port": 1}}),
         ("status", "addresses", [{"type": "ExternalIP", "address": "192.0.2.1"}]),
     ],
 )
@@ -371,3 +372,12 @@ async def test_a_custom_condition_keeps_its_position(sim: Simulation, new_world:
 async def test_nodes_without_distinct_numbers_get_distinct_addresses() -> None:
     nodes = SimCluster(nodes=[NodeConfig(name) for name in ("small", "large", "a-1", "b-1")]).nodes
     assert len({node.internal_ip() for node in nodes}) == len({node.pod_network() for node in nodes}) == 4
+
+
+async def test_a_restarted_kubelet_restores_the_attach_detach_annotation(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    await world.run_until(1)
+    before = world.node_object()["metadata"]["annotations"]
+    await world.client.patch(NODES, "node-1", {"metadata": {"annotations": None}})
+    await restart(world)
+    assert world.node_object()["metadata"].get("annotations") == before

@@ -11,6 +11,7 @@ import pytest
 from kubesim.api.resources import PODS
 from kubesim.runtime import Behaviour
 from kubesim.sim import Simulation
+from tests.decided import deciding
 
 NewWorld = Callable[..., Any]
 MI = 1 << 20
@@ -279,3 +280,39 @@ async def test_only_a_change_of_resources_repeats_the_deferred_event(sim: Simula
     resize(world, "web", asking("4"))
     await world.run_until(6)
     assert world.reasons().count("ResizeDeferred") == 2
+
+
+async def test_a_restarted_kubelet_does_not_resize_unchanged_pod_level_resources(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    world.bind("web", asking("1"), resources={"limits": {"memory": "200Mi"}, "requests": {"memory": "100Mi"}})
+    await world.run_until(4)
+    await world.crash_kubelet()
+    world.patch(spec={"activeDeadlineSeconds": 900})
+    world.start()
+    await world.run_until(9)
+    assert "ResizeStarted" not in world.reasons()
+
+
+async def test_the_same_amount_in_another_unit_is_not_a_resize(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    policy = [{"resourceName": "memory", "restartPolicy": "RestartContainer"}]
+    world.bind("web", asking("1", resizePolicy=policy))
+    await world.run_until(4)
+    resize(world, "web", asking("1", str(100 * MI), resizePolicy=policy))
+    await world.run_until(9)
+    assert not {"ResizeStarted", "Killing"} & set(world.reasons())
+
+
+async def test_a_deferred_resize_is_explained_after_the_previous_one_completes(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    falls = {"memoryBytes": 80 * MI, "usage": [{"afterSeconds": 9, "cpuMilli": 1, "memoryBytes": 20 * MI}]}
+    world.bind("web", asking("500m"), annotations={"kubesim.dev/behavior": json.dumps(falls)})
+    for second, amount in ((4, "500m"), (6, "4")):
+        await world.run_until(second)
+        resize(world, "web", asking(amount, "50Mi"))
+    await world.run_until(20)
+    deciding(sim, "Pod default/web", "kubelet.resize.deferred")

@@ -162,3 +162,27 @@ async def test_container_ids_and_images_use_the_format_of_the_runtime(
     name = "busybox:1.36" if kind == "docker" else "docker.io/library/busybox:1.36"
     assert world.container()["image"] == name
     assert name in [each["names"][1] for each in world.node_object()["status"]["images"]]
+
+
+async def test_the_runtime_version_is_unknown_after_a_minute(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    daemon = Daemon(world)
+    await world.run_until(5)
+    await daemon.crash()
+    for second, version in ((60, world.runtime.version), (76, "containerd://Unknown")):
+        await world.run_until(second)
+        assert world.node_object()["status"]["nodeInfo"]["containerRuntimeVersion"] == version
+
+
+async def test_a_resize_waits_for_the_runtime(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    daemon = Daemon(world)
+    world.bind(containers=[{**SLEEPING[0], "resources": {"requests": {"cpu": "500m"}}}])
+    await world.run_until(5)
+    await daemon.crash()
+    world.patch(spec={"containers": [{**SLEEPING[0], "resources": {"requests": {"cpu": "1"}}}]})
+    await world.run_until(60)
+    assert "ResizeCompleted" not in world.reasons()
+    await daemon.restart()
+    await world.run_until(75)
+    assert world.container()["resources"]["requests"] == {"cpu": "1"}
