@@ -15,6 +15,8 @@ from kubesim.api.traffic import AT_NETWORK, AT_ROUTE, LOST, Connection, Hop, Rep
 from kubesim.proxy.attempt_log import AttemptLog
 from kubesim.proxy.kernel import Kernel, cross, with_hops
 from kubesim.proxy.routes import OUTSIDE_ADDRESS, Routes
+from kubesim.proxy.service_port import ServicePort
+from kubesim.proxy.table import Table
 from kubesim.sim import Network
 
 OUTSIDE = "outside"
@@ -64,11 +66,26 @@ class Outside:
             owned = [
                 (entry, port)
                 for entry, port in kernel.table.at(address, connection.port, connection.protocol)
-                if address in (*port.external_ips, *port.load_balancer_ips)
+                if _is_external(address, port)
             ]
             if owned and all(not port.external_local or entry.local_ready_endpoints(node) for entry, port in owned):
                 return node, f"is {owned[0][1].name}'s address, announced by {node}"
-        return "", f"no route leads from outside to {address}"
+        return "", self._explain_no_entry(connection)
+
+    def _explain_no_entry(self, connection: Connection) -> str:
+        """Why no node accepts a connection to an address that belongs to no node or Pod."""
+        address = connection.destination
+        table = next((kernel.table for kernel in self._kernels.values() if kernel.is_current), Table())
+        ports = [port for entry in table.entries() for port in entry.ports if _is_external(address, port)]
+        if not ports:
+            return f"no route leads from outside to {address}"
+        for port in ports:
+            if (port.port, port.protocol) == (connection.port, connection.protocol):
+                return (
+                    f"no node announces {address}: {port.name} has externalTrafficPolicy Local, and no ready endpoint "
+                    "on a running node"
+                )
+        return f"{address} is the address of a Service that has no {connection.protocol} port {connection.port}"
 
     def _unreachable(self, connection: Connection, node: str) -> Reply:
         if self._network.is_down(node):
@@ -90,3 +107,7 @@ class Outside:
         )
         self._attempts.note_connection(OUTSIDE, connection, reply)
         return reply
+
+
+def _is_external(address: str, port: ServicePort) -> bool:
+    return address in port.external_ips or address in port.load_balancer_ips

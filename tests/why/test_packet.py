@@ -146,3 +146,15 @@ async def test_a_trace_does_not_wait_for_a_held_link(cluster: SimCluster) -> Non
     cluster.faults.hold("node-1", "node-2")
     trace = await asyncio.wait_for(trace_packet(cluster, "node-1", "node-2"), 1)
     assert trace.verdict == "no response: node-2 is unreachable from node-1"
+
+
+async def test_a_trace_from_outside_explains_why_an_external_address_fails(cluster: SimCluster) -> None:
+    spec = {**WEB["spec"], "externalIPs": ["192.0.2.7"], "externalTrafficPolicy": "Local"}
+    await cluster.apply({**WEB, "spec": spec})
+    await cluster.run_for(3)
+    verdicts = [(await trace_packet(cluster, "outside", f"192.0.2.7:{port}")).verdict for port in (80, 8080)]
+    assert verdicts == [
+        "no response: 192.0.2.7 is the address of a Service that has no TCP port 80",
+        "no response: no node announces 192.0.2.7: default/web has externalTrafficPolicy Local, and no ready endpoint "
+        "on a running node",
+    ]

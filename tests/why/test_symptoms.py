@@ -378,3 +378,14 @@ async def test_a_request_to_a_node_port_or_to_localhost_is_not_explained_as_traf
     await prepare(cluster, {"NetworkPolicy/open": spec}, "delete service web", expose, addons=())
     assert "NetworkPolicy open allows" in str(await try_symptom(cluster, "http://192.168.49.2:30080/", "outside"))
     assert "to itself" in str(await try_symptom(cluster, "http://localhost/", "bystander"))
+
+
+async def test_an_unannounced_load_balancer_address_is_explained_by_its_traffic_policy(cluster):
+    await cluster.kubectl.run("create service loadbalancer web --tcp=80")
+    await cluster.kubectl.run("""patch service web -p '{"spec":{"externalTrafficPolicy":"Local"}}'""")
+    status = '{"status":{"loadBalancer":{"ingress":[{"ip":"192.0.2.7"}]}}}'
+    await cluster.kubectl.run(f"patch service web --subresource=status -p '{status}'")
+    await cluster.run_for(3)
+    answer = await try_symptom(cluster, "http://192.0.2.7/", "outside")
+    assert "had no rule" not in str(answer)
+    assert "externalTrafficPolicy Local" in str(answer)

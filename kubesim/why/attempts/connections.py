@@ -36,7 +36,7 @@ def failed_connection(past: History, case: Case) -> Cause:
     if (pod := target_pod(past, case)) is not None and failure.hop != AT_ROUTE:
         return _at_pod(past, case, pod, service)
     if service is not None and not failure.service:
-        return _unknown_port(case, service)
+        return _unknown_port(past, case, service)
     if node := _node_with_address(past, failure.address):
         return _at_node(past, case, node)
     if service is not None and failure.status == LOST:
@@ -69,13 +69,16 @@ def _ports(service: Stored) -> list[Object]:
     return list(field(service.object, "spec.ports") or ())
 
 
-def _unknown_port(case: Case, service: Stored) -> Cause:
+def _unknown_port(past: History, case: Case, service: Stored) -> Cause:
     """Explains a connection to the address of a Service that no rule matched."""
     failure = case.attempt.failure
     if case.attempt.node == OUTSIDE and failure.address == field(service.object, "spec.clusterIP"):
         return Cause(f"{failure.address} is the ClusterIP of Service {service.name}, which works only in the cluster.")
     ports = _ports(service)
     if any((each["port"], each["protocol"]) == (failure.port, failure.protocol) for each in ports):
+        if failure.node == OUTSIDE:  # No node announced the address.
+            is_blocked = not ready_endpoints(past, service.object)
+            return Cause(sentence(failure.reason), blocked=service if is_blocked else None, persists=is_blocked)
         return Cause(f"{failure.node} had no rule for that port of Service {service.name}.", persists=False)
     offered = format_list([f"{each['protocol']} port {each['port']}" for each in ports])
     text = f"Service {service.name} has no {failure.protocol} port {failure.port}; it has {offered}."
