@@ -169,6 +169,7 @@ class EventHandlers:
         before = queued.info if queued else self._shapes.pod_info(old)
         info = self._shapes.pod_info(new, before)
         self._queue.update(before, info, waiting_pod_changes(before, info))
+        self._decisions.queued(new)
         nominated = before.nominated_node_name
         if nominated and nominated != info.nominated_node_name:
             self._nomination_ended(before)

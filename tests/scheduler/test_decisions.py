@@ -296,3 +296,14 @@ async def test_an_unmet_node_affinity_names_the_node(sim):
     terms = [{"matchExpressions": [{"key": "gpu", "operator": "Exists"}]}]
     affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}}
     assert "(n1 has no label gpu)" in diagnose(sim, World([make_node("n1")]), make_pod(affinity=affinity))
+
+
+async def test_a_standby_scheduler_does_not_report_a_removed_gate(sim, info):
+    recorder = DecisionRecorder(sim.decisions, "scheduler")
+    recorder.is_standby = True
+    gated = info(schedulingGates=[{"name": "a"}])
+    recorder.gated(gated, unresolvable("gated").by("SchedulingGates"))
+    recorder.queued(gated.stored)
+    deciding(sim, WEB, "scheduler.gated")
+    recorder.queued(info().stored)
+    deciding(sim, WEB, "scheduler.not-leader")

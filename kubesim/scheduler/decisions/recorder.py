@@ -37,7 +37,7 @@ class DecisionRecorder:
     # -- outside an attempt -----------------------------------------------------------------------------
 
     def queued(self, pod: Stored) -> None:
-        """A new Pod entered the queue."""
+        """A Pod entered the queue, or was updated there."""
         if self.is_standby and not self._has_decision(pod):
             self.record(pod, queueing.NOT_LEADER())
 
@@ -130,4 +130,7 @@ class DecisionRecorder:
 
     def _has_decision(self, pod: Stored) -> bool:
         latest = self._log.latest(subject_name(pod), queueing.GATED.topic)
-        return latest is not None and latest.uid == pod.uid
+        if latest is None or latest.uid != pod.uid:
+            return False
+        is_outdated = latest.rule is queueing.GATED and not pod.object["spec"].get("schedulingGates")
+        return not is_outdated
