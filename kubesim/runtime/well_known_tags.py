@@ -88,7 +88,7 @@ WORD = (
     r"(?P<sure>bogus|fake|incorrect|invalid|mis-?spelled|misspelt|mistyped|nope|nowhere|typo(?!\d)|wrong)"
     r"|(?P<maybe>bad|broken|imaginary|missing|not-?found|unavailable|unknown)"
     rf"|(?P<thing>image|img|repository|repo|registry|name|tag|{'|'.join(sorted(NAMES, key=len, reverse=True))})"
-    r"|an?|the|this|that|my|our|some|is|test|demo|example|container|docker|hub|org|user|account|version|v?\d+"
+    r"|account|an?|the|this|that|my|our|some|is|test|demo|example|container|docker|hub|org|user|version|v?\d+"
 )
 NUMBERED = rf"(?:{'|'.join(NAMES)})\d{{2,}}"  # `redis123`, `busybox888`: deliberate typos in labs.
 Versions = dict[int, range]
@@ -114,13 +114,15 @@ def realistic_absence(image: str) -> str | None:
     """Like `absence_of`, but for all repositories, with the rules of new clusters; also "no-such-host"."""
     registry, repository, tag = split_image(image)
     *folders, name = repository.split("/")
-    if registry.endswith(".invalid") or any(map(name_implies_absence, registry.split("."))):
+    host = registry.partition(":")[0]
+    if host.endswith(".invalid") or any(map(name_implies_absence, host.split("."))):
         return "no-such-host"
     if any(map(name_implies_absence, (*folders, name))):
         return "no-repository"
+    is_library = registry == DEFAULT_REGISTRY and folders == ["library"]
     if tag.startswith("@"):
-        return None
-    if registry == DEFAULT_REGISTRY and folders == ["library"]:
+        return realistic_absence(name) if is_library else None
+    if is_library:
         if name in NAMES:
             return None if has_tag(name, tag[1:]) else "no-tag"
         if name in OFFICIAL:

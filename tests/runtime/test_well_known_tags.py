@@ -27,7 +27,8 @@ nope fake/app:1 broken-image nonexistentimage no-such-image notarealimage not-a-
 bad-image bogus unknown-image typo-nginx quay.io/team/app-that-doesnt-exist:2 does-not-exist.example.com/app
 registry.invalid/app my-app:doesnotexist team/app:wrong-tag gcr.io/google-samples/kubernetes-bootcamp:v10
 docker.io/library/my-app:1.0 kibana:99 drupal:wrong-tag registry.k8s.io/echoserver:9.9 library/shop docker.io/shop:2
-nginxxx htttpd mongodb:7 webserver:404"""
+nginxxx htttpd mongodb:7 webserver:404 fake-account/app registry.invalid:5000/app wrong-registry:5000/app
+ngnix@sha256:00"""
 ONES_OWN = """my-app backend invalid-orders-worker:1.0 wrong-number-detector broken-link-checker:2 fake-smtp-server
 missing-persons not-found-page:1 default-backend-404 typo3-site coexistence casino-existing image-resizer my-image
 test-image:1 broken my-app:broken bad-app badger notifier no-code-editor tag-service host:1 candy mango shop-frontend
@@ -52,6 +53,7 @@ def test_an_obviously_invented_image_name_does_not_exist() -> None:
     )
     others += (
         "team/hello-app:7",
+        "registry.k8s.io/fluentd-gcp:1.30",
         "sonarqube:2025.1.0.102418-community",
         "example.com/app:broken",
         "team/invalid-orders-worker:2",
