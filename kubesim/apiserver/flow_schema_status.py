@@ -1,5 +1,6 @@
 """Maintains the Dangling condition of each FlowSchema, which is True while its priority level does not exist.
 
+The status is written with an update. Upstream uses server-side apply, which shows in `managedFields`.
 Upstream: k8s.io/apiserver/pkg/util/flowcontrol/apf_controller.go.
 """
 

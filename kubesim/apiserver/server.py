@@ -14,6 +14,7 @@ Upstream: k8s.io/apiserver/pkg/server, pkg/controlplane.
 from __future__ import annotations
 
 import asyncio
+import functools
 from collections.abc import Callable, Collection, Coroutine, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
@@ -359,7 +360,8 @@ class ApiServer:
             sync_rbac_index(registry.cache, self._authorizer.index)
         if resource == PODS:
             sync_node_pods(registry.cache, self._authorizer.node_pods)
-            self._routes["", BINDINGS.plural, "", "create"] = (bind_named_pod, registry)
+            bind = functools.partial(bind_named_pod, AdmissionChain(BINDINGS, self._plugins))
+            self._routes["", BINDINGS.plural, "", "create"] = (bind, registry)
         for route, handler in routes_of(resource).items():
             self._routes[route] = (handler, registry)
         if resource == SERVICE_ACCOUNTS:

@@ -5,6 +5,7 @@
 The client's most preferred format that the server supports is used. Tables and custom resources are never protobuf.
 
 Left out: 406 for a watch in YAML, for a log, and for PartialObjectMetadata where the response is a list, or vice versa.
+A Table of `ephemeralcontainers` is not rejected either, and a Scale is never reduced to its metadata.
 Upstream: k8s.io/apiserver/pkg/endpoints/handlers/negotiation.
 """
 

@@ -2,6 +2,7 @@
 
 Like its JSON, the protobuf encoding of a revision is computed once and cached.
 
+Left out: the body of a subresource, such as an Eviction, must name its kind. The error for an empty body is shorter.
 Upstream: k8s.io/apiserver/pkg/endpoints.
 """
 
@@ -45,6 +46,8 @@ def decode(body: bytes, expected: Resource | None = None) -> Object:
         raise unrecognized_object(wanted, str(error), body) from None
     api_version = api_version or (expected.api_version if expected is not None else "v1")
     kind = kind or wanted
+    if kind == "DeleteOptions":
+        api_version = "v1"  # The message is the same in every group, including those of custom resources.
     try:
         return decode_envelope(Envelope(api_version, kind, raw))
     except DecodeError as error:

@@ -1,11 +1,13 @@
 """The group flowcontrol.apiserver.k8s.io: API Priority and Fairness.
 
+Left out: rejecting the annotation `flowcontrol.k8s.io/v1beta3-preserve-zero-concurrency-shares`.
 Upstream: pkg/apis/flowcontrol/v1/defaults.go, printFlowSchema, printPriorityLevelConfiguration.
 """
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Mapping
+from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
@@ -13,7 +15,7 @@ from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.flowcontrol_rules import validate_flow_schema, validate_priority_level
 from kubesim.apiserver.kinds.kind import Kind
-from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.registry.strategy import Strategy, reset_object_meta_for_status
 
 _QUEUING = {"queues": 64, "handSize": 8, "queueLengthLimit": 50}
 
@@ -49,7 +51,18 @@ def _fill_zeros(obj: Object, defaults: Object) -> Object:
     return {**obj, **missing} if missing else obj
 
 
-class FlowSchemaStrategy(Strategy):
+class FlowControlStrategy(Strategy):
+    """The rules that FlowSchemas and PriorityLevelConfigurations share."""
+
+    reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
+
+    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
+        """A status update cannot change the metadata."""
+        super().prepare_for_status_update(obj, old)
+        reset_object_meta_for_status(obj, old)
+
+
+class FlowSchemaStrategy(FlowControlStrategy):
     """The strategy for FlowSchemas."""
 
     def validate(self, obj: Object) -> list[FieldError]:
@@ -57,7 +70,7 @@ class FlowSchemaStrategy(Strategy):
         return validate_flow_schema(obj["metadata"].get("name", ""), spec_of(obj))
 
 
-class PriorityLevelStrategy(Strategy):
+class PriorityLevelStrategy(FlowControlStrategy):
     """The strategy for PriorityLevelConfigurations."""
 
     def validate(self, obj: Object) -> list[FieldError]:

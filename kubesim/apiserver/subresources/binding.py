@@ -2,7 +2,8 @@
 
 It is the only way to set `spec.nodeName` on an existing Pod, and it works only once. A second Binding gets a conflict,
 so two schedulers cannot assign one Pod to two nodes. The PodScheduled condition becomes True.
-The older resource `bindings` does the same, with the Pod's name in the body and its own RBAC permission.
+The older resource `bindings` does the same, with the Pod's name in the body. RBAC and admission see it as a
+separate resource, so it does not copy the node's topology labels.
 Upstream: BindingREST and LegacyBindingREST in pkg/registry/core/pod/storage/storage.go.
 """
 
@@ -18,22 +19,26 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import not_supported, required
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
+from kubesim.apiserver.admission.chain import AdmissionChain
 from kubesim.apiserver.decoding import decode_unstored
 from kubesim.apiserver.registry.object_meta import check_subresource_body, ensure_namespace_matches_request
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.registry.update import guaranteed_update, precondition_error
 
 
-async def bind_named_pod(registry: Registry, context: RequestContext) -> Response:
-    """Handles a POST to `bindings`, which has already been authorized, as one to the `binding` of the named Pod."""
+async def bind_named_pod(admission: AdmissionChain, registry: Registry, context: RequestContext) -> Response:
+    """Handles a POST to `bindings`. `admission` is the chain of that resource, and `registry` is that of Pods."""
     request = context.request
-    binding, _ = decode_unstored(BINDINGS, request)
-    metadata = dict(binding.get("metadata") or {})
+    body, warnings = decode_unstored(BINDINGS, request)
+    metadata = dict(body.get("metadata") or {})
     ensure_namespace_matches_request(BINDINGS, metadata, request.namespace)
     if not metadata.get("name"):
         raise BadRequestError("Name parameter required.")
+    metadata.pop("uid", None)  # As in any create. Only `pods/binding` keeps it as a precondition.
+    body = {**body, "apiVersion": BINDINGS.api_version, "kind": BINDINGS.kind, "metadata": metadata}
+    binding = await admission.admit_unstored(context, body)
     context.request = msgspec.structs.replace(request, resource=PODS, name=metadata["name"], subresource="binding")
-    return await bind(registry, context)
+    return await _apply_binding(registry, context, binding, warnings)
 
 
 async def bind(registry: Registry, context: RequestContext) -> Response:
@@ -41,6 +46,12 @@ async def bind(registry: Registry, context: RequestContext) -> Response:
     body, warnings = decode_unstored(BINDINGS, context.request)
     check_subresource_body(BINDINGS, body, context)
     binding = await registry.admission.admit_unstored(context, body)
+    return await _apply_binding(registry, context, binding, warnings)
+
+
+async def _apply_binding(
+    registry: Registry, context: RequestContext, binding: Object, warnings: tuple[str, ...]
+) -> Response:
     target = binding.get("target") or {}
     name = context.request.name
     if target.get("kind", "Node") not in ("Node", ""):
@@ -86,6 +97,8 @@ def assign_pod(
     conditions = list(status.get("conditions") or ())
     types = [condition["type"] for condition in conditions]
     index = types.index("PodScheduled") if "PodScheduled" in types else len(types)
+    if index < len(conditions) and conditions[index].get("status") == "True":
+        scheduled["lastTransitionTime"] = conditions[index].get("lastTransitionTime")
     conditions[index : index + 1] = [scheduled]
     metadata = dict(pod["metadata"])
     for name in ("annotations", "labels"):

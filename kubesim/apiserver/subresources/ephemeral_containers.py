@@ -1,7 +1,10 @@
 """`pods/ephemeralcontainers`: adds a container to a running Pod (`kubectl debug`).
 
-Only `spec.ephemeralContainers` of the request is used; all other fields stay unchanged. Ephemeral containers can be
-added but not changed or removed, and they cannot have ports, probes or resources.
+Only `spec.ephemeralContainers` of the request is used; the rest of the spec, the status and metadata such as labels
+stay unchanged. Ephemeral containers can be added but not changed or removed, and they cannot have ports, probes or
+resources.
+
+Left out: upstream shows the status of the request to mutating admission, and records it in `managedFields`.
 Upstream: podEphemeralContainersStrategy in pkg/registry/core/pod/strategy.go, ValidatePodEphemeralContainersUpdate
 in pkg/apis/core/validation/validation.go.
 """
@@ -19,7 +22,7 @@ from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.registry.patch import patch_with
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.strategy import reset_field
+from kubesim.apiserver.registry.strategy import reset_field, reset_object_meta_for_status
 from kubesim.apiserver.registry.update import admit_and_validate, guaranteed_update, replace_with, request_object
 from kubesim.apiserver.validation.go_pod import diff, internal_ephemeral_container
 from kubesim.apiserver.validation.pod import validate_pod_spec
@@ -58,9 +61,7 @@ def admit_spec_update(
     """Admits an update of one part of a Pod's spec. `drop_other_updates` takes the requested and the old spec."""
 
     def prepare(pod: Object, old: Object) -> None:
-        metadata = dict(old["metadata"])
-        reset_field(metadata, pod["metadata"], "managedFields")
-        pod["metadata"] = metadata
+        reset_object_meta_for_status(pod, old)
         pod["spec"] = drop_other_updates(pod.get("spec") or {}, old["spec"])
         registry.strategy.prepare_for_update(pod, old)
 

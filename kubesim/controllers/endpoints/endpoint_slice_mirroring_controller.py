@@ -2,6 +2,8 @@
 
 Endpoints with the label `endpointslice.kubernetes.io/skip-mirror: "true"` are not mirrored, nor are those that older
 clients use for leader election. `mirroring_plan.py` calculates the slices.
+
+Unlike upstream, it also syncs after its own writes and after any update of the Service, which repeats warning Events.
 Upstream: pkg/controller/endpointslicemirroring.
 """
 

@@ -6,8 +6,9 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.protobuf import MAGIC, decode, encode, envelope
+from kubesim.api.protobuf import MAGIC, decode, encode, encode_message, envelope
 from kubesim.api.protobuf.message import fields, message
+from kubesim.apiserver.http import protobuf
 from kubesim.apiserver.http.negotiation import PARTIAL, PROTOBUF_TYPE, TABLE, negotiate, wants_protobuf
 
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
@@ -50,6 +51,11 @@ def pod() -> dict[str, Any]:
     rules = [{"action": "Restart", "exitCodes": {"operator": "In", "values": [42]}}]
     container = {"name": "c", "image": "nginx", "restartPolicy": "Never", "restartPolicyRules": rules}
     return {"kind": "Pod", "apiVersion": "v1", "metadata": {"name": "p"}, "spec": {"containers": [container]}}
+
+
+def test_delete_options_can_have_the_api_version_of_a_custom_resource() -> None:
+    raw = encode_message({"apiVersion": "v1", "kind": "DeleteOptions", "dryRun": ["All"]})
+    assert protobuf.decode(envelope("example.com/v1", "DeleteOptions", raw))["dryRun"] == ["All"]
 
 
 def test_both_clients_get_the_same_objects(served: Any) -> None:

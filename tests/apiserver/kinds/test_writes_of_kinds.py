@@ -286,6 +286,8 @@ pods | {} | status: {podIPs: [{ip: 192.0.2.1}]} | 'podIP': '192.0.2.1'
 pods | {} | status: {podIP: x} | status.podIPs[0]: Invalid value: "x"
 pods | {} | status: {hostIPs: [{ip: 192.0.2.1}]} | must be equal to `hostIP`
 pods | {} | status: {observedGeneration: 1} | status: {observedGeneration: null} | 'observedGeneration': 1
+pods | {} | status: {conditions: [{type: A, observedGeneration: 1}, {type: A, observedGeneration: 2}]}
+    | status: {conditions: [{type: A}, {type: A}]} | 'observedGeneration': 1
 pods | {} | status: {conditions: [{type: a b, status: "True"}]} | status.conditions[0].Type: Invalid value
 pods | spec: {nodeName: a} | status: {nominatedNodeName: b} | already bound to a node
 pods | {} | status: {containerStatuses: [{name: c, state: {terminated: {exitCode: 1}}}]}
@@ -379,3 +381,16 @@ async def test_the_size_of_a_pending_pvc_can_be_respelled_but_not_changed(sim: S
         await api.patch(claims, "a", claim("1073741824"))
         with pytest.raises(InvalidError, match="spec is immutable"):
             await api.patch(claims, "a", claim("2Gi"))
+
+
+@pytest.mark.parametrize("kind", ["FlowSchema", "PriorityLevelConfiguration", "ValidatingAdmissionPolicy"])
+async def test_a_status_update_does_not_change_the_labels(sim: Simulation, boot: Any, kind: str) -> None:
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}
+    policy = {"spec": {"matchConstraints": {"resourceRules": [rule]}, "validations": [{"expression": "true"}]}}
+    resource = RESOURCE_OF[kind]
+    patch = {"metadata": {"labels": {"a": "b"}}}
+    async with boot(sim) as api:
+        created = await api.create(resource, {"metadata": {"name": "x"}, **VALID.get(kind, policy)})
+        assert not (await api.patch(resource, "x", patch, subresource="status")).metadata.labels
+        assert (await api.patch(resource, "x", patch)).metadata.labels == {"a": "b"}
+        assert created.object["status"] == {}

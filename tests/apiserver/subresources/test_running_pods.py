@@ -157,3 +157,15 @@ async def test_the_service_proxy_needs_a_named_port_and_picks_any_endpoint(sim: 
         assert await error_of("web:81") == 'no service port 81 found for service "web"'
         # There is no kubelet, so each error names the address that was dialed.
         assert len({await error_of(target) for target in ("web:80", "web:http") * 10}) == 2
+
+
+@pytest.mark.parametrize("subresource", ["ephemeralcontainers", "resize"])
+async def test_a_patch_ignores_labels_but_is_rejected_for_another_uid(
+    sim: Simulation, boot: Any, subresource: str
+) -> None:
+    async with boot(sim) as api:
+        pod = await api.pod()
+        patch = {"metadata": {"uid": pod.uid, "labels": {"a": "b"}}}
+        assert not (await api.patch(PODS, "web", patch, subresource=subresource)).metadata.labels
+        with pytest.raises(InvalidError, match='uid: Invalid value: "other": field is immutable'):
+            await api.patch(PODS, "web", {"metadata": {"uid": "other"}}, subresource=subresource)

@@ -11,8 +11,10 @@ from kubesim.api.errors import BadRequestError, ConflictError, ForbiddenError, I
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import (
     BINDINGS,
+    BY_KIND,
     DEPLOYMENTS,
     NAMESPACES,
+    NODES,
     PODS,
     REPLICA_SETS,
     REPLICATION_CONTROLLERS,
@@ -120,6 +122,47 @@ async def test_the_bindings_resource_binds_the_named_pod_with_its_own_permission
             await api.call("create", BINDINGS, "", {"target": {"name": "n1"}})
         with pytest.raises(BadRequestError, match="cannot unmarshal"):
             await api.call("create", BINDINGS, "", {**binding, "target": "n1"})
+
+
+async def test_the_bindings_resource_ignores_the_uid_and_copies_no_topology_labels(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(NODES, {"metadata": {"name": "n1", "labels": {"topology.kubernetes.io/zone": "a"}}})
+        await api.pod()
+        binding = {"metadata": {"name": "web", "uid": "other"}, "target": {"kind": "Node", "name": "n1"}}
+        await api.call("create", BINDINGS, "", binding)
+        assert not (await api.get(PODS, "web")).metadata.labels
+
+
+async def test_a_policy_for_the_bindings_resource_applies_only_to_it(sim: Simulation, boot: Any) -> None:
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["bindings"]}
+    patch = {"expression": "[JSONPatch{op: 'replace', path: '/target/name', value: 'n2'}]"}
+    specs = {
+        "MutatingAdmissionPolicy": {
+            "matchConstraints": {"resourceRules": [rule]},
+            "reinvocationPolicy": "Never",
+            "mutations": [{"patchType": "JSONPatch", "jsonPatch": patch}],
+        },
+        "MutatingAdmissionPolicyBinding": {"policyName": "p"},
+    }
+    async with boot(sim) as api:
+        for kind, spec in specs.items():
+            resource = BY_KIND["admissionregistration.k8s.io/v1", kind]
+            await api.create(resource, {"metadata": {"name": "p"}, "spec": spec})
+        await api.pod("a")
+        await api.pod("b")
+        await asyncio.sleep(2)
+        await api.bind("a", "n1")
+        await api.call("create", BINDINGS, "", {"metadata": {"name": "b"}, "target": {"name": "n1"}})
+        assert [pod.object["spec"]["nodeName"] for pod in (await api.list(PODS)).items] == ["n1", "n2"]
+
+
+async def test_a_binding_keeps_the_transition_time_of_a_true_condition(sim: Simulation, boot: Any) -> None:
+    condition = {"type": "PodScheduled", "status": "True", "lastTransitionTime": "2001-01-01T00:00:00Z"}
+    async with boot(sim) as api:
+        await api.pod()
+        await api.patch(PODS, "web", {"status": {"conditions": [condition]}}, subresource="status")
+        await api.bind("web", "n1")
+        assert (await api.get(PODS, "web")).object["status"]["conditions"] == [{**condition, "lastProbeTime": None}]
 
 
 # -- eviction -----------------------------------------------------------------------------------------------

@@ -6,7 +6,8 @@ Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, pkg/regist
 from __future__ import annotations
 
 import re
-from typing import Any
+from collections.abc import Mapping
+from typing import Any, ClassVar
 
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, invalid, not_supported, required
@@ -28,6 +29,7 @@ from kubesim.apiserver.kinds.admissionregistration.rules import (
 )
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of
 from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.registry.strategy import reset_object_meta_for_status
 
 REASONS = ("Forbidden", "Invalid", "RequestEntityTooLarge")
 REINVOCATIONS = ("IfNeeded", "Never")
@@ -88,6 +90,18 @@ class PolicyStrategy(RegistrationStrategy):
 
 class ValidatingPolicyStrategy(PolicyStrategy):
     """The strategy for ValidatingAdmissionPolicies."""
+
+    reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
+
+    def prepare_for_create(self, obj: Object) -> None:
+        """A new policy has an empty status."""
+        super().prepare_for_create(obj)
+        obj["status"] = {}
+
+    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
+        """A status update cannot change the metadata."""
+        super().prepare_for_status_update(obj, old)
+        reset_object_meta_for_status(obj, old)
 
     def validate_rules(self, obj: Object, spec: Object, compiler: Compiler) -> Problems:
         """Validates the validations and audit annotations."""

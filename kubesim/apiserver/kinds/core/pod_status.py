@@ -1,6 +1,8 @@
 """Defaults and validation of a Pod status that a client writes, such as a custom scheduler or kubelet.
 
 Left out: the status of resource claims, devices and container users, and restarts under `restartPolicyRules`.
+Also the warning for a non-canonical IPv6 address, and the additional internal error for an invalid one of two IPs.
+A client that omits an `observedGeneration` stays its owner in `managedFields`.
 Upstream: podStatusStrategy in pkg/registry/core/pod, ValidatePodStatusUpdate in pkg/apis/core/validation.
 """
 
@@ -31,9 +33,15 @@ def preserve_old_observed_generation(status: Object, old: Object) -> Object:
     def preserve(part: Object, before: Object) -> Object:
         return part if part.get(OBSERVED) or not before.get(OBSERVED) else {**part, OBSERVED: before[OBSERVED]}
 
-    by_type = {condition.get("type"): condition for condition in old.get("conditions") or ()}
-    status = map_field_items(status, "conditions", lambda new: preserve(new, by_type.get(new.get("type"), {})))
-    return preserve(status, old)
+    unmatched = list(old.get("conditions") or ())  # Conditions of the same type are paired in their order.
+
+    def preserve_condition(condition: Object) -> Object:
+        for index, before in enumerate(unmatched):
+            if before.get("type") == condition.get("type"):
+                return preserve(condition, unmatched.pop(index))
+        return condition
+
+    return preserve(map_field_items(status, "conditions", preserve_condition), old)
 
 
 def validate_pod_status_update(status: Object, old: Object, spec: Object) -> list[FieldError]:

@@ -135,6 +135,8 @@ def element_text(element: str) -> str:
 def _format_value(value: Any) -> str:
     if isinstance(value, str):
         return go_quote(value)
+    if isinstance(value, dict):
+        return "".join(f"{name}={_format_value(part)}" for name, part in value.items())
     return json_codec.dumps(value).decode()
 
 

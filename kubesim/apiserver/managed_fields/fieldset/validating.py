@@ -1,5 +1,6 @@
 """Validates an applied configuration against its type. The messages are upstream's, in Go's %v and %#v formats.
 
+Left out: upstream prints an integer that does not fit in 64 bits as a float.
 Upstream: sigs.k8s.io/structured-merge-diff/v6/typed/validate.go.
 """
 

@@ -90,6 +90,11 @@ def test_atomic_parts_are_owned_as_a_whole(pod: Node) -> None:
         ({"spec": {"containers": {"a": [1]}}}, ".spec.containers: expected list, got &{map[a:[1]]}"),
         ({"spec": "x"}, ".spec: expected map, got &{x}"),
         ({"spec": {"hostNetwork": "yes"}}, ".spec.hostNetwork: expected boolean, got &{yes}"),
+        (
+            {"spec": {"containers": [{"name": {"a": 1}}]}},
+            ".spec.containers[name=a=1].name: expected string, got "
+            '&value.valueUnstructured{Value:map[string]interface {}{"a":1}}',
+        ),
         ({"spec": {"priority": "1"}}, ".spec.priority: expected numeric (int or float), got string"),
         ({"spec": {"nodeName": 1}}, ".spec.nodeName: expected string, got &value.valueUnstructured{Value:1}"),
         (
