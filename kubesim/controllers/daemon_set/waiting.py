@@ -56,7 +56,7 @@ def decide_without_step(
     if outdated and limit is None:
         return rules.ON_DELETE(outdated=outdated_count, waits_for=blocker_names(outdated))
     if outdated and limit is not None and limit.used >= limit.limit:
-        waits_for = blocker_names(filter(is_unavailable, all_pods))
+        waits_for = blocker_names(pod for pod in all_pods if is_unavailable(pod))
         return rules.ROLLING_UPDATE_WAITS(outdated=outdated_count, waits_for=waits_for, **limit._asdict())
     eligible = [node for node, eligibility in nodes.items() if eligibility.should_run]
     eligible_count = len(eligible) + omitted.nodes
