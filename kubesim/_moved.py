@@ -16,6 +16,7 @@ from typing import Any
 # Old path -> new path, both below `kubesim.`. The submodules of a package move with it; the longest match applies.
 # A module that left a renamed package is listed below the package's new name, so `from old import module` finds it.
 MOVED = {
+    "addons.dns.corefile": "containers.corefile",
     "api.front": "api.connection",
     "apiserver.cel.regexp": "api.regexp",
     "apiserver.http.answers": "apiserver.http.encoding",

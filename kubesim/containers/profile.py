@@ -40,6 +40,7 @@ from kubesim.containers.workload import Workload
 from kubesim.flags.command_line import PROGRAMS, flag_error
 
 BEHAVIOUR_ANNOTATION = "kubesim.dev/behavior"
+COREFILE = "/etc/coredns/Corefile"
 JAVA_OWN_BYTES = 120 << 20  # The non-heap memory of a Java server.
 JAVA_LIMIT_MIN = 256 << 20  # The JVM does not start with a lower limit.
 TOOL_BYTES = 10 << 20
@@ -185,7 +186,12 @@ def behaviour_of(
         return Behaviour(start_error=error)
     has_variables = bool(spec.env or spec.env_from)  # They can set or complete flags, and are not evaluated here.
     if main.name in PROGRAMS and not has_variables and (error := flag_error(main.name, main.words)):
-        return Behaviour(run_seconds=0.3, exit_code=1, log=(LogLine(f"Error: {error}", stream=2),))
+        return _exiting_with(f"Error: {error}")
+    if COREFILE in main.words and (corefile := context.mounted.get(COREFILE)):
+        from kubesim.containers.corefile import startup_error
+
+        if error := startup_error(corefile.data.decode(errors="replace")):
+            return _exiting_with(error)
     known = main.known
     behaviour = profile.of_main(main, context)
     if spec.stdin and (
@@ -196,12 +202,16 @@ def behaviour_of(
     if known is None or listener is None or (context.how == ENDS and listener.known is None):
         return _made_do(spec, behaviour)
     if listener.known is known and (words := unmet_requirement(spec, known)):
-        return Behaviour(run_seconds=0.3, exit_code=1, log=(LogLine(words, stream=2),))
+        return _exiting_with(words)
     if main.is_own and context.variables and known.needs and not any(map(context.variables.get, known.needs)):
         return Behaviour(run_seconds=0.3, exit_code=1, log=known.complaints())
     if known.heap:
         return _with_heap(spec, behaviour, known, context.variables)
     return behaviour if known.needs_memory or not known.name else _made_do(spec, behaviour)
+
+
+def _exiting_with(error: str) -> Behaviour:
+    return Behaviour(run_seconds=0.3, exit_code=1, log=(LogLine(error, stream=2),))
 
 
 def _with_heap(spec: ContainerSpec, behaviour: Behaviour, known: KnownImage, variables: Mapping[str, str]) -> Behaviour:

@@ -145,7 +145,7 @@ class MvccStore:
         self._commit(changes)
 
     def has_history(self, revision: int) -> bool:
-        """Whether all changes from `revision` on are known. A snapshot lacks even those of its own revision."""
+        """Whether all changes from `revision` on are known. A snapshot has no changes, not even the latest."""
         return revision >= self.compacted_revision and max(revision, EMPTY_STORE_REVISION + 1) >= self._log.first
 
     def history(self, key: bytes, range_end: bytes, revision: int) -> Iterator[KeyValue]:

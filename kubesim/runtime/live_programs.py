@@ -28,8 +28,6 @@ from kubesim.sim import Simulation
 from kubesim.sim.clock import date_of
 from kubesim.sim.idle import TIMER_SUBJECT
 
-COREFILE = "/etc/coredns/Corefile"
-
 
 class LivePrograms:
     """Starts the live programs of `runtime`.
@@ -62,7 +60,7 @@ class LivePrograms:
             task.add_done_callback(partial(self._report_bug, container))
 
     def _needs_task(self, container: Container) -> bool:
-        if container.is_live or container.is_operator or reads_volumes(container) or _reads_corefile(container):
+        if container.is_live or container.is_operator or reads_volumes(container):
             return True
         return bool(other_servers(self._runtime, container))
 
@@ -98,8 +96,6 @@ class LivePrograms:
         if not container.is_live:
             await self._start_server(container, environment)
             self._check_server(container)
-            if _reads_corefile(container):
-                self._check_corefile(container)
             if container.is_operator:
                 await run_program(
                     self._sim.clock, self._runtime, container, inside.operator(environment), self._sockets
@@ -138,16 +134,6 @@ class LivePrograms:
             inside.log(inside.bare).append(self._sim.clock.unix_ns(), ERR, f"{error}\n".encode())
             self._runtime.exit(container, 1)
 
-    def _check_corefile(self, container: Container) -> None:
-        """Terminates a CoreDNS container that starts with an invalid Corefile."""
-        from kubesim.containers.corefile import startup_error
-
-        inside = self._runtime.running_container(container)
-        error = startup_error((inside.files.read(COREFILE) or b"").decode(errors="replace"))
-        if error and container.state is ContainerState.RUNNING:
-            inside.log(inside.bare).append(self._sim.clock.unix_ns(), ERR, f"{error}\n".encode())
-            self._runtime.exit(container, 1)
-
     def _on_server_start(self, container: Container) -> None:
         """Reads the configuration of a server that a script has started."""
         inside = self._runtime.running_container(container)
@@ -182,10 +168,3 @@ def reads_volumes(container: Container) -> bool:
     if spec is None or container.is_assumed_healthy:
         return False
     return serves_files(container) or is_probed_with_volumes(spec)
-
-
-def _reads_corefile(container: Container) -> bool:
-    known = container.main.known
-    if known is None or known.name != "coredns" or container.is_assumed_healthy:
-        return False
-    return COREFILE in container.main.words

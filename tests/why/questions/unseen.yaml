@@ -144,7 +144,7 @@ local-volume-with-delete-policy:
     - 20
   why: pv/disk
   rules: [pv.reclaim-failed]
-  mentions: [no deletable volume plugin]
+  mentions: [error getting deleter volume plugin, no volume plugin matched]
 
 orphaned-job-pod:
   thread: https://github.com/kubernetes/kubernetes/issues/123704

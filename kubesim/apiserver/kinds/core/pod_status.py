@@ -15,6 +15,7 @@ from kubesim.api.validation.metadata import dns_subdomain, qualified_name
 from kubesim.apiserver.defaulting import map_field_items
 from kubesim.apiserver.validation.addresses import validate_ip
 
+CONTAINER_STATUSES = ("containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses")
 OBSERVED = "observedGeneration"
 
 
@@ -73,12 +74,13 @@ def _validate_observed_generation(part: Object, path: str) -> list[FieldError]:
 
 def _validate_container_state_transitions(status: Object, old: Object, spec: Object) -> list[FieldError]:
     """A terminated container can run again only if its restart policy allows it."""
+    changed = [name for name in CONTAINER_STATUSES if status.get(name) != old.get(name)]
     containers = (*spec["containers"], *(spec.get("initContainers") or ()))
-    if any(container.get("restartPolicyRules") for container in containers):
+    if not changed or any(container.get("restartPolicyRules") for container in containers):
         return []
     policies = {container["name"]: container.get("restartPolicy", spec["restartPolicy"]) for container in containers}
     problems = []
-    for name in ("containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses"):
+    for name in changed:
         active = {container.get("name") for container in status.get(name) or () if _exit_code(container) is None}
         for index, container in enumerate(old.get(name) or ()):
             code = _exit_code(container)
