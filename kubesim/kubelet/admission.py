@@ -248,7 +248,7 @@ NODE_AFFINITY = Rule(
     Effect.REFUSES,
     brief="rejected: the node's labels do not match",
     text="The kubelet of {node} rejected Pod {name} with NodeAffinity: the node's labels did not match the Pod's "
-    "nodeSelector or required node affinity.",
+    "nodeSelector or required node affinity. A kubelet checks this for new Pods, and again when it restarts.",
     remedy=NOT_RESCHEDULED + "Label the node or change the selector, and create a new Pod.",
     controlled_by="spec.nodeSelector, spec.affinity.nodeAffinity",
 )

@@ -133,6 +133,7 @@ class NodeConfig(msgspec.Struct, frozen=True):
     image_gc_low_percent: int = 80  # The disk usage at which it stops.
     kubelet_port: int = 10250
     configuration: KubeletConfiguration = KubeletConfiguration()
+    is_imported: bool = False  # Its files are unknown, so the paths of volumes are assumed to exist.
 
     @property
     def number(self) -> int:

@@ -100,6 +100,7 @@ class VolumeSources:
         self._node = node
         self._runtime = runtime
         self._files = files
+        self._checks_paths = not (node.is_imported or runtime.assumes_healthy)
         self.attached: Sequence[str] = ()  # `status.volumesAttached` of this node.
         self.node_object: Object | None = None  # The Node as it was last observed.
 
@@ -172,7 +173,7 @@ class VolumeSources:
     def _host_path_error(self, pod: Stored, source: Spec) -> str:
         """Why a host path does not have its `type`, or ""."""
         wanted = source.get("type", "")
-        if wanted not in TYPE_NAMES or self._runtime.assumes_healthy:
+        if wanted not in TYPE_NAMES or not self._checks_paths:
             return ""  # The type needs no check, or the directory is created.
         path = f"/{clean_path(source['path'])}"
         found = self._path_type(pod, path)
@@ -225,7 +226,7 @@ class VolumeSources:
                 raise MountError("no matching NodeSelectorTerms", step="NodeAffinity check", volume=name)
         if error := self._host_path_error(pod, volume["spec"].get("hostPath") or {}):
             raise MountError(error, volume=name)
-        if (local := volume["spec"].get("local")) and not self._runtime.assumes_healthy:
+        if (local := volume["spec"].get("local")) and self._checks_paths:
             path = f"/{clean_path(local['path'])}"
             if not path.startswith("/dev/") and not self._path_type(pod, path):  # Every device is assumed to exist.
                 raise MountError(

@@ -193,7 +193,8 @@ MOUNT_FAILED = Rule(
     brief="cannot mount volume {part}: retry in {wait}",
     text="No container of Pod {name} can start, because the kubelet failed to mount volume {part}: {error}. It retries "
     "in {wait}.",
-    remedy="Fix what the error names. A hostPath of type DirectoryOrCreate or FileOrCreate is created if missing.",
+    remedy="Fix what the error names. A hostPath of type DirectoryOrCreate or FileOrCreate is created if missing. "
+    "The directory of a `local` PersistentVolume is not: create it on the node with `kubesim ssh`.",
     controlled_by="spec.volumes",
 )
 MOUNTING_AGAIN = Rule(

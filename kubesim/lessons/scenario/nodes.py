@@ -12,6 +12,7 @@ from kubesim.api.consent import TRUSTED, Consent
 from kubesim.cluster import SimCluster
 from kubesim.containers.profile import PROFILES
 from kubesim.flags.extra_config import ExtraConfig
+from kubesim.history.imported import IMPORTED_ABOUT
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.lessons.scenario.containers import behaviour
 from kubesim.lessons.scenario.kubelets import configuration
@@ -29,7 +30,10 @@ def nodes_of(scenario: Scenario, folder: Path | None = None) -> tuple[NodeConfig
             msgspec.structs.replace(node, runtime=spec.runtime, configuration=shared)
             for node in default_nodes(spec.nodes)
         )
-    return with_own_addresses([node_config(node, spec, folder) for node in spec.nodes])
+    nodes = [node_config(node, spec, folder) for node in spec.nodes]
+    if scenario.spec.about.startswith(IMPORTED_ABOUT):
+        nodes = [msgspec.structs.replace(node, is_imported=True) for node in nodes]
+    return with_own_addresses(nodes)
 
 
 def with_own_addresses(nodes: Sequence[NodeConfig]) -> tuple[NodeConfig, ...]:

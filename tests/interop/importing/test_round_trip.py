@@ -311,3 +311,42 @@ async def test_mirror_pods_are_imported_as_static_pods(tmp_path: Path, sim: Any)
         assert (pod.name, pod.object["metadata"]["ownerReferences"][0]["kind"]) == ("etcd-node-1", "Node")
         await cluster.kubectl.run("drain node-1")
         assert cluster.get(PODS, pod.key) is not None
+
+
+ON_THE_NODE = """\
+{apiVersion: v1, kind: Node, metadata: {name: node-1}}
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: ssd}
+spec:
+  capacity: {storage: 1Gi}
+  accessModes: [ReadWriteOnce]
+  local: {path: /mnt/ssd}
+  nodeAffinity: {required: {nodeSelectorTerms: [matchExpressions: [{key: kubernetes.io/os, operator: Exists}]]}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data}
+spec: {storageClassName: "", accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: db}
+spec:
+  containers: [{name: c, image: nginx, volumeMounts: [{name: data, mountPath: /data}, {name: host, mountPath: /host}]}]
+  volumes:
+  - {name: data, persistentVolumeClaim: {claimName: data}}
+  - {name: host, hostPath: {path: /var/lib/agent, type: Directory}}
+"""
+
+
+async def test_local_volumes_and_host_paths_exist_on_imported_nodes(tmp_path: Path, sim: Any) -> None:
+    path = tmp_path / "cluster.yaml"
+    path.write_text(ON_THE_NODE)
+    loaded = load_scenario(write_scenario(assemble(read_objects([path])), tmp_path / "copy"))
+    async with cluster_of(loaded.scenario, 1, loaded.folder) as cluster:
+        await cluster.kubectl.run("create -f manifests/")
+        await cluster.run_for(30)
+        [pod] = cluster.all(PODS)
+        assert pod.object["status"]["phase"] == "Running"
