@@ -114,7 +114,7 @@ def _ingress(cluster: SimCluster) -> Component:
 
 
 def _resolve_by_dns(cluster: SimCluster, on: bool) -> None:
-    """Switches name resolution between CoreDNS and the fallback, which looks names up in each node's rules."""
+    """Switches name resolution between CoreDNS and the fallback, which looks names up in kube-proxy's table."""
 
     def running() -> CoreDns | None:
         component = cluster.running("dns")

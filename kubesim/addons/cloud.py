@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
+from itertools import count
 
 from kubesim.addons.cluster_autoscaler import GROUP_LABEL, NodeGroup
 from kubesim.api.errors import NotFoundError
@@ -68,8 +69,10 @@ class SimCloud:
 
     def _config(self, group: NodeGroup, name: str) -> NodeConfig:
         capacity = {"cpu": group.cpu, "ephemeral-storage": "61255492Ki", "memory": group.memory, "pods": group.pods}
-        number = len(self._cluster.nodes) + self._number
-        return NodeConfig(
-            name=name, capacity=capacity, labels={GROUP_LABEL: group.name},
-            address=f"192.168.{50 + number // 250}.{number % 250 + 2}",
-        )  # fmt: skip
+        return NodeConfig(name=name, capacity=capacity, labels={GROUP_LABEL: group.name}, address=self._free_address())
+
+    def _free_address(self) -> str:
+        taken = {node.address for node in (*self._cluster.nodes, *self._booting.values())}
+        numbers = count(len(self._cluster.nodes) + self._number)
+        addresses = (f"192.168.{50 + number // 250}.{number % 250 + 2}" for number in numbers)
+        return next(address for address in addresses if address not in taken)

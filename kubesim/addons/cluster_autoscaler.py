@@ -62,6 +62,7 @@ PRIORITY_CUTOFF = -10  # --expendable-pods-priority-cutoff
 GRACE_SECONDS_MAX = 600  # --max-graceful-termination-sec
 DRAIN_SECONDS_MAX = GRACE_SECONDS_MAX + 30
 UNREADY_SECONDS = 1200.0  # --scale-down-unready-time
+UNREGISTERED_SECONDS = 900.0  # --max-node-provision-time
 LONG_TERMINATING_SECONDS = 30  # PodLongTerminatingExtraThreshold
 REMOVALS_MAX = 10  # --max-scale-down-parallelism
 DEFAULTS = {
@@ -159,6 +160,7 @@ class ClusterAutoscaler:
         self._snapshot = ClusterSnapshot(client, self.informers)
         self._recorder = EventRecorder(sim, client, NAME)
         self._unneeded_since: dict[str, float] = {}
+        self._unregistered_since: dict[str, float] = {}
         self._last_added: float | None = None
         self._removing: dict[str, bool] = {}  # Whether each node needs a drain.
         self._upcoming: list[str] = []  # The requested nodes that have not been Ready yet.
@@ -190,12 +192,25 @@ class ClusterAutoscaler:
         ]
         known = self._configs.get(f"{NAMESPACE}/{GROUP}")
         group = node_group((known.object.get("data") if known else None) or {})
+        await self._remove_old_unregistered_nodes(group)
         if not self._scale_up(group):
             await self._scale_down(group)
             return
         for name in self._unneeded_since:
             if name not in self._removing and (node := self._nodes.get(name)):
                 self._decide(node, rules.PAUSED())
+
+    async def _remove_old_unregistered_nodes(self, group: NodeGroup) -> None:
+        """Deletes the machines whose Node was deleted. Until then, they count towards the size of the group."""
+        now = self._sim.clock.now()
+        started = (name for name in self._cloud.machines() if name not in self._upcoming)
+        self._unregistered_since = {
+            name: self._unregistered_since.get(name, now) for name in started if self._nodes.get(name) is None
+        }
+        for name, since in self._unregistered_since.items():
+            if now - since > UNREGISTERED_SECONDS and len(self._cloud.machines()) > group.size_min:
+                await self._cloud.remove(name)
+                self._emit_event("DeleteUnregistered", f"Removed unregistered node {name}")
 
     def _decide(self, subject: Stored, decision: Decision) -> DecisionScope:
         return self._sim.decisions.record(self._client.name, subject, decision)

@@ -2,8 +2,8 @@
 
 Pods are placed on a copy of the cluster with the scheduler's default Filter plugins, each on the first node that fits.
 
-Upstream: cluster-autoscaler/{estimator,simulator}. Left out: the one-hour limit on blocking kube-system Pods, Pods that
-are stuck terminating, and the annotation value `safe-to-evict: on-completion`.
+Upstream: cluster-autoscaler/{estimator,simulator}. Left out: the one-hour limit on blocking kube-system Pods, and the
+annotation value `safe-to-evict: on-completion`.
 """
 
 from __future__ import annotations

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from kubesim.addons import Addons, cluster_autoscaler
+from kubesim.addons.cloud import SimCloud
 from kubesim.addons.cluster_autoscaler import GROUP, NAMESPACE, node_group
 from kubesim.addons.cluster_autoscaler_simulator import SAFE_TO_EVICT, SAFE_VOLUMES, pods_to_move, why_not_movable
 from kubesim.api.resources import CONFIG_MAPS, EVENTS, NODES, PODS
@@ -360,4 +361,29 @@ async def test_a_failed_node_is_removed_twenty_minutes_after_its_pods_are_evicte
     await cluster.run_for(1600)
     deciding(cluster.sim, "Node pool-1", "cluster-autoscaler.scale-down.unneeded", unneeded_seconds=1200)
     await cluster.run_for(80)
+    assert names(cluster) == ["node-1", "pool-2"]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_node_that_is_added_after_a_scale_down_gets_a_free_address(cluster: SimCluster) -> None:
+    cloud = SimCloud(cluster)
+    group = node_group({})
+    for _ in range(3):
+        await cloud.boot(cloud.add(group), 1)
+    await cloud.remove("pool-1")
+    await cloud.remove("pool-2")
+    await cloud.boot(cloud.add(group), 1)
+    assert len({node.internal_ip() for node in cluster.nodes}) == 3
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_machine_of_a_deleted_node_is_replaced_after_15_minutes(cluster: SimCluster) -> None:
+    await enable(cluster, max="1")
+    await cluster.apply(deployment(2, cpu="2"))
+    await cluster.run_for(70)
+    await cluster.client.delete(NODES, "pool-1")
+    await cluster.run_for(890)
+    assert [node.name for node in cluster.nodes] == ["node-1", "pool-1"]
+    await cluster.run_for(80)
+    assert said(cluster, "DeleteUnregistered") == ["Removed unregistered node pool-1"]
     assert names(cluster) == ["node-1", "pool-2"]
