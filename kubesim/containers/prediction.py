@@ -119,6 +119,8 @@ def _run_ahead(words: tuple[str, ...], environment: ContainerEnvironment, how: s
     from kubesim.containers.shell.files import Files
 
     files = Files()
+    logged: list[bytes] = []  # With `tee /proc/1/fd/1`. Only a live program can append to its own log.
+    files.write_log = lambda _stream, data: logged.append(data)
     seconds = 0.0
     cores = 0
     program = Interpreter(environment, files, lambda: 0, unknown=how, is_predicting=True).command(words)
@@ -127,7 +129,7 @@ def _run_ahead(words: tuple[str, ...], environment: ContainerEnvironment, how: s
         for _ in range(EFFECTS_MAX):
             effect = program.send(None)
             slices += effect is PREEMPT
-            if slices > SLICES_AT_ONCE_MAX:
+            if logged or slices > SLICES_AT_ONCE_MAX:
                 return LIVE
             if isinstance(effect, ServeHttp | ServeBytes):
                 return SERVER
@@ -140,5 +142,5 @@ def _run_ahead(words: tuple[str, ...], environment: ContainerEnvironment, how: s
                 seconds += effect.seconds
     except StopIteration as end:
         may_get_file = seconds and end.value and files.misses  # A hook or a user may create it in the meantime.
-        return LIVE if files.saw_volume or cores or may_get_file else Prediction(seconds, int(end.value))
+        return LIVE if files.saw_volume or logged or cores or may_get_file else Prediction(seconds, int(end.value))
     return LIVE

@@ -113,9 +113,10 @@ def combined(request: HttpRequest, answer: HttpAnswer, unix_ns: int) -> str:
     """The combined log format."""
     date = _log_date(unix_ns // NANOSECONDS_PER_SECOND)
     agent = request.headers.get("user-agent", "-")
+    forwarded_for = request.headers.get("x-forwarded-for", "-")
     return (
         f'{request.client} - - [{date}] "{request.method} {request.path} HTTP/1.1" '
-        f'{answer.code} {len(answer.body)} "-" "{agent}" "-"\n'
+        f'{answer.code} {len(answer.body)} "-" "{agent}" "{forwarded_for}"\n'
     )
 
 

@@ -208,3 +208,17 @@ async def test_a_reboot_clears_only_an_empty_dir_in_memory(cluster: SimCluster) 
     cluster.faults.restart("node-1")
     await cluster.run_for(30)
     assert await cluster.client.logs("client") == "a\nb\nb\n"
+
+
+@pytest.mark.parametrize("script", ["{}; sleep 99", "{}; sleep infinity", "while true; do {}; sleep 99; done"])
+async def test_a_script_writes_to_its_own_log_with_tee(cluster: SimCluster, script: str) -> None:
+    await cluster.apply(pod(script.format("echo one | tee /proc/1/fd/1 > /tmp/copy; echo two")))
+    await cluster.run_for(5)
+    assert await cluster.client.logs("client") == "one\ntwo\n"
+
+
+async def test_nginx_logs_the_client_behind_a_proxy(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("run web --image=nginx")
+    await cluster.run_for(5)
+    await cluster.kubectl.run("exec web -- curl -s -H 'X-Forwarded-For: 203.0.113.10' localhost")
+    assert (await cluster.client.logs("web")).endswith(' "203.0.113.10"\n')
