@@ -58,7 +58,7 @@ def node_files(node: NodeConfig, runtime: ContainerRuntime) -> dict[str, File]:
         **{path: File(text.encode()) for path, text in texts.items()},
         **{path: generated_file(partial(_as_yaml, document)) for path, document in documents.items()},
         **dict.fromkeys(("/usr/bin/kubelet", *runtime.machine_programs()), PROGRAM),
-        **dict.fromkeys((f"{MANIFESTS}/", "/var/log/pods/"), DIRECTORY),
+        **dict.fromkeys((f"{MANIFESTS}/", "/var/log/containers/", "/var/log/pods/"), DIRECTORY),
         **runtime.log_files(),
     }
 

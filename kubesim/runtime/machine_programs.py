@@ -21,7 +21,7 @@ from kubesim.api.regexp.limited import LimitedMatcher
 from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.api.session import STDERR, STDOUT
 from kubesim.containers.container import Container, ContainerState
-from kubesim.containers.environment import File, Programs, generated_file
+from kubesim.containers.environment import LINK, File, Programs, generated_file
 from kubesim.containers.log import STEPS_PER_TURN, ContainerLog, Entry
 from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
 from kubesim.containers.shell.errors import NotSimulatedError
@@ -309,7 +309,7 @@ def _span(seconds: int) -> str:
 
 
 def log_files(runtime: RuntimeService) -> dict[str, File]:
-    """The container log files under /var/log/pods, by path."""
+    """The container log files under /var/log/pods, and the links to them in /var/log/containers, by path."""
     found: dict[str, File] = {}
     for uid in runtime.pods():
         pod = runtime.pod_status(uid)
@@ -318,6 +318,8 @@ def log_files(runtime: RuntimeService) -> dict[str, File]:
         for container in pod.containers:
             path = f"{FOLDER}/{sandbox.namespace}_{sandbox.name}_{uid}/{container.name}/{container.attempt}.log"
             found[path] = generated_file(partial(_file, runtime, container))
+            link = f"/var/log/containers/{sandbox.name}_{sandbox.namespace}_{container.name}-{container.id}.log"
+            found[link] = File(path.encode(), LINK)
     return found
 
 

@@ -66,6 +66,7 @@ async def test_container_logs_are_files_on_the_node(cluster: SimCluster) -> None
     await run_pod(cluster, "echo hello; echo no >&2")
     lines = (await ssh(cluster, "cat /var/log/pods/default_a_*/c/0.log")).splitlines()
     assert [line.partition(" ")[2] for line in lines] == ["stdout F hello", "stderr F no"]
+    assert (await ssh(cluster, "cat /var/log/containers/a_default_c-*.log")).splitlines() == lines
 
 
 async def test_a_debug_pod_sees_the_same_node_filesystem(cluster: SimCluster) -> None:
