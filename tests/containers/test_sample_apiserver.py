@@ -9,6 +9,7 @@ from kubesim.api.resources import API_SERVICES, PODS, Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import JSON_PATCH, Options
 from kubesim.cluster import SimCluster
+from kubesim.kubectl import KubectlError
 
 pytestmark = pytest.mark.cluster(nodes=1, behavior="plausible")
 FLUNDERS = Resource("wardle.example.com", "v1alpha1", "Flunder", "flunders")
@@ -75,6 +76,9 @@ async def test_without_its_pod_the_group_is_unavailable(extended: SimCluster) ->
     assert stored.object["status"]["conditions"][0]["reason"] == "MissingEndpoints"
     with pytest.raises(ApiError, match="currently unable to handle the request"):
         await extended.client.get(FLUNDERS, "a", "default")
+    for path in ("", "/flunders"):
+        with pytest.raises(KubectlError, match="ServiceUnavailable"):
+            await extended.kubectl(f"get --raw /apis/wardle.example.com/v1alpha1{path}")
 
 
 async def test_an_apiservice_can_register_another_version_of_the_same_server(extended: SimCluster) -> None:

@@ -47,6 +47,16 @@ async def test_an_error_raises_but_a_no_from_can_i_does_not(cluster: SimCluster)
     assert (answer, answer.code) == ("no\n", 1)
 
 
+async def test_an_administrator_impersonates_a_kubelet_by_its_name_alone(cluster: SimCluster) -> None:
+    whoami = "auth whoami --as=system:node:node-1"
+    assert "[system:nodes system:authenticated]" in await cluster.kubectl(whoami)
+    assert "[devs system:authenticated]" in await cluster.kubectl(f"{whoami} --as-group=devs")
+    await cluster.kubectl("create clusterrole users --verb=impersonate --resource=users")
+    await cluster.kubectl("create clusterrolebinding users --clusterrole=users --serviceaccount=default:default")
+    await cluster.kubectl(f"config set-credentials robot --token={await cluster.kubectl('create token default')}")
+    assert "[system:authenticated]" in await cluster.kubectl(f"{whoami} --user=robot")
+
+
 async def test_bad_input_causes_an_error_and_not_a_crash(cluster: SimCluster) -> None:
     for line, stdin, words in (
         ("set env --local -f - A=1", "{apiVersion: v1, kind: Pod, spec: [1]}", "cannot unmarshal array"),

@@ -22,7 +22,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import Options, Request
 from kubesim.apiserver.auth.attributes import Attributes, attributes_of
 from kubesim.apiserver.auth.users import user_info
-from kubesim.apiserver.http.credentials import CredentialSource, check_allowed, impersonations
+from kubesim.apiserver.http.credentials import CredentialSource, impersonate, impersonations
 from kubesim.apiserver.http.paths import RequestInfo, parse_path, unrouted_attributes, verb_of
 from kubesim.apiserver.server import ApiServer
 
@@ -65,8 +65,7 @@ class AuditLog:
         user = self._server.authenticate(credential)
         event["user"] = user_info(user)
         if wanted := impersonations(request.headers):
-            identity, checks = wanted
-            check_allowed(self._server, credential, checks)
+            identity = impersonate(self._server, credential, *wanted)
             user = self._server.authenticate(identity)
             event["impersonatedUser"] = user_info(user)
         decision = self._server.authorizer.decide(user, attributes, request.query.get("fieldSelector", ""))

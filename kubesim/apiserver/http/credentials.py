@@ -19,6 +19,8 @@ from kubesim.apiserver.auth.attributes import Attributes, forbidden_error
 from kubesim.apiserver.auth.users import (
     ANONYMOUS,
     AUTHENTICATED,
+    NODE_PREFIX,
+    NODES,
     SERVICE_ACCOUNT_PREFIX,
     UNAUTHENTICATED,
     service_account_groups,
@@ -135,6 +137,18 @@ def impersonation_of(
     if is_account and not groups:
         groups = service_account_groups(namespace)
     return Identity(name, with_authentication_group(name, groups), uid, extra), checks
+
+
+def impersonate(server: ApiServer, credential: Credential, identity: Identity, checks: list[Attributes]) -> Identity:
+    """Authorizes an impersonation. A node gets its group if the caller may impersonate nodes, not only users."""
+    check_allowed(server, credential, checks)
+    has_only_name = len(checks) == 1
+    if has_only_name and identity.name.startswith(NODE_PREFIX):
+        node = identity.name.removeprefix(NODE_PREFIX)
+        permission = Attributes("impersonate:arbitrary-node", group=AUTHENTICATION, resource="nodes", name=node)
+        if server.authorizer.decide(server.authenticate(credential), permission).allowed:
+            return Identity(identity.name, (NODES, AUTHENTICATED))
+    return identity
 
 
 def check_allowed(server: ApiServer, credential: Credential, permissions: list[Attributes]) -> None:

@@ -17,7 +17,6 @@ from kubesim.api.errors import (
     ApiError,
     InternalError,
     NotFoundError,
-    ServiceUnavailableError,
     TransportError,
 )
 from kubesim.api.stored import Object
@@ -33,7 +32,7 @@ from kubesim.apiserver.http.api import (
 from kubesim.apiserver.http.audit import AuditLog, Sink, log_request_object
 from kubesim.apiserver.http.body import read_body
 from kubesim.apiserver.http.connections import ConnectHandler
-from kubesim.apiserver.http.credentials import CredentialSource, check_allowed, impersonations
+from kubesim.apiserver.http.credentials import CredentialSource, check_allowed, impersonate, impersonations
 from kubesim.apiserver.http.encoding import encode
 from kubesim.apiserver.http.flow_headers import flow_headers
 from kubesim.apiserver.http.metrics import Metrics
@@ -177,19 +176,12 @@ class RequestHandler:
             response = await self._non_resource_handler.respond(
                 request.method, request.path, parse_query(request), request.headers
             )
-        if response is None and self._is_stale(request.path):
-            raise ServiceUnavailableError("the server is currently unable to handle the request")
         if response is None:
             if is_in_built_in_version(request.rel_url.raw_path):
                 raise NotFoundError(UNKNOWN_RESOURCE)
             # Plain text, as upstream: clients then write their own message.
             return HttpResponse(NOT_FOUND_BODY, 404, TEXT)
         return response
-
-    def _is_stale(self, path: str) -> bool:
-        """Whether the path belongs to an extension API server that is currently unavailable."""
-        parts = path.strip("/").split("/")
-        return len(parts) > 2 and parts[0] == "apis" and self._server.catalogue.is_stale(parts[1], parts[2])
 
     async def _resource(
         self, request: web.BaseRequest, target: RequestInfo, credential: Credential, audit_id: str, audit_event: Object
@@ -226,9 +218,7 @@ class RequestHandler:
         wanted = impersonations(request.headers)
         if wanted is None:
             return credential
-        identity, checks = wanted
-        check_allowed(self._server, credential, checks)
-        return identity
+        return impersonate(self._server, credential, *wanted)
 
     def _notify_idle(self) -> None:
         if self._idle is not None and not self._idle.done():

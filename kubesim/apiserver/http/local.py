@@ -32,7 +32,7 @@ from kubesim.apiserver.http.api import (
     to_storage_version,
     with_body,
 )
-from kubesim.apiserver.http.credentials import check_allowed, impersonation_of
+from kubesim.apiserver.http.credentials import check_allowed, impersonate, impersonation_of
 from kubesim.apiserver.http.options import log_options
 from kubesim.apiserver.http.paths import RequestInfo, parse_path, proxied_url, unrouted_attributes, verb_of
 from kubesim.apiserver.http.watch_encoder import WatchEncoder
@@ -163,8 +163,7 @@ class LocalConnection:
             return credential
         extra = tuple((key, tuple(values)) for key, values in sorted(user.get("as-user-extra", {}).items()))
         identity, checks = impersonation_of(user["as"], tuple(user.get("as-groups", ())), user.get("as-uid", ""), extra)
-        check_allowed(self._running(), credential, checks)
-        return identity
+        return impersonate(self._running(), credential, identity, checks)
 
     def _certificate_user(self, data: str) -> ClientCertificate:
         """Returns the user of a client certificate. Raises UnauthorizedError unless the cluster's CA signed it."""

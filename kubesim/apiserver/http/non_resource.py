@@ -11,7 +11,7 @@ from hashlib import sha512
 from typing import TYPE_CHECKING
 
 from kubesim.api import protobuf
-from kubesim.api.errors import MethodNotSupportedError, NotFoundError
+from kubesim.api.errors import MethodNotSupportedError, NotFoundError, ServiceUnavailableError
 from kubesim.api.stored import Object
 from kubesim.api.tokens import KEYS, issuer_page
 from kubesim.apiserver.http.api import HttpResponse
@@ -64,9 +64,16 @@ class NonResourceHandler:
     ) -> HttpResponse | None:
         """Returns the response for a path, or None if the path is unknown. `sent` are the request headers."""
         response = await self._page(path.rstrip("/") or "/", query, sent)
+        if response is None and self._is_stale(path):
+            raise ServiceUnavailableError("the server is currently unable to handle the request")
         if response is not None and method not in ("GET", "HEAD"):
             raise MethodNotSupportedError(UNKNOWN_METHOD)
         return response
+
+    def _is_stale(self, path: str) -> bool:
+        """Whether the path belongs to an extension API server that is currently unavailable."""
+        parts = path.strip("/").split("/")
+        return len(parts) > 2 and parts[0] == "apis" and self._server.catalogue.is_stale(parts[1], parts[2])
 
     async def _page(self, path: str, query: Mapping[str, list[str]], sent: Mapping[str, str]) -> HttpResponse | None:
         first = path.split("/")[1]
