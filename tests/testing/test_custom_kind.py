@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 
 import pytest
@@ -9,9 +10,13 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kubesim.api.custom_resources import ESTABLISHED, is_true
+from kubesim.api.meta import with_fields
+from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.testing import crd
+from kubesim.testing.custom_kind import install_crd
 from tests.testing.operators import DEFINITION, SITES
 
 FIELDS: Object = {
@@ -72,3 +77,14 @@ def test_a_definition_is_read_from_a_file(tmp_path: Path) -> None:
 def test_the_requested_number_of_objects_is_generated_with_unique_names(data: st.DataObject) -> None:
     objects = data.draw(KIND.strategy(min_size=2, max_size=4))
     assert 2 <= len({each["metadata"]["name"] for each in objects}) == len(objects) <= 4
+
+
+async def test_a_crd_with_a_placeholder_ca_bundle_can_be_installed_and_replaced(cluster: SimCluster) -> None:
+    config = {"service": {"name": "webhook", "namespace": "default"}, "caBundle": "Cg=="}
+    conversion = {"strategy": "Webhook", "webhook": {"clientConfig": config, "conversionReviewVersions": ["v1"]}}
+    for _ in range(2):
+        await install_crd(cluster, with_fields(DEFINITION, {"conversion": conversion}, "spec"))
+        await asyncio.sleep(1)
+        stored = cluster.get(CUSTOM_RESOURCE_DEFINITIONS, DEFINITION["metadata"]["name"])
+        assert stored is not None
+        assert is_true(stored.object, ESTABLISHED)

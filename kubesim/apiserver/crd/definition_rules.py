@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubesim.api import json_codec
-from kubesim.api.certificates import bundle_of
+from kubesim.api.custom_resources import has_invalid_ca_bundle
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, invalid, not_supported, required
@@ -53,8 +53,8 @@ def validate_definition_update(definition: Object, old: Object, *, established: 
     spec = definition.get("spec") or {}
     before = old["spec"]
     problems = _validate_spec(spec, [version.get("schema") for version in before["versions"]])
-    if established and not _validate_ca_bundle(before):  # A placeholder can stay until a CA is injected.
-        problems += _validate_ca_bundle(spec)
+    if established and not has_invalid_ca_bundle(old):  # A placeholder can stay until a CA is injected.
+        problems += _validate_ca_bundle(definition)
     names = spec.get("names") or {}
     old_names = before["names"]
     checked = [
@@ -73,12 +73,10 @@ def validate_definition_update(definition: Object, old: Object, *, established: 
     return problems + _validate_preserve_unknown_fields(spec, before)
 
 
-def _validate_ca_bundle(spec: Object) -> list[FieldError]:
-    """Checks only the PEM header, because simulated operators inject certificates that cannot be parsed."""
-    webhook = (spec.get("conversion") or {}).get("webhook") or {}
-    bundle = (webhook.get("clientConfig") or {}).get("caBundle")
-    if not bundle or "-----BEGIN" in bundle_of(bundle):
+def _validate_ca_bundle(definition: Object) -> list[FieldError]:
+    if not has_invalid_ca_bundle(definition):
         return []
+    bundle = definition["spec"]["conversion"]["webhook"]["clientConfig"]["caBundle"]
     message = "unable to load root certificates: unable to parse bytes as PEM block"
     return [invalid("spec.conversion.webhookClientConfig.caBundle", bundle, message)]
 
