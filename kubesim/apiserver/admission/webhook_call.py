@@ -39,6 +39,10 @@ TIMEOUT_SECONDS = 10
 VERSIONS = ("v1", "v1beta1")
 GROUP = "admission.k8s.io"
 EXPIRED = "context deadline exceeded"
+NOT_AN_OBJECT = (  # Upstream reads plain text or HTML as a YAML string.
+    "json: cannot unmarshal string into Go value of type "
+    r'struct { APIVersion string "json:\"apiVersion,omitempty\""; Kind string "json:\"kind,omitempty\"" }'
+)
 # The Python and Go types of the fields of a response.
 _RESPONSE_TYPES: dict[str, tuple[type, str]] = {
     "allowed": (bool, "bool"),
@@ -191,8 +195,8 @@ def decode_json(body: bytes) -> Any:
     try:
         return json_codec.loads(body)
     except json_codec.JSONDecodeError:
-        message = "couldn't get version/kind; json parse error: invalid character in the response"
-        raise CallError(message, is_transport=False) from None
+        problem = syntax_error(body.decode(errors="replace")) if body.lstrip().startswith(b"{") else NOT_AN_OBJECT
+        raise CallError(f"couldn't get version/kind; json parse error: {problem}", is_transport=False) from None
 
 
 def _check_types(part: Object, types: dict[str, tuple[type, str]], path: str) -> None:

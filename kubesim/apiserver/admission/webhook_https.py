@@ -15,7 +15,9 @@ import ssl
 import threading
 from urllib.parse import urlsplit
 
+from kubesim.api.certificates import bundle_of, go_problem
 from kubesim.apiserver.admission.webhook_errors import SUCCESS_CODES, CallError, ClientError, status_message
+from kubesim.sim.clock import wall_now
 from kubesim.sim.wall_timers import wall_time
 from kubesim.system.tls import client_context
 
@@ -63,7 +65,8 @@ def _post(url: str, body: bytes, ca_bundle: str | None, deadline: float) -> byte
         response = connection.getresponse()
         return _read_body(response, connection, deadline)
     except ssl.SSLCertVerificationError as error:
-        raise CallError(_certificate_error(error)) from None
+        problem = _certificate_problem(host, port, ca_bundle, deadline) or f"x509: {error.verify_message}"
+        raise CallError(f"tls: failed to verify certificate: {problem}") from None
     except ssl.SSLError as error:
         if error.reason == "WRONG_VERSION_NUMBER":
             raise CallError("http: server gave HTTP response to HTTPS client") from None
@@ -112,11 +115,10 @@ def _read_body(response: http.client.HTTPResponse, connection: http.client.HTTPS
     return body
 
 
-def _certificate_error(error: ssl.SSLCertVerificationError) -> str:
-    reason = error.verify_message or ""
-    message = "x509: certificate signed by unknown authority"
-    if "expired" in reason:
-        message = "x509: certificate has expired or is not yet valid"
-    elif "mismatch" in reason or "not valid for" in reason:
-        message = f"x509: certificate is not valid for the requested name: {reason}"
-    return f"tls: failed to verify certificate: {message}"
+def _certificate_problem(host: str, port: int, ca_bundle: str | None, deadline: float) -> str:
+    """Why Go rejects the server's certificate, or "". Python's error lacks the certificate, so it is fetched again."""
+    try:
+        certificate = ssl.get_server_certificate((host, port), timeout=_seconds_left(deadline))
+        return go_problem(certificate, bundle_of(ca_bundle or ""), host, wall_now())
+    except Exception:  # The errors for malformed certificates have no common base class.
+        return ""

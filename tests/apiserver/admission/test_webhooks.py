@@ -29,6 +29,7 @@ from kubesim.api.resources import (
 )
 from kubesim.api.stored import Object
 from kubesim.api.wire import Request
+from kubesim.apiserver.admission.webhook_call import decode_json
 from kubesim.apiserver.admission.webhook_errors import SUCCESS_CODES, CallError, status_message
 from kubesim.apiserver.admission.webhook_https import _post, _tls_context
 from kubesim.sim import Simulation
@@ -415,6 +416,28 @@ def test_a_serving_certificate_is_verified_as_in_go(tmp_path: Path) -> None:
         handshake(authority.certificate, "localhost")
     with pytest.raises(ssl.SSLCertVerificationError, match="issuer"):
         handshake(make_certificate("s", "other", now=issued, is_authority=True).certificate, "127.0.0.1")
+
+
+def test_a_rejected_certificate_gives_the_error_of_go(monkeypatch: pytest.MonkeyPatch) -> None:
+    def connect(_connection: object) -> None:
+        error = ssl.SSLCertVerificationError()
+        error.verify_message = "Hostname mismatch"
+        raise error
+
+    serving = make_certificate("s", "a.invalid", now=datetime(2020, 1, 1, tzinfo=UTC), days=36500)
+    monkeypatch.setattr("http.client.HTTPSConnection.connect", connect)
+    monkeypatch.setattr("ssl.get_server_certificate", lambda *_, **__: serving.certificate)
+    with pytest.raises(CallError, match="x509: certificate relies on legacy Common Name field, use SANs instead"):
+        _post("https://a.invalid/", b"", None, wall_time() + 300)
+
+
+@pytest.mark.parametrize(
+    ("body", "problem"),
+    [(b"OK", "json: cannot unmarshal string into Go value of type struct"), (b"{'a': 1}", "invalid character '")],
+)
+def test_a_response_that_is_not_json_gives_the_error_of_go(body: bytes, problem: str) -> None:
+    with pytest.raises(CallError, match=f"json parse error: {problem}"):
+        decode_json(body)
 
 
 def test_a_server_without_tls_gives_the_error_of_go(monkeypatch: pytest.MonkeyPatch) -> None:
