@@ -18,7 +18,8 @@ class Explanation(msgspec.Struct, frozen=True):
     """Why a request is rejected. The templates of the rule may also use {verb}, {target} and {client}.
 
     `depends_on` names the objects that the check read or missed, such as `ResourceQuota shop/compute`. A write to one
-    of them makes the rejection outdated, unless `still_applies` returns true for the written object.
+    of them makes the rejection outdated, unless `still_applies` returns true for the written object. The name `*`
+    stands for every object of a kind in a namespace.
     """
 
     decision: Decision

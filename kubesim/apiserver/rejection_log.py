@@ -87,12 +87,13 @@ class RejectionLog:
             self._on_write(request, _subject(kind, request.namespace, request.name), None)
 
     def _on_write(self, request: Request, written: str, obj: Object | None) -> None:
-        for slot in list(self._by_object.get(written, ())):
+        wildcard = written.partition("/")[0] + "/*"
+        for slot in self._by_object.get(written, {}) | self._by_object.get(wildcard, {}):
             rejection = self.open[slot]
             explanation = rejection.explanation
             subject, topic, part = slot
             values: dict[str, Any] = {"verb": rejection.verb, "target": rejection.target, "part": part}
-            if written in explanation.depends_on:
+            if written in explanation.depends_on or wildcard in explanation.depends_on:
                 if obj is not None and explanation.still_applies is not None and explanation.still_applies(obj):
                     continue
                 change = "has changed" if obj is None else explanation.change

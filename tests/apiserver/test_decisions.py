@@ -36,6 +36,7 @@ from tests.decided import deciding
 
 OWNER = "ReplicaSet default/shop"
 WEB = "Pod default/web"
+NOT_EXCLUDED = {"matchExpressions": [{"key": "excluded", "operator": "DoesNotExist"}]}
 
 
 def owned_pod(**spec: Any) -> Object:
@@ -263,6 +264,62 @@ async def test_policies_are_named_when_they_change_or_deny(sim: Simulation, boot
         await api.create(VALIDATING_POLICY_BINDINGS, {"metadata": name, "spec": binding})
         await refusal(api.create(CONFIG_MAPS, config("y")))
         deciding(sim, "ConfigMap default/y", "admission.policy-denied", policy="p", message="never")
+
+
+async def test_a_webhook_rejection_is_outdated_when_the_namespace_is_excluded(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await configure(api, VALIDATING_WEBHOOKS, hook("down.b.c", namespaceSelector=NOT_EXCLUDED))
+        await refusal(api.create(CONFIG_MAPS, config()))
+        await api.patch(NAMESPACES, "default", {"metadata": {"labels": {"team": "a"}}})
+        deciding(sim, "ConfigMap default/x", "admission.webhook-failed")
+        await api.patch(NAMESPACES, "default", {"metadata": {"labels": {"excluded": "true"}}})
+        deciding(sim, "ConfigMap default/x", "admission.outdated", changed="Namespace default")
+
+
+@pytest.mark.parametrize("is_mutating", [False, True])
+async def test_a_policy_rejection_follows_the_parameters_the_policy_and_the_namespace(
+    sim: Simulation, boot: Any, is_mutating: bool
+) -> None:
+    spec: Object = {
+        "matchConstraints": {"resourceRules": [{**RULE, "operations": ["CREATE"], "resources": ["pods"]}]},
+        "paramKind": {"apiVersion": "v1", "kind": "ConfigMap"},
+    }
+    binding: Object = {
+        "policyName": "p",
+        "paramRef": {"name": "x", "parameterNotFoundAction": "Deny"},
+        "matchResources": {"namespaceSelector": NOT_EXCLUDED},
+    }
+    if is_mutating:
+        policies, bindings = MUTATING_POLICIES, MUTATING_POLICY_BINDINGS
+        failing = {"patchType": "JSONPatch", "jsonPatch": {"expression": '[JSONPatch{op: "remove", path: "/a"}]'}}
+        spec |= {"mutations": [failing], "reinvocationPolicy": "Never"}
+    else:
+        policies, bindings = VALIDATING_POLICIES, VALIDATING_POLICY_BINDINGS
+        spec["validations"] = [{"expression": "false"}]
+        binding["validationActions"] = ["Deny"]
+    async with boot(sim) as api:
+        await api.create(policies, {"metadata": {"name": "p"}, "spec": spec})
+        await api.create(bindings, {"metadata": {"name": "p"}, "spec": binding})
+        await refusal(api.pod())
+        await api.create(CONFIG_MAPS, config())
+        deciding(sim, WEB, "admission.outdated", changed="ConfigMap default/x")
+        await refusal(api.pod())
+        await api.patch(policies, "p", {"spec": {"paramKind": None}})
+        deciding(sim, WEB, "admission.outdated", changed=f"{policies.kind} p")
+        await refusal(api.pod())
+        await api.patch(NAMESPACES, "default", {"metadata": {"labels": {"excluded": "true"}}})
+        deciding(sim, WEB, "admission.outdated", changed="Namespace default")
+
+
+async def test_a_rejection_for_missing_requests_is_outdated_by_a_limit_range(sim: Simulation, boot: Any) -> None:
+    limit_range = {"metadata": {"name": "r"}, "spec": {"limits": [{"type": "Container", "max": {"cpu": "1"}}]}}
+    async with boot(sim) as api:
+        await quota(api, {"requests.cpu": "2"})
+        await refusal(api.pod())
+        await api.create(LIMIT_RANGES, limit_range, namespace="kube-system")
+        deciding(sim, WEB, "admission.quota-unspecified")
+        await api.create(LIMIT_RANGES, limit_range)
+        deciding(sim, WEB, "admission.outdated", changed="LimitRange default/r")
 
 
 async def test_a_flood_of_rejected_requests_records_a_bounded_number_of_decisions(sim: Simulation, boot: Any) -> None:

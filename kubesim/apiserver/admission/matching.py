@@ -17,6 +17,8 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.plugin import CREATE, UNSTORED_KINDS, Attributes, Lookup
 from kubesim.apiserver.admission.review import request_view
+from kubesim.apiserver.explanation import Explanation
+from kubesim.sim import Decision
 
 ANY = "*"
 EQUIVALENT = "Equivalent"
@@ -86,6 +88,22 @@ def matches_selectors(attributes: Attributes, match: Object, lookup: Lookup) -> 
         return False
     selector = label_selector(match.get("namespaceSelector") or {})
     return selector.empty or _namespace_matches(attributes, selector.matches, lookup)
+
+
+def explain_while_selected(
+    attributes: Attributes, decision: Decision, depends_on: Sequence[str], *matches: Object
+) -> Explanation:
+    """Explains a rejection that is also outdated once a namespaceSelector in `matches` excludes the namespace."""
+    request = attributes.context.request
+    selectors = [label_selector(match["namespaceSelector"]) for match in matches if match.get("namespaceSelector")]
+    if not selectors or not request.resource.namespaced:
+        return Explanation(decision, tuple(depends_on))
+
+    def is_selected_namespace(changed: Object) -> bool:
+        labels = changed["metadata"].get("labels")
+        return changed.get("kind") == NAMESPACES.kind and all(selector.matches(labels) for selector in selectors)
+
+    return Explanation(decision, (*depends_on, f"Namespace {request.namespace}"), is_selected_namespace)
 
 
 def _labels(attributes: Attributes) -> list[dict[str, str]]:

@@ -28,9 +28,10 @@ from kubesim.apiserver.admission.apply_configuration import (
     check_type_names,
     merge_configuration,
 )
+from kubesim.apiserver.admission.chain import REJECTED
 from kubesim.apiserver.admission.mutation import PatchError, PatchTestError, apply_operations, decode_mutated
 from kubesim.apiserver.admission.plugin import Attributes, Target
-from kubesim.apiserver.admission.policy import Invocation, PolicyPlugin
+from kubesim.apiserver.admission.policy import Invocation, PolicyPlugin, explain_rejection
 from kubesim.apiserver.admission.policy_expressions import (
     POLICY_COST_MAX,
     Compiled,
@@ -176,6 +177,8 @@ def _denial_error(attributes: Attributes, errors: list[tuple[Invocation[Compiled
     messages = [_denial_message(invocation, problem) for invocation, problem in errors]
     details: Mapping[str, Any] = attributes.refuse("").details or {}
     first, _ = errors[0]
+    rejected = REJECTED(plugin=MutatingPolicies.name, message=messages[0])
+    attributes.explanation = explain_rejection(attributes, first, rejected)
     error_type = ForbiddenError if first.problem else MutationFailedError
     return error_type(messages[0], {**details, "causes": [{"message": text} for text in messages]})
 

@@ -22,12 +22,14 @@ from kubesim.api.resources import (
 )
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
-from kubesim.apiserver.admission.matching import match_resources
+from kubesim.apiserver.admission.matching import explain_while_selected, match_resources
 from kubesim.apiserver.admission.plugin import AdmissionPlugin, Attributes, Target
 from kubesim.apiserver.admission.policy_expressions import Variables, bindings_of
 from kubesim.apiserver.admission.review import admission_request
 from kubesim.apiserver.cel import Budget, Program
+from kubesim.apiserver.explanation import Explanation
 from kubesim.apiserver.managed_fields.applying import gvk_text
+from kubesim.sim import Decision, subject_name
 
 Compiled = TypeVar("Compiled")
 EXEMPT = (MUTATING_POLICIES, MUTATING_POLICY_BINDINGS, VALIDATING_POLICIES, VALIDATING_POLICY_BINDINGS)
@@ -179,6 +181,22 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
         if namespace is None:
             raise not_found(NAMESPACES, request.namespace)
         return {name: namespace.object[name] for name in NAMESPACE_FIELDS if name in namespace.object}
+
+
+def explain_rejection(attributes: Attributes, invocation: Invocation[Any], decision: Decision) -> Explanation:
+    """Explains a rejection by a policy. It depends on the policy, its binding and its parameters."""
+    policy = _spec(invocation.policy)
+    binding = {} if invocation.binding is None else _spec(invocation.binding)
+    depends_on = [subject_name(each) for each in (invocation.policy, invocation.binding) if each is not None]
+    ref = binding.get("paramRef") or {}
+    if invocation.params is not None:
+        depends_on.append(subject_name(Stored(0, invocation.params)))
+    elif policy.get("paramKind") and ref.get("name"):  # The missing object can be cluster-scoped or namespaced.
+        kind = policy["paramKind"]["kind"]
+        namespace = ref.get("namespace") or attributes.namespace
+        depends_on += [f"{kind} {ref['name']}", f"{kind} {namespace}/{ref['name']}"]
+    matches = (policy.get("matchConstraints") or {}, binding.get("matchResources") or {})
+    return explain_while_selected(attributes, decision, depends_on, *matches)
 
 
 def _spec(stored: Stored) -> Object:

@@ -192,7 +192,8 @@ def _exceeded_error(attributes: Attributes, quota: Stored, usage: Amounts, excee
 
 
 def _until_spec_changes(decision: Decision, quota: Stored) -> Explanation:
-    return Explanation(decision, decision.waits_for, lambda changed: changed.get("spec") == quota.object.get("spec"))
+    depends_on = (*decision.waits_for, f"LimitRange {quota.namespace}/*")  # Its defaults can add what is missing.
+    return Explanation(decision, depends_on, lambda changed: changed.get("spec") == quota.object.get("spec"))
 
 
 def _format_amounts(of: Mapping[str, Amount], names: list[str]) -> str:

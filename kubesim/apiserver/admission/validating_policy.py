@@ -15,9 +15,9 @@ import msgspec
 
 from kubesim.api.errors import ApiError, ForbiddenError, InvalidError, RequestEntityTooLargeError, UnauthorizedError
 from kubesim.api.resources import VALIDATING_POLICIES, VALIDATING_POLICY_BINDINGS
-from kubesim.api.stored import Object, Stored
+from kubesim.api.stored import Object
 from kubesim.apiserver.admission.plugin import Attributes
-from kubesim.apiserver.admission.policy import Invocation, PolicyPlugin
+from kubesim.apiserver.admission.policy import Invocation, PolicyPlugin, explain_rejection
 from kubesim.apiserver.admission.policy_expressions import (
     POLICY_COST_MAX,
     Compiled,
@@ -27,8 +27,7 @@ from kubesim.apiserver.admission.policy_expressions import (
     evaluate,
 )
 from kubesim.apiserver.cel import Budget, EvaluationError, Program
-from kubesim.apiserver.explanation import Explanation
-from kubesim.sim import Effect, Rule, subject_name
+from kubesim.sim import Effect, Rule
 
 MESSAGE_BYTES_MAX = 5 * 1024
 REASONS: dict[str, type[ApiError]] = {
@@ -176,11 +175,8 @@ def _denial_error(attributes: Attributes, invocation: Invocation[CompiledPolicy]
     if invocation.binding is not None:
         names += f" with binding '{invocation.binding.name}'"
     message = f"ValidatingAdmissionPolicy {names} denied request: {decision.message}"
-    depends_on = tuple(subject_name(each) for each in (invocation.policy, invocation.binding) if each is not None)
-    if invocation.params is not None:
-        depends_on += (subject_name(Stored(0, invocation.params)),)
     denied = DENIED(policy=invocation.policy.name, message=decision.message)
-    forbidden = attributes.refuse(message, Explanation(denied, depends_on))
+    forbidden = attributes.refuse(message, explain_rejection(attributes, invocation, denied))
     details = {**(forbidden.details or {}), "causes": [{"message": message}]}
     return REASONS.get(decision.reason, InvalidError)(forbidden.message, details)
 

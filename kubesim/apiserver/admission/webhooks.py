@@ -21,7 +21,7 @@ from kubesim.api.errors import ApiError, forbidden
 from kubesim.api.http_answers import error_class
 from kubesim.api.resources import MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS, Resource
 from kubesim.api.stored import Object
-from kubesim.apiserver.admission.matching import EQUIVALENT, match_rules, matches_selectors
+from kubesim.apiserver.admission.matching import EQUIVALENT, explain_while_selected, match_rules, matches_selectors
 from kubesim.apiserver.admission.mutation import PatchError, apply_operations, decode_mutated, internal_error
 from kubesim.apiserver.admission.plugin import DELETE, AdmissionPlugin, Attributes, Target
 from kubesim.apiserver.admission.policy_expressions import Compiler, Conditions, bindings_of, conditions_hold
@@ -116,7 +116,7 @@ class _Webhooks(AdmissionPlugin):
         context.warnings += [text for text in response.warnings if text not in context.warnings]
         if response.denial is not None:
             message = response.denial.get("message") or response.denial.get("reason") or "no reason was given"
-            attributes.explanation = self._explain(hook, DENIED(webhook=name, message=str(message)))
+            attributes.explanation = self._explain(attributes, hook, DENIED(webhook=name, message=str(message)))
             raise _denial_error(name, response.denial)
         return response
 
@@ -129,16 +129,16 @@ class _Webhooks(AdmissionPlugin):
         backends = []
         if service := (hook.get("clientConfig") or {}).get("service"):
             backends.append(f"Endpoints {service.get('namespace')}/{service.get('name')}")
-        attributes.explanation = self._explain(hook, FAILED(webhook=name, message=why), *backends)
+        attributes.explanation = self._explain(attributes, hook, FAILED(webhook=name, message=why), *backends)
         raise internal_error(f'failed calling webhook "{name}": {why}')
 
-    def _explain(self, hook: Object, decision: Decision, *depends_on: str) -> Explanation:
+    def _explain(self, attributes: Attributes, hook: Object, decision: Decision, *depends_on: str) -> Explanation:
         configurations = [
             subject_name(configuration)
             for configuration in self.lookup_all(self.configurations)
             if hook in (configuration.object.get("webhooks") or ())
         ]
-        return Explanation(decision, (*configurations, *depends_on))
+        return explain_while_selected(attributes, decision, (*configurations, *depends_on), hook)
 
 
 class ValidatingWebhooks(_Webhooks):
