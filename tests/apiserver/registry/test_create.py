@@ -15,6 +15,7 @@ from kubesim.api.resources import (
     NAMESPACES,
     NODES,
     PODS,
+    SERVICE_ACCOUNTS,
 )
 from kubesim.sim import Simulation
 
@@ -251,3 +252,12 @@ async def test_a_create_keeps_the_owners_of_fields_that_it_does_not_set(sim: Sim
         created = await api.create(CONFIG_MAPS, {"metadata": metadata, "data": {"a": "1"}})
         owned = [entry["fieldsV1"]["f:data"] for entry in created.object["metadata"]["managedFields"]]
         assert owned == [{"f:b": {}}, {".": {}, "f:a": {}}]
+
+
+async def test_an_unknown_pod_field_is_reported_after_an_earlier_request_ignored_it(sim: Simulation, boot: Any) -> None:
+    body = {"metadata": {"name": "a"}, "spec": {"containers": [{"name": "c", "image": "i", "comand": ["sh"]}]}}
+    async with boot(sim) as api:
+        await api.create(SERVICE_ACCOUNTS, {"metadata": {"name": "default"}})
+        await api.call("create", PODS, "", body, dry_run=True, field_validation="Ignore")
+        with pytest.raises(BadRequestError, match="unknown field"):
+            await api.create(PODS, body, field_validation="Strict")

@@ -14,7 +14,7 @@ import msgspec
 
 from kubesim.api.errors import FieldError
 from kubesim.api.resources import Resource
-from kubesim.api.schema import Schema
+from kubesim.api.schema import IGNORE, Schema
 from kubesim.api.stored import Object
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.admission.service_account import VOLUME_PREFIX
@@ -49,7 +49,8 @@ class PodDecoder(Decoder):
             return super().complete(rest, context, lambda pod: default_pod_except_spec({**pod, "spec": spec}))
         warned = len(context.warnings)
         pod = super().complete(body, context, default)
-        if len(context.warnings) == warned and not context.empty_fields:
+        reports_unknown_fields = context.request.options.field_validation != IGNORE
+        if reports_unknown_fields and len(context.warnings) == warned and not context.empty_fields:
             self._specs.put(key, pod["spec"])
         return pod
 
