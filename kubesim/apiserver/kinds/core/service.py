@@ -3,8 +3,7 @@
 The API server allocates a cluster IP for each Service that is not headless (`clusterIP: None`), and node ports if the
 type needs them. The cluster IP is immutable.
 Upstream: pkg/apis/core/v1/defaults.go, pkg/registry/core/service/{strategy.go,storage/alloc.go}, printService.
-Left out: IPv6. A duplicate node port in an update is a validation error, where upstream returns a 500.
-A duplicate port gets no second error for the node port that upstream has already allocated to it.
+Left out: IPv6. A duplicate port gets no second error for the node port that upstream has already allocated to it.
 """
 
 from __future__ import annotations
@@ -159,6 +158,8 @@ class ServiceStrategy(Strategy):
             self._check_address(obj, address, dry_run=dry_run)
         if allows_node_ports(spec):
             self._release_values("", self._allocate_requested_ports(obj, old, dry_run=dry_run))
+            if old is not None:
+                _check_unique_node_ports(spec)
 
     def _check_address(self, obj: Object, address: str, *, dry_run: bool) -> None:
         try:
@@ -315,6 +316,14 @@ class ServiceStrategy(Strategy):
             by_number.setdefault(port.get("port"), node_port)
             result.append({**port, "nodePort": node_port})
         return result
+
+
+def _check_unique_node_ports(spec: Object) -> None:
+    """Rejects a duplicate node port in an update. Upstream's allocator returns a 500 before validation runs."""
+    keys = [f"{port['protocol']} {port['nodePort']}" for port in spec.get("ports") or () if port.get("nodePort")]
+    for index, key in enumerate(keys):
+        if key in keys[:index]:
+            raise ApiError(f"duplicate nodePort: {{{key}}}")
 
 
 def _requested_node_ports(spec: Object, before: Object) -> list[tuple[str, int]]:

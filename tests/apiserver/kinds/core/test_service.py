@@ -271,3 +271,13 @@ async def test_a_service_that_gets_too_few_node_ports_releases_everything(
         with pytest.raises(ApiError, match="failed to allocate a nodePort: range is full"):
             await api.create(SERVICES, service(type="NodePort", clusterIP="10.96.0.50", ports=ports))
         await api.create(SERVICES, service(type="NodePort", clusterIP="10.96.0.50"))
+
+
+async def test_an_update_cannot_use_a_node_port_twice_for_one_protocol(sim: Simulation, boot: Any) -> None:
+    first = {"name": "a", "port": 80, "nodePort": 30001}
+    second = {"name": "b", "port": 81, "nodePort": 30001}
+    async with boot(sim) as api:
+        await api.create(SERVICES, service(type="NodePort", ports=[first]))
+        with pytest.raises(ApiError, match=r"^duplicate nodePort: \{TCP 30001\}$"):
+            await api.patch(SERVICES, "web", {"spec": {"ports": [first, second]}})
+        await api.patch(SERVICES, "web", {"spec": {"ports": [first, {**second, "protocol": "UDP"}]}})
