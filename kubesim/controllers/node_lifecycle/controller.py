@@ -281,6 +281,8 @@ class NodeLifecycleController(Controller):
         self._node_changed(node)
 
     def _node_updated(self, old: Stored, node: Stored) -> None:
+        if node.revision < old.revision and node.name in self._health:
+            self._health[node.name].node = node  # An etcd restore has undone the newer versions.
         self._node_changed(node)
         if old.view(Node).spec.unschedulable != node.view(Node).spec.unschedulable:
             self.enqueue(node)  # Updates the decision, even if the same write has already changed the taint.

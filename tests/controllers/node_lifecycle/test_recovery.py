@@ -6,6 +6,7 @@ from kubesim.api.errors import ConflictError
 from kubesim.api.resources import LEASES, NODES, PODS
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node
+from kubesim.cluster import SimCluster
 from kubesim.controllers.node_lifecycle import NodeLifecycleController
 from kubesim.controllers.node_lifecycle.controller import plan_beta_labels
 from kubesim.controllers.node_lifecycle.health import NodeHealth, is_later
@@ -168,3 +169,14 @@ async def test_a_queued_node_can_change_its_zone_and_recover(sim, plane):
         await cluster.post_status("c", Ready="False")
         await cluster.at(26)
         assert [no_execute(await cluster.get(NODES, name)) for name in "abc"] == [["not-ready"], [], ["not-ready"]]
+
+
+async def test_a_failed_node_is_marked_again_after_an_etcd_restore():
+    async with SimCluster(nodes=2, etcd_members=3, without=["leader-election"]) as cluster:
+        snapshot = cluster.etcd.cluster.take_snapshot()
+        cluster.faults.crash("node-2")
+        await cluster.run_for(60)
+        await cluster.etcd.cluster.restore(snapshot, bump=1000)
+        await cluster.run_for(70)
+        node = (await cluster.client.get(NODES, "node-2")).object
+        assert (ready(node), no_execute(node)) == ("Unknown", ["unreachable"])
