@@ -47,9 +47,10 @@ class AvailableVolumes:
         self._counter = count()
         self._arrivals: dict[str, int] = {}  # The volumes without a claimRef, in any phase.
         self._available: dict[str, AvailableVolume] = {}
-        volumes.add_handler(on_add=self._put, on_update=lambda _, new: self._put(new), on_delete=self._delete)
+        volumes.add_handler(on_add=self.put, on_update=lambda _, new: self.put(new), on_delete=self._delete)
 
-    def _put(self, volume: Stored) -> None:
+    def put(self, volume: Stored) -> None:
+        """Records the latest version of a volume."""
         if volume.object["spec"].get("claimRef"):
             self._delete(volume)
             return

@@ -291,7 +291,9 @@ class PersistentVolumeBinder(Controller):
         key = f"{reference.namespace}/{reference.name}" if reference else ""
         if not reference or not reference.uid:
             with self.decide(volume, rules.RESERVED(claim=key) if reference else rules.AVAILABLE()):
-                await self._update_volume_phase(volume, "Available")
+                volume = await self._update_volume_phase(volume, "Available")
+            if volume.revision > self.volumes.revision:
+                self._available.put(volume)  # A PVC from the same manifest is synced before the watch event arrives.
             return
         claim = self.claims.get(key)
         if claim is None or claim.uid != reference.uid:

@@ -332,3 +332,12 @@ async def test_a_failed_recycling_is_reported_and_retried_at_the_next_resync(sim
         assert cluster.sent("create", PODS) == [0, 15]
         await patch_status(cluster, PODS, "recycler-for-disk", phase="Succeeded")
         assert await phase(cluster, VOLUMES, "disk") == "Available"
+
+
+async def test_a_pvc_binds_at_once_to_the_pv_before_it_in_a_manifest(cluster):
+    common = {"apiVersion": "v1", "metadata": {"name": "data"}}
+    volume = common | {"kind": "PersistentVolume", "spec": VOLUME}
+    claim = common | {"kind": "PersistentVolumeClaim", "spec": CLAIM}
+    await cluster.apply(volume, claim)
+    await cluster.run_for(0.1)
+    assert (await cluster.client.get(CLAIMS, "data", "default")).object["status"]["phase"] == "Bound"
