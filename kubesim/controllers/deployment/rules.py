@@ -233,7 +233,8 @@ DEADLINE_EXCEEDED = Rule(
     text="The rollout of Deployment {name} is marked ProgressDeadlineExceeded, because it made no progress within "
     "progressDeadlineSeconds ({deadline_seconds}). This is only a report: Kubernetes does not roll back, and the "
     "controller keeps reconciling.",
-    remedy="Fix what blocks the new Pods, or run `kubectl rollout undo deployment/{name} -n {namespace}`.",
+    remedy="Fix what blocks the new Pods. If there is an earlier revision, you can also run `kubectl rollout undo "
+    "deployment/{name} -n {namespace}`.",
     controlled_by="spec.progressDeadlineSeconds",
 )
 DEADLINE_INACTIVE = Rule(

@@ -285,7 +285,7 @@ RETAIN = Rule(
     "pv.retain",
     Effect.REFUSES,
     brief="stays Released, because the reclaim policy is {policy}",
-    text="PersistentVolume {name} stays Released, because its PVC {claim} was deleted and its reclaim policy is "
+    text="PersistentVolume {name} is kept after the deletion of its PVC {claim}, because its reclaim policy is "
     "{policy}. It keeps its data and its claimRef, so no new PVC can bind to it, even one of the same name.",
     remedy="Remove `spec.claimRef` to make the volume Available again, with its data.",
     controlled_by="spec.persistentVolumeReclaimPolicy",
