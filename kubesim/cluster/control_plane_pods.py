@@ -154,12 +154,6 @@ def _flags(pod: Mapping[str, Any]) -> dict[str, str]:
     return found
 
 
-def _is_etcd_manifest_broken(runtime: ContainerRuntime) -> bool:
-    """Whether etcd's manifest was removed, cannot be parsed, or has an invalid flag."""
-    is_missing = "etcd.yaml" in written_manifests(runtime) and "etcd" not in edited_manifests(runtime)
-    return is_missing or bool(manifest_error(runtime, "etcd"))
-
-
 def _database(runtime: ContainerRuntime, directory: str) -> File | None:
     from kubesim.cluster.etcd_tools import DATABASE  # A cluster starts without a shell.
 
@@ -249,13 +243,19 @@ class ControlPlanePods:
         cluster = self._cluster
         assert cluster is not None, "it is followed"
         runtime = cluster.runtimes[self.node.name]
-        running = {each.name for uid in runtime.pods() for each in runtime.pod_status(uid).running()}
         for process in self.edited():
-            runs = f"kube-{process}" in running and not manifest_error(runtime, f"kube-{process}")
-            if not runs and process in cluster.faults.targets():
+            if not self._pods_running(runtime, f"kube-{process}") and process in cluster.faults.targets():
                 cluster.faults.crash(process)
-        if _is_etcd_manifest_broken(runtime):
+        if "etcd.yaml" in written_manifests(runtime) and not self._pods_running(runtime, "etcd"):
             self._switch_etcd(cluster, has_failed=True)
+
+    def _pods_running(self, runtime: ContainerRuntime, program: str) -> list[str]:
+        """The names of the static Pods that run a component's container; none if its flags are invalid."""
+        if manifest_error(runtime, program):
+            return []
+        pods = map(runtime.pod_status, runtime.pods())
+        sandboxes = (pod.sandbox() for pod in pods if any(each.name == program for each in pod.running()))
+        return [each.name for each in sandboxes if each is not None and each.name.endswith(f"-{self.node.name}")]
 
     def apply_edited_flags(self, programs: Iterable[str] = HOST_PATHS) -> None:
         """Gives the cluster the flags in the manifests of these components, if they were edited and are valid."""
@@ -268,7 +268,7 @@ class ControlPlanePods:
             cluster.etcd.cluster.reconfigure(cluster.extra_config.etcd)
 
     def _switch_etcd(self, cluster: SimCluster, *, has_failed: bool) -> None:
-        """Stops etcd because its manifest is broken, or starts it again."""
+        """Stops etcd because its container does not run, or starts it again."""
         if has_failed == self._has_etcd_failed:
             return
         self._has_etcd_failed = has_failed
@@ -329,23 +329,26 @@ class ControlPlanePods:
         if sandbox is not None and not sandbox.name.endswith(f"-{self.node.name}"):
             return  # It is not a static Pod, but for example a second scheduler.
         process = container.name.removeprefix("kube-")
-        if process == "etcd":
-            is_invalid = _is_etcd_manifest_broken(runtime)
-        else:
-            is_invalid = bool(manifest_error(runtime, container.name))
-        if is_invalid and self.is_booting:
+        pods = self._pods_running(runtime, container.name)
+        runs = bool(pods)
+        if runs and container.state is not ContainerState.RUNNING:
+            return  # The component runs in another container.
+        if not runs and self.is_booting and (process == "etcd" or manifest_error(runtime, container.name)):
             return
-        runs = container.state is ContainerState.RUNNING and not is_invalid
         if runs:
             self.apply_edited_flags([container.name])
             self._log_flag_notice(cluster, container)
         if process == "etcd":
-            if runs or is_invalid:
-                self._switch_etcd(cluster, has_failed=is_invalid)
+            self._switch_etcd(cluster, has_failed=not runs)
             if runs:
                 self._restore_etcd(cluster)
-        elif process in cluster.faults.targets() and runs == cluster.sim.network.is_down(process):
-            (cluster.faults.restart if runs else cluster.faults.crash)(process)
+        elif process in cluster.faults.targets():
+            # A restarted kubelet starts the new version of a static Pod before it stops the old one.
+            is_replaced = len(set(pods)) < len(pods)
+            if (is_replaced or not runs) and not cluster.sim.network.is_down(process):
+                cluster.faults.crash(process)
+            if runs and cluster.sim.network.is_down(process):
+                cluster.faults.restart(process)
 
     def _log_flag_notice(self, cluster: SimCluster, container: Container) -> None:
         runtime = cluster.runtimes[self.node.name]

@@ -177,6 +177,32 @@ async def test_another_container_with_the_name_of_a_component_does_not_stop_it()
         assert cluster.running("scheduler")
 
 
+async def test_a_component_restarts_if_the_kubelet_is_restarted_directly_after_an_edit() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        before = cluster.apiserver
+        await on_node(cluster, f"sed -i s/250m/200m/ {MANIFESTS}/kube-apiserver.yaml; systemctl restart kubelet")
+        await cluster.run_for(60)
+        await cluster.kubectl.run("create configmap a")
+        assert cluster.apiserver is not before
+
+
+async def test_a_copy_of_the_schedulers_manifest_does_not_affect_the_scheduler() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        await on_node(cluster, f"sed -i s/v=3/v=4/ {MANIFESTS}/kube-scheduler.yaml; sleep 30")
+        before = cluster.running("scheduler")
+        copy = "sed 's/^  name: kube-scheduler/  name: my-scheduler/' kube-scheduler.yaml > my.yaml"
+        await on_node(cluster, f"cd {MANIFESTS}; {copy}; sleep 10; rm my.yaml; sleep 40")
+        assert cluster.running("scheduler") is before is not None
+
+
+async def test_etcd_stops_while_its_container_cannot_start() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        await on_node(cluster, f"sed -i 's/- etcd$/- etcdd/' {MANIFESTS}/etcd.yaml; sleep 30")
+        assert cluster.sim.network.is_down(cluster.etcd.name)
+        await on_node(cluster, f"sed -i s/etcdd/etcd/ {MANIFESTS}/etcd.yaml; sleep 30")
+        await cluster.kubectl.run("create configmap a")
+
+
 async def test_idle_time_is_skipped_while_a_shell_is_open() -> None:
     async with cluster_with_etcd_pod() as cluster:
         await on_node(cluster, "sleep 300")
