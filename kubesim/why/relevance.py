@@ -36,6 +36,7 @@ NODE_RECOVERY = (
 NODE_REACTIONS = ("node.heartbeat.", "node.no-execute.", "node.pod.", "node.no-schedule.conditions")
 FIX_NOT_APPLIED = "statefulset.broken-pod-blocks-update"  # The Pod's own failure is that of an earlier template.
 POD_FAILURES = ("kubelet.termination.evicted", "kubelet.admission.")
+WAITS_FOR_CONSUMER = ("pvc.wait-for-first-consumer", "pvc.wait-for-scheduling")
 
 
 def is_pod_failure(statement: Statement) -> bool:
@@ -79,6 +80,11 @@ def _is_consequence(statement: Statement, reasons: Sequence[Statement]) -> bool:
         return any(each.is_cause and each.remedy and each.decision is None for each in reasons)
     if statement.rule in NODE_RECOVERY:  # They say how to get a Pod off a node that cannot be repaired.
         return False
+    if any(each.rule == "scheduler.volume" for each in reasons):
+        # The PVC and its Pod wait for each other, and only the scheduler's decision has the cause.
+        if statement.rule in WAITS_FOR_CONSUMER:
+            return True
+        reasons = [each for each in reasons if each.rule not in WAITS_FOR_CONSUMER]
     deeper = [each for each in reasons if each.depth > statement.depth]
     is_followed = any(each.decision and each.decision.subject in statement.waits_for for each in deeper)
     return is_followed and any(each.remedy for each in deeper)

@@ -307,3 +307,9 @@ async def test_a_standby_scheduler_does_not_report_a_removed_gate(sim, info):
     deciding(sim, WEB, "scheduler.gated")
     recorder.queued(info().stored)
     deciding(sim, WEB, "scheduler.not-leader")
+
+
+async def test_a_request_that_fits_on_no_empty_node_is_the_main_reason(sim):
+    world = World([make_node("n1")], [make_pod("old", node="n1", requests={"cpu": "4"})])
+    diagnose(sim, world, make_pod(requests={"cpu": "1", "memory": "512Gi"}))
+    assert deciding(sim, WEB, "scheduler.exceeds-allocatable").values["resource"] == "memory"

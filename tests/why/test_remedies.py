@@ -268,3 +268,29 @@ async def test_etcd_is_a_problem_only_without_a_quorum(cluster):
     await switch(cluster, None, "etcd", "start", {})
     await cluster.run_for(20)
     assert await problems(cluster) == []
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_pod_without_an_accessible_local_volume_needs_a_volume_and_not_a_consumer(cluster):
+    storage = {"storageClassName": "local", "accessModes": ["ReadWriteOnce"]}
+    term = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["node-2"]}]}
+    local = {"local": {"path": "/data"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "local"}}]
+    specs = {
+        "PersistentVolume": {**storage, **local, "capacity": {"storage": "1Gi"}},
+        "PersistentVolumeClaim": {**storage, "resources": {"requests": {"storage": "1Gi"}}},
+        "Pod": {"containers": [{"name": "web", "image": "nginx"}], "volumes": volumes},
+    }
+    cluster.add_node(NodeConfig("node-2"))
+    await cluster.run_for(15)
+    await cluster.kubectl.run("cordon node-2")
+    named = {"metadata": {"name": "local"}}
+    static = {"provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"}
+    await cluster.apply({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", **named, **static})
+    for kind, spec in specs.items():
+        await cluster.apply({"apiVersion": "v1", "kind": kind, **named, "spec": spec})
+        await cluster.run_for(1)
+    for seconds in (0, 20):  # Before and after the PVC's next sync.
+        await cluster.run_for(seconds)
+        _, [remedy] = await explain(cluster, "pod/local")
+        assert remedy.startswith("Make a node available that can use the volume")

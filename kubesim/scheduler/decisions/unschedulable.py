@@ -126,7 +126,11 @@ def _causes(attempt: FailedAttempt) -> list[Cause]:
         by_reason["", OMITTED_BY_EXTENDER.message] = [name for name in attempt.snapshot.index if name not in statuses]
     order = {plugin.name: place for place, plugin in enumerate(attempt.framework.filters)}
     causes = [Cause(plugin, reason, sorted(nodes)) for (plugin, reason), nodes in by_reason.items()]
-    return sorted(causes, key=lambda each: (-order.get(each.plugin, len(order)), -len(each.nodes), each.reason))
+    causes.sort(key=lambda each: each.reason)
+    if sum(each.plugin == "NodeResourcesFit" for each in causes) > 1:
+        # On a tie, a request that does not fit even on an empty node matters most.
+        causes.sort(key=lambda each: not (_shortage(attempt, each) or {}).get("exceeds_allocatable"))
+    return sorted(causes, key=lambda each: (-order.get(each.plugin, len(order)), -len(each.nodes)))
 
 
 def _selected_nodes_first(attempt: FailedAttempt, causes: list[Cause]) -> list[Cause]:
