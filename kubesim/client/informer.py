@@ -267,6 +267,13 @@ class Informers:
             if self._tasks is not None:
                 self._start(selection, informer, self._tasks)
 
+    def reconnect(self) -> None:
+        """Reopens all watches now. This is for observers: a component cannot know when an outage ends."""
+        if self._tasks is not None:
+            for selection, informer in self._informers.items():
+                self._running[selection].cancel()
+                self._start(selection, informer, self._tasks, resumes=informer.synced)
+
     async def run(self) -> None:
         """Runs all informers, including those created later, until cancelled."""
         assert self._tasks is None, "these informers are already running"
@@ -285,9 +292,10 @@ class Informers:
             if not informer.synced:
                 await informer.wait_synced()
 
-    def _start(self, selection: Selection, informer: Informer, tasks: Tasks) -> None:
+    def _start(self, selection: Selection, informer: Informer, tasks: Tasks, *, resumes: bool = False) -> None:
         reflector = Reflector(
             self._sim, self._client, informer, selection.resource, namespace=selection.namespace,
             field_selector=selection.field_selector, label_selector=selection.label_selector, random=self._random,
         )  # fmt: skip
-        self._running[selection] = tasks.spawn(reflector.run(), selection.resource.plural)
+        work = reflector.resume() if resumes else reflector.run()
+        self._running[selection] = tasks.spawn(work, selection.resource.plural)

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 from random import Random
 from typing import Protocol
 
@@ -100,9 +101,8 @@ class Reflector:
         self._back_off = BackOff(sim, random)
         self._tracer = ReflectorTracer(sim.trace, client.name, resource.kind)
 
-    async def run(self) -> None:
-        """Lists and watches until cancelled."""
-        relist_resource_version = "0"  # "0" accepts a stale list from the server's cache; the watch then catches up.
+    async def run(self, relist_resource_version: str = "0") -> None:
+        """Lists and watches until cancelled. "0" accepts a stale list from the server's cache; the watch catches up."""
         while True:
             try:
                 await self._list_and_watch(relist_resource_version)
@@ -111,6 +111,12 @@ class Reflector:
             except (ApiError, TransportError):
                 relist_resource_version = str(self._cache.revision)
             await asyncio.sleep(self._back_off.next())
+
+    async def resume(self) -> None:
+        """Like `run`, for a cache that is already filled. It lists only if the watch cannot continue."""
+        with suppress(ApiError):
+            await self._watch()
+        await self.run(relist_resource_version="")
 
     async def _list_and_watch(self, resource_version: str) -> None:
         await self._list(resource_version)

@@ -90,6 +90,7 @@ class ApiServers(ApiServerEndpoint):
         self.processes: list[Process] = []
         self.on_selected: list[Callable[[ApiServer], None]] = []  # Called when `server` changes.
         self.on_none_running: list[Callable[[], None]] = []  # Called when the last server stops.
+        self.on_recovered: list[Callable[[], None]] = []  # Called when a server starts after all had stopped.
         self.between: dict[str, Callable[[Transport], Transport]] = {}  # By source: a transport wrapper.
         sim.trace.snapshots[f"{CONNECTED}/kubectl"] = self._emit_selection
 
@@ -147,9 +148,13 @@ class ApiServers(ApiServerEndpoint):
     async def _run(self, endpoint: ApiServerEndpoint, make: Callable[[str], ApiServer]) -> None:
         """The main function of one API server process, from its start until it stops."""
         server = await _start_server(partial(make, endpoint.name))
+        ends_outage = self.server is not None and not self.is_listening
         endpoint.server = server
         endpoint.is_listening = True
         self._select_server()
+        if ends_outage:
+            for callback in self.on_recovered:
+                callback()
         try:
             if endpoint is not self:
                 await HealthCheck(self._sim.network, self.name, server, partial(self._set_ready, server.name)).run()

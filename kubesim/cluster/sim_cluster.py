@@ -197,6 +197,7 @@ class SimCluster(ClusterReader):
         loop = asyncio.get_running_loop()
         self._observing.append(loop.create_task(self.observer.run(), name="observer"))
         self._observing.append(loop.create_task(self._definitions.run(), name="observer/definitions"))
+        self._apiservers.on_recovered += [self.observer.informers.reconnect, self._definitions.reconnect]
         self.pod_network.attempts.pods = lambda: self.observer.latest.get("Pod", {})
         self.pod_network.attempts.get = self.get
         self.pod_network.start()

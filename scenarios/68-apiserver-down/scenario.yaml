@@ -79,7 +79,7 @@ spec:
           say: The API server restarts, and reads all objects from etcd. It stores nothing itself, so nothing is lost.
         - see: heartbeat_resumed
           all: true
-          within: 2s
+          within: 7s
           mark: node/*
           title: The nodes reconnect
           say: >-

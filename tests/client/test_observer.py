@@ -151,3 +151,29 @@ def test_labelling_or_annotating_a_node_is_not_a_heartbeat(metadata: dict[str, A
     old = Stored(1, {"metadata": {"name": "a"}, "status": {}})
     new = Stored(2, {"metadata": {"name": "a", **metadata}, "status": {}})
     assert is_heartbeat(Change(0, "MODIFIED", NODES, old, new)) == expected
+
+
+@pytest.mark.parametrize("target", ["apiserver", "control-plane"])
+@pytest.mark.cluster(nodes=1)
+async def test_changes_after_an_outage_are_published_without_a_backoff(cluster: SimCluster, target: str) -> None:
+    cluster.faults.crash(target)
+    await cluster.run_for(60)
+    cluster.faults.restart(target)
+    await cluster.run_for(0.1)
+    changes: list[Change] = []
+    cluster.observer.listen(changes.append)
+    await cluster.client.create(CONFIG_MAPS, config("a"), "default")
+    await cluster.client.delete(CONFIG_MAPS, "a", "default")
+    await cluster.run_for(0.1)
+    assert [change.verb for change in changes if change.new.name == "a"] == ["ADDED", "DELETED"]
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_the_observer_lists_again_if_etcd_was_compacted_before_a_restart(cluster: SimCluster) -> None:
+    for name in ("a", "b", "c"):
+        await cluster.client.create(CONFIG_MAPS, config(name), "default")
+    await cluster.etcd.compact(cluster.etcd.store.revision)
+    cluster.faults.crash("apiserver")
+    cluster.faults.restart("apiserver")
+    await cluster.run_for(0.1)
+    assert len(cluster.observer.informers.of(PODS).gaps) == 2
