@@ -1,7 +1,7 @@
 """Adds the fields that Go writes even when they are not set: `podSelector: {}`, `serviceName: ""`, `seconds: 0`.
 
-A struct that is not a pointer always exists, and so does a scalar without "omitempty". Nil lists and maps, which Go
-writes as null, stay absent, so that code which reads an object meets no null.
+A struct that is not a pointer always exists, and so does a scalar without "omitempty". Nil pointers, lists and maps,
+which Go writes as null, stay absent, so that code which reads an object meets no null.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ An approver adds the condition Approved or Denied through `/approval`. A signer 
 
 Upstream: pkg/registry/certificates/certificates/strategy.go, pkg/apis/certificates/validation,
 printCertificateSigningRequest.
-Left out: parsing the contents of PEM blocks. The signer parses the request.
+Left out: parsing the contents of PEM blocks. The signer parses the request. A missing one is printed as "", not null.
 """
 
 from __future__ import annotations
