@@ -128,3 +128,8 @@ def test_a_named_group_also_has_a_number():
 def test_too_many_stacked_repetitions_are_an_invalid_pattern():
     with pytest.raises(PatternError, match="expression nests too deeply"):
         LimitedMatcher().compile("a" + "*" * 5000)
+
+
+def test_a_group_in_a_lookahead_captures_its_text() -> None:
+    assert LimitedMatcher().contains(r"(?=(a+))\1b", "aab")
+    assert not LimitedMatcher().contains(r"(?=(a+))\1a", "aab")

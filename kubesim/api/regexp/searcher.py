@@ -171,8 +171,9 @@ class Searcher(Pattern, Generic[Pause]):
                 if slots[2 * instruction.group + 1] >= 0 and instruction.is_at(recalled, text, at):
                     paths.append((instruction.then, at + len(recalled), slots))
             elif isinstance(instruction, Look):
-                if (yield from self._looks(instruction, text, at, slots)) is not instruction.is_negated:
-                    paths.append((instruction.then, at, slots))
+                captured = yield from self._look_around(instruction, text, at, slots)
+                if (captured is None) is instruction.is_negated:
+                    paths.append((instruction.then, at, captured or slots))
             elif end in (None, at) and (best is None or at > best[1]):
                 best = (slots[0], at, *slots[2:])
                 if not self._longest or at == len(text):
@@ -192,11 +193,12 @@ class Searcher(Pattern, Generic[Pause]):
         finally:
             self._visited_count -= visited_count
 
-    def _looks(self, look: Look, text: str, at: int, slots: Slots) -> Generator[Pause, Any, bool]:
-        """Whether the subexpression of a lookaround matches."""
+    def _look_around(self, look: Look, text: str, at: int, slots: Slots) -> Generator[Pause, Any, Slots | None]:
+        """The slots with the groups of a lookaround's subexpression; None if it does not match."""
         end = at if look.is_behind else None
         visited: set[object] = set()
         for begin in range(at, max(at - look.length, 0) - 1, -1) if look.is_behind else (at,):
-            if (yield from self._run(text, look.start, begin, slots, visited, end)) is not None:
-                return True
-        return False
+            captured = yield from self._run(text, look.start, begin, slots, visited, end)
+            if captured is not None:
+                return captured
+        return None
