@@ -2,7 +2,9 @@
 
 As in server-side apply, maps and objects merge by field, lists of type `map` by key, and lists of type `set` by value.
 Atomic fields may not be set, since that would replace their other content. Unlike upstream, a value can be null,
-a Scale can be merged, and an invalid quantity fails the request under any failurePolicy.
+a Scale can be merged, and an invalid quantity or integer fails the request under any failurePolicy. Infinite numbers
+and map keys that are not strings are accepted, the errors for other values without a JSON form differ, and only the
+first wrong type name is reported.
 
 Upstream: sigs.k8s.io/structured-merge-diff/typed, k8s.io/apiserver/pkg/admission/plugin/policy/mutating/patch/smd.go.
 """
@@ -102,6 +104,8 @@ def check_type_names(value: Any, path: str = "Object") -> None:
             raise EvaluationError(f"type mismatch: {message}, which matches field name path from root Object type")
         for field, one in value.items():
             check_type_names(one, f"{path}.{field}")
+    elif isinstance(value, Mapping):
+        check_type_names(list(value.values()), path)  # As upstream, a map key is not part of the type name.
     elif isinstance(value, list | tuple):
         for one in value:
             check_type_names(one, path)

@@ -32,14 +32,16 @@ def match_rules(attributes: Attributes, rules: Sequence[Rule], match_policy: str
     resource = attributes.context.request.resource
     versions = attributes.context.versions
     requested = resource if versions is None else versions.requested
-    if any(_matches(attributes, rule, requested) for rule in rules):
+    addressed = attributes.context.request.requested_resource if versions is None else None
+    if any(_matches(attributes, rule, addressed or requested) for rule in rules):
         return requested
     if match_policy != EQUIVALENT:
         return None
     if versions is not None:
         return next((each for rule in rules for each in versions.served if _matches(attributes, rule, each)), None)
     other = _OTHER_VERSIONS.get((resource.api_version, resource.plural))
-    return resource if other is not None and any(_matches(attributes, rule, other) for rule in rules) else None
+    equivalents = () if other is None else (resource, other)
+    return resource if any(_matches(attributes, rule, each) for each in equivalents for rule in rules) else None
 
 
 def _matches(attributes: Attributes, rule: Rule, resource: Resource) -> bool:
@@ -54,7 +56,7 @@ def _matches(attributes: Attributes, rule: Rule, resource: Resource) -> bool:
     if not _one_of(resource.version, rule.get("apiVersions")):
         return False
     names = rule.get("resourceNames")
-    if names and attributes.name not in names:
+    if names and (request.verb == "deletecollection" or attributes.name not in names):  # A collection has no name.
         return False
     return any(is_resource(request.resource.plural, request.subresource, one) for one in rule.get("resources") or ())
 

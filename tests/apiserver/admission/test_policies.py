@@ -9,6 +9,7 @@ import pytest
 
 from kubesim.api.errors import ApiError, ForbiddenError, InvalidError
 from kubesim.api.resources import (
+    BY_PLURAL,
     CONFIG_MAPS,
     CUSTOM_RESOURCE_DEFINITIONS,
     DEPLOYMENTS,
@@ -26,6 +27,7 @@ from kubesim.api.resources import (
 )
 from kubesim.api.stored import Object
 from kubesim.api.wire import BearerToken, Request
+from kubesim.apiserver.http.api import to_storage_version
 from kubesim.apiserver.kinds.admissionregistration.policy_binding import VALIDATING_POLICY_BINDING
 from kubesim.sim import Simulation
 from tests.apiserver.admission.test_webhooks import add, configure, hook, listen
@@ -395,6 +397,7 @@ async def test_the_result_of_a_mutation_is_decoded(sim: Simulation, boot: Any) -
         (json_patch("[JSONPatch{op: 'test', path: '/x/a', value: 1}]"), "JSON Patch: test operation does not apply"),
         (json_patch("[JSONPatch{op: 'add', path: '/data/a', value: quantity('1')}]"), "could not marshal to JSON"),
         (json_patch("[JSONPatch{op: 'add', path: '/a', value: Object.a{b: Object.c{}}}]"), "unexpected type name"),
+        (apply("Object{data: {'a': Object.b{}}}"), 'unexpected type name "Object.b", expected "Object.data"'),
         (apply("Object{data: {'a': 1}}"), ".data.a: expected string"),
     ]
     async with boot(sim) as api:
@@ -542,3 +545,25 @@ async def test_a_whole_double_can_be_patched_into_an_integer_field(sim: Simulati
 @pytest.mark.parametrize(("ref", "text"), [({"name": "a"}, "*/a"), ({"selector": {}}, "&LabelSelector{")])
 def test_the_table_of_bindings_shows_the_parameter_reference(ref, text):
     assert VALIDATING_POLICY_BINDING.printer.own_cells({"spec": {"paramRef": ref}}, None)[1].startswith(text)
+
+
+async def test_an_exact_rule_matches_the_requested_version_of_a_built_in_kind(sim: Simulation, boot: Any) -> None:
+    v1, v2 = (BY_PLURAL[f"autoscaling/{version}", "horizontalpodautoscalers"] for version in ("v1", "v2"))
+    spec = {"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}, "maxReplicas": 3}
+    body = {"metadata": {"generateName": "web-"}, "spec": spec}
+    rules = [{**MAP_RULE, "apiGroups": [v1.group], "resources": [v1.plural]}]
+    async with boot(sim) as api:
+        await rule(api, {"expression": "false"}, matchConstraints={"resourceRules": rules, "matchPolicy": "Exact"})
+        await bind(api, "p")
+        await api.create(v2, body)
+        request = to_storage_version(Request("create", v1, "default", body=body, credential=api.credential))
+        assert "denied request" in (await refusal(api.server.handle(request))).message
+
+
+async def test_resource_names_do_not_match_the_deletion_of_a_collection(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.create(CONFIG_MAPS, config("x"))
+        await rule(api, {"expression": "false"}, rules=[{**MAP_RULE, "resourceNames": ["x"]}])
+        await bind(api, "p")
+        await refusal(api.delete(CONFIG_MAPS, "x"))
+        assert [each.name for each in (await api.call("deletecollection", CONFIG_MAPS)).items] == ["x"]
