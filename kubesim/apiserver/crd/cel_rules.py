@@ -1,5 +1,6 @@
 """Finds the x-kubernetes-validations of a CRD and validates them without compiling their expressions. Pure.
 
+Left out: a quoted name after a dot in a field path, as in `.labels.'a.b'`.
 Upstream: pkg/apis/apiextensions/validation in k8s.io/apiextensions-apiserver.
 """
 
@@ -14,7 +15,7 @@ from kubesim.api.validation.field import invalid, not_supported, required
 from kubesim.apiserver.crd.structural import additional_of, properties_of
 
 VALIDATIONS = "x-kubernetes-validations"
-PATH_STEP = re.compile(r"\.([^.\[\]]+)|\['((?:[^'\\]|\\.)*)'\]")  # .name or ['name']
+PATH_STEP = re.compile(r"\.([^.\[\]]+)|\['((?:[^'\\]|\\[abfnrtv'\\])*)'\]")  # .name or ['name']
 REASONS = ("FieldValueDuplicate", "FieldValueForbidden", "FieldValueInvalid", "FieldValueRequired")
 
 
@@ -86,7 +87,7 @@ def valid_field_path(text: str, schema: Object, *, allows_brackets: bool = True)
         if name in properties_of(schema):
             path += f".{name}"
             schema = schema["properties"][name]
-        elif (values := additional_of(schema)) is not None:
+        elif not properties_of(schema) and (values := additional_of(schema)) is not None:
             path += f"[{name}]"
             schema = values
         else:

@@ -1,6 +1,7 @@
 """The response headers that name the FlowSchema and the priority level of a request.
 
 Upstream: k8s.io/apiserver/pkg/server/filters/priority-and-fairness.go. Left out: the headers of watches and sessions.
+Unlike upstream, the response to a request for logs can have them.
 """
 
 from __future__ import annotations

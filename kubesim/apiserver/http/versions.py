@@ -1,7 +1,9 @@
 """Converts the built-in kinds that have two versions: autoscaling/v1 and v2, events.k8s.io/v1 and core/v1 Events.
 
 Objects are stored in one version and converted for each request. Errors, `managedFields` and the objects in Table rows
-stay in the storage version.
+stay in the storage version. A patch is converted and applied to the stored object, so it needs no `kind`, and an
+Event's patch or a JSON patch can name fields of the storage version. A JSON patch cannot copy or move a converted
+field, or address the current CPU utilization.
 
 Left out: the annotations in which autoscaling/v1 keeps the other metrics, the behavior and the conditions.
 Upstream: pkg/apis/*/v1/conversion.go.
@@ -34,7 +36,7 @@ CPU = "cpu"
 TARGET_CPU = "targetCPUUtilizationPercentage"
 CURRENT_CPU = "currentCPUUtilizationPercentage"
 V2_SPEC_FIELDS = ("behavior", "metrics")
-SELECTOR_FIELD = re.compile(r"(?<![^,])[\w.]+")  # The field name at the start of each requirement.
+SELECTOR_FIELD = re.compile(r"(?<![^,])(?<!\\,)[\w.]+(?=!?=)")  # The field name at the start of each requirement.
 
 
 def storage_resource(resource: Resource) -> Resource:
@@ -85,7 +87,7 @@ def from_stored(resource: Resource, stored: Stored) -> Stored:
         return stored if same else Stored(stored.revision, {**obj, "apiVersion": resource.api_version})
     if resource.kind == "Event":
         back: dict[str, str] = {core: name for name, core in EVENT_FIELDS.items()}
-        converted = {back.get(name, name): value for name, value in obj.items()}
+        converted = {back.get(name, name): value for name, value in obj.items() if value != ""}
     else:
         converted = _autoscaler_to_v1(obj)
     return Stored(stored.revision, _with_type(resource, converted))
@@ -115,6 +117,9 @@ def _operation_to_stored(resource: Resource, operation: Any) -> Any:
         return {**operation, "path": f"/{EVENT_FIELDS.get(name, name)}{slash}{rest}"}
     if path == f"/spec/{TARGET_CPU}":
         return {**operation, "path": "/spec/metrics", "value": _cpu_target(operation.get("value"))}
+    if path in ("/spec", "/status") and "value" in operation:
+        name = path[1:]
+        return {**operation, "value": _autoscaler_to_v2({name: operation["value"]})[name]}
     return operation
 
 

@@ -15,6 +15,7 @@ from kubesim.apiserver.cel import compile as compile_cel
 from kubesim.apiserver.cel import program, schema_type
 from kubesim.apiserver.crd import cel_validation
 from kubesim.apiserver.crd.cel_cost import expression_cost
+from kubesim.apiserver.crd.cel_rules import valid_field_path
 from kubesim.apiserver.crd.definition_rules import validate_definition_update
 from kubesim.apiserver.crd.schema_rules import validate_schema
 from kubesim.sim import Simulation
@@ -205,3 +206,11 @@ def test_a_converted_object_is_not_converted_again() -> None:
     value = compiled.convert("self", {"a": 1})
     assert compiled.convert("self", value) is value
     assert compiled.evaluate({"self": value}) is True
+
+
+@pytest.mark.parametrize("path", [r".labels['a\.b']", ".other"])
+def test_a_field_path_cannot_have_an_unknown_escape_or_property(path: str) -> None:
+    schema = {"properties": {"labels": {"additionalProperties": {}}}, "additionalProperties": True}
+    assert valid_field_path(".labels['a.b']", schema) == ("labels[a.b]", {})
+    with pytest.raises(ValueError, match=r"expected|valid field"):
+        valid_field_path(path, schema)

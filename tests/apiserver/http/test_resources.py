@@ -268,6 +268,8 @@ def test_unusual_urls_and_options_get_the_responses_of_a_real_server(served: Any
         ("GET", EVENTS, bob, 403, 'in API group "events.k8s.io"'),
         ("GET", f"{pod}/exec?dryRun=All", {}, 400, "dryRun is not supported"),
         ("GET", f"{EVENTS}?fieldSelector=involvedObject.name=a", {}, 400, "not supported: involvedObject.name"),
+        ("GET", f"{EVENTS}?fieldSelector=reason=a%5C,b", {}, 200, "EventList"),
+        ("GET", f"{EVENTS}?fieldSelector=foo", {}, 400, "invalid selector"),
         ("POST", f"{CONFIG_MAPS}?fieldValidation=x", {}, 422, 'Unsupported value: "x": supported values: "", "Ignore"'),
         ("DELETE", f"{CONFIG_MAPS}/a?dryRun=All", {"Content-Type": "text/plain"}, 200, "Success"),
         ("DELETE", f"{CONFIG_MAPS}/a?uid=other", {}, 409, "precondition"),
@@ -337,6 +339,8 @@ def test_an_autoscaler_is_validated_and_patched_in_the_requested_version(served:
             assert "spec.metrics" in response.headers["Warning"]
         patch = [{"op": "replace", "path": f"/spec/{target}", "value": 9}]
         assert (await http.call("PATCH", web, patch, headers=JSON_PATCH))[1]["spec"][target] == 9
+        patch = [{"op": "replace", "path": "/spec", "value": {**spec, target: 33}}]
+        assert (await http.call("PATCH", web, patch, headers=JSON_PATCH))[1]["spec"][target] == 33
         assert (await http.call("PATCH", web, {"spec": {target: None}}, headers=MERGE_PATCH))[1]["spec"][target] == 80
         newer = {"apiVersion": "autoscaling/v1", "kind": "HorizontalPodAutoscaler", "spec": {"behavior": {}}}
         for query, headers, expected, words in (
@@ -363,5 +367,14 @@ def test_selectors_and_json_patches_use_the_field_names_of_the_events_group(serv
         assert (await http.get(f"{EVENTS}?fieldSelector=regarding.name=regarding"))["items"]
         patch = [{"op": "test", "path": "/note", "value": "hello"}]
         assert (await http.call("PATCH", f"{EVENTS}/a", patch, headers=JSON_PATCH))[0] == 200
+
+    served(test)
+
+
+def test_only_a_core_event_has_empty_reporter_fields(served: Any) -> None:
+    async def test(http: Any) -> None:
+        _, core = await http.call("POST", "/api/v1/namespaces/default/events", {"metadata": {"name": "a"}})
+        assert core["reportingInstance"] == ""
+        assert not {"reportingController", "reportingInstance"} & set(await http.get(f"{EVENTS}/a"))
 
     served(test)

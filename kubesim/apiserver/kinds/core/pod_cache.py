@@ -24,7 +24,7 @@ from kubesim.apiserver.kinds.core.pod_defaults import default_pod_except_spec
 from kubesim.apiserver.memo import Memo
 
 TOKEN_VOLUME_NAME = re.compile(re.escape(VOLUME_PREFIX) + "[a-z0-9]{5}")
-PLACEHOLDER = b"*"  # Not a valid volume name.
+PLACEHOLDER = b"\0"  # JSON escapes this byte, so no encoded spec contains it.
 EPHEMERAL_VOLUME = b'"ephemeral":'  # Its PVC is named after the Pod, so validation depends on the Pod's name.
 
 

@@ -125,3 +125,10 @@ def test_a_memo_evicts_its_oldest_entry() -> None:
     assert (memo.get("b"), memo.get("c"), memo.get("a"), len(memo)) == (None, 2, 3, 2)
     assert "c" in memo
     assert "b" not in memo
+
+
+def test_an_invalid_volume_name_does_not_match_a_cached_token_volume() -> None:
+    strategy = PodStrategy(PODS)
+    for name, fields in (("kube-api-access-abcde", []), ("*", ["spec.volumes[0].name"])):
+        pod = {"metadata": {"name": "web"}, "spec": {"containers": [container()], "volumes": [{"name": name}]}}
+        assert [problem.field for problem in strategy.validate(POD.with_defaults(pod))] == fields
