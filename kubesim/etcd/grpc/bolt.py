@@ -116,7 +116,7 @@ def read(content: bytes) -> dict[bytes, list[Record]]:
 def meta_of(content: bytes) -> tuple[int, int]:
     """Returns the page size and the root page."""
     found = []
-    for start in (0, int.from_bytes(content[24:28], "little")):
+    for start in (0, int.from_bytes(content[24:28], "little") or PAGE_BYTES):
         content_of_meta = content[start + HEADER.size : start + HEADER.size + META_FIELDS.size + CHECKSUM.size]
         if len(content_of_meta) < META_FIELDS.size + CHECKSUM.size:
             continue

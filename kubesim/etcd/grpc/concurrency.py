@@ -13,6 +13,7 @@ import asyncio
 from collections.abc import AsyncIterator
 from typing import Any, NamedTuple
 
+from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.grpc.convert import key_value
 from kubesim.etcd.grpc.errors import MISSING_LEADER, NO_LEADER, NOT_LEADER, SESSION_EXPIRED
 from kubesim.etcd.grpc.grpc_protocol import Send
@@ -55,11 +56,11 @@ class WaitQueue:
         self.prefix = name + b"/"
 
     async def wait_for_turn(self, lease_id: int, value: bytes = b"") -> Waiter:
-        """Joins the queue and waits until all earlier waiters have left. A canceled caller leaves the queue."""
+        """Joins the queue and waits until all earlier waiters have left. Leaves it if canceled or on an error."""
         waiter = await self._join(lease_id, value)
         try:
             await self._wait(waiter)
-        except asyncio.CancelledError:
+        except (asyncio.CancelledError, EtcdError):
             await self.leave(waiter)
             raise
         return waiter
@@ -162,7 +163,8 @@ class Election:
         waiter = self._waiter(request)
         self._served.alarms.check_write(needs_space=True)
         queue = self._queue(request.leader.name)
-        if not await queue.update_value(waiter, request.leader.lease, request.value):
+        lease_id = await self._served.session(request.leader.lease)
+        if not await queue.update_value(waiter, lease_id, request.value):
             raise NOT_LEADER
         return pb.ProclaimResponse(header=self._served.header())
 

@@ -33,6 +33,7 @@ CHECKS = {
 }
 NO_TIMEOUT_SECONDS = 1e9  # aiohttp measures timeouts in the loop's virtual time, which may run at any speed.
 ALLOWED_HOST = re.compile(r"localhost|[0-9.]+|[0-9a-f:]+")
+NOT_BASE64 = re.compile(r"[^A-Za-z0-9+/_=\r\n-]")
 HTTP_CODES = {
     Status.INVALID_ARGUMENT: 400,
     Status.NOT_FOUND: 404,
@@ -164,10 +165,26 @@ def parse_messages(body: str, method: Method) -> list[Any]:
     messages = []
     rest = body.strip() or "{}"
     while rest:
-        _, end = json.JSONDecoder().raw_decode(rest)
+        fields, end = json.JSONDecoder().raw_decode(rest)
         messages.append(json_format.Parse(rest[:end], method.request(), ignore_unknown_fields=True))
+        check_base64(fields, messages[-1].DESCRIPTOR)
         rest = rest[end:].lstrip()
     return messages
+
+
+def check_base64(value: Any, descriptor: Any) -> None:
+    """Raises ValueError for a bytes field with characters outside base64, which Python's decoder would drop."""
+    if isinstance(value, list):
+        for item in value:
+            check_base64(item, descriptor)
+    if not isinstance(value, dict):
+        return
+    for field in descriptor.fields:
+        content = value.get(field.name) or value.get(field.json_name) or ""
+        if field.message_type is not None:
+            check_base64(content, field.message_type)
+        elif field.type == field.TYPE_BYTES and (illegal := NOT_BASE64.search(content)):
+            raise ValueError(f"illegal base64 data at input byte {illegal.start()}")
 
 
 async def as_stream(messages: list[Any]) -> AsyncIterator[Any]:

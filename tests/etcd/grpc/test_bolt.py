@@ -52,3 +52,8 @@ def test_an_erased_page_is_not_read_as_an_empty_bucket() -> None:
 def test_a_snapshot_with_an_invalid_record_is_rejected(decode, record: bolt.Record) -> None:
     with pytest.raises(bolt.InvalidDatabaseError):
         decode(bolt.write({b"key": [record]}))
+
+
+def test_the_second_meta_page_replaces_an_erased_first_one() -> None:
+    buckets = {b"key": [(b"a", b"1")]}
+    assert bolt.read(bytes(bolt.PAGE_BYTES) + bolt.write(buckets)[bolt.PAGE_BYTES :]) == buckets

@@ -98,3 +98,12 @@ async def test_health_reports_one_alarm_and_each_check_has_a_path(serve, sim) ->
         assert (await (await http.get("/health")).json())["reason"] == "ALARM NOSPACE"
         paths = ("/readyz/data_corruption", "/readyz/non_learner", "/livez/serializable_read", "/livez/non_learner")
         assert [(await http.get(path)).status for path in paths] == [503, 200, 200, 404]
+
+
+async def test_a_value_that_is_not_base64_is_rejected(serve, sim) -> None:
+    async with serve(sim) as client, ClientSession(f"http://{LOOPBACK}:{client.port}") as http:
+        for value, message in (("MQ==\n", None), ("10.0.0.1:80", "illegal base64 data at input byte 2")):
+            put = {"key": KEY, "value": value, "unknown": "a b"}
+            for path, body in (("put", put), ("txn", {"success": [{"requestPut": put}]})):
+                answer = await http.post(f"/v3/kv/{path}", json=body)
+                assert (await answer.json()).get("message") == message

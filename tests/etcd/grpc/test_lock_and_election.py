@@ -78,3 +78,25 @@ async def test_more_than_a_hundred_calls_can_wait_on_one_connection(serve, sim) 
     async with serve(sim) as client:
         await client.lease_grant(1000)
         assert client._channel._protocol.connection._connection.remote_settings.max_concurrent_streams > 10**6
+
+
+async def test_a_leader_that_proclaims_without_its_lease_still_expires(served) -> None:
+    election = Election(served)
+    leader = (await election.campaign(pb.CampaignRequest(name=b"e"))).leader
+    leader.lease = 0
+    await election.proclaim(pb.ProclaimRequest(leader=leader))
+    await asyncio.sleep(61)
+    with pytest.raises(EtcdError, match="election: no leader"):
+        await election.leader(pb.LeaderRequest(name=b"e"))
+
+
+async def test_a_waiter_whose_read_fails_leaves_the_queue(served, monkeypatch) -> None:
+    async def fail(*_: object) -> None:
+        raise EtcdError
+
+    with monkeypatch.context() as patch:
+        patch.setattr(type(served.member), "range", fail)
+        with pytest.raises(EtcdError):
+            await Lock(served).lock(pb.LockRequest(name=b"m"))
+    async with asyncio.timeout(1):
+        await Lock(served).lock(pb.LockRequest(name=b"m"))
