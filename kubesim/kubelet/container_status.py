@@ -5,6 +5,7 @@ the reason why the last start failed, and the probe results.
 
 Upstream: `convertToAPIContainerStatuses` in pkg/kubelet/kubelet_pods.go, and `UpdatePodStatus` in
 pkg/kubelet/prober/prober_manager.go. Left out: the limit of 12 KiB on all termination messages of a Pod together.
+A running container that the runtime loses always gets a new `lastState`; upstream keeps an earlier exit and its count.
 """
 
 from __future__ import annotations
@@ -53,8 +54,9 @@ def _status(container: ContainerSpec, facts: ContainerFacts, *, init: bool) -> S
     latest = facts.runtime.latest(name)
     old = facts.old.get(name)
     if old is not None:
-        is_final = latest is None and facts.ended and "terminated" in old["state"]
-        if is_final or name in facts.starting:
+        is_removed = latest is None and "terminated" in old["state"]
+        waits_for_restart = not facts.ended and (facts.restarting or name in facts.reasons)
+        if (is_removed and not waits_for_restart) or name in facts.starting:
             return dict(old)
     status: Status = {"name": name}
     if latest is not None and latest.state is not ContainerState.CREATED:
@@ -70,7 +72,7 @@ def _status(container: ContainerSpec, facts: ContainerFacts, *, init: bool) -> S
         if "terminated" in state:
             last = state
         state = {"waiting": {"reason": reason[0], "message": reason[1]} if reason[1] else {"reason": reason[0]}}
-    if facts.ended and "terminated" not in state and counts_as_lost(container, facts):
+    if facts.ended and "terminated" not in state and not ephemeral and counts_as_lost(container, facts):
         state = {"terminated": unknown_termination(LOST_AT_THE_END)}
     running = "running" in state
     started = running and facts.started.get(name, True)

@@ -39,7 +39,11 @@ class ObjectCache:
 
     async def get(self, pod: Stored, resource: Resource, name: str) -> Object | None:
         """A ConfigMap or Secret, or None if it does not exist. A failed read raises only if nothing is cached."""
-        stored = (await self._read(pod, "get", resource, name)).stored
+        cached = self.of(pod).responses.get((resource.kind, name))
+        stored = cached.stored if cached is not None else None
+        # The kubelet stops watching an immutable object, so it does not see it being deleted or recreated.
+        if stored is None or not stored.object.get("immutable"):
+            stored = (await self._read(pod, "get", resource, name)).stored
         return stored.object if stored is not None else None
 
     async def services(self, pod: Stored) -> Sequence[Object]:

@@ -141,14 +141,14 @@ class VolumeSources:
         kind = resource.kind.lower()
         subject = f"{resource.kind} {pod.namespace}/{name}"
         try:
-            found = (await self._client.get(resource, name, pod.namespace)).object
-        except NotFoundError:
+            found = await self._objects.get(pod, resource, name)
+        except (ApiError, TransportError) as error:
+            raise MountError(f"failed to sync {kind} cache: {error}") from None
+        if found is None:
             if source.get("optional"):
                 self._files.record_sync((pod.uid, resource.kind, name), {})
                 return
-            raise MountError(f'{kind} "{name}" not found', [subject]) from None
-        except (ApiError, TransportError) as error:
-            raise MountError(f"failed to sync {kind} cache: {error}") from None
+            raise MountError(f'{kind} "{name}" not found', [subject])
         keys = {**(found.get("data") or {}), **(found.get("binaryData") or {})}
         for item in source.get("items") or ():
             if item["key"] not in keys and not source.get("optional"):

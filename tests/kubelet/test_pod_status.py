@@ -206,3 +206,13 @@ def test_a_container_status_reports_resources_and_volume_mounts() -> None:
         {"name": "t", "mountPath": "/t", "readOnly": True, "recursiveReadOnly": "Disabled"},
         {"name": "d", "mountPath": "/d"},
     ]
+
+
+def test_a_removed_container_keeps_the_status_of_its_exit() -> None:
+    old = status(exited(0), policy="Never")
+    assert status(policy="Never", old=old)["containerStatuses"] == old["containerStatuses"]
+
+
+def test_an_ephemeral_container_that_never_started_is_not_reported_as_lost() -> None:
+    ended = status(exited(0), ended=True, spec={"ephemeralContainers": [{"name": "debug", "image": "missing"}]})
+    assert "waiting" in ended["ephemeralContainerStatuses"][0]["state"]

@@ -487,3 +487,20 @@ async def test_a_pod_writes_to_its_persistent_volume_if_the_api_fails_during_the
     await world.run_until(10)
     await shell(world, "echo x > /etc/v/a")
     assert world.runtime.written_files["data/a"].data == b"x\n"
+
+
+@pytest.mark.parametrize(("immutable", "content"), [(True, "old"), (False, "new")])
+async def test_a_pod_keeps_the_data_of_an_immutable_config_map_that_is_recreated(
+    sim: Simulation, new_world: NewWorld, immutable: bool, content: str
+) -> None:
+    world = new_world(sim)
+    put(world, CONFIG_MAPS, "settings", data={"a": "old"}, immutable=immutable)
+    bind(world, {"configMap": {"name": "settings"}})
+    await world.run_until(10)
+    world.api.remove(CONFIG_MAPS, "default/settings")
+    put(world, CONFIG_MAPS, "settings", data={"a": "new"}, immutable=immutable)
+    await world.run_until(70)
+    assert await cat(world, "/etc/v/a") == content
+    world.patch(metadata={"annotations": {"a": "b"}})
+    await world.run_until(71)
+    assert await cat(world, "/etc/v/a") == content
