@@ -7,7 +7,8 @@ clocks, from when they last saw it change, so clock skew does no harm. A leader 
 With `releases`, a cancelled leader releases the Lease so that its successor need not wait. A crashed leader cannot.
 
 Upstream: k8s.io/client-go/tools/leaderelection. A real component exits when it loses the Lease and is restarted; here
-`run` cancels the work and rejoins the election.
+`run` cancels the work and rejoins the election. Left out: keeping the acquire time and the transition count when the
+leader recreates a deleted Lease.
 """
 
 from __future__ import annotations
@@ -151,7 +152,7 @@ class LeaderElector:
         now = self._clock.micro_timestamp()
         old = spec_of(self._lease)
         transitions = old.get("leaseTransitions", 0)
-        if old and not self.is_leader:
+        if self._lease is not None and not self.is_leader:
             transitions += 1
         spec: Object = {
             "holderIdentity": self.identity,

@@ -1,4 +1,7 @@
-"""Synchronous reads of the current state of a cluster, for tests and expectations."""
+"""Synchronous reads of the current state of a cluster, for tests and expectations.
+
+Objects are not converted: HPAs are always `autoscaling/v2`, and Events can only be read as `v1`.
+"""
 
 from __future__ import annotations
 
@@ -96,7 +99,9 @@ class ClusterReader:
             name = reference["name"]
             if name == owner:
                 return True
-            known = self.observer.latest.get(reference["kind"], {})
+            kind = reference["kind"]
+            group = reference["apiVersion"].rpartition("/")[0]
+            known = self.observer.latest.get(f"{kind}.{group}") or self.observer.latest.get(kind, {})  # See kind_name.
             above = known.get(f"{obj['metadata'].get('namespace', '')}/{name}") or known.get(name)
             if above is None or above.uid != reference["uid"] or above.uid in visited:
                 continue

@@ -207,3 +207,11 @@ async def test_a_lease_that_has_changed_since_the_last_renewal_is_released(sim: 
         leading.cancel()
         await asyncio.sleep(1)
     assert spec(server)["holderIdentity"] == ""
+
+
+async def test_acquiring_an_empty_lease_is_a_transition(sim: Simulation, server: Any) -> None:
+    server.put(LEASES, {"metadata": {"name": "manager", "namespace": "kube-system"}, "spec": {}})
+    async with Tasks("test") as tasks:
+        tasks.spawn(Candidate(sim, server, "a").run(), "a")
+        await asyncio.sleep(1)
+    assert spec(server)["leaseTransitions"] == 1

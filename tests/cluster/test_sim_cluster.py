@@ -322,3 +322,23 @@ async def test_run_until_raises_the_error_of_its_condition(cluster: SimCluster) 
     await cluster.apply(POD)
     with pytest.raises(KeyError):
         await cluster.run_until(lambda: any(pod.object["missing"] for pod in cluster.all(PODS)))
+
+
+async def test_an_owner_can_be_a_custom_kind_with_the_name_of_a_built_in_one(cluster: SimCluster) -> None:
+    def metadata(name: str, owner: Object) -> Object:
+        reference = {field: owner[field] for field in ("apiVersion", "kind")}
+        reference |= {field: owner["metadata"][field] for field in ("name", "uid")}
+        return {"name": name, "ownerReferences": [reference]}
+
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+    spec = {"group": "a.io", "scope": "Namespaced", "names": {"kind": "Job", "plural": "jobs"}, "versions": [version]}
+    definition = {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "spec": spec}
+    await cluster.apply({**definition, "metadata": {"name": "jobs.a.io"}})
+    await cluster.run_for(1)
+    node = cluster.all(NODES)[0]
+    await cluster.apply({"apiVersion": "a.io/v1", "kind": "Job", "metadata": metadata("job", node.object)})
+    await cluster.run_for(1)
+    job = cluster.observer.latest["Job.a.io"]["default/job"]
+    await cluster.apply({**POD, "metadata": metadata("hello", job.object)})
+    await cluster.run_for(1)
+    assert [len(cluster.pods(owner)) for owner in ("job", node.name)] == [1, 1]
