@@ -80,7 +80,7 @@ class StaticPods:
         for key, stored in found.items():
             if key in self._pods:
                 continue
-            if any(pod.gone and pod.stored.key == key for pod in self._workers.pods.values()):
+            if self._terminating_pods(key):
                 self._tasks.spawn(self._read_again(), f"static {key}")  # The old Pod of this name must terminate first.
                 continue
             if needed := api_reference(stored.view(Pod).spec):
@@ -91,6 +91,9 @@ class StaticPods:
             else:
                 self._decisions.record_by_name(key, RUN_FROM_MANIFEST(node=self._node.name))
                 self._pods[key] = self._workers.add(stored, is_static=True)
+
+    def _terminating_pods(self, key: str) -> list[PodState]:
+        return [pod for pod in self._workers.pods.values() if pod.gone and pod.stored.key == key]
 
     async def _read_again(self) -> None:
         if self._is_waiting:
@@ -142,7 +145,9 @@ class StaticPods:
             self._tasks.spawn(self._create_mirror_pod(pod), f"mirror {mirror.key}")
 
     async def _delete_mirror_pod(self, mirror: Stored) -> None:
-        """Deletes the mirror Pod, and retries until it no longer exists."""
+        """Deletes the mirror Pod after a removed static Pod has terminated, and retries until it no longer exists."""
+        if workers := [pod.task for pod in self._terminating_pods(mirror.key) if pod.task is not None]:
+            await asyncio.wait(workers)
         while True:
             try:
                 await self._client.delete(PODS, mirror.name, mirror.namespace, grace_period_seconds=0, uid=mirror.uid)
@@ -158,8 +163,8 @@ class StaticPods:
             try:
                 await self._client.create(PODS, mirror_of(pod.stored.object, self._node.name, self._node_uid()))
                 return
-            except AlreadyExistsError:
-                return
+            except AlreadyExistsError:  # The informer has not seen the mirror Pod yet, or another Pod has its name.
+                await asyncio.sleep(RETRY_SECONDS)
             except (ApiError, TransportError) as error:
                 self._log_error(f'"Failed creating a mirror pod" err={go_quote(str(error))} pod="{pod.stored.key}"')
                 self._sim.trace.emit("mirror_pod_failed", pod=pod.stored.key, error=str(error))

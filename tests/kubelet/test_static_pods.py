@@ -238,3 +238,31 @@ async def test_a_failure_to_create_the_mirror_pod_is_in_the_journal(sim: Simulat
     write_manifest(world, "")
     await world.run_until(2)
     assert '"Failed creating a mirror pod" err="refused"' in "".join(world.runtime.journal.lines())
+
+
+@pytest.mark.parametrize(("command", "remains"), [("[sleep, '999']", True), ("[]", False)])
+async def test_a_mirror_pod_remains_until_its_static_pod_has_terminated(
+    sim: Simulation, new_world: Any, command: str, remains: bool
+) -> None:
+    """Unlike nginx, sleep ignores SIGTERM."""
+    world = new_world(sim)
+    await world.run_until(1)
+    write_manifest(world, f"    command: {command}")
+    await world.run_until(5)
+    world.runtime.written_files.clear()
+    world.kubelet.read_manifests()
+    await world.run_until(34)
+    assert (world.pod("web-node-1") is not None) == remains
+    await world.run_until(38)
+    assert world.pod("web-node-1") is None
+
+
+async def test_a_mirror_pod_is_created_once_its_name_is_free(sim: Simulation, new_world: Any) -> None:
+    world = new_world(sim)
+    world.bind("web-node-1")
+    await world.run_until(1)
+    write_manifest(world)
+    await world.run_until(5)
+    await world.delete("web-node-1")
+    await world.run_until(15)
+    assert world.status("web-node-1")["phase"] == "Running"
