@@ -147,8 +147,8 @@ def _next_init(spec: PodSpec, runtime: RuntimePod, started: Mapping[str, bool], 
     """The first incomplete init container, or None if initialization is complete."""
     sandbox = runtime.sandbox()
     assert sandbox is not None, "init containers need a sandbox"
-    if any(_in_sandbox(runtime.latest(each.name), sandbox.id) for each in spec.containers):
-        return None  # Regular containers have started, so initialization is complete.
+    if has_initialized(spec, runtime):
+        return None
     # Continue from the last one that was created: a sidecar that has crashed since then does not block it.
     reached = 0
     for index, container in enumerate(spec.init_containers):
@@ -169,6 +169,12 @@ def _next_init(spec: PodSpec, runtime: RuntimePod, started: Mapping[str, bool], 
             again = latest.state is ContainerState.CREATED or restarts_after(container, spec, latest.exit_code)
             return NextInit(container, must_start=again)
     return None
+
+
+def has_initialized(spec: PodSpec, runtime: RuntimePod) -> bool:
+    """Whether a regular container has been created in the Pod's latest sandbox."""
+    sandbox = runtime.sandbox()
+    return sandbox is not None and any(_in_sandbox(runtime.latest(each.name), sandbox.id) for each in spec.containers)
 
 
 def _sidecars_to_restart(

@@ -22,7 +22,8 @@ from kubesim.kubelet.container_status import (
     Status,
     container_statuses,
 )
-from kubesim.kubelet.pod_actions import is_sidecar, may_restart_all, restarts_after, restarts_all
+from kubesim.kubelet.pod_actions import has_initialized, is_sidecar, may_restart_all, restarts_after, restarts_all
+from kubesim.runtime.cri import RuntimePod
 
 PENDING = "Pending"
 RUNNING = "Running"
@@ -77,7 +78,7 @@ def generate_api_pod_status(facts: PodFacts) -> Status:
     runtime = facts.containers.runtime
     init = container_statuses(spec.init_containers, facts.containers, init=True)
     main = container_statuses(spec.containers, facts.containers, init=False)
-    phase = get_phase(spec, init, main, ended=facts.containers.ended)
+    phase = get_phase(spec, runtime, init, main, ended=facts.containers.ended)
     old_phase = facts.old.get("phase")
     failure = reported_failure(facts, phase)
     if failure is not None:
@@ -91,7 +92,7 @@ def generate_api_pod_status(facts: PodFacts) -> Status:
     status["phase"] = phase
     if failure is not None:
         status["reason"], status["message"] = failure
-    else:
+    elif phase == old_phase:
         status |= {name: facts.old[name] for name in ("reason", "message") if name in facts.old}
     sandbox = runtime.sandbox()
     networked = sandbox is not None and sandbox.ready
@@ -146,12 +147,16 @@ def with_phase_of(status: Status, other: Status) -> Status:
     return with_fields(status, {name: other.get(name) for name in ("phase", "reason", "message")})
 
 
-def get_phase(spec: PodSpec, init: Sequence[Status], main: Sequence[Status], *, ended: bool) -> str:
+def get_phase(
+    spec: PodSpec, runtime: RuntimePod, init: Sequence[Status], main: Sequence[Status], *, ended: bool
+) -> str:
     """Computes the Pod's phase from its container statuses."""
     waits_for_init = False
     for container, status in zip(spec.init_containers, init, strict=True):
         if is_sidecar(container):
             waits_for_init |= "waiting" in status["state"] and "terminated" not in status["lastState"]
+            is_starting = "running" in status["state"] and not status["started"]
+            waits_for_init |= is_starting and not has_initialized(spec, runtime)
             continue
         ended_with = last_termination(status)
         if ended_with is not None and ended_with["exitCode"] != 0 and not _runs_again(container, spec, ended_with):
@@ -186,22 +191,21 @@ def conditions(
     """The Pod's conditions: those of other components first, then the kubelet's in upstream's order."""
     spec = facts.containers.spec
     containers_ready = containers_ready_condition(spec, init, main, phase)
-    values = {
-        "PodReadyToStartContainers": TRUE if networked else FALSE,
-        "Initialized": initialized_condition(spec, init, phase, facts.old),
-    }
-    values["Ready"] = ready_condition(spec, containers_ready, facts.other_conditions, values)
-    values["ContainersReady"] = containers_ready
-    values["PodScheduled"] = TRUE
-    old = {condition["type"]: condition for condition in facts.old.get("conditions") or ()}
-    if may_restart_all(spec):
-        values[ALL_RESTARTING] = restarting_condition(facts.containers, phase)
+    values: dict[str, ConditionValue] = {}
     if facts.resize_pending is not None and not facts.containers.ended:
         values["PodResizePending"] = ConditionValue("True", *facts.resize_pending)
     if facts.resize_in_progress is not None and not facts.containers.ended:
         values["PodResizeInProgress"] = ConditionValue("True", *facts.resize_in_progress)
     if facts.disruption and facts.containers.ended:
         values[DISRUPTION_TARGET] = ConditionValue("True", TERMINATION_BY_KUBELET, facts.disruption)
+    values["PodReadyToStartContainers"] = TRUE if networked else FALSE
+    values["Initialized"] = initialized_condition(spec, init, main, phase, facts.old)
+    values["Ready"] = ready_condition(spec, containers_ready, facts.other_conditions, values)
+    values["ContainersReady"] = containers_ready
+    values["PodScheduled"] = TRUE
+    old = {condition["type"]: condition for condition in facts.old.get("conditions") or ()}
+    if may_restart_all(spec):
+        values[ALL_RESTARTING] = restarting_condition(facts.containers, phase)
     return [each for each in facts.other_conditions if each["type"] not in values] + [
         _condition(name, value, old.get(name), 0 if name == ALL_RESTARTING else facts.generation, facts.now)
         for name, value in values.items()
@@ -271,7 +275,9 @@ def is_restarting(status: Status) -> bool:
     return any(each["type"] == ALL_RESTARTING and each["status"] == "True" for each in status.get("conditions") or ())
 
 
-def initialized_condition(spec: PodSpec, init: Sequence[Status], phase: str, old: Mapping[str, Any]) -> ConditionValue:
+def initialized_condition(
+    spec: PodSpec, init: Sequence[Status], main: Sequence[Status], phase: str, old: Mapping[str, Any]
+) -> ConditionValue:
     """The Initialized condition: true if all init containers have succeeded and all sidecars have started."""
     if phase == SUCCEEDED:
         return ConditionValue("True", "PodCompleted")
@@ -285,7 +291,7 @@ def initialized_condition(spec: PodSpec, init: Sequence[Status], phase: str, old
         for container, status in zip(spec.init_containers, init, strict=True)
         if not _is_init_complete(container, status)
     ]
-    if not incomplete:
+    if not incomplete or any("waiting" not in status["state"] and "containerID" in status for status in main):
         return TRUE
     return ConditionValue(
         "False", "ContainersNotInitialized", f"containers with incomplete status: [{' '.join(incomplete)}]"

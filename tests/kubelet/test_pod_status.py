@@ -216,3 +216,24 @@ def test_a_removed_container_keeps_the_status_of_its_exit() -> None:
 def test_an_ephemeral_container_that_never_started_is_not_reported_as_lost() -> None:
     ended = status(exited(0), ended=True, spec={"ephemeralContainers": [{"name": "debug", "image": "missing"}]})
     assert "waiting" in ended["ephemeralContainerStatuses"][0]["state"]
+
+
+@pytest.mark.parametrize(("sandbox_id", "phase"), [("s", "Running"), ("earlier", "Pending")])
+def test_a_starting_sidecar_makes_a_pod_pending_only_in_a_new_sandbox(sandbox_id: str, phase: str) -> None:
+    main = msgspec.structs.replace(exited(255), sandbox_id=sandbox_id)
+    sidecar = msgspec.structs.replace(RUNNING, name="proxy")
+    spec = {"initContainers": [{"name": "proxy", "image": "envoy", "restartPolicy": "Always"}]}
+    found = status(main, sidecar, spec=spec, started={"proxy": False})
+    assert found["phase"] == phase
+    assert conditions(found)["Initialized"] == ("True", "", "")
+
+
+def test_the_conditions_of_a_resize_or_a_disruption_come_first() -> None:
+    resizing = status(RUNNING, resize_pending=("Deferred", "no room"))
+    evicted = status(exited(137), ended=True, disruption="low on memory")
+    assert [each["conditions"][0]["type"] for each in (resizing, evicted)] == ["PodResizePending", "DisruptionTarget"]
+
+
+@pytest.mark.parametrize(("old_phase", "reason"), [("Running", "Custom"), ("Pending", None)])
+def test_the_reason_of_a_pod_ends_with_its_phase(old_phase: str, reason: str | None) -> None:
+    assert status(RUNNING, old={"phase": old_phase, "reason": "Custom"}).get("reason") == reason
