@@ -26,7 +26,7 @@ from kubesim.client.client import Client
 from kubesim.client.informer import Informer
 from kubesim.scheduler.framework.cluster_event import EventWithHint, all_events
 from kubesim.scheduler.framework.cycle_state import CycleState
-from kubesim.scheduler.framework.status import SKIP, SUCCESS, WAIT, Code, Status, failed
+from kubesim.scheduler.framework.status import SUCCESS, Code, Status, failed
 from kubesim.scheduler.framework.waiting_pods import WaitingPod
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.pod_info import PodInfo
@@ -234,7 +234,7 @@ class ScorePlugin(Plugin, ABC):
 def normalize_by_maximum(scores: list[int], *, reverse: bool) -> list[int]:
     """Scales scores so that the highest becomes 100, or 0 if `reverse` (upstream's DefaultNormalizeScore)."""
     highest = max(scores, default=0)
-    if highest == 0:
+    if highest <= 0:
         return [NODE_SCORE_MAX] * len(scores) if reverse else scores
     if reverse:
         return [NODE_SCORE_MAX - NODE_SCORE_MAX * score // highest for score in scores]
@@ -345,7 +345,7 @@ def check_status(plugin: str, point: str, result: Any) -> Status:
         raise PluginError(plugin, point, f"{result!r} is not a Status")
     if result.code is Code.ERROR:
         raise PluginError(plugin, point, result.message)
-    if (result is SKIP and point not in POINTS_WITH_SKIP) or (result is WAIT and point != "Permit"):
+    if (result.code is Code.SKIP and point not in POINTS_WITH_SKIP) or (result.code is Code.WAIT and point != "Permit"):
         raise PluginError(plugin, point, f"{point} must not return {result.code.value}")
     return result
 

@@ -177,7 +177,8 @@ def test_scores_are_normalized_then_weighted(world: Any, node: Callable[..., Sto
 @pytest.mark.parametrize(
     ("scores", "reverse", "normalized"),
     [([1, 2, 4], False, [25, 50, 100]), ([1, 2, 4], True, [75, 50, 0]), ([0, 0], False, [0, 0]),
-     ([0, 0], True, [100, 100]), ([1, 3], False, [33, 100]), ([1, 3], True, [67, 0]), ([], True, [])],
+     ([0, 0], True, [100, 100]), ([1, 3], False, [33, 100]), ([1, 3], True, [67, 0]), ([], True, []),
+     ([-1, -1], False, [-1, -1]), ([-1, -3], True, [100, 100])],
 )  # fmt: skip
 def test_normalising_rounds_down_before_it_reverses(scores: list[int], reverse: bool, normalized: list[int]) -> None:
     """A reversed third is 100 - 33 = 67, not 66."""
@@ -233,8 +234,9 @@ def test_normalize_must_return_a_score_for_each_node(info: Any, result: Any) -> 
         bad.run_score_plugins(STATE, info(), [None])
 
 
-def test_skip_is_an_error_at_an_extension_point_that_does_not_support_it(info: Any) -> None:
-    bad: Any = framework(plugin(FilterPlugin, "Bad", filter=SKIP))
+@pytest.mark.parametrize("skip", [SKIP, SKIP.by("Bad")])
+def test_skip_is_an_error_at_an_extension_point_that_does_not_support_it(info: Any, skip: Any) -> None:
+    bad: Any = framework(plugin(FilterPlugin, "Bad", filter=skip))
     with pytest.raises(PluginError, match="Filter must not return Skip"):
         bad.run_filter_plugins(STATE, info(), None)
 
