@@ -1,7 +1,7 @@
 """Masks the parts of a failed attempt that come from a Secret, because recordings and MQTT contain no Secrets.
 
-Upstream has no counterpart. Left out: earlier values of a Secret, which a running container may still have, and
-values that a program has encoded.
+Upstream has no counterpart. Left out: earlier values of a Secret, which a running container may still have,
+values that a program has encoded, and parts of a value other than a URL that it has combined with other text.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 
 from msgspec.structs import replace
 
-from kubesim.api.attempts import MASK, Attempt
+from kubesim.api.attempts import MASK, TEXT_LENGTH_MAX, Attempt
 from kubesim.api.meta import field
 from kubesim.api.resources import PODS, SECRETS, SERVICES, Resource
 from kubesim.api.stored import Object, Stored
@@ -21,6 +21,8 @@ LENGTH_MIN = 4
 TOKEN_LENGTH_MIN = 12  # A value of this length is also masked inside a word.
 TOKEN_PREFIX_LENGTH = 32  # Only this much of it must match, because long fields are truncated.
 URL = re.compile(r"://(?:[^/\s]*@)?([\w.-]+)(?::\d+)?([^?\s]*)")  # The groups are the host and the path.
+HOST_AND_PORT = re.compile(r"[\w.-]+:\d+")
+SERVICE_DOMAIN = re.compile(r"\.svc(\..*)?$")
 VALUE_LENGTH_MAX = 10_000
 
 Lookup = Callable[[Resource, str], Stored | None]
@@ -40,8 +42,8 @@ def without_secrets(attempt: Attempt, get: Lookup) -> Attempt:
         is_secret = any(_contains(text, value) or _contains(value, text) for value in values)
         return MASK if is_secret else text
 
-    name, namespace, *_ = (*attempt.host.split("."), pod.namespace)
-    is_service = get(SERVICES, f"{namespace}/{name}") is not None  # Its name is no secret.
+    name, _, namespace = SERVICE_DOMAIN.sub("", attempt.host).partition(".")
+    is_service = get(SERVICES, f"{namespace or pod.namespace}/{name}") is not None  # Its name is no secret.
     failure = attempt.failure
     masked = replace(
         attempt,
@@ -62,11 +64,12 @@ def without_secrets(attempt: Attempt, get: Lookup) -> Attempt:
 
 def _url_prefixes(values: list[str]) -> Iterator[str]:
     """The hosts and paths of URLs, to which a program may append a search domain or more segments."""
-    for host, path in URL.findall("\n".join(values)):
+    urls = (f"://{value}" if HOST_AND_PORT.fullmatch(value) else value for value in values)
+    for host, path in URL.findall("\n".join(urls)):
         if len(host) >= LENGTH_MIN:
             yield f"{host}."
         if len(path.strip("/")) >= LENGTH_MIN:
-            yield path
+            yield path[:TEXT_LENGTH_MAX]
 
 
 def _contains(text: str, part: str) -> bool:

@@ -177,6 +177,7 @@ async def test_names_and_paths_from_a_secret_are_masked(cluster):
 
 async def test_a_secret_is_masked_in_a_longer_url_and_for_any_kind_of_sender(cluster):
     values = ("A=1234:private-1", "B=http://private-2/a", "C=http://web/private-3", f"D=private-4{'x' * 300}")
+    values += (f"E=http://web/private-5{'x' * 300}", "F=web.default.private-6.com", "G=private-7:5432")
     await run_all(cluster, *WEB, f"create secret generic db {' '.join(f'--from-literal={each}' for each in values)}")
 
     def container(script):
@@ -184,6 +185,7 @@ async def test_a_secret_is_masked_in_a_longer_url_and_for_any_kind_of_sender(clu
         return {"name": "c", "image": "busybox", "command": ["sh", "-c", script], "envFrom": [source]}
 
     urls = "sleep 5; wget web/bot$A; nslookup private-2; wget $C/more; wget web/token/$D"
+    urls += "; wget $E; wget $F; nslookup private-7"
     specs = {
         "urls": {"containers": [container(urls)]},
         "early": {"containers": [container("wget web/early/$A")]},
@@ -199,7 +201,7 @@ async def test_a_secret_is_masked_in_a_longer_url_and_for_any_kind_of_sender(clu
     await cluster.run_for(30)
     targets = [each.fields["host"] + each.fields.get("path", "") for each in cluster.sim.trace.attempts]
     assert "private" not in " ".join(targets), " ".join(targets)
-    assert len(targets) == 7
+    assert len(targets) == 10
 
 
 @pytest.mark.parametrize("is_graceful", [True, False])
