@@ -317,6 +317,9 @@ class SimLoop(EventLoop):
 
     def _jump_to_next_timer(self) -> None:
         """Virtual mode: advances time to the next timer."""
+        if self._at_end:  # They wait for a timer of this instant, which may have been cancelled.
+            self._release_due()
+            return
         if self.now_ns >= self.idle.next_attempt_ns and self._skip_idle_time(None):
             return
         if (when_ns := self._next_timer_ns()) is None:

@@ -301,3 +301,13 @@ def test_a_distant_wall_timer_does_not_stop_the_others() -> None:
             timers.stop()
 
     asyncio.run(main())
+
+
+async def test_a_cancelled_timer_does_not_delay_the_end_of_an_instant() -> None:
+    loop = asyncio.get_running_loop()
+    assert isinstance(loop, SimLoop)
+    times_ns: list[int] = []
+    loop.call_later(0, print).cancel()
+    loop.call_at_end_of_instant(lambda: times_ns.append(loop.now_ns))
+    await asyncio.sleep(5)
+    assert times_ns == [0]
