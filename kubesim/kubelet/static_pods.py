@@ -34,6 +34,7 @@ from kubesim.kubelet.pod_usage import STATIC_SOURCE
 from kubesim.kubelet.pod_workers import PodWorkers
 from kubesim.kubelet.status_manager import StatusManager
 from kubesim.sim import Effect, Rule, Simulation, Tasks
+from kubesim.sim.tasks import wait_until_done
 
 HASH = "kubernetes.io/config.hash"
 SEEN = "kubernetes.io/config.seen"
@@ -146,8 +147,9 @@ class StaticPods:
 
     async def _delete_mirror_pod(self, mirror: Stored) -> None:
         """Deletes the mirror Pod after a removed static Pod has terminated, and retries until it no longer exists."""
-        if workers := [pod.task for pod in self._terminating_pods(mirror.key) if pod.task is not None]:
-            await asyncio.wait(workers)
+        for pod in self._terminating_pods(mirror.key):
+            if pod.task is not None:
+                await wait_until_done(pod.task)
         while True:
             try:
                 await self._client.delete(PODS, mirror.name, mirror.namespace, grace_period_seconds=0, uid=mirror.uid)

@@ -19,6 +19,11 @@ def next_turn() -> Generator[None, None, None]:
     yield
 
 
+async def wait_until_done(task: asyncio.Task[Any]) -> None:
+    """Unlike `await task`, this does not raise the task's exception, and cancelling it does not cancel the task."""
+    await asyncio.wait((task,))
+
+
 def settle(future: asyncio.Future[None]) -> None:
     """Wakes the task that awaits `future`, unless it was cancelled."""
     if not future.done():
@@ -64,7 +69,7 @@ class Tasks:
         self.cancel()
         while self._tasks:
             task = next(iter(self._tasks))
-            await asyncio.wait((task,))  # Unlike `await task`, this does not raise the task's exception.
+            await wait_until_done(task)
             self._tasks.pop(task, None)
 
     def __len__(self) -> int:

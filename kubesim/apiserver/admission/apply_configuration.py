@@ -4,7 +4,7 @@ As in server-side apply, maps and objects merge by field, lists of type `map` by
 Atomic fields may not be set, since that would replace their other content. Unlike upstream, a value can be null,
 a Scale can be merged, and an invalid quantity or integer fails the request under any failurePolicy. Infinite numbers
 and map keys that are not strings are accepted, the errors for other values without a JSON form differ, and only the
-first wrong type name is reported.
+first wrong type name is reported. In an untyped field, a map literal can contain a list.
 
 Upstream: sigs.k8s.io/structured-merge-diff/typed, k8s.io/apiserver/pkg/admission/plugin/policy/mutating/patch/smd.go.
 """

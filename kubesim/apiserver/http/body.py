@@ -1,7 +1,7 @@
 """Reads a request body and decodes it from JSON, YAML or protobuf, within limits on size and nesting.
 
 Unlike upstream, it accepts two more media types for YAML, and DeleteOptions of any kind. The errors differ for
-malformed YAML, an empty body and a body that is not an object.
+malformed YAML, invalid UTF-8, an empty body and a body that is not an object.
 
 Upstream: k8s.io/apimachinery/pkg/runtime/serializer; the limits are in k8s.io/apiserver/pkg/endpoints/handlers/rest.go.
 """
