@@ -43,13 +43,15 @@ class ParsedCheck(msgspec.Struct, frozen=True):
 
     def named(self, world: World) -> Stored | None:
         """The object that the check names; None if it names none or the object does not exist."""
+        if self.name and self.namespace == "*":
+            return next(filter(self._is_selected, world.get(self.resource.kind, {}).values()), None)
         key = f"{self.namespace}/{self.name}" if self.resource.namespaced else self.name
         return world.get(self.resource.kind, {}).get(key)
 
     def matching(self, world: World) -> list[Stored]:
         """The objects that match, sorted by key."""
         known = world.get(self.resource.kind, {})
-        if self.name:
+        if self.name and self.namespace != "*":
             candidates: Iterable[Stored] = filter(None, [self.named(world)])
         else:
             candidates = (known[key] for key in sorted(known))
@@ -69,7 +71,12 @@ class ParsedCheck(msgspec.Struct, frozen=True):
         known = world.get(self.resource.kind, {})
         objects = [stored for key, stored in sorted(known.items()) if self._is_selected(stored)]
         if not objects:
-            return f"there is no {self.resource.kind}" + (f" {self.name}" if self.name else " of that kind")
+            subject = f"{self.resource.kind} {self.name}".strip()
+            if self.selector is not None:
+                subject += " with these labels"
+            if msgspec.structs.replace(self, namespace="*").has_subject(world):
+                subject += f" in the namespace {self.namespace}"
+            return f"there is no {subject}"
         parts = []
         paths = [path for path in self.where.wanted if path != ANY_OF]
         for stored in objects[:3]:

@@ -120,10 +120,14 @@ class ContainerBehavior(Model):
     )
 
     @model_validator(mode="after")
-    def _in_order(self) -> ContainerBehavior:
+    def _is_valid(self) -> ContainerBehavior:
         times = [point.after for point in self.usage]
         if times != sorted(set(times)):
             raise ValueError("usage points must be in strictly increasing time order")
+        try:
+            behaviour(self)
+        except msgspec.ValidationError as error:
+            raise ValueError(str(error)) from None
         return self
 
 

@@ -6,14 +6,14 @@ step keeps its source YAML node, which gives errors their line number.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 import yaml
 
 from kubesim.kubectl import Manifest
 from kubesim.kubectl.command import unknown
-from kubesim.lessons.scenario.parameters import CASE, PLACEHOLDER
+from kubesim.lessons.scenario.parameters import CASE, PLACEHOLDER, as_text
 
 STEPS_MAX = 10_000
 BEGINS_A_LOOP = ("at", "after", "when", "timeout", "say")
@@ -48,15 +48,15 @@ def expand_scenario(document: Manifest, cases: Collection[str] = (), case: str =
     return Manifest(document.object | {"spec": spec}, document.source, node), problems
 
 
-def substitute_parameters(value: Any, parameters: Mapping[str, Any], as_text: Callable[[Any], str] = str) -> Any:
+def substitute_parameters(value: Any, parameters: Mapping[str, Any]) -> Any:
     """Replaces `${NAME}` with the parameter's value. Unknown names are kept, because they may be for a shell."""
     if not parameters:
         return value
     if isinstance(value, list):
-        return [substitute_parameters(each, parameters, as_text) for each in value]
+        return [substitute_parameters(each, parameters) for each in value]
     if isinstance(value, dict):
         return {
-            str(substitute_parameters(key, parameters, as_text)): substitute_parameters(each, parameters, as_text)
+            str(substitute_parameters(key, parameters)): substitute_parameters(each, parameters)
             for key, each in value.items()
         }
     if not isinstance(value, str):

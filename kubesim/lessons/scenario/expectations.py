@@ -6,6 +6,7 @@ Consistently.
 
 from __future__ import annotations
 
+import math
 from enum import Enum
 
 import msgspec
@@ -59,7 +60,7 @@ class TrackedExpectation(msgspec.Struct):
         """Describes the expectation's time window."""
         if self.is_of_the_end:
             return f"at {self.by_seconds:g} s"
-        if self.from_seconds > self.by_seconds:
+        if self.from_seconds > self.by_seconds or self.by_seconds == math.inf:
             return f"from {self.from_seconds:g} s"
         return f"between {self.from_seconds:g} s and {self.by_seconds:g} s"
 

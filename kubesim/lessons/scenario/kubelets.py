@@ -115,7 +115,7 @@ def manifest(path: Path, consent: Consent) -> dict[str, Any]:
         raise ValueError(f"static Pod {path.name}: {error}") from None
     if found["kind"] != "Pod" or "name" not in found["metadata"]:
         raise ValueError(f"static Pod {path.name}: expected a Pod with a name")
-    if not (found.get("spec") or {}).get("containers"):
+    if not isinstance(found.get("spec"), dict) or not found["spec"].get("containers"):
         raise ValueError(f"static Pod {path.name}: it has no containers")
     try:
         return decode_pod(found)

@@ -122,7 +122,7 @@ def load_scenario(
     defaults = {name: each.value_of(each.default) for name, each in declared.items()}
     chosen = {each.parameter: each.value for each in changes if each.parameter}
     values = defaults | {name: declared[name].value_of(value) for name, value in chosen.items()}
-    substituted = written._replace(object=substitute_parameters(data, values, as_text))
+    substituted = written._replace(object=substitute_parameters(data, values))
     document, problems = expand_scenario(substituted, _cases_in(written), values.get(CASE, ""))
     scenario, invalid_flags = _scenario_in(document, problems)
     if invalid_flags and chosen and _has_experiment(document) and len(problems) == 1:
@@ -139,7 +139,7 @@ def load_scenario(
     _refuse([*problems, *_problems_in(loaded, runs_code=runs_code, needs_stops=needs_stops)])
     if not changes:
         return loaded
-    unchanged = substitute_parameters(written.object.get("spec"), defaults, as_text)
+    unchanged = substitute_parameters(written.object.get("spec"), defaults)
     variation = variation_of(changes, declared, unchanged, is_for_defaults=is_for_defaults)
     return loaded._replace(scenario=with_true_texts(scenario, variation), variation=variation)
 
@@ -362,7 +362,7 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool, needs_stops: boo
         if step.when is not None:
             yield partial(check_check, loaded, schema, step.when, "spec", "steps", index, "when")
     yield partial(_check_same_output, loaded)
-    yield partial(_check_cases_of_traffic, loaded)
+    yield partial(_check_traffic, loaded)
     for index, expectation in enumerate(loaded.scenario.spec.expect):
         yield partial(check_check, loaded, schema, expectation.check, "spec", "expect", index, expectation.kinds[0])
         yield partial(_check_deadline, loaded, index, expectation)
@@ -378,12 +378,17 @@ def _check_same_output(loaded: Loaded) -> None:
         raise ScenarioError(f"{where}: replay.sameOutput: there is no step {wrong[0]} with a kubectl command")
 
 
-def _check_cases_of_traffic(loaded: Loaded) -> None:
+def _check_traffic(loaded: Loaded) -> None:
     cases = _cases_in(loaded.document)
+    senders = ["outside", *node_names(loaded.scenario)]
+    adds_nodes = "cluster-autoscaler" in loaded.scenario.spec.cluster.addons
     for index, traffic in enumerate(loaded.scenario.spec.traffic):
         if traffic.case and traffic.case not in cases:
             problem = unknown(f"case {traffic.case!r}", traffic.case, cases)
             raise ScenarioError(f"{loaded.locate('spec', 'traffic', index, 'case')}: traffic.{index}.case: {problem}")
+        if traffic.source not in ("", *senders) and not traffic.source.startswith("pod/") and not adds_nodes:
+            problem = f"{unknown(f'node {traffic.source!r}', traffic.source, senders)} (write a Pod as pod/NAME)"
+            raise ScenarioError(f"{loaded.locate('spec', 'traffic', index, 'from')}: traffic.{index}.from: {problem}")
 
 
 def _check_figure(loaded: Loaded, index: int, name: str) -> None:
@@ -401,9 +406,19 @@ def _check_stop(loaded: Loaded, index: int, place: int, stop: Stop, figure: str,
 
 
 def _check_node_names(loaded: Loaded) -> None:
-    if "control-plane" in node_names(loaded.scenario):
-        where = loaded.locate("spec", "cluster", "nodes")
-        raise ScenarioError(f'{where}: "control-plane" is reserved for the host of the control plane; rename this node')
+    for host in _control_plane_hosts(loaded.scenario.spec.cluster):
+        if host in node_names(loaded.scenario):
+            where = loaded.locate("spec", "cluster", "nodes")
+            raise ScenarioError(f'{where}: "{host}" is reserved for the host of the control plane; rename this node')
+
+
+def _control_plane_hosts(cluster: ClusterSpec) -> list[str]:
+    return ["control-plane", *_hosts_of("etcd", cluster.etcd_members), *_hosts_of("apiserver", cluster.apiservers)]
+
+
+def _hosts_of(component: str, replicas: int) -> list[str]:
+    """A single replica has no separate host."""
+    return [f"{component}-{number}" for number in range(replicas)] if replicas > 1 else []
 
 
 def _check_static_pods(loaded: Loaded) -> None:
@@ -429,22 +444,22 @@ def targets(scenario: Scenario) -> list[str]:
     """All possible targets of a fault: the hosts and their processes."""
     cluster = scenario.spec.cluster
     nodes = node_names(scenario)
-    members = [f"etcd-{number}" for number in range(cluster.etcd_members)] if cluster.etcd_members > 1 else []
-    servers = [f"apiserver-{number}" for number in range(cluster.apiservers)]
+    members = _hosts_of("etcd", cluster.etcd_members)
+    servers = _hosts_of("apiserver", cluster.apiservers)
     on_machines = (
         (("kubelet", "kube-proxy", "runtime"), nodes),
         (("etcd", "disk"), members),
-        (("apiserver",), servers if len(servers) > 1 else []),
+        (("apiserver",), servers),
     )
     processes = [f"{kind}/{machine}" for kinds, machines in on_machines for kind in kinds for machine in machines]
-    control_plane = COMPONENTS if len(servers) == 1 else [*COMPONENTS[1:], *servers]
+    control_plane = [*COMPONENTS[1:], *servers] if servers else COMPONENTS
     return [*nodes, *control_plane, *members, *processes]
 
 
 def _check_name(loaded: Loaded) -> None:
     folder = loaded.path.resolve().parent.name
     name = loaded.scenario.metadata.name
-    if name and folder[:1].isdigit() and folder.lstrip("0123456789").removeprefix("-") != name:
+    if re.match(r"\d+-", folder) and name not in ("", folder, folder.partition("-")[2]):
         where = loaded.locate("metadata", "name")
         raise ScenarioError(f'{where}: metadata.name: "{name}" does not match the directory name, {folder}')
 
@@ -496,16 +511,19 @@ def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
 
 
 def _check_target(loaded: Loaded, index: int, verb: str, name: str) -> None:
+    cluster = loaded.scenario.spec.cluster
     known = targets(loaded.scenario)
-    if verb == "crash" and loaded.scenario.spec.cluster.etcd_members > 1:
+    if verb == "crash" and cluster.etcd_members > 1:
         known = [*known, ETCD_LEADER]
-    if verb in ("stop", "restart") and loaded.scenario.spec.cluster.etcd_members == 1:
+    if verb in ("stop", "restart") and cluster.etcd_members == 1:
         known = [*known, "etcd-0"]
+    where = f"{loaded.locate('spec', 'steps', index, 'fault', verb)}: steps.{index}.fault.{verb}"
     if name not in known:
-        where = loaded.locate("spec", "steps", index, "fault", verb)
-        raise ScenarioError(
-            f"{where}: steps.{index}.fault.{verb}: {unknown(f'node or component {name!r}', name, known)}"
-        )
+        raise ScenarioError(f"{where}: {unknown(f'node or component {name!r}', name, known)}")
+    if verb in ("corrupt", "wipe", "fill", "free") and name not in _hosts_of("etcd", cluster.etcd_members):
+        raise ScenarioError(f"{where}: only the hosts of etcd have a disk for faults: etcd-0 … with etcdMembers: 3")
+    if verb == "skew" and name not in (*node_names(loaded.scenario), *_control_plane_hosts(cluster)):
+        raise ScenarioError(f"{where}: only a host has a clock, such as a node or control-plane")
 
 
 def _check_deadline(loaded: Loaded, index: int, expectation: Expectation) -> None:

@@ -93,4 +93,7 @@ def _with_value(data: Any, path: Sequence[str], override: Override) -> Any:
             raise OverrideError(f"--set {override.text}: there is no item {name}; the list has {len(data)}, from 0")
         return [*data[:index], _with_value(data[index], path[1:], override), *data[index + 1 :]]
     known = data if isinstance(data, dict) else {}
-    return {**known, name: _with_value(known.get(name), path[1:], override)}
+    # An existing key may contain dots, like the name of an image or a label.
+    parts = next((count for count in range(len(path), 1, -1) if ".".join(path[:count]) in known), 1)
+    name = ".".join(path[:parts])
+    return {**known, name: _with_value(known.get(name), path[parts:], override)}

@@ -37,7 +37,7 @@ def _problem_inside(path: str, wanted: Any, resource: Resource, schema: Schema) 
         return _problem_with_path(wanted["field"], None, other, schema)
     problems = []
     for name, operand in wanted.items() if isinstance(wanted, dict) else ():
-        if name in QUANTIFIERS:
+        if name in QUANTIFIERS and isinstance(operand, dict):
             for where in (operand, *operand.get(ANY_OF, ())):
                 paths = (key for key in where if key != ANY_OF)
                 problems += [problem_with(f"{path}[0].{key}", where[key], resource, schema) for key in paths]
@@ -61,12 +61,17 @@ def _problem_with_path(path: str, wanted: Any, resource: Resource, schema: Schem
         if inner is None:
             return unknown(f'field "{name or chosen}"', name or chosen, sorted(node.fields))
         node = inner
-    value = wanted.get("not") if isinstance(wanted, dict) else wanted
-    return "" if node is None else _problem_with_value(value, node.kind)
+    return "" if node is None else _problem_with_value(wanted, node.kind)
 
 
 def _problem_with_value(value: Any, kind: str) -> str:
     """Reports a value of the wrong type, which never matches. In YAML, False is a boolean and "False" a string."""
+    if isinstance(value, dict):
+        choices = value["oneOf"] if isinstance(value.get("oneOf"), list) else []
+        booleans = [each for each in choices if isinstance(each, bool)]  # A number matches the same amount as text.
+        return next(filter(None, (_problem_with_value(each, kind) for each in (value.get("not"), *booleans))), "")
+    if isinstance(value, list) and kind in (STRING, BOOL, INT32, INT64):
+        return "this field is not a list; for alternatives, write {oneOf: [a, b]}"
     if isinstance(value, bool) and kind == STRING:
         return f'this field is a string, but {value} without quotes is not; write "{value}"'
     if isinstance(value, int | float) and kind == STRING:

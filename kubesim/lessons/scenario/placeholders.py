@@ -9,10 +9,15 @@ from __future__ import annotations
 import difflib
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 
 from markdown_it import MarkdownIt
 
+from kubesim.api.yaml_nodes import lenient_syntax
+from kubesim.kubectl import KubectlError, ManifestError, parse_command
 from kubesim.kubectl.command import unknown
+from kubesim.kubectl.documents import step_manifests
+from kubesim.kubectl.terminal import StepTerminal
 from kubesim.lessons.scenario.load import Loaded, read_document
 
 TEXT_FIELD = re.compile(
@@ -32,11 +37,14 @@ LITERAL = "for literal text, put it in backticks"
 
 
 def unfilled_placeholders(loaded: Loaded) -> Iterator[str]:
-    """Yields an error with the file and the line for each one in the YAML file and in the Markdown pages."""
+    """Yields an error with the file and the line for each one in the YAML files and in the Markdown pages."""
     parameters = read_document(loaded.path, "scenario").object["spec"].get("parameters", {})
     names = list(map(str, parameters))
     for path, text in _texts_in(loaded.document.object["spec"] | {"parameters": parameters}, ("spec",)):
-        for problem in _problems_in_field(path, text, names):
+        problems = list(_problems_in_field(path, text, names))
+        if loaded.parameters and COMMAND_FIELD.fullmatch(".".join(path)):
+            problems += _problems_in_manifests(loaded, text)
+        for problem in problems:
             yield f"{loaded.locate(*path)}: {'.'.join(path[1:])}: {problem}"
     for page in (loaded.folder / name for name in PAGES):
         if not page.is_file() or page.is_symlink():
@@ -60,9 +68,28 @@ def _problems_in_field(path: Sequence[str], text: str, parameters: Sequence[str]
     if TEXT_FIELD.fullmatch(field):
         yield from _problems_in_text(text, parameters, is_stop="stops" in path)
     elif COMMAND_FIELD.fullmatch(field):
-        for found in PLACEHOLDER.finditer(text.partition(" -- ")[0]):  # The rest is for a container's shell.
-            if difflib.get_close_matches(found[1], parameters, cutoff=0.8):
-                yield unknown(f"parameter {found[0]}", found[1], parameters)
+        yield from _misspelled_in(text.partition(" -- ")[0], parameters)  # The rest is for a container's shell.
+
+
+def _problems_in_manifests(loaded: Loaded, command: str) -> list[str]:
+    problems: list[str] = []
+
+    def expand_and_check(manifest: str) -> str:
+        expanded = loaded.expand(manifest)
+        for number, line in enumerate(expanded.split("\n"), 1):
+            found = _misspelled_in(line, list(loaded.parameters))
+            problems.extend(f"in line {number} of a manifest: {problem}" for problem in found)
+        return expanded
+
+    with suppress(KubectlError, ManifestError), lenient_syntax(lambda _: None):  # Loading has reported these.
+        step_manifests(parse_command(command), StepTerminal(loaded.folder, None, loaded.consent, expand_and_check))
+    return problems
+
+
+def _misspelled_in(code: str, parameters: Sequence[str]) -> Iterator[str]:
+    for found in PLACEHOLDER.finditer(code):
+        if difflib.get_close_matches(found[1], parameters, cutoff=0.8):
+            yield unknown(f"parameter {found[0]}", found[1], parameters)
 
 
 def _problems_in_text(text: str, parameters: Sequence[str], *, is_stop: bool) -> Iterator[str]:

@@ -68,7 +68,8 @@ def problems_of(error: ValidationError, document: Manifest, model: type[BaseMode
     Of several errors for one value, only the deepest is kept: the others come from other branches of a union type.
     `below` is the path of the model in the document.
     """
-    found = sorted(error.errors(), key=lambda each: (document.line_of(field_of(each)), -len(each["loc"])))
+    found = sorted(error.errors(), key=lambda each: each["type"] != "value_error")  # A validator knows the most.
+    found.sort(key=lambda each: (document.line_of(field_of(each)), -len(each["loc"])))
     told: dict[str, str] = {}
     for problem in found:
         field = ".".join(filter(None, (below, field_of(problem))))
@@ -87,7 +88,7 @@ def field_of(problem: ErrorDetails) -> str:
 
 
 def _is_branch(part: str | int) -> bool:
-    return isinstance(part, str) and (part in ("int", "Count", "str", "float") or "[" in part)
+    return isinstance(part, str) and (part in ("int", "Check", "Count", "str", "float", "bool") or "[" in part)
 
 
 def _near(problem: ErrorDetails, model: type[BaseModel]) -> str:

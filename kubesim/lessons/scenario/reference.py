@@ -29,7 +29,8 @@ one, `kubesim run FOLDER` runs it, and `kubesim scenarios show node-failure` sho
   cluster's boot.
 - `kubectl` in a step is [the built-in one](kubectl.md), whose page says which commands wait.
   File paths are relative to the scenario's directory.
-- A *check* is a condition on objects of the cluster, in an expectation or in a step's `when`.
+- A *check* is a condition on objects of the cluster, in an expectation or in a step's `when`. It cannot select
+  custom resources. At its `from` and `by`, an expectation is checked before a step with the same time acts.
 - `--set FIELD=VALUE` changes a field below `spec` for one run: `--set cluster.nodes=5`, `--set steps.1.at=30s`.
   The value is YAML, as in the file, except that `09` and `1e3` stay text. To keep `1.10`, `010` or `no` as text, quote
   it twice: `--set "parameters.TAG='1.10'"`.
@@ -63,7 +64,8 @@ starts another item. The indented lines below `say: >-` never need quotes.
 
 ## Commands that never finish
 
-A step waits for its commands, also beyond `until`. If a command is meant to be blocked, such as a `drain` by a
+A step waits for its commands, also beyond `until`, and so do the expectations without `by`.
+If a command is meant to be blocked, such as a `drain` by a
 PodDisruptionBudget, add `interruptAfter: 30s` to the step. Otherwise it is interrupted two hours after `until`, unless
 its own `--timeout` ends it, and the run exits with 1.
 An experiment, a changed lesson and a step with `mayFail` continue.
@@ -115,7 +117,7 @@ parameter moves a step beyond the end, the run lasts until a minute after that s
 | scenario | `--set` changes | written stops | exit code if an expectation is not met |
 |---|---|---|---|
 | built-in | a parameter | only for its `stopsFor` | 0, also if a command is refused |
-| built-in | only fields | no | 1 |
+| built-in | only fields or short parameters | no | 1 |
 | your own | anything | yes, unless `stopsFor` lacks the value | 1 |
 
 Your lesson follows the rules of a built-in one if it has `writtenForDefaults: true`, as a copy from
@@ -135,6 +137,7 @@ ask: unless you have answered yes, they refuse an edit that needs more than the 
 WORDS = {"float": "number", "int": "whole number", "str": "text", "bool": "true or false", "Any": "anything"}
 NAMES = {
     "Lines": "text or list of texts",
+    "OpenComponent": "text",
     "Parts": "text, [Value](#value), or a list of them",
     "Questions": "[Question](#question), or a list of them",
     "Share": "share",
@@ -198,7 +201,7 @@ def type_words(model: type[BaseModel], name: str) -> str:
     text = re.sub(r"Annotated\[(\w+), Field\(.*?\)\]", r"\1", text)
     text = re.sub(r"tuple\[str, str\]", "list of two texts", text)
     text = text.replace("dict[str, dict[str, Any]]", "map to maps")
-    text = re.sub(r"dict\[\w+, (\w+)\]", r"map to \1", text)
+    text = re.sub(r"dict\[\w+, ([\w |]+)\]", r"map to \1", text)
     text = re.sub(r"list\[(\w+)\]", r"list of \1", text)
     linked = {found.__name__ for found in models_in(annotation)}
     words = [NAMES.get(word) or WORDS.get(word) or linked_word(word, linked) for word in PLAIN.findall(text)]

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import re
 from typing import Annotated, Any, Literal, Self
+from urllib.parse import SplitResult, urlsplit
 
 from pydantic import BeforeValidator, Field, field_validator, model_validator
 from pydantic.alias_generators import to_camel, to_snake
 
 from kubesim.api.selectors import parse_label_selector
+from kubesim.api.validation.metadata import validate_labels
 from kubesim.flags.extra_config import ExtraConfig
 from kubesim.lessons.scenario.containers import ContainerBehavior
 from kubesim.lessons.scenario.kubelets import KubeletSettings
@@ -65,12 +67,19 @@ class NodeSpec(Model):
         default={}, description="Other resources: `nvidia.com/gpu: 2`, `hugepages-2Mi: 1Gi`."
     )
     allocatable: dict[str, Quantity] = Field(
-        default={}, description="Overrides for allocatable resources: `{memory: 3Gi}`."
+        default={}, description="Allocatable resources: `{memory: 3Gi}`. The others then equal their capacity."
     )
     parallel_pulls: int | None = Field(
         1, ge=1, description="Maximum parallel image pulls; null: unlimited. A kubelet's default is 1."
     )
     kubelet: KubeletSettings | None = Field(None, description="Its kubelet configuration; default: the cluster's.")
+
+    @model_validator(mode="after")
+    def _can_register(self) -> Self:
+        taints = {taint.key: taint.value for taint in self.taints}  # They have the syntax of labels.
+        if errors := [*validate_labels(self.labels, "labels"), *validate_labels(taints, "taints")]:
+            raise ValueError(str(errors[0]))
+        return self
 
 
 class ClusterSpec(Model):
@@ -144,6 +153,12 @@ class Count(Model):
 
     min: int = Field(0, ge=0, description="The minimum.")
     max: int | None = Field(None, ge=0, description="The maximum; default: unlimited.")
+
+    @model_validator(mode="after")
+    def _possible(self) -> Self:
+        if self.max is not None and self.min > self.max:
+            raise ValueError("min is more than max")
+        return self
 
 
 class Check(Model):
@@ -276,7 +291,7 @@ class Step(Model):
         if self.timeout is not None and self.when is None:
             raise ValueError("timeout requires when")
         acts = self.kubectl or self.fault or self.registry or self.etcd or self.packet
-        shows = self.say or self.ask or "stops" in self.model_fields_set or self.open or self.hide
+        shows = self.say or self.ask or "stops" in self.model_fields_set or self.figure or self.open or self.hide
         if not (acts or shows):
             raise ValueError("a step needs an action: say, ask, stops, kubectl, fault, registry, etcd or packet")
         return self
@@ -416,14 +431,15 @@ class Answers(Model):
 
 
 class Traffic(Model):
-    """Clients that send requests continuously and count the results."""
+    """Clients that send HTTP requests continuously and count the results."""
 
     name: str = Field(pattern=NAME, description="Its name in the narration and the result.")
     source: str = Field(
         "",
         alias="from",
         description="The sender: `outside`, a node, or `pod/NAME` (`pod/NAMESPACE/NAME`). Default: outside, "
-        "or a running node if `to` is a Service name, which resolves only inside the cluster.",
+        "or the first running node if `to` is a Service name, which resolves only inside the cluster. "
+        "A Pod's `dnsPolicy`, `dnsConfig` and `hostAliases` are ignored.",
     )
     to: str = Field(min_length=1, description="A name or a URL: `web`, `http://web.shop:8080/cart`, `node-1:30080`.")
     case: str = Field("", description="Only in this case of an [experiment](../experiments.md).")
@@ -447,7 +463,18 @@ class Traffic(Model):
             raise ValueError("a rate must be a number from 0 to 10000")
         if self.until is not None and self.until < self.at:
             raise ValueError("until is before at")
+        if isinstance(self.rate, list) and self.rate != sorted(self.rate, key=lambda point: point.after):
+            raise ValueError("the points of a load curve must be in time order")
+        try:
+            _ = self.url.port
+        except ValueError:
+            raise ValueError(f'"{self.to}" is not a name or a URL; the port must be a number up to 65535') from None
         return self
+
+    @property
+    def url(self) -> SplitResult:
+        """The parts of `to`."""
+        return urlsplit(self.to if "://" in self.to else f"http://{self.to}")
 
     def rate_at(self, seconds: float) -> float:
         """The request rate `seconds` after the load starts. A load curve is interpolated linearly."""

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import asyncio
 import math
+import re
 from collections.abc import Awaitable, Callable
 from contextlib import ExitStack, suppress
 from functools import cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
 import msgspec
@@ -148,6 +150,7 @@ class StagedRun:
         self.origin_ns = 0  # The virtual time of the run's second 0.
         self.has_started = asyncio.Event()
         self._judging = False
+        self._has_steps_left = True
         self._counted: list[TrafficExpectation] = []
         self._verdicts = Verdicts(
             self.narrator, self._keep_last_lines, is_changed_lesson=loaded.variation.is_changed_lesson
@@ -181,7 +184,7 @@ class StagedRun:
             follow(cluster.observer, self.narrator.ingest),
             cluster.observer.listen(self._changed, needs_heartbeats=self._shows_heartbeats or checks_leases),
         ]
-        self._schedule_judging()
+        looking_on += [timer.cancel for timer in self._schedule_judging()]
         loads = self._loads()
         if self._meter is not None:
             looking_on.append(self._meter.start(loads, self.scenario.spec.until))
@@ -198,6 +201,7 @@ class StagedRun:
                 for load in loads:
                     tasks.spawn(load.run(), load.traffic.name)
                 in_vain = await self._take_steps(tasks)
+            self._has_steps_left = False
             cluster.observer.flush()
             self._judge()
             for entry in self.judged:
@@ -258,6 +262,10 @@ class StagedRun:
             async with self.step_lock:
                 if unfinished := await self._take(number, step, tasks):
                     return unfinished
+        if self.now < self.scenario.spec.until or not self.judged:
+            self._has_steps_left = False
+        else:
+            await self._finish_instant()
         await self._wait_until(self.scenario.spec.until + self._delay_seconds, len(self.scenario.spec.steps))
         return ""
 
@@ -268,10 +276,19 @@ class StagedRun:
             await self.before_step(number)
             self._delay_seconds += self.now - began
 
+    async def _finish_instant(self) -> None:
+        """Waits until the observer has published what the previous step has written."""
+        ended = asyncio.Event()
+        self.stage.sim.loop.call_at_end_of_instant(ended.set)
+        await ended.wait()
+        self.stage.observer.flush()
+
     async def _wait_for(self, when: Check, seconds: float) -> str:
         """Waits until the check passes. On a timeout, returns the expected and the actual state."""
         check = parse_check(when, self.stage.sim.clock)
         observer = self.stage.observer
+        if check.holds(observer.latest):
+            await self._finish_instant()
         whole = math.floor(seconds) if check.is_timed else 0  # Poll, because an age is reached without any change.
         for limit in (*[1.0] * whole, seconds - whole):
             with suppress(NotReachedError):
@@ -377,7 +394,6 @@ class StagedRun:
 
     async def _command(self, number: int, step: Step, line: str) -> None:
         where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))
-        folder = f"{self.loaded.folder.as_posix()}/"  # Left out, because recordings must not depend on the machine.
         printed: list[str] = []
 
         def show(text: str) -> None:
@@ -385,7 +401,7 @@ class StagedRun:
             self.narrator.say("", text, "output")
 
         def warn(text: str) -> None:
-            self.narrator.say("", text.replace(folder, ""), "warning")
+            self.narrator.say("", without_folder(text, self.loaded.folder), "warning")
             self.loaded.consent.warn(f"{where}: {text}")  # The narration may be hidden.
 
         try:
@@ -394,12 +410,12 @@ class StagedRun:
             self.stage.observer.flush()
             is_expected = step.refused and any(step.refused in text for text in (str(error), *printed))
             if is_expected or step.may_fail or self.loaded.variation.may_differ:
-                self.narrator.say("", REFUSED + str(error).replace(folder, ""), "output")
+                self.narrator.say("", REFUSED + without_folder(str(error), self.loaded.folder), "output")
                 return
             how = f'was refused, but not with "{step.refused}"' if step.refused else "was refused"
             message = f'{where}: steps.{number}.kubectl: "kubectl {line}" {how}: {error}'
             if is_rejection(line, error):
-                raise RejectedError(message, str(error).replace(folder, "")) from error
+                raise RejectedError(message, without_folder(str(error), self.loaded.folder)) from error
             if self.loaded.experiment is not None:
                 message += "\nIf this may happen with some settings, add `mayFail: true` to the step."
             raise ScenarioError(message) from error
@@ -444,15 +460,20 @@ class StagedRun:
         for entry in self.judged:
             self._decide(entry)
 
-    def _schedule_judging(self) -> None:
+    def _schedule_judging(self) -> list[asyncio.TimerHandle]:
         """Schedules evaluations at the start and end of each expectation's window, since no change may occur then."""
         times = {time for entry in self.judged for time in (entry.from_seconds, entry.by_seconds)}
         if any(entry.check.is_timed for entry in self.judged):
             times.update(range(int(self.scenario.spec.until)))  # Timestamps have whole seconds.
-        for seconds in sorted(times):
-            self.stage.sim.loop.call_at_ns(self.origin_ns + round(seconds * 1e9), self._judge)
+        loop = self.stage.sim.loop
+        return [loop.call_at_ns(self.origin_ns + round(seconds * 1e9), self._judge) for seconds in sorted(times)]
 
     def _decide(self, entry: TrackedExpectation) -> None:
+        spec = self.scenario.spec
+        if self._has_steps_left and self.now >= spec.until and spec.expect[entry.index].by is None:
+            entry.by_seconds = math.inf  # The run outlasts `until`, and its end is not known yet.
+        elif entry.by_seconds == math.inf:
+            entry.by_seconds = self.now
         before = entry.verdict
         entry.judge(self.now, self.stage.observer.latest)
         if entry.verdict is not before and not entry.is_of_the_end:
@@ -529,6 +550,15 @@ class StagedRun:
 
     def _since(self, time_ns: int) -> int:
         return time_ns - self.origin_ns
+
+
+def without_folder(text: str, folder: Path) -> str:
+    """Makes the paths of manifests relative, because recordings must not depend on the machine."""
+    prefix = f"{folder.as_posix()}/"
+    if "/" in folder.as_posix():
+        return text.replace(prefix, "")
+    # A directory may be named like a resource or a namespace: `pods/web` is not a path.
+    return re.sub(rf"(?<![\w./-]){re.escape(prefix)}(?=[^:]*\.(ya?ml|json)\b)", "", text)
 
 
 def timeout_of(line: str) -> float:

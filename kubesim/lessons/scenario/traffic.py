@@ -12,7 +12,6 @@ import asyncio
 from collections import Counter
 from collections.abc import Callable
 from typing import Any, NamedTuple
-from urllib.parse import urlsplit
 
 import msgspec
 
@@ -119,7 +118,7 @@ def traffic_expectations(load: Load, end: float) -> list[TrafficExpectation]:
         if count is not None:
             holds = count.min <= number and (count.max is None or number <= count.max)
             text = describe_total(count, traffic.name, verb)
-            verdict = Verdict.MET if holds else Verdict.FAILED
+            verdict = Verdict.MET if report.sent and holds else Verdict.FAILED
             found.append(TrafficExpectation(text, f"until {load.until:g} s", end, report.words(), verdict))
     for index, answers in enumerate(traffic.answers):
         least, most = answers.bounds
@@ -191,10 +190,11 @@ class Load:
         self._next_sample = 0.0
         self._failing_since: float | None = None
         self._failed_before = 0  # The failures of earlier outages.
-        url = urlsplit(traffic.to if "://" in traffic.to else f"http://{traffic.to}")
+        url = traffic.url
         self._host = url.hostname or ""
-        self._port = url.port or 80
-        self._path = url.path or "/"
+        self._uses_tls = url.scheme == "https"
+        self._port = url.port or (443 if self._uses_tls else 80)
+        self._path = (url.path or "/") + (f"?{url.query}" if url.query else "")
         self._selectors = [parse_label_selector(answers.selector) for answers in traffic.answers]
 
     async def run(self) -> None:
@@ -212,14 +212,20 @@ class Load:
     async def _send_at_rate(self, tasks: Tasks) -> None:
         """Sends evenly spaced requests at the current rate, regardless of responses."""
         begun = self._now()
+        remaining = 0.0  # The part of an interval that is left before the next request.
         while (now := self._now()) < self.until:
             rate = self.traffic.rate_at(now - begun)
             if rate <= 0:
                 await asyncio.sleep(min(1.0, self.until - now))
                 continue
-            if len(tasks) < IN_FLIGHT_MAX:
-                tasks.spawn(self._request(), f"request-{self.report.sent}")
-            await asyncio.sleep(1 / rate)
+            if remaining <= 0:
+                remaining = 1.0
+                if len(tasks) < IN_FLIGHT_MAX:
+                    tasks.spawn(self._request(), f"request-{self.report.sent}")
+            # A curve is read at least once a second, because it may rise during a long interval.
+            part = min(remaining, rate) if isinstance(self.traffic.rate, list) else remaining
+            remaining -= part
+            await asyncio.sleep(part / rate)
 
     async def _client(self) -> None:
         while self._now() < self.until:
@@ -285,7 +291,7 @@ class Load:
             address = known  # The name of a host.
         elif self._asks_by_name():
             return NO_NAME_OUTSIDE, None
-        call = HttpCall(path=self._path, headers={"host": self._host})
+        call = HttpCall(path=self._path, headers={"host": self._host}, tls=self._uses_tls, server_name=self._host)
         connection = Connection(source, address, self._port, data=call, paths=paths)
         reply: Reply = await network.request(node, kernel_of(node), connection)
         if reply.outcome == ANSWERED and reply.code in OK_CODES:
@@ -298,6 +304,8 @@ class Load:
         if source == OUTSIDE:
             return OUTSIDE, "", ""
         if not source.startswith("pod/"):
+            if source not in self._cluster.pod_network.kernels:
+                raise TimeoutError  # The node has been removed, or not added yet.
             return source, self._cluster.pod_network.routes.address_of(source), "default"
         namespace, _, name = source.removeprefix("pod/").rpartition("/")
         stored = self._cluster.get(PODS, f"{namespace or 'default'}/{name}")

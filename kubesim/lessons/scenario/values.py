@@ -27,8 +27,8 @@ Quantity = Annotated[str | int | float, BeforeValidator(checked_quantity)]
 
 
 def as_list(value: Any) -> Any:
-    """Wraps a single string or mapping in a list."""
-    return [value] if isinstance(value, str | dict) else value
+    """Wraps a single string, number or mapping in a list."""
+    return [value] if isinstance(value, str | int | float | dict) else value
 
 
 Lines = Annotated[list[str], BeforeValidator(as_list)]

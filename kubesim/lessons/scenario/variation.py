@@ -31,7 +31,8 @@ def variation_of(
 ) -> Variation:
     """Compares the overrides with the defaults. `spec` is the file's, with the defaults of its parameters."""
     latest = {each.path: each for each in overrides}.values()
-    fields = [each for each in latest if _affects_run(each.path) and not is_same(_field(spec, each.path), each.value)]
+    fields = [each for each in latest if not each.parameter and _affects_run(each.path)]
+    fields = [each for each in fields if not is_same(_field(spec, each.path), each.value)]
     parameters = [each for each in latest if each.parameter]
     parameters = [each for each in parameters if not is_same(declared[each.parameter].default, each.value)]
     has_stops = all(
@@ -54,7 +55,7 @@ def _affects_run(path: Sequence[str]) -> bool:
     """The seed does not count, because lessons are tested with other seeds."""
     if path[0] == "steps":
         return TEXTS_OF_A_STEP.isdisjoint(path[2:3])
-    return path[0] in ("cluster", "traffic", "until")
+    return path[0] in ("cluster", "parameters", "traffic", "until")
 
 
 def _field(data: Any, path: Sequence[str]) -> Any:

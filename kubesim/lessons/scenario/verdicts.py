@@ -62,9 +62,15 @@ class Verdicts:
             entry.fail_unchecked(now)
         if entry.is_of_the_end or is_unchecked:
             self.report(entry)
-        is_vacuous = check.where and (entry.check.name or check.selector) and not entry.has_subject
+        has_namespace = check.namespace not in ("default", "*")
+        is_narrowed = entry.check.name or check.selector or has_namespace
+        is_vacuous = check.where and is_narrowed and not entry.has_subject
         if entry.verdict is Verdict.MET and is_vacuous and not self._is_changed_lesson:
-            what = f"{check.get} with {check.selector}" if check.selector else check.get
+            what = check.get if entry.check.name else entry.check.resource.kind
+            if check.selector:
+                what += f" with {check.selector}"
+            if has_namespace:
+                what += f" in the namespace {check.namespace}"
             warning = f'"{entry.text}" proves nothing: there was no {what} at any time during the run'
             self._narrator.say("", warning, "warning")
 

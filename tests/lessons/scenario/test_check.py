@@ -85,6 +85,9 @@ def test_a_check_searches_one_namespace_by_default() -> None:
     assert not parse_check(Check(get="pods")).holds(pods)
     assert parse_check(Check(get="pod/a", namespace="team")).holds(pods)
     assert parse_check(Check(get="pods", namespace="*")).holds(pods)
+    assert parse_check(Check(get="pod/a", namespace="*")).holds(pods)
+    assert parse_check(Check(get="pod/a")).seen(pods) == "there is no Pod a in the namespace default"
+    assert parse_check(Check(get="pods", selector="a=b")).seen(pods) == "there is no Pod with these labels"
 
 
 def test_a_failed_check_reports_the_actual_values() -> None:

@@ -8,6 +8,8 @@ import pytest
 
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.load import node_names
+from kubesim.lessons.scenario.placeholders import unfilled_placeholders
+from tests.rows import assert_for_each
 
 GOOD = """\
 apiVersion: kubesim.dev/v1alpha1
@@ -186,3 +188,67 @@ def test_an_etcd_restore_needs_several_members_and_a_saved_snapshot(tmp_path: Pa
 def test_the_leader_and_the_wildcard_are_not_targets_of_every_fault(tmp_path: Path, members: int, fault: str) -> None:
     wrong = f"nodes: 2\n    etcdMembers: {members}\n  steps:\n    - at: 0s\n      fault: {{{fault}}}"
     assert "unknown node or component" in refused(tmp_path, "nodes: 2\n  steps:", wrong)
+
+
+def test_what_would_abort_a_run_or_never_match_is_found_before_the_run(tmp_path: Path) -> None:
+    (tmp_path / "pod.yaml").write_text("{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: [a]}")
+    field = "status.readyReplicas: 1"
+    rows = [
+        ("crash: node-2", "fill: node-2", "only the hosts of etcd have a disk"),
+        ("crash: node-2", "skew: scheduler", "only a host has a clock"),
+        ("nodes: 2", "nodes: [{name: node-2, labels: {a: b c}}]", "a valid label must"),
+        ("nodes: 2", "nodes: [{name: node-2, taints: [{key: a b, effect: NoExecute}]}]", "taints: Invalid value"),
+        ("nodes: 2", "nodes: [{name: node-2}, {name: etcd-0}]\n    etcdMembers: 3", '"etcd-0" is reserved'),
+        ("nodes: 2", "images: {nginx: {log: [{text: a, every: 0}]}}", "at least 0.1"),
+        ("nodes: 2", "kubelet: {staticPods: [pod.yaml]}", "static Pod pod.yaml"),
+        ("nodes: 2", "extraConfig: {a.b: null}", "extraConfig.a.b: expected text"),
+        (field, "status.conditions[Available].status: {oneOf: [False, Unknown]}", 'write "False"'),
+        (field, "metadata.name: [a, b]", "oneOf"),
+        (field, f"{field}\n        count: {{min: 2, max: 1}}", "min is more than max"),
+    ]
+
+    def check(row: tuple[str, str, str]) -> None:
+        old, new, words = row
+        assert words in refused(tmp_path, old, new)
+
+    assert_for_each(rows, check)
+
+
+def test_unusual_but_valid_forms_load(tmp_path: Path) -> None:
+    command = "kubectl: create deployment web --image=nginx"
+    rows = [
+        (command, "figure: cluster"),
+        (command, "ask: {question: How many, accept: 3}"),
+        ("status.readyReplicas: 1", "metadata.labels: {partOf: {some: thing}}"),
+    ]
+    assert_for_each(rows, lambda row: load_scenario(written(tmp_path, GOOD.replace(*row))))
+
+
+def test_a_name_may_begin_with_a_digit(tmp_path: Path) -> None:
+    for folder, name in {"3tier": "3tier", "3-tier": "3-tier", "01_intro": "intro"}.items():
+        (tmp_path / folder).mkdir()
+        load_scenario(written(tmp_path / folder, GOOD.replace("mine", name)))
+    assert "does not match the directory name" in refused(tmp_path / "3-tier", "mine", "other")
+
+
+def test_a_short_parameter_is_inserted_as_yaml_and_changes_a_lesson(tmp_path: Path) -> None:
+    text = GOOD.replace("title: Mine", "title: is ${P}\n  parameters: {P: true}\n  writtenForDefaults: true")
+    path = written(tmp_path, text)
+    assert load_scenario(path).scenario.spec.title == "is true"
+    assert load_scenario(path, ["P=true"]).variation.keeps_stops
+    assert not load_scenario(path, ["P=false"]).variation.keeps_stops
+
+
+def test_the_set_option_finds_a_key_with_dots(tmp_path: Path) -> None:
+    path = written(tmp_path, GOOD.replace("nodes: 2", "images: {example.com/web: {}}"))
+    cluster = load_scenario(path, ["cluster.images.example.com/web.readyAfter=5s"]).scenario.spec.cluster
+    assert cluster.images["example.com/web"].ready_after == 5
+
+
+def test_a_misspelled_parameter_in_a_manifest_is_reported(tmp_path: Path) -> None:
+    manifest = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n  a: ${HOME}  # kubesim: ${replcas}\n"
+    (tmp_path / "a.yaml").write_text(manifest)
+    text = GOOD.replace("create deployment web --image=nginx", "apply -f a.yaml")
+    text += "  parameters: {replicas: {title: R, default: 1, values: [1, 2]}}\n"
+    (problem,) = unfilled_placeholders(load_scenario(written(tmp_path, text)))
+    assert problem.endswith('in line 5 of a manifest: unknown parameter ${replcas}; did you mean "replicas"?')

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from io import BytesIO
 from pathlib import Path
 from typing import Any
@@ -11,6 +12,7 @@ import pytest
 from kubesim.api.consent import TRUSTED
 from kubesim.history.compare.recorded_run import read_run
 from kubesim.lessons.scenario import Line, RunResult, ScenarioError, load_scenario, run_scenario
+from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.staged_run import StepTimeoutError
 from kubesim.sim import run as run_on_virtual_time
 
@@ -246,3 +248,44 @@ def test_a_run_with_a_negative_seed_is_not_taken_for_a_real_cluster(tmp_path):
         result, _ = played(tmp_path, "  steps: [{at: 1s, say: Now.}]\n", seed=-1, trace_to=recording)
     assert not result.is_real
     assert read_run(path).is_simulated
+
+
+def test_a_condition_sees_what_the_previous_step_has_written(tmp_path):
+    spec = """\
+  steps:
+    - {after: 1s, kubectl: cordon node-1}
+    - {when: {get: node/node-1, where: {spec.unschedulable: {exists: false}}}, timeout: 5s, say: onwards}
+"""
+    assert times(played(tmp_path, spec)[1], "say") == [(6, "onwards")]
+
+
+@pytest.mark.parametrize("time", ["at: 60s", "after: 70s"])
+def test_expectations_last_until_the_last_step_has_ended(tmp_path, time):
+    spec = f"  steps: [{{{time}, kubectl: create configmap a}}]\n"
+    spec += "  expect: [{inTheEnd: {get: cm/a}}, {never: {get: cm/a}}, {always: {get: cm/b}, from: 65s},\n"
+    spec += "    {never: {get: cm/b}}]\n"
+    assert [each.verdict.value for each in played(tmp_path, spec)[0].judged] == ["met", "failed", "failed", "met"]
+
+
+def test_a_check_in_an_empty_namespace_gets_a_warning(tmp_path):
+    spec = "  steps: [{say: a}]\n  expect: [{never: {get: pods, namespace: shp, where: {status.phase: Failed}}}]\n"
+    [(_, warning)] = times(played(tmp_path, spec)[1], "warning")
+    assert "there was no Pod in the namespace shp" in warning
+
+
+def test_the_name_of_the_directory_is_removed_only_from_paths(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("nodes").mkdir()
+    _, lines = played(Path("nodes"), "  steps: [{kubectl: wait node/node-1 --for=delete, mayFail: true}]\n")
+    assert times(lines, "output")[0][1].endswith("on nodes/node-1")
+
+
+async def test_a_cancelled_run_reports_no_later_verdict(tmp_path, cluster):
+    path = tmp_path / "scenario.yaml"
+    path.write_text(HEAD + "  steps: [{say: a}]\n  expect: [{eventually: {get: pod/a}, by: 3s}]\n")
+    lines = []
+    with pytest.raises(TimeoutError):
+        async with asyncio.timeout(1):
+            await ScenarioRun(load_scenario(path), lines.append, cluster=cluster).play()
+    await cluster.run_for(5)
+    assert not times(lines, "failed")

@@ -8,7 +8,9 @@ import pytest
 import yaml
 
 from kubesim.lessons.scenario import Line, RunResult, ScenarioError, load_scenario, run_scenario
-from kubesim.lessons.scenario.schema import Traffic
+from kubesim.lessons.scenario.experiment.charts import chart_window
+from kubesim.lessons.scenario.experiment.schema import Experiment
+from kubesim.lessons.scenario.schema import Spec, Traffic
 from kubesim.sim import run as run_on_virtual_time
 
 SERVICE = {
@@ -92,8 +94,31 @@ def test_the_rate_is_interpolated_linearly_between_points() -> None:
         ({"rate": 1, "clients": 1}, "traffic needs either a rate or a number of clients"),
         ({"rate": -1}, "a rate must be a number from 0 to 10000"),
         ({"rate": 1, "until": "5s"}, "until is before at"),
+        ({"rate": 1, "to": "web:http"}, "the port must be a number"),
+        ({"rate": 1, "from": "client"}, "write a Pod as pod/NAME"),
+        ({"rate": [{"after": 5, "rate": 1}, {"after": 2, "rate": 1}]}, "must be in time order"),
     ],
 )
 def test_invalid_traffic_is_rejected(folder: Path, traffic: dict[str, object], sentence: str) -> None:
     with pytest.raises(ScenarioError, match=sentence):
         play(folder, traffic)
+
+
+def test_a_load_curve_is_followed_from_a_low_rate(folder: Path) -> None:
+    _, told = play(folder, {"rate": [{"after": 0, "rate": 0.01}, {"after": 1, "rate": 2}]}, until="16s")
+    assert told[0].startswith("9 of 9 requests")
+
+
+def test_a_limit_on_failures_is_not_met_without_a_request(folder: Path) -> None:
+    assert not play(folder, {"rate": 1, "failed": {"max": 0}}, until="1s")[0].ok
+
+
+def test_an_https_url_does_not_reach_port_80(folder: Path) -> None:
+    _, told = play(folder, {"to": "https://web/", "rate": 1}, until="12s")
+    assert told[-1].startswith("0 of 1 requests")
+
+
+def test_charts_end_with_the_last_request_also_if_the_traffic_has_an_until() -> None:
+    for until, end in {None: 55, 60: 55, 30: 60}.items():
+        traffic = Traffic.model_validate({"name": "x", "to": "y", "rate": 1, "timeout": 5, "until": until})
+        assert chart_window(Experiment.model_construct(), Spec.model_construct(until=60, traffic=[traffic])).end == end

@@ -93,7 +93,8 @@ def layout_of(chart: Chart) -> ChartLayout:
 
 def chart_window(experiment: Experiment, spec: Spec) -> Window:
     """The time axis. Clients stop one timeout before the end of the run, which would look like an outage."""
-    timeout = max((each.timeout for each in spec.traffic if each.until is None), default=0)
+    lasting = [each for each in spec.traffic if each.until is None or each.until >= spec.until]
+    timeout = max((each.timeout for each in lasting), default=0)
     end = spec.until - timeout
     return Window(experiment.from_, end if end > experiment.from_ else spec.until)
 
