@@ -15,7 +15,7 @@ class Move(msgspec.Struct, frozen=True):
     node: str = ""  # Where it ran before.
     successor: str = ""
     to_node: str = ""
-    state: str = ""  # The replacement's state (Ready, Running, Pending), or without one: gone, Terminating, Unknown.
+    state: str = ""  # Ready or the replacement's phase; without one: gone, Terminating, Unknown, Failed, FailedCreate.
     seconds: float | None = None  # The time from the change until Ready.
     why: str = ""
 
@@ -69,5 +69,5 @@ class Capacity(msgspec.Struct, frozen=True):
 
     @property
     def ok(self) -> bool:
-        """Whether the cluster's Pods were running, and the requested instances fit: at least one."""
-        return not self.not_running and self.fitting >= (self.wanted or 1)
+        """Whether the cluster's Pods were running, and the requested instances fit; by default, at least one."""
+        return not self.not_running and self.fitting >= (1 if self.wanted is None else self.wanted)

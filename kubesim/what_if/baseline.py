@@ -21,9 +21,12 @@ def has_application(cluster: SimCluster) -> bool:
     return any(pod.object["metadata"]["namespace"] not in SYSTEM_NAMESPACES for pod in active_pods(cluster))
 
 
-def has_starting_pods(cluster: SimCluster) -> bool:
-    """Whether a Pod has a node but is not Ready."""
-    return any(pod.node and not is_ready(pod.object) for pod in active_pods(cluster))
+def has_changing_pods(cluster: SimCluster) -> bool:
+    """Whether a Pod on a node is not Ready or is terminating, or a StatefulSet waits for its minReadySeconds."""
+    statuses = (each.object["status"] for each in cluster.all(STATEFUL_SETS))
+    if any(each.get("availableReplicas", 0) < each.get("readyReplicas", 0) for each in statuses):
+        return True
+    return any(pod.is_leaving or not is_ready(pod.object) for pod in pods_of(cluster) if pod.node and not pod.is_mirror)
 
 
 def pods_not_running(cluster: SimCluster) -> tuple[NotRunning, ...]:
@@ -53,7 +56,7 @@ def missing_pods(cluster: SimCluster) -> Iterator[NotRunning]:
         for event in cluster.all(EVENTS)
         if event.object.get("reason") == "FailedCreate"
     }
-    counts = Counter(pod.owner for pod in pods_of(cluster))
+    counts = Counter(pod.owner for pod in active_pods(cluster))
     for resource in WORKLOADS:
         for workload in cluster.all(resource):
             owner = f"{workload.namespace}/{resource.kind}/{workload.name}"

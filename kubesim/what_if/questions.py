@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
+from itertools import islice
 from typing import TypeVar
 
+from msgspec.structs import replace
+
+from kubesim.api.conditions import condition
 from kubesim.api.errors import ApiError
 from kubesim.api.meta import controller_of
-from kubesim.api.resources import DEPLOYMENTS, EVENTS, NODES, REPLICA_SETS, STATEFUL_SETS
+from kubesim.api.resources import DEPLOYMENTS, JOBS, NODES, REPLICA_SETS, STATEFUL_SETS
 from kubesim.availability.disruptions import Blocked, crashed, drain_nodes
+from kubesim.availability.workloads import Workload, current, desired_replicas, workload_of
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.flags.configuration import NodeLifecycleConfiguration
 from kubesim.flags.delays import extra_delays
@@ -18,7 +23,7 @@ from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.nodes import cluster_of
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.what_if.answer import Answer, Move
-from kubesim.what_if.baseline import has_application, has_starting_pods, pods_not_running
+from kubesim.what_if.baseline import has_application, has_changing_pods, missing_pods, pods_not_running
 from kubesim.what_if.tracker import PodSnapshot, Tracker, pods_of
 
 RETRY_SECONDS = 5.0  # The same as in kubectl drain.
@@ -34,10 +39,26 @@ async def drain(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     is_empty = not has_application(cluster)
     tracker = Tracker(cluster)
     blocked = (await drain_nodes(cluster, nodes, seconds)).blocked
-    await wait_until_settled(cluster, max(seconds - tracker.seconds, RETRY_SECONDS))
+    await wait_for_pods(cluster, max(seconds - tracker.seconds, RETRY_SECONDS))
     staying = sum(pod.node in nodes and not needs_eviction(pod) for pod in pods_of(cluster))
     notes = (f"{staying} DaemonSet or static Pods stay",) if staying else ()
-    return Answer(f"drain {' '.join(nodes)}", tracker.moves(), blocked, notes, not_running, is_empty)
+    return Answer(
+        f"drain {' '.join(nodes)}",
+        with_missing_replacements(cluster, tracker.moves()),
+        blocked,
+        notes,
+        not_running,
+        is_empty,
+    )
+
+
+def with_missing_replacements(cluster: SimCluster, moves: tuple[Move, ...]) -> tuple[Move, ...]:
+    """Marks the Pods whose replacement the API server rejects, or whose Job has failed."""
+    problems = {each.owner: {"state": each.state, "why": each.why} for each in missing_pods(cluster)}
+    for job in cluster.all(JOBS):
+        if (failure := condition(job.object, "Failed")).get("status") == "True":
+            problems[f"{job.namespace}/Job/{job.name}"] = {"state": "Failed", "why": failure.get("message", "")}
+    return tuple(move if move.successor else replace(move, **problems.get(move.owner, {})) for move in moves)
 
 
 def needs_eviction(pod: PodSnapshot) -> bool:
@@ -55,7 +76,7 @@ async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     with crashed(cluster, nodes):
         await cluster.run_for(seconds)
         await wait_until_settled(cluster, RETRY_SECONDS)
-        moves = tracker.moves()
+        moves = with_missing_replacements(cluster, tracker.moves())
     moved = {move.pod for move in moves}
     staying = [pod for pod in tracker.before.values() if pod.node in nodes and pod.key not in moved]
     why = f"still bound to the failed node after {seconds:g} s and not replaced; see its tolerations, or increase --for"
@@ -85,16 +106,21 @@ async def scale(cluster: SimCluster, target: str, replicas: int, namespace: str,
         await cluster.kubectl.run(f"scale {row.singular}/{name} --replicas={replicas} -n {namespace}")
     except (ApiError, KubectlError) as error:
         raise WhatIfError(str(error)) from None
-    await wait_until_settled(cluster, seconds)
-    refusals = dict.fromkeys(
-        event.object["message"]
-        for event in cluster.all(EVENTS)
-        if event.object.get("reason") == "FailedCreate" and event.object["metadata"].get("namespace") == namespace
-    )
-    blocked = tuple(Blocked(f"{namespace}/{name}", message, None) for message in list(refusals)[:1])
+    await wait_for_pods(cluster, seconds)
+    blocked = tuple(islice(scaling_problems(cluster, Workload(row.kind, namespace, name), replicas), 1))
     moves = tracker.moves()
     is_empty = not moves and not blocked and not cluster.pods(name)
     return Answer(f"scale {target} to {replicas}", moves, blocked, (), not_running, is_empty)
+
+
+def scaling_problems(cluster: SimCluster, workload: Workload, replicas: int) -> Iterator[Blocked]:
+    """Why a workload does not have the requested number of Pods."""
+    if (actual := desired_replicas(current(cluster, workload))) != replicas:
+        yield Blocked(workload.key, f"its HorizontalPodAutoscaler or owner changed the replicas to {actual}", None)
+    owners = [f"{workload.namespace}/{workload.kind}/{workload.name}"]
+    replica_sets = (each for each in cluster.all(REPLICA_SETS) if workload_of(cluster, each) == workload)
+    owners += [f"{each.namespace}/ReplicaSet/{each.name}" for each in replica_sets]
+    yield from (Blocked(workload.key, each.why, None) for each in missing_pods(cluster) if each.owner in owners)
 
 
 def check_nodes(cluster: SimCluster, nodes: tuple[str, ...]) -> None:
@@ -129,15 +155,20 @@ async def ask(loaded: Loaded, question: Question[T], seed: int | None = None) ->
     seed = loaded.scenario.spec.seed if seed is None else seed
     async with cluster_of(loaded.scenario, seed, loaded.folder) as cluster:
         await ScenarioRun(loaded, lambda _: None, cluster=cluster).play()
-        await wait_until_settled(cluster)
-        if has_starting_pods(cluster):  # A cluster is also idle while a slow application waits for its first probe.
-            with suppress(NotReachedError):
-                await cluster.run_until(lambda: not has_starting_pods(cluster), timeout_seconds=CALM_SECONDS_MAX)
-            await wait_until_settled(cluster)
+        await wait_for_pods(cluster, CALM_SECONDS_MAX)
         return await question(cluster)
 
 
-async def wait_until_settled(cluster: SimCluster, seconds: float = CALM_SECONDS_MAX) -> None:
+async def wait_for_pods(cluster: SimCluster, seconds: float) -> None:
+    """Waits until the cluster has settled. It is also idle while a Pod waits for a probe or its grace period."""
+    deadline = cluster.sim.clock.now() + seconds
+    await wait_until_settled(cluster, seconds)
+    while has_changing_pods(cluster) and (remaining := deadline - cluster.sim.clock.now()) >= 1:
+        await cluster.run_for(min(RETRY_SECONDS, remaining))
+        await wait_until_settled(cluster, max(0, remaining - RETRY_SECONDS))
+
+
+async def wait_until_settled(cluster: SimCluster, seconds: float) -> None:
     """Waits until the cluster stops changing, with a limit because some clusters never settle."""
     with suppress(NotReachedError):
         quiet_seconds = QUIET_SECONDS + extra_delays(cluster.extra_config).polling

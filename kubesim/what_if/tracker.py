@@ -7,10 +7,10 @@ from collections.abc import Iterator
 import msgspec
 
 from kubesim.api.conditions import condition, is_ready
-from kubesim.api.meta import controller_of
+from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import PODS
 from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
-from kubesim.api.stored import Object
+from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.what_if.answer import Move
@@ -44,6 +44,8 @@ class Tracker:
         self._cluster = cluster
         self._began = cluster.sim.clock.now()
         self.before = {pod.uid: pod for pod in pods_of(cluster)}
+        self._succeeded: dict[str, PodSnapshot] = {}  # By UID: the Pods that finished without being deleted.
+        self._existing = {pod.uid for pod in cluster.all(PODS)}  # Only used for membership tests.
         self._ready: dict[str, float] = {}
         self._stop = cluster.observer.listen(self._on_change, needs_heartbeats=False)
 
@@ -51,9 +53,9 @@ class Tracker:
         """The Pods that were added, removed or replaced. A Pod that stayed on its node is not included."""
         self._cluster.observer.flush()
         self._stop()
-        after = {pod.uid: pod for pod in pods_of(self._cluster)}
+        after = self._succeeded | {pod.uid: pod for pod in pods_of(self._cluster)}
         gone = [pod for uid, pod in self.before.items() if uid not in after or self._left(pod, after[uid])]
-        came = [pod for uid, pod in after.items() if uid not in self.before]
+        came = [pod for uid, pod in after.items() if uid not in self._existing]
         return tuple(self._matched(gone, came, after))
 
     @property
@@ -75,7 +77,7 @@ class Tracker:
             if successor is not None:
                 free.remove(successor)
             yield self._move(pod, successor, after)
-        for pod in free:
+        for pod in (each for each in free if each.uid not in self._succeeded):
             yield self._move(None, pod, after)
 
     def _move(self, pod: PodSnapshot | None, successor: PodSnapshot | None, after: dict[str, PodSnapshot]) -> Move:
@@ -104,6 +106,10 @@ class Tracker:
     def _on_change(self, change: Change) -> None:
         if change.resource is PODS and is_ready(change.object):
             self._ready.setdefault(change.object["metadata"]["uid"], change.time_ns / 1e9)
+        if change.resource is PODS and field(change.object, "status.phase") == "Succeeded":
+            pod = snapshot_of(change.new)
+            if not pod.is_leaving:
+                self._succeeded[pod.uid] = pod
 
 
 def pods_of(cluster: SimCluster) -> list[PodSnapshot]:
@@ -111,13 +117,12 @@ def pods_of(cluster: SimCluster) -> list[PodSnapshot]:
     pods = cluster.all(PODS)
     found = [pod for pod in pods if (pod.object.get("status") or {}).get("phase") not in TERMINAL_PHASES]
     found.sort(key=lambda stored: (stored.object["metadata"]["creationTimestamp"], stored.key))
-    return [
-        PodSnapshot(
-            stored.key, stored.object["metadata"]["uid"], owner_of(stored.object),
-            (stored.object.get("spec") or {}).get("nodeName", ""), stored.object,
-        )
-        for stored in found
-    ]  # fmt: skip
+    return list(map(snapshot_of, found))
+
+
+def snapshot_of(pod: Stored) -> PodSnapshot:
+    """The present state of a Pod."""
+    return PodSnapshot(pod.key, pod.uid, owner_of(pod.object), pod.object["spec"].get("nodeName", ""), pod.object)
 
 
 def owner_of(pod: Object) -> str:

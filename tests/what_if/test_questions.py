@@ -7,8 +7,11 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.resources import PODS
+from kubesim.cli.what_if_table import summary
+from kubesim.cluster import SimCluster
 from kubesim.lessons.scenario import Loaded, load_scenario
-from kubesim.what_if import Answer, Capacity, WhatIfError, ask, crash, drain, fit, scale
+from kubesim.what_if import Answer, Blocked, Capacity, Move, WhatIfError, ask, crash, drain, fit, scale
 
 SCENARIO = """\
 apiVersion: kubesim.dev/v1alpha1
@@ -207,3 +210,136 @@ async def test_invalid_questions_are_rejected(tmp_path: Path, sim: Any, question
     with pytest.raises(WhatIfError) as refused:
         await ask(made(tmp_path), question)
     assert words in str(refused.value)
+
+
+def workload(kind: str, replicas: int = 1, cpu: str = "100m", **container: Any) -> dict[str, Any]:
+    name = kind.lower()
+    template = {"metadata": {"labels": {"app": name}}, "spec": pod(cpu)["spec"]}
+    template["spec"]["containers"][0] |= {"image": "nginx", **container}
+    spec = {"selector": {"matchLabels": {"app": name}}, "template": template}
+    if kind != "DaemonSet":
+        spec["replicas"] = replicas
+    return {"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+
+async def node_of_started(cluster: SimCluster, obj: dict[str, Any]) -> tuple[str]:
+    await cluster.apply(obj)
+    await cluster.run_until(lambda: cluster.all_ready(PODS))
+    return (cluster.pods()[0].object["spec"]["nodeName"],)
+
+
+async def test_the_answer_waits_for_pods_that_start_and_stop_slowly(cluster: SimCluster) -> None:
+    probe = {"tcpSocket": {"port": 80}, "initialDelaySeconds": 90}
+    slow = workload("Deployment", readinessProbe=probe, lifecycle={"preStop": {"sleep": {"seconds": 40}}})
+    slow["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 60
+    answers = [await drain(cluster, await node_of_started(cluster, slow), SECONDS)]
+    answers += [await scale(cluster, "deploy/deployment", each, "default", SECONDS) for each in (2, 1)]
+    assert [move.state for each in answers for move in each.moves] == ["Ready", "Ready", "gone"]
+
+
+async def test_scaling_waits_for_the_min_ready_seconds_of_a_stateful_set(cluster: SimCluster) -> None:
+    slow = workload("StatefulSet")
+    slow["spec"]["minReadySeconds"] = 60
+    await node_of_started(cluster, slow)
+    assert len((await scale(cluster, "sts/statefulset", 3, "default", SECONDS)).moves) == 2
+
+
+async def test_a_rejected_pod_counts_only_while_it_is_missing(cluster: SimCluster) -> None:
+    nodes = await node_of_started(cluster, workload("Deployment"))
+    await cluster.kubectl.run("label namespace default pod-security.kubernetes.io/enforce=restricted")
+    drained = await drain(cluster, nodes, 60)
+    await cluster.kubectl.run("label namespace default pod-security.kubernetes.io/enforce-")
+    await cluster.run_until(lambda: cluster.all_ready(PODS))
+    scaled = await scale(cluster, "deploy/deployment", 2, "default", 60)
+    assert (drained.ok, scaled.ok) == (False, True)
+    assert "violates PodSecurity" in drained.moves[0].why
+
+
+async def test_scaling_fails_if_an_autoscaler_undoes_it(cluster: SimCluster) -> None:
+    await node_of_started(cluster, workload("Deployment"))
+    await cluster.kubectl.run("autoscale deployment/deployment --max=1")
+    answer = await scale(cluster, "deploy/deployment", 2, "default", 60)
+    assert not answer.ok
+    assert "changed the replicas to 1" in answer.blocked[0].message
+
+
+@pytest.mark.parametrize(("question", "retries", "state"), [(crash, 1, "Succeeded"), (drain, 0, "Failed")])
+async def test_a_job_recovers_only_if_it_may_retry(cluster: SimCluster, question: Any, retries: int, state: str):
+    template = workload("Job", command=["sleep", "100"])["spec"]["template"]
+    template["spec"]["restartPolicy"] = "Never"
+    spec = {"backoffLimit": retries, "template": template}
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "a"}, "spec": spec}
+    answer = await question(cluster, await node_of_started(cluster, job), SECONDS)
+    assert [move.state for move in answer.moves] == [state]
+
+
+async def test_a_pod_that_finishes_on_another_node_is_not_affected(cluster: SimCluster) -> None:
+    task = pod("1m", restartPolicy="Never", nodeName="node-1")
+    task["spec"]["containers"][0]["command"] = ["sleep", "10"]
+    await node_of_started(cluster, task)
+    assert (await crash(cluster, ("node-2", "node-2"), 20)).moves == ()
+
+
+def core(kind: str, namespace: str | None = "default", **fields: Any) -> dict[str, Any]:
+    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": "a", "namespace": namespace}, **fields}
+
+
+DATABASE = workload("StatefulSet", volumeMounts=[{"name": "data", "mountPath": "/data"}])
+DATABASE["spec"]["volumeClaimTemplates"] = [{"metadata": {"name": "data"}}]
+PARALLEL = {"jobTemplate": {"spec": {"parallelism": 3, "completions": 2, "template": pod("1m")}}}
+HIGH = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "high"}, "value": 9}
+ONLY_HIGH = {"matchExpressions": [{"scopeName": "PriorityClass", "operator": "In", "values": ["high"]}]}
+# Case → the manifests, how many Pods of each workload fit and are desired, and the limit of the first one.
+FITS = {
+    "a single Pod": ([pod("1m")], [(1, 1)], ""),
+    "volumeClaimTemplates": ([DATABASE], [(1, 1)], ""),
+    "no replicas": ([workload("Deployment", 0, "1"), pod("1")], [(0, 0), (1, 1)], ""),
+    "a parallel CronJob": ([core("CronJob", spec=PARALLEL)], [(2, 2)], ""),
+    "a DaemonSet": ([pod("1500m"), workload("DaemonSet", cpu="1")], [(1, 1), (1, 2)], ""),
+    "a new namespace": ([core("ConfigMap", "new"), pod("1m") | core("Pod", "new")], [(1, 1)], ""),
+    "a null namespace": ([pod("1m") | core("Pod", None)], [(1, 1)], ""),
+    "a quota that is not the limit": (
+        [core("ResourceQuota", spec={"hard": {"pods": "3"}}), workload("Deployment", 4, "1500m"), pod("1m")],
+        [(2, 4), (1, 1)],
+        "Insufficient cpu",
+    ),
+    "a quota for a priority": (
+        [
+            HIGH,
+            core("ResourceQuota", spec={"hard": {"pods": "0"}, "scopeSelector": ONLY_HIGH}),
+            pod("1m", priorityClassName="high"),
+        ],
+        [(0, 1)],
+        "exceeded quota",
+    ),
+}
+
+
+@pytest.mark.cluster(nodes=2)
+@pytest.mark.parametrize("case", FITS)
+async def test_fit_counts_the_pods_that_the_manifests_would_create(cluster: SimCluster, case: str) -> None:
+    objects, counts, limit = FITS[case]
+    found = await fit(cluster, objects, None, as_many=False)
+    assert [(each.fitting, each.wanted, each.ok) for each in found] == [(*each, each[0] == each[1]) for each in counts]
+    assert limit in found[0].limit
+
+
+async def test_no_replica_set_adopts_the_instances(cluster: SimCluster) -> None:
+    await node_of_started(cluster, workload("ReplicaSet"))
+    (found,) = await fit(cluster, [workload("ReplicaSet", 4, "1500m")], None, as_many=False)
+    assert (found.fitting, "Insufficient cpu" in found.limit) == (3, True)
+
+
+def test_the_summary_does_not_say_that_a_deleted_pod_recovers() -> None:
+    lost = Move("default/Pod/a", "default/a", state="gone")
+    assert summary(Answer("drain a", (lost,))) == "drain a: 1 Pod deleted"
+    assert "evicted" not in summary(Answer("scale a to 2", (), (Blocked("a", "quota", None),)))
+
+
+async def test_fit_waits_until_a_new_pvc_is_bound(cluster: SimCluster) -> None:
+    size = {"storage": "1Gi"}
+    modes = {"accessModes": ["ReadWriteOnce"]}
+    volume = core("PersistentVolume", None, spec={"capacity": size, "hostPath": {"path": "/a"}, **modes})
+    claim = {"volumeClaimTemplate": {"spec": {"resources": {"requests": size}, **modes}}}
+    (found,) = await fit(cluster, [volume, pod("1m", volumes=[{"name": "a", "ephemeral": claim}])], None, as_many=False)
+    assert found.ok
