@@ -14,6 +14,8 @@ from contextlib import asynccontextmanager, suppress
 from itertools import pairwise
 from pathlib import Path
 
+from msgspec.structs import replace
+
 from kubesim.api.consent import is_inside
 from kubesim.api.manifest import without
 from kubesim.api.meta import field
@@ -99,6 +101,11 @@ class Environment:
         async with scenario_run.cluster:
             await scenario_run.play()
             yield scenario_run
+
+    def add_addons(self, addons: Sequence[str]) -> None:
+        """Enables further addons, such as those that an upgrade needs."""
+        self.installation = replace(self.installation, addons=(*self.installation.addons, *addons))
+        self._loaded = self._load()
 
     def save(self, finding: Finding, directory: Path) -> None:
         """Writes a finding as a scenario."""

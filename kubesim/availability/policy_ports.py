@@ -37,6 +37,8 @@ def _mistakes(service: Object, template: Object, policies: Sequence[Object]) -> 
     for port in service["spec"].get("ports") or ():
         target = port.get("targetPort") or port["port"]
         served = [each for each in declared if target in (each["containerPort"], each.get("name"))]
+        if not served and isinstance(target, int):
+            served = [{"containerPort": target}]
         if not served or any(each["containerPort"] == port["port"] for each in declared):
             continue
         if any(_allows(rule, served[0]) for policy in policies for rule in _rules(policy)):

@@ -115,10 +115,11 @@ def _with_keys(obj: Object, name: str, keys: Iterable[str]) -> Object:
 
 def _service_accounts(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
     used = dict.fromkeys(
-        (key_of(obj)[1], name)
+        (key_of(obj)[1], reference.name)
         for obj in objects
         for spec in pod_specs(obj)
-        if (name := spec.get("serviceAccountName") or spec.get("serviceAccount") or "default") != "default"
+        for reference in pod_references(spec)
+        if reference.kind == "ServiceAccount"
     )
     defined = (key_of(obj)[1:] for obj in objects if obj["kind"] == "ServiceAccount")
     unused = [name for namespace, name in defined if (namespace, name) not in used]

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from kubesim.api import json_codec
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
+from kubesim.availability.workloads import RESOURCES
 from kubesim.interop.importing.objects import resource_of
 
 MONITORING_GROUPS = ("monitoring.coreos.com/", "grafana.integreatly.org/")
@@ -15,6 +16,8 @@ MONITORING_GROUPS = ("monitoring.coreos.com/", "grafana.integreatly.org/")
 
 def release_namespace(objects: Sequence[Object]) -> str:
     """The namespace that most of the application's objects name; "" if none does."""
+    if {obj["metadata"].get("namespace") for obj in objects if obj["kind"] in RESOURCES} == {"kube-system"}:
+        return "kube-system"  # Otherwise it does not count, because many charts add single objects to it.
     specs = json_codec.dumps([obj.get("spec") for obj in objects]).decode()
     named = Counter(obj["metadata"].get("namespace") for obj in objects if not _may_be_elsewhere(obj, specs))
     return next((name for name, _ in named.most_common() if name and name != "kube-system"), "")

@@ -29,6 +29,7 @@ from kubesim.availability.selection import is_custom, select_objects
 from kubesim.availability.upgrade import METHOD, Upgrade
 from kubesim.availability.upgrade_plan import UpgradePlan, plan_upgrade
 from kubesim.availability.upgrade_risks import upgrade_risks
+from kubesim.availability.workloads import RESOURCES
 from kubesim.history.decision_text import format_list
 from kubesim.kubectl import ManifestError
 from kubesim.lessons.scenario import Loaded
@@ -102,9 +103,10 @@ class Release:
     def _with_upgrade(
         self, report: Report, application: Application, plan: UpgradePlan, options: SearchOptions
     ) -> Report:
+        self._previous_environment.add_addons(self.environment.installation.addons)
         findings = Upgrade(self._previous_environment, application, plan, self._directory / "upgrade").run()
         tolerated = [each.seconds or 0 for each in findings if options.tolerates(each)]
-        added = [each for each in findings if not options.tolerates(each) and not _is_explained(each, report.findings)]
+        added = [each for each in findings if not options.tolerates(each) and not self._is_explained(each, report)]
         risks = [each for each in upgrade_risks(plan) if all(each.fix != finding.fix for finding in added)]
         confirmed = [*(each.summary for each in added), *(each.summary for each in risks)]
         warnings = [each for each in report.warnings if each.summary not in confirmed]
@@ -116,6 +118,19 @@ class Release:
             assumptions=[*report.assumptions, METHOD],
             has_upgrade=True,
         )
+
+    def _is_explained(self, finding: Finding, report: Report) -> bool:
+        """Whether the new release has a finding of its upgrade in any rollout, or already after its installation."""
+        is_blocking_hook = finding.kind is FindingKind.NOT_STARTED and finding.subject.startswith(("Job ", "Pod "))
+        if finding.is_stuck_upgrade or is_blocking_hook:  # A hook can block the installation for another reason.
+            return False
+        if is_known(finding, known_mistakes(report.findings)):
+            return True
+        kinds = (FindingKind.NOT_STARTED, FindingKind.PARTIAL_OUTAGE)
+        # A mistake that the previous release also has is not reported, so it cannot stand for this one.
+        new = (each for each in report.findings if self.previous is None or not self.previous.has(each))
+        is_broken = any(each.kind in kinds and each.subject == finding.subject for each in new)
+        return is_broken and finding.kind in (*kinds, FindingKind.OUTAGE)
 
     def _new_nodes(self) -> Iterator[Risk]:
         """The nodes grow to fit the new release, but the real cluster does not."""
@@ -141,18 +156,9 @@ def _in_same_namespace(new: Sequence[Object], old: Sequence[Object]) -> tuple[Se
     return new, old
 
 
-def _is_explained(finding: Finding, others: Sequence[Finding]) -> bool:
-    """Whether the new release has a finding of its upgrade in any rollout, or already after its installation."""
-    is_blocking_hook = finding.kind is FindingKind.NOT_STARTED and finding.subject.startswith(("Job ", "Pod "))
-    if finding.is_stuck_upgrade or is_blocking_hook:  # A hook can block the installation for another reason.
-        return False
-    kinds = (FindingKind.NOT_STARTED, FindingKind.PARTIAL_OUTAGE)
-    is_broken = any(each.kind in kinds and each.subject == finding.subject for each in others)
-    return is_known(finding, known_mistakes(others)) or (is_broken and finding.kind in (*kinds, FindingKind.OUTAGE))
-
-
 def _for_objects(options: SearchOptions, objects: Sequence[Object]) -> SearchOptions:
     """Leaves out the quorums of workloads that only the new release has."""
-    names = {obj["metadata"]["name"] for obj in objects if "template" in (obj.get("spec") or {})}
-    quorums = {name: members for name, members in options.quorums.items() if name.rpartition("/")[2] in names}
+    names = [f"{obj['kind'].lower()}/{obj['metadata']['name']}" for obj in objects if obj["kind"] in RESOURCES]
+    names += [name.partition("/")[2] for name in names]
+    quorums = {name: members for name, members in options.quorums.items() if name.lower() in names}
     return msgspec.structs.replace(options, quorums=quorums)

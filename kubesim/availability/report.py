@@ -150,7 +150,8 @@ def _warnings(warnings: Sequence[Risk]) -> Iterator[str]:
     for each in warnings:
         groups.setdefault((each.kind, each.fix.field, each.fix.advice), []).append(each)
     for first, *others in groups.values():
-        yield _wrap(f"Warning ({first.kind}): {first.summary}", "! ")
+        for summary in dict.fromkeys(each.summary for each in (first, *others) if each.subject == first.subject):
+            yield _wrap(f"Warning ({first.kind}): {summary}", "! ")
         objects = ", ".join(dict.fromkeys(each.fix.object for each in (first, *others)))
         if subjects := ", ".join(dict.fromkeys(each.subject for each in others if each.subject != first.subject)):
             yield _wrap(subjects, "  Also:")

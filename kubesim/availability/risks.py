@@ -25,6 +25,7 @@ from kubesim.availability.ports import PodPorts, client_ports, probed_ports
 from kubesim.availability.workloads import (
     RESOURCES,
     Workload,
+    annotated_start_seconds,
     containers_of,
     current,
     desired_replicas,
@@ -34,14 +35,13 @@ from kubesim.availability.workloads import (
     target_of,
 )
 from kubesim.cluster import SimCluster
-from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, annotated_behaviours
+from kubesim.kubelet.hooks import SLEEP
 from kubesim.sim import subject_name
 
 CORDON = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")
 DEFAULT_PORTS = (80, 8080)  # They are left over from templates and examples.
 VERSION_LABELS = ("helm.sh/chart", "chart", "app.kubernetes.io/version")
 VERSION = re.compile(r"\d+\.\d+")
-SLEEP = re.compile(r"\bsleep (\d+)s?\b")
 # The options and variables with which a program keeps serving for a while after SIGTERM.
 SHUTDOWN_DELAY = re.compile(r"(shutdown|termination|drain)[-_.]?(delay|wait|grace)|AcceptGraceTimeout", re.IGNORECASE)
 
@@ -176,7 +176,7 @@ class WorkloadRisks:
             return
         limit = probe.get("initialDelaySeconds", 0) + probe["failureThreshold"] * probe["periodSeconds"]
         delay = field(container, "readinessProbe.initialDelaySeconds") or 0
-        stated = self._annotated_start_seconds(container)
+        stated = annotated_start_seconds(self._template, container)
         if (expected := max(delay, stated)) <= limit:
             return
         summary = (
@@ -191,19 +191,13 @@ class WorkloadRisks:
         cause = f"Container {container['name']} listens after {stated:g} s, but its liveness probe allows {limit} s."
         yield Mistake(FindingKind.NOT_STARTED, self._subject, f"{self._subject} does not start", cause, risk.fix)
 
-    def _annotated_start_seconds(self, container: Object) -> float:
-        annotation = (field(self._template, "metadata.annotations") or {}).get(BEHAVIOUR_ANNOTATION, "{}")
-        behaviours = annotated_behaviours(annotation or "{}")
-        behaviour = behaviours.get(container["name"]) or behaviours.get("")
-        return 0 if behaviour is None else behaviour.ready_after_seconds
-
     def _risk(self, kind: WarningKind, summary: str, name: str, advice: str) -> Risk:
         return Risk(kind, self._subject, summary, Fix(self._subject, pod_field(self._workload, name), advice))
 
 
 def _sleep_seconds(hook: Object) -> int:
     command = " ".join(field(hook, "exec.command") or ())
-    return int(field(hook, "sleep.seconds") or max(map(int, SLEEP.findall(command)), default=0))
+    return int(field(hook, "sleep.seconds") or sum(map(float, SLEEP.findall(command))))
 
 
 def unused_budget(cluster: SimCluster, budget: Stored, workloads: Iterable[Workload]) -> Iterator[Risk]:

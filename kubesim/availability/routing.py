@@ -14,9 +14,10 @@ from kubesim.api.resources import SERVICES
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.findings import FindingKind, Fix, Mistake, Risk, WarningKind
 from kubesim.availability.fixes import pod_field
+from kubesim.availability.helm_hooks import phases_of
 from kubesim.availability.ports import PodPorts, client_ports, probed_ports
 from kubesim.availability.upgrade_plan import UpgradePlan
-from kubesim.availability.workloads import BATCH_RESOURCES, Workload, labels_of
+from kubesim.availability.workloads import BATCH_RESOURCES, Workload, current, labels_of
 from kubesim.cluster import SimCluster
 from kubesim.history.decision_text import format_list
 
@@ -37,6 +38,7 @@ class ServiceRouting:
             owner: PodPorts(cluster, owner.namespace, template)
             for owner, template in templates.items()
             if owner.namespace == service.namespace and selector <= labels_of(template).items()
+            if not _ends_before(current(cluster, owner), service.object)
         }
         self._workloads = {owner: pod for owner, pod in self._selected.items() if owner.kind not in BATCH_RESOURCES}
 
@@ -223,6 +225,11 @@ def lost_backends(cluster: SimCluster, plan: UpgradePlan) -> Iterator[Mistake]:
                 f"In the previous release, {route} led to {previous}. {result}, so these requests fail.",
                 Fix(subject, f"{path}.service.name", advice),
             )
+
+
+def _ends_before(owner: Object, service: Object) -> bool:
+    """Whether Helm creates the Service only after this Job has finished."""
+    return owner["kind"] == "Job" and phases_of(owner) == ("pre-install",) and not phases_of(service)
 
 
 def _missing_service(ingress: str, name: str) -> str:

@@ -10,7 +10,7 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, JOBS, NODES, PODS
 from kubesim.api.stored import Object, Stored
 from kubesim.availability import jobs
-from kubesim.availability.application import Application, inspect_application, is_tested
+from kubesim.availability.application import Application, ApplicationError, inspect_application, is_tested
 from kubesim.availability.disruptions import crashed, drain_command, drain_nodes, rollout_command
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind
 from kubesim.availability.inspection import CRASH_NOTICED_SECONDS, Inspector, TimedCluster
@@ -19,6 +19,7 @@ from kubesim.availability.placement import placement_of
 from kubesim.availability.workloads import (
     RESOURCES,
     Workload,
+    annotated_start_seconds,
     can_roll_out,
     current,
     desired_replicas,
@@ -212,7 +213,9 @@ class Trial:
     async def _wait_while_progressing(self) -> bool:
         """Progress is a Pod that becomes Ready for the first time. Pods that are replaced forever do not count."""
         self._progress_at = self._run.now
-        for _ in range(2 + sum(map(len, pods_by_workload(self.cluster).values()))):
+        existing = sum(map(len, pods_by_workload(self.cluster).values()))
+        desired = sum(map(desired_replicas, self._objects.values()))  # A StatefulSet creates one Pod at a time.
+        for _ in range(2 + max(existing, desired)):
             seconds = self._progress_at + PROGRESS_DEADLINE_SECONDS + self._pod_seconds - self._run.now
             if seconds < 1:
                 break
@@ -277,7 +280,10 @@ class Trial:
         await self.align()
         self.inspector.record({"say": say, "kubectl": commands})
         for command in commands:
-            await self.cluster.kubectl.run(command)
+            try:
+                await self.cluster.kubectl.run(command)
+            except FAILURES as error:
+                raise ApplicationError(f"the test cannot run `kubectl {command}`: {error}") from None
 
     async def align(self) -> None:
         """Waits for a time that a scenario can state exactly, and at which no periodic task of the cluster runs."""
@@ -294,6 +300,7 @@ def _seconds_to_replace_pod(workload: Object) -> int:
     spec = pod_template(workload)["spec"]
     seconds = spec["terminationGracePeriodSeconds"] + workload["spec"].get("minReadySeconds", 0)
     for container in (*spec.get("initContainers", ()), *spec["containers"]):
+        seconds += annotated_start_seconds(pod_template(workload), container)
         for probe in (container[name] for name in PROBES if name in container):
             seconds += probe.get("initialDelaySeconds", 0) + probe["periodSeconds"] * probe["successThreshold"]
     return int(seconds)

@@ -15,7 +15,7 @@ from kubesim.api.errors import ApiError
 from kubesim.api.stored import Object
 from kubesim.api.yaml_writer import dump_all
 from kubesim.availability import upgrade_fixes
-from kubesim.availability.application import Application, find_workloads
+from kubesim.availability.application import Application, ApplicationError, find_workloads
 from kubesim.availability.environment import Environment, without_secret_values
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind
 from kubesim.availability.monitor import Outage, OutageMonitor
@@ -62,7 +62,7 @@ class Upgrade:
 
     async def _with_client_side_apply(self) -> list[Finding]:
         plan = self._plan
-        services = [key for group in self._application.services for key in group.keys if f"Service {key}" in plan.new]
+        services = [key for group in self._application.services for key in group.keys if _still_selects(plan, key)]
         quorums = [each for each in self._application.quorums if each.workload.subject in plan.new]
         async with self._previous.started() as scenario_run:
             cluster = scenario_run.cluster
@@ -75,7 +75,10 @@ class Upgrade:
                 for subject in plan.deleted:
                     await self._kubectl(before, f"delete --ignore-not-found -f {_file('old', subject)}")
                 await cluster.run_for(1)  # The observer has to see the new workloads.
-                workloads = find_workloads(cluster, list(plan.new.values()))
+                try:
+                    workloads = find_workloads(cluster, list(plan.new.values()))
+                except ApplicationError:  # The API server has rejected all of them.
+                    return list(self._rejections(before, errors))
                 after = Trial(scenario_run, Application(workloads), before.inspector)
                 stuck = await after.recover(FindingKind.STUCK_ROLLOUT)
             outages = monitor.outages
@@ -158,6 +161,12 @@ class Upgrade:
                 changes = {"kind": FindingKind.OUTAGE, "subject": service, "summary": summary, "seconds": None}
                 finding = msgspec.structs.replace(finding, **changes)
         return finding
+
+
+def _still_selects(plan: UpgradePlan, key: str) -> bool:
+    """Whether a Service should have Pods as its endpoints in the new release."""
+    spec = plan.new.get(f"Service {key}", {}).get("spec") or {}
+    return bool(spec.get("selector")) and spec.get("type") != "ExternalName"
 
 
 def _file(release: str, subject: str) -> str:

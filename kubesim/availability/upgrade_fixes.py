@@ -11,8 +11,8 @@ from kubesim.api.quantity import milli
 from kubesim.api.stored import Object
 from kubesim.availability.findings import Fix
 from kubesim.availability.helm_hooks import is_helm_hook
-from kubesim.availability.upgrade_plan import UpgradePlan
-from kubesim.availability.workloads import Workload
+from kubesim.availability.upgrade_plan import IMMUTABLE_FIELDS, UpgradePlan
+from kubesim.availability.workloads import Workload, containers_of, labels_of, pod_template
 
 SERVER_SIDE_ONLY = "Client-side apply accepts the change. Helm 4 and Flux use server-side apply, and Argo CD can."
 FIRST_REVISION = re.compile(r"(?<!\d)(?<!\d[-.])0*1(?:$|-\D)")  # As in migrate-1 or r1-migrate, but not migrate-2.0.1.
@@ -49,7 +49,6 @@ EXPANSION = (
     "to both releases."
 )
 SHRINK = "A volume cannot shrink. Keep the old size, or copy the data to the volumes of a new StatefulSet."
-STATEFUL_SET_FIELDS = ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates")
 CONFLICTS = (
     "may not be specified",
     "may not be used",
@@ -68,7 +67,7 @@ def for_rejection(subject: str, plan: UpgradePlan, error: ApiError) -> tuple[str
     path = cause.get("field") or "spec"
     reason = f"{path}: {_without_long_value(cause['message'])}" if cause.get("message") else error.message
     if (obj["kind"], path) == ("StatefulSet", "spec") and subject in plan.old:
-        path = next((f"spec.{each}" for each in _changed(plan, subject, STATEFUL_SET_FIELDS)), path)
+        path = next((f"spec.{each}" for each in _changed(plan, subject, IMMUTABLE_FIELDS)), path)
     rows = REJECTED_FIELDS.items()
     advice = next((text for (kind, start), text in rows if kind in ("", obj["kind"]) and path.startswith(start)), "")
     if path == "spec.volumeClaimTemplates":
@@ -77,6 +76,8 @@ def for_rejection(subject: str, plan: UpgradePlan, error: ApiError) -> tuple[str
         advice = EXPANSION
     if not advice and any(each in reason for each in CONFLICTS):
         advice = "A new installation works, but the existing object keeps a field that conflicts. Set that to null."
+    if subject not in plan.old:
+        advice = "The upgrade creates it before it deletes old objects. If it replaces one, keep the old name."
     explanation = f"The API server answers: {reason.rstrip('.')}."
     if subject in plan.old and FIRST_REVISION.search(obj["metadata"]["name"]):
         explanation += f" {NAMED_AFTER_REVISION}"
@@ -103,10 +104,15 @@ def for_outage(service: str, plan: UpgradePlan, workloads: Sequence[Workload]) -
     for subject in (each.subject for each in workloads):
         if field(plan.new.get(subject, {}), "spec.replicas") == 0:
             return f"The upgrade scales {subject} to 0.", Fix(subject, "spec.replicas", "Keep at least one replica.")
-    if _changed(plan, service, ["selector"]):
+    templates = [pod_template(plan.old[each.subject]) for each in workloads if each.subject in plan.old]
+    if not any(plan.new[service]["spec"]["selector"].items() <= labels_of(each).items() for each in templates):
         advice = f"Select only labels that the Pods of both releases have. {ONE_AT_A_TIME}"
         return "The new selector does not match the running Pods.", Fix(service, "spec.selector", advice)
-    if _target_ports(plan.old[service]) != _target_ports(plan.new[service]):
+    before = _target_ports(plan.old.get(service, {}))
+    after = _target_ports(plan.new[service])
+    ports = [port for each in templates for container in containers_of(each) for port in container.get("ports") or ()]
+    declared = {port.get(key) for port in ports for key in ("name", "containerPort")}
+    if before - after and after - before - declared:
         advice = f"Use a port name that the Pods of both releases declare. {ONE_AT_A_TIME}"
         return "The running Pods do not have the new targetPort.", Fix(service, "spec.ports[].targetPort", advice)
     for subject in (each.subject for each in workloads):

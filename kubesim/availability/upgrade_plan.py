@@ -20,6 +20,7 @@ from kubesim.availability.helm_hooks import (
     is_replaced_by_upgrades,
     runs_in,
     runs_to_completion,
+    with_keys_of,
 )
 from kubesim.availability.hook_order import dependencies, upgrade_mistakes
 from kubesim.availability.providers import is_provided_by
@@ -33,8 +34,9 @@ RECREATED = {
     HOOK: "",
     "argocd.argoproj.io/hook": "",
     "argocd.argoproj.io/sync-options": "Force=true",
-    "kustomize.toolkit.fluxcd.io/force": "nabled",
 }
+# The same for an object that Flux deletes only if its update is rejected.
+FORCED = {"kustomize.toolkit.fluxcd.io/force": "nabled"}
 # The same for an object that they keep although the release no longer has it.
 KEPT = {
     HOOK: "",
@@ -42,6 +44,8 @@ KEPT = {
     "argocd.argoproj.io/sync-options": "Prune=false",
     "kustomize.toolkit.fluxcd.io/prune": "isabled",
 }
+CLASS_FIELDS = {"PriorityClass": "priorityClassName", "RuntimeClass": "runtimeClassName"}
+IMMUTABLE_FIELDS = ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates")  # Of workloads.
 
 
 class UpgradePlan(msgspec.Struct, frozen=True):
@@ -66,21 +70,24 @@ class UpgradePlan(msgspec.Struct, frozen=True):
 def plan_upgrade(previous: Installation, release: Installation, custom: Sequence[Object]) -> UpgradePlan:
     """Compares two releases. `custom` are the custom resources of the new one.
 
-    What kubesim supplies stands for the cluster, so it is created but never changed. It does not replace an object that
-    the upgrade deletes, unless a custom resource such as an ExternalSecret creates that object.
+    What kubesim supplies stands for the cluster, so it only gains the keys that the new Pods use. It does not replace
+    an object that the upgrade deletes, unless a custom resource such as an ExternalSecret creates that object.
     """
     old = {subject_of(obj): obj for obj in previous.objects}
     new = {subject_of(obj): obj for obj in release.objects}
     supplied = {subject_of(obj) for obj in (*previous.supplied, *release.supplied)}
-    updatable = [name for name, obj in new.items() if not is_helm_hook(obj) or runs_in(obj, UPGRADE_PHASES)]
-    changed = {name for name in updatable if new[name] != old.get(name) and name not in supplied}
-    applied = [name for name in new if name not in old or name in changed or _loses_its_pods(new[name])]
-    recreated = [name for name in applied if name in old and _is_recreated(old[name], new[name], previous.objects)]
     own = [name for name in old if old[name] not in previous.supplied and not _is_kept(old[name])]
     defined = set(map(subject_of, release.manifests))  # Also as a hook that is left out.
     external = [name for name in own if name not in defined and new.get(name) in release.supplied]
     lost = [name for name in external if not is_provided_by(old[name], custom)]
     deleted = [name for name in own if name not in new or name in lost]
+    extended = {name: with_keys_of(old[name], new[name]) for name in new if name in old and name in supplied}
+    extended = {name: obj for name, obj in extended.items() if obj != old[name] and not obj.get("immutable")}
+    new |= extended
+    updatable = [name for name, obj in new.items() if not is_helm_hook(obj) or runs_in(obj, UPGRADE_PHASES)]
+    changed = {name for name in updatable if new[name] != old.get(name) and name not in supplied} | extended.keys()
+    applied = [name for name in new if name not in old or name in changed or _loses_its_pods(new[name])]
+    recreated = [name for name in applied if name in old and _is_recreated(old[name], new[name], previous.objects)]
     created = names_outside_pods([obj for obj in release.objects if obj["kind"] == "Ingress"], custom)
     secrets = (obj for obj in release.supplied if obj["kind"] == "Secret" and obj["metadata"]["name"] not in created)
     new_secrets = tuple(name for name in map(subject_of, secrets) if name not in old)
@@ -123,7 +130,8 @@ def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
 
 def _deleted_dependency(obj: Object, deleted: Sequence[str]) -> Iterator[Mistake]:
     subject = subject_of(obj)
-    if lost := [each for each in dependencies(obj) if each in deleted]:
+    classes = (f"{kind} {spec.get(name)}" for spec in pod_specs(obj) for kind, name in CLASS_FIELDS.items())
+    if lost := [each for each in (*dependencies(obj), *classes) if each in deleted]:
         yield Mistake(
             FindingKind.NOT_STARTED,
             subject,
@@ -155,7 +163,10 @@ def _is_recreated(old: Object, new: Object, previous: Sequence[Object]) -> bool:
         has_expired = field(old, "spec.ttlSecondsAfterFinished") is not None
         if has_expired or any(_deletes(obj, old["metadata"]["name"]) for obj in previous if is_helm_hook(obj)):
             return True
-    return _has_annotation(new, RECREATED)
+    is_updatable = new["kind"] in ("Deployment", "StatefulSet", "DaemonSet") and all(
+        field(old, f"spec.{name}") == field(new, f"spec.{name}") for name in IMMUTABLE_FIELDS
+    )
+    return _has_annotation(new, RECREATED) or (_has_annotation(new, FORCED) and not is_updatable)
 
 
 def _deletes(hook: Object, name: str) -> bool:

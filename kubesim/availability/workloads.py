@@ -20,6 +20,7 @@ from kubesim.api.resources import (
 from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
+from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, BehaviourError, annotated_behaviours
 
 RESOURCES = {
     row.kind: row for row in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, REPLICA_SETS, REPLICATION_CONTROLLERS, PODS)
@@ -117,6 +118,17 @@ def containers_of(template: Object) -> list[Object]:
     spec = template["spec"]
     sidecars = [each for each in spec.get("initContainers", ()) if each.get("restartPolicy") == "Always"]
     return [*spec["containers"], *sidecars]
+
+
+def annotated_start_seconds(template: Object, container: Object) -> float:
+    """The `readyAfter` of a container in the behavior annotation of its Pod or Pod template; 0 if it has none."""
+    annotation = (field(template, "metadata.annotations") or {}).get(BEHAVIOUR_ANNOTATION)
+    try:
+        behaviours = annotated_behaviours(annotation or "{}")
+    except BehaviourError:  # The kubelet reports it.
+        return 0
+    behaviour = behaviours.get(container["name"]) or behaviours.get("")
+    return 0 if behaviour is None else behaviour.ready_after_seconds
 
 
 def labels_of(obj: Object) -> dict[str, str]:

@@ -7,11 +7,12 @@ from pathlib import Path
 import pytest
 
 from kubesim.api.stored import Object
-from kubesim.availability.application import Application, find_workloads
+from kubesim.availability.application import Application, ApplicationError, find_workloads
 from kubesim.availability.assumptions import plan_installation
 from kubesim.availability.environment import ClusterShape, Environment
-from kubesim.availability.findings import Finding, Report
+from kubesim.availability.findings import Disruption, DisruptionKind, Finding, Report
 from kubesim.availability.monitor import OutageMonitor
+from kubesim.availability.report import remarks
 from kubesim.availability.search import Search, SearchOptions
 from kubesim.availability.trial import Trial
 from kubesim.cluster import SimCluster
@@ -181,6 +182,12 @@ CASES: dict[str, tuple[list[Object], str]] = {
         [deployment(), job(WORKER | {"ports": [HTTP]}), service("http")],
         "partial-outage selector",
     ),
+    "a hook that ends before the Service exists": ([deployment(), hook(job()), service(8080)], ""),
+    "two sleeps that are too long": (
+        [deployment(WEB | {"lifecycle": {"preStop": {"exec": {"command": ["sleep 15; sleep 15"]}}}}), service(8080)],
+        "short-grace-period terminationGracePeriodSeconds",
+    ),
+    "a very slow start": ([starting_in("20m", WEB | {"readinessProbe": PROBE | {"periodSeconds": 100}})], ""),
     "a canary without declared ports": ([deployment(), deployment(UNDECLARED, name="canary"), service(8080)], ""),
     "two programs with one port name": (
         [deployment(), deployment(WEB | WORKER, name="admin"), service("http")],
@@ -336,6 +343,40 @@ def projecting(config_map: Object) -> Object:
 def test_hook_order_and_policy_ports_are_read_from_the_manifests(objects: list[Object], expected: list[str]) -> None:
     installation = plan_installation([deployment(), service("http"), *objects])
     assert [each.fix.object for each in installation.mistakes] == expected
+
+
+def test_a_blocked_port_need_not_be_declared() -> None:
+    web = deployment(UNDECLARED)
+    assert plan_installation([web, service(8080), policy({"port": 80})]).mistakes
+    assert not plan_installation([web, service(80), policy({"port": 80})]).mistakes
+
+
+@pytest.mark.cluster(nodes=1, behavior="healthy")
+@pytest.mark.full("searches")
+async def test_a_stateful_set_may_start_for_as_long_as_it_makes_progress(cluster: SimCluster) -> None:
+    slow = WEB | {"readinessProbe": PROBE | {"initialDelaySeconds": 700, "periodSeconds": 100}}
+    await start(cluster, [deployment(slow, replicas=7) | {"kind": "StatefulSet"}])
+
+
+@pytest.mark.cluster(nodes=1, behavior="healthy")
+async def test_a_rejected_rollout_command_ends_the_test_with_a_message(cluster: SimCluster) -> None:
+    trial = await start(cluster, [deployment()])
+    rule = {"apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["deployments"]}
+    denial = {"matchConstraints": {"resourceRules": [rule]}, "validations": [{"expression": "false"}]}
+    for suffix, spec in (("", denial), ("Binding", {"policyName": "a", "validationActions": ["Deny"]})):
+        kind = f"ValidatingAdmissionPolicy{suffix}"
+        await cluster.apply(manifest("admissionregistration.k8s.io/v1", kind, "a", spec=spec))
+    with pytest.raises(ApplicationError, match="cannot run `kubectl rollout restart"):
+        await trial.disrupt(Disruption(DisruptionKind.ROLLOUT))
+
+
+def test_all_warnings_about_one_object_are_printed(tmp_path: Path) -> None:
+    scaler = autoscaler("web")
+    target = {"type": "Utilization", "averageUtilization": 50}
+    metrics = [{"type": "Resource", "resource": {"name": name, "target": target}} for name in ("cpu", "memory")]
+    scaler["spec"]["metrics"] = metrics
+    text = " ".join(remarks(search(tmp_path, [deployment(), scaler], depth=0, nodes=1), is_verbose=False))
+    assert ("on cpu" in text, "on memory" in text) == (True, True)
 
 
 def search(directory: Path, objects: list[Object], depth: int = 1, nodes: int = 3) -> Report:

@@ -203,6 +203,11 @@ def test_only_the_applications_own_objects_reveal_the_namespace_of_a_release(oth
     assert [obj["metadata"]["namespace"] for obj in installation.objects if obj["kind"] == "Pod"] == [namespace]
 
 
+def test_a_release_is_in_kube_system_if_all_its_workloads_are():
+    text = (WEB % "").replace("{name: web}", "{name: web, namespace: kube-system, labels: {helm.sh/chart: a}}")
+    assert {obj["metadata"]["namespace"] for obj in plan_installation(objects_of(text)).objects} == {"kube-system"}
+
+
 def test_directories_and_standard_input_are_read_in_order(tmp_path, monkeypatch):
     for name, text in {
         "a.yaml": CONFIG_MAP % "a",

@@ -9,10 +9,11 @@ from click.testing import CliRunner
 
 from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
-from kubesim.availability.assumptions import Installation
+from kubesim.availability.assumptions import Installation, plan_installation
 from kubesim.availability.upgrade_fixes import for_rejection
-from kubesim.availability.upgrade_plan import plan_upgrade
+from kubesim.availability.upgrade_plan import missing_prerequisites, plan_upgrade
 from kubesim.cli.main import kubesim
+from kubesim.kubectl.manifests import parse_manifests
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
@@ -308,3 +309,57 @@ def test_findings_that_cannot_be_saved_are_still_printed(tmp_path) -> None:
     result = command(tmp_path, WEB + JOB, WEB + JOB, f"--junit={tmp_path / 'junit.xml'}")
     assert (result.return_value, "--save" in result.stderr) == (1, True)
     assert ("is rejected" in result.stdout, "Replay" in result.stdout) == (True, False)
+
+
+RENAMED = WEB.replace("{name: web}", "{name: web-2}")
+
+
+def with_pod_field(text: str, line: str) -> str:
+    return text.replace("containers:", f"{line}\n      containers:")
+
+
+def plan_of(old: str, new: str):
+    return plan_upgrade(
+        *(plan_installation([each.object for each in parse_manifests(text)]) for text in (old, new)), []
+    )
+
+
+def test_a_release_may_add_its_first_pvc_use_another_key_and_move_a_service_outside(tmp_path) -> None:
+    old = SINGLE.replace("web:1", "web:1\n        env: [{name: A, valueFrom: {secretKeyRef: {name: db, key: a}}}]")
+    claim = "{spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}"
+    new = with_pod_field(old, f"volumes: [{{name: a, ephemeral: {{volumeClaimTemplate: {claim}}}}}]")
+    new = new.replace("key: a", "key: b").replace("selector: {app: web}", "type: ExternalName, externalName: a.b")
+    report = compare(tmp_path, old, new, "--nodes=1")
+    assert (report["has_upgrade"], changes(report)) == (True, [])
+
+
+def test_a_known_partial_outage_and_an_equivalent_port_do_not_hide_a_renamed_workload(tmp_path) -> None:
+    def with_dead_port(text: str, target: str) -> str:
+        return text.replace("targetPort: http", f"name: a, targetPort: {target}}}, {{name: b, port: 81, targetPort: x")
+
+    report = compare(tmp_path, with_dead_port(WEB, "8080"), with_dead_port(RENAMED, "http"), "--nodes=1")
+    assert ("outage", DEPLOYMENT, "metadata.name") in changes(report)
+
+
+def test_the_only_workload_can_be_rejected_when_it_changes_its_kind(tmp_path) -> None:
+    quota = "---\n{apiVersion: v1, kind: ResourceQuota, metadata: {name: a}, spec: {hard: {pods: 1}}}"
+    pod = "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: a, image: a}]}}\n"
+    finding = compare(tmp_path, SINGLE + quota, f"---\n{pod}{quota}", "--nodes=1", "--quorum=pod/web")["findings"][0]
+    assert (finding["kind"], "keep the old name" in finding["fix"]["advice"]) == ("upgrade-rejected", True)
+
+
+def test_flux_recreates_a_workload_only_if_an_immutable_field_changes() -> None:
+    old = WEB.replace("{name: web}", "{name: web, annotations: {kustomize.toolkit.fluxcd.io/force: enabled}}")
+    assert plan_of(old, old.replace("web:1", "web:2")).recreated == ()
+    assert plan_of(old, old.replace("app: web", "app: shop")).recreated == (DEPLOYMENT,)
+
+
+@pytest.mark.parametrize(
+    ("kind", "name"), [("PriorityClass", "priorityClassName"), ("ServiceAccount", "serviceAccount")]
+)
+def test_unchanged_pods_need_their_class_and_service_account(kind: str, name: str) -> None:
+    new = with_pod_field(WEB, f"{name}: a")
+    (mistake,) = missing_prerequisites(
+        plan_of(f"{new}---\n{{apiVersion: v1, kind: {kind}, metadata: {{name: a}}}}", new)
+    )
+    assert kind in mistake.cause

@@ -31,7 +31,7 @@ class Reference(NamedTuple):
 
 def pod_references(spec: Object) -> Iterator[Reference]:
     """Yields one reference for each place in a Pod spec that names another object."""
-    if (account := spec.get("serviceAccountName") or "default") != "default":
+    if (account := spec.get("serviceAccountName") or spec.get("serviceAccount") or "default") != "default":
         yield Reference("ServiceAccount", account)
     for secret in spec.get("imagePullSecrets") or ():
         if secret.get("name"):
